@@ -3,6 +3,20 @@
 use std::process::{Command, Output};
 
 use serde_json::Value as Json;
+use squall_local::testing::{Need, Test};
+
+fn main() -> std::process::ExitCode {
+    squall_local::testing::main(vec![
+        Test::new("it_lists_its_own_beside_the_built_in_ones", it_lists_its_own_beside_the_built_in_ones),
+        Test::new(
+            "a_true_toy_is_valid_by_its_own_model_and_check",
+            a_true_toy_is_valid_by_its_own_model_and_check,
+        )
+        .needs(Need::Nodes),
+        Test::new("a_forgetful_toy_is_found_out_by_the_model", a_forgetful_toy_is_found_out_by_the_model)
+            .needs(Need::Nodes),
+    ])
+}
 
 /// Cargo builds examples beside the folder of its tests, and only with `cargo test` as a whole.
 fn own_binary() -> Command {
@@ -12,17 +26,17 @@ fn own_binary() -> Command {
     Command::new(built)
 }
 
-#[test]
 fn it_lists_its_own_beside_the_built_in_ones() {
     for (list, own, built_in) in [("targets", "toy", "etcd"), ("workloads", "raises", "register")] {
-        let output = own_binary().args(["list", list, "--format", "json"]).output().unwrap();
+        let output =
+            own_binary().args(["list", list, "--format", "json"]).output().expect("the example starts");
         let text = String::from_utf8_lossy(&output.stdout);
         assert!(text.contains(&format!("\"{own}\"")) && text.contains(&format!("\"{built_in}\"")), "{text}");
     }
 }
 
-/// A run of the toy, unless this machine cannot make nodes.
-fn run(target: &str) -> Option<(Output, Json)> {
+/// A run of the toy.
+fn run(target: &str) -> (Output, Json) {
     let store = tempfile::tempdir().expect("a folder for the run");
     let output = own_binary()
         .args(["run", "--target", target, "--workload", "raises", "--faults", "{pause: {targets: [one]}}"])
@@ -31,17 +45,12 @@ fn run(target: &str) -> Option<(Output, Json)> {
         .output()
         .expect("the example, built");
     let said = String::from_utf8_lossy(&output.stderr);
-    if said.contains("cannot make nodes") && std::env::var("SQUALL_REQUIRE").is_err() {
-        eprintln!("ignored: {said}");
-        return None;
-    }
     let json = serde_json::from_slice(&output.stdout).unwrap_or_else(|e| panic!("{e}: {said}"));
-    Some((output, json))
+    (output, json)
 }
 
-#[test]
 fn a_true_toy_is_valid_by_its_own_model_and_check() {
-    let Some((output, json)) = run("toy") else { return };
+    let (output, json) = run("toy");
     assert_eq!(output.status.code(), Some(0), "{json}");
     let checks = &json["runs"][0]["checks"];
     assert_eq!(checks["no-negative"]["valid"], true, "{json}");
@@ -50,9 +59,8 @@ fn a_true_toy_is_valid_by_its_own_model_and_check() {
     assert_eq!(checks["vacuity"]["valid"], true, "{json}");
 }
 
-#[test]
 fn a_forgetful_toy_is_found_out_by_the_model() {
-    let Some((output, json)) = run("{toy: {forgetful: true}}") else { return };
+    let (output, json) = run("{toy: {forgetful: true}}");
     assert_eq!(output.status.code(), Some(1), "{json}");
     let checks = &json["runs"][0]["checks"];
     assert_eq!(checks["linearizable"]["valid"], false, "{json}");

@@ -10,8 +10,6 @@ mod library;
 mod ready_made;
 #[path = "cli/released.rs"]
 mod released;
-#[path = "cli/store.rs"]
-mod store;
 
 use std::fs;
 use std::io::Write;

@@ -1,7 +1,7 @@
-//! The frame of tests that need real clusters: a `main` for test binaries with `harness = false`.
+//! A `main` for test binaries (`harness = false`) that start real clusters.
 //!
-//! What a test needs and the machine lacks makes it ignored, with the reason; with `SQUALL_REQUIRE=all` in
-//! the environment it makes it fail, so that a CI that believes to have everything notices.
+//! A test whose requirement is missing is reported as ignored, with the reason; with `SQUALL_REQUIRE=all` it fails.
+//! Each test runs in its own process and has a deadline.
 //!
 //! ```no_run
 //! use squall_local::testing::{Need, Test, main};
@@ -14,7 +14,6 @@ use std::future::Future;
 use std::process::ExitCode;
 use std::sync::OnceLock;
 
-use libtest_mimic::{Arguments, Completion, Failed, Trial};
 use squall_cluster::{Capability, Probe, Provider};
 
 use crate::LocalProvider;
@@ -30,32 +29,28 @@ pub enum Need {
     Can(Capability),
     /// A program on the PATH, and the Debian package that has it.
     Program(&'static str, &'static str),
-    /// The same for a system that takes too long for every CI: without it the test is ignored whatever is required.
+    /// Like `Program`, but a missing program does not fail the test under `SQUALL_REQUIRE=all`.
     Slow(&'static str, &'static str),
-    /// A program that no package brings, under the path that this environment variable names. Such a test is ignored
-    /// without it whatever is required: nobody can be asked to have it.
+    /// A program whose path is in this environment variable. Optional, like `Slow`.
     Named(&'static str),
     /// To run as root.
     Root,
 }
 
 /// A test of a binary with its own `main`.
-pub struct Test {
-    name: String,
-    needs: Vec<Need>,
-    run: Box<dyn FnOnce() + Send>,
-}
+#[derive(Debug)]
+pub struct Test(squall_testing::Test);
 
-impl std::fmt::Debug for Test {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Test").field("name", &self.name).field("needs", &self.needs).finish_non_exhaustive()
+impl From<Test> for squall_testing::Test {
+    fn from(test: Test) -> Self {
+        test.0
     }
 }
 
 impl Test {
     /// A test that fails by panicking.
     pub fn new(name: &str, run: impl FnOnce() + Send + 'static) -> Self {
-        Test { name: name.to_owned(), needs: Vec::new(), run: Box::new(run) }
+        Test(squall_testing::Test::new(name, run))
     }
 
     /// A test that is a future, in a runtime of its own.
@@ -70,35 +65,19 @@ impl Test {
     }
 
     /// Says what the test needs.
-    pub fn needs(mut self, need: Need) -> Self {
-        self.needs.push(need);
-        self
+    pub fn needs(self, need: Need) -> Self {
+        Test(match need {
+            Need::Named(_) | Need::Slow(..) => self.0.ignored_if(move || missing(&need)),
+            _ => self.0.needs(move || missing(&need)),
+        })
     }
 }
 
-/// Runs the tests as `cargo test` asks. Gives the keeper its chance first.
+/// Runs the tests that `cargo test` selects, or acts as the keeper if this process was started as one.
 pub fn main(tests: Vec<Test>) -> ExitCode {
     crate::keeper::run_if_asked();
-    let mut arguments = Arguments::from_args();
-    // Clusters and measurements of time get in each other's way on small machines.
-    arguments.test_threads.get_or_insert(2);
-    let require = std::env::var("SQUALL_REQUIRE").is_ok_and(|value| value == "all");
-    let trials = tests.into_iter().map(|test| trial(test, require)).collect();
-    libtest_mimic::run(&arguments, trials).exit_code()
-}
-
-fn trial(test: Test, require: bool) -> Trial {
-    let lacking = move |test: &Test| test.needs.iter().find_map(|need| Some((need.clone(), missing(need)?)));
-    Trial::ignorable_test(test.name.clone(), move || match lacking(&test) {
-        Some((need, reason)) if require && !matches!(need, Need::Named(_) | Need::Slow(..)) => {
-            Err(Failed::from(format!("SQUALL_REQUIRE=all, but {reason}")))
-        }
-        Some((_, reason)) => Ok(Completion::ignored_with(reason)),
-        None => {
-            (test.run)();
-            Ok(Completion::Completed)
-        }
-    })
+    // More clusters at a time disturb measurements of time on small machines.
+    squall_testing::main(2, tests.into_iter().map(Into::into))
 }
 
 /// Why a need is not met here, if it is not.
@@ -111,14 +90,12 @@ pub fn missing(need: &Need) -> Option<String> {
             tun.err().map(|error| format!("{} cannot be opened: {error}", crate::wire::TUN_DEVICE))
         }
         Need::Program(program, package) | Need::Slow(program, package) => {
-            let path = std::env::var_os("PATH").unwrap_or_default();
-            let found = std::env::split_paths(&path).any(|folder| folder.join(program).is_file());
-            (!found).then(|| format!("{program} is not on the PATH (apt-get install {package})"))
+            squall_testing::missing_program(program, package)
         }
         Need::Named(variable) => match std::env::var_os(variable) {
             Some(path) if std::path::Path::new(&path).is_file() => None,
-            Some(path) => Some(format!("{variable} names {path:?}, which is no file")),
-            None => Some(format!("{variable} does not say where the program is")),
+            Some(path) => Some(format!("{variable} names {path:?}, which is not a file")),
+            None => Some(format!("set {variable} to the path of the program")),
         },
         Need::Root => (!nix::unistd::geteuid().is_root()).then(|| "this needs root".to_owned()),
     }

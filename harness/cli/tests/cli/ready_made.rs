@@ -68,8 +68,8 @@ fn the_workflow_runs_the_script_once_for_each_part() {
 
 #[test]
 fn scripts_are_scripts() {
-    let scripts =
-        ["run", "nightly", "examples", "systems", "release", "installed"].map(|name| (name, "bash"));
+    let scripts = ["run", "lint", "nightly", "nightly-tests", "examples", "systems", "release", "installed"]
+        .map(|name| (name, "bash"));
     for (name, reader) in scripts.into_iter().chain([("page-figures", "python3")]) {
         let path = root().join(".ci").join(name);
         let first = read(&format!(".ci/{name}"));

@@ -82,7 +82,8 @@ pub fn etcd_gives_one_run() {
 /// Shells, clients in Python, and a database that makes keys of the numbers of its files.
 pub fn a_described_target_gives_one_run() {
     for (example, workload, nodes) in [("etcd-members", "register", "3"), ("postgresql", "append", "1")] {
-        let target = documented::root().join("examples").join(example).join("target.yaml");
+        let scratch = store();
+        let target = crate::postgresql::example(example, "target.yaml", scratch.path());
         let target = target.to_string_lossy();
         let campaign =
             ["--provider", "simulated", "--target", &target, "--workload", workload, "--nodes", nodes];

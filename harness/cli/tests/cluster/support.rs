@@ -6,6 +6,7 @@ use std::process::{Command, Output};
 use std::time::{Duration, Instant};
 
 use serde_json::Value as Json;
+pub use squall_testing::processes::{lives, tree};
 
 /// The binary under test.
 pub fn squall() -> Command {
@@ -51,32 +52,6 @@ pub fn only_run(store: &Path) -> std::path::PathBuf {
     runs[0].clone()
 }
 
-/// A process and everything that descends from it.
-pub fn tree(root: u32) -> BTreeSet<u32> {
-    let mut parents = Vec::new();
-    for entry in std::fs::read_dir("/proc").expect("there is a /proc").filter_map(Result::ok) {
-        let Ok(pid) = entry.file_name().to_string_lossy().parse::<u32>() else { continue };
-        let Ok(stat) = std::fs::read_to_string(entry.path().join("stat")) else { continue };
-        // The name in brackets may hold anything; what follows its last bracket does not.
-        let Some((_, rest)) = stat.rsplit_once(')') else { continue };
-        if let Some(parent) = rest.split_whitespace().nth(1).and_then(|p| p.parse().ok()) {
-            parents.push((pid, parent));
-        }
-    }
-    let mut found = BTreeSet::from([root]);
-    loop {
-        let more: Vec<u32> = parents
-            .iter()
-            .filter(|(pid, parent)| found.contains(parent) && !found.contains(pid))
-            .map(|p| p.0)
-            .collect();
-        if more.is_empty() {
-            return found;
-        }
-        found.extend(more);
-    }
-}
-
 /// Names of this machine's interfaces, and its mounts.
 pub fn machine() -> (BTreeSet<String>, String) {
     let interfaces = std::fs::read_dir("/sys/class/net")
@@ -94,12 +69,4 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
         assert!(begun.elapsed() < Duration::from_secs(60), "waited a minute for: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
-}
-
-/// Whether a process is there and not merely waiting to be reaped.
-pub fn lives(pid: u32) -> bool {
-    std::fs::read_to_string(format!("/proc/{pid}/stat"))
-        .ok()
-        .and_then(|stat| stat.rsplit_once(')').map(|(_, rest)| !rest.trim_start().starts_with('Z')))
-        .unwrap_or(false)
 }

@@ -8,26 +8,25 @@ mod guest;
 mod host;
 mod programs;
 
-use libtest_mimic::{Arguments, Failed, Trial};
-use squall_local::clock::bench;
+use std::process::ExitCode;
 
-fn main() {
+use squall_local::clock::bench;
+use squall_testing::Test;
+
+fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().collect();
     if let Some((role, rest)) = arguments.get(1).and_then(|word| guest::role(word)).zip(arguments.get(2..)) {
-        return role(rest);
+        role(rest);
+        return ExitCode::SUCCESS;
     }
     bench::run_if_asked();
     if arguments.get(1).is_some_and(|word| word == "bench") {
         let figures = bench::measure(1000).expect("a measurement");
-        return figures
-            .iter()
-            .for_each(|figure| println!("{}: {:.2} {}", figure.name, figure.value, figure.unit));
+        figures.iter().for_each(|figure| println!("{}: {:.2} {}", figure.name, figure.value, figure.unit));
+        return ExitCode::SUCCESS;
     }
-    let mut options = Arguments::from_args();
-    // Many of the tests run busy guests; more at a time than there are cores only blurs what fails.
-    options.test_threads.get_or_insert(2);
-    let trials = cases::all().into_iter().chain(programs::all()).map(trial).collect();
-    libtest_mimic::run(&options, trials).exit();
+    // Many tests run busy programs, which would disturb each other with more threads.
+    squall_testing::main(2, cases::all().into_iter().chain(programs::all()).map(test))
 }
 
 /// A test: a name and what it does; what the machine lacks is found out before.
@@ -37,19 +36,9 @@ struct Case {
     test: fn(),
 }
 
-fn trial(case: Case) -> Trial {
-    let lacks = if cfg!(target_arch = "x86_64") { (case.lacks)() } else { Some("not x86-64".into()) };
-    let required = std::env::var("SQUALL_REQUIRE").is_ok_and(|what| what == "all");
-    match lacks {
-        Some(what) if required => {
-            Trial::test(case.name, move || Err(Failed::from(format!("this machine lacks {what}"))))
-        }
-        Some(what) => {
-            Trial::test(case.name, || Ok(())).with_ignored_flag(true).with_kind(format!("lacks {what}"))
-        }
-        None => Trial::test(case.name, move || {
-            (case.test)();
-            Ok(())
-        }),
-    }
+fn test(case: Case) -> Test {
+    Test::new(case.name, case.test).needs(move || {
+        let lacks = if cfg!(target_arch = "x86_64") { (case.lacks)() } else { Some("x86-64".into()) };
+        lacks.map(|what| format!("this machine lacks {what}"))
+    })
 }

@@ -351,5 +351,5 @@ fn as_ordinary_user(wires: &str) {
     let (text, error) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{text}\n{error}");
     assert!(text.contains("test kill leaves nothing, paused or not"), "{text}");
-    assert!(!text.contains("ignored, nodes"), "{text}");
+    assert!(!text.contains("ignored (nodes"), "{text}");
 }

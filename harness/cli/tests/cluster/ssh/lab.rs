@@ -62,7 +62,7 @@ impl Lab {
                 dir: dir.path().to_owned(),
                 needs: [Capability::Nodes].into(),
                 pcap: false,
-                visible: vec![PathBuf::from(env!("CARGO_BIN_EXE_squall")), shared.clone()],
+                visible: vec![PathBuf::from(super::binary()), shared.clone()],
             };
             LocalProvider::new().provision(&spec).await.expect("a local cluster")
         });
@@ -184,7 +184,7 @@ impl Lab {
     }
 
     fn squall(&self, name: &str, args: &[&str]) -> Program {
-        let mut program = Program::new(name, [env!("CARGO_BIN_EXE_squall")]);
+        let mut program = Program::new(name, [super::binary()]);
         program.argv.extend(args.iter().map(Into::into));
         program.cwd = Some(self.path().to_owned());
         program

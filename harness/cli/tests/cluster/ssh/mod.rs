@@ -11,6 +11,18 @@ use lab::{Lab, UNMARKED, block_on};
 
 use crate::support::{Done, finish, run, wait_until};
 
+/// Names a build with the feature `ssh`, such as the packaged binary, so that the tests need not be built twice.
+const BINARY: &str = "SQUALL_WITH_SSH";
+
+fn binary() -> String {
+    std::env::var(BINARY).unwrap_or_else(|_| env!("CARGO_BIN_EXE_squall").to_owned())
+}
+
+pub fn missing_binary() -> Option<String> {
+    let available = cfg!(feature = "ssh") || std::env::var_os(BINARY).is_some();
+    (!available).then(|| format!("needs --features squall/ssh, or {BINARY} set to such a build"))
+}
+
 /// What is run on both providers: all but one line of it.
 // The last cut is longer than an operation may take: before that a process that waits sends nothing that could be lost.
 const CAMPAIGN: &str = "\

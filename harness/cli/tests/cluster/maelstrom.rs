@@ -5,11 +5,28 @@
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::OnceLock;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value as Json;
+use squall_testing::{Test, tests};
+
+pub fn tests() -> Vec<Test> {
+    let all_languages = tests![echo, unique_ids, broadcast, sets, counters, lin_kv, transactions, kafka];
+    let all_languages =
+        all_languages.map(|test| test.needs_program("node", "nodejs").needs_program("go", "golang-go"));
+    let python = tests![
+        a_counter_that_is_read_and_written_back,
+        a_request_may_be_answered_by_another_node,
+        clocks_jump_and_drift_for_ordinary_programs,
+        an_interrupted_run_does_not_call_late_values_lost,
+        a_line_that_is_no_message_is_named_with_its_node,
+        an_answer_of_another_form_is_named_with_its_node,
+        a_node_that_ends_by_itself_is_told_with_its_last_words_and_not_waited_for,
+        a_node_that_cannot_run_is_refused_with_what_to_do
+    ];
+    all_languages.into_iter().chain(python).map(|test| test.needs_program("python3", "python3")).collect()
+}
 
 /// A store and the nodes of one language, in a folder of their own.
 struct Bench(tempfile::TempDir);
@@ -18,31 +35,17 @@ fn examples(language: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/maelstrom").join(language)
 }
 
-fn has(program: &str) -> bool {
-    let version = if program == "go" { "version" } else { "--version" };
-    let found = Command::new(program).arg(version).output().is_ok();
-    assert!(
-        found || std::env::var("SQUALL_REQUIRE").is_err(),
-        "SQUALL_REQUIRE is set, but there is no {program} on this machine"
-    );
-    if !found {
-        eprintln!("ignored: there is no {program} on this machine");
-    }
-    found
-}
-
-/// The program with all nodes in Go, built once.
-fn go_nodes() -> &'static Path {
-    static BUILT: OnceLock<PathBuf> = OnceLock::new();
-    BUILT.get_or_init(|| {
-        let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("maelstrom-go-nodes");
-        let files = std::fs::read_dir(examples("go")).unwrap().map(|file| file.unwrap().file_name());
-        let mut build = Command::new("go");
-        build.args(["build", "-o"]).arg(&program).args(files).current_dir(examples("go"));
-        let built = build.output().unwrap();
-        assert!(built.status.success(), "{}", told(&built));
-        program
-    })
+/// The program with all Go nodes. Tests run in separate processes, so a file lock keeps their builds apart.
+fn go_nodes() -> PathBuf {
+    let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("maelstrom-go-nodes");
+    let lock = std::fs::File::create(program.with_extension("lock")).unwrap();
+    lock.lock().unwrap();
+    let files = std::fs::read_dir(examples("go")).unwrap().map(|file| file.unwrap().file_name());
+    let mut build = Command::new("go");
+    build.args(["build", "-o"]).arg(&program).args(files).current_dir(examples("go"));
+    let built = build.output().unwrap();
+    assert!(built.status.success(), "{}", told(&built));
+    program
 }
 
 impl Bench {
@@ -92,24 +95,16 @@ fn passes(workload: &str, node: &str, flags: &str) {
         assert_eq!(output.status.code(), Some(0), "{language}: {}", told(&output));
     };
     std::thread::scope(|scope| {
-        if has("python3") {
-            scope.spawn(|| passes("python", format!("{node}.py")));
-        }
-        if has("node") {
-            scope.spawn(|| passes("javascript", format!("{node}.js")));
-        }
-        if has("go") {
-            scope.spawn(|| passes("go", format!("{} {}", go_nodes().display(), node.replace('_', "-"))));
-        }
+        scope.spawn(|| passes("python", format!("{node}.py")));
+        scope.spawn(|| passes("javascript", format!("{node}.js")));
+        scope.spawn(|| passes("go", format!("{} {}", go_nodes().display(), node.replace('_', "-"))));
     });
 }
 
 /// The node in Python with a mistake is found by an anomaly of this kind.
 fn is_found(workload: &str, node: &str, (right, wrong): (&str, &str), flags: &str, anomaly: &str) {
-    if has("python3") {
-        let node = format!("{node}.py");
-        finds(&Bench::new("python").with(&node, right, wrong).test(workload, &node, flags), anomaly);
-    }
+    let node = format!("{node}.py");
+    finds(&Bench::new("python").with(&node, right, wrong).test(workload, &node, flags), anomaly);
 }
 
 /// Two things at once: most of their time is that of the tests that they run.
@@ -139,20 +134,17 @@ const SHORT: &str = "--time-limit 2 --rate 50 --node-count 3";
 /// With so much traffic a mistake shows that needs a change between two messages, however late a busy machine sends them.
 const BRISK: &str = "--time-limit 2 --rate 300 --node-count 3";
 
-#[test]
 fn echo() {
     passes("echo", "echo", SHORT);
     let mistake = (r#"message["body"]["echo"]"#, r#"message["body"]["echo"][1:]"#);
     is_found("echo", "echo", mistake, SHORT, "wrong-echo");
 }
 
-#[test]
 fn unique_ids() {
     passes("unique-ids", "unique_ids", "--time-limit 2 --rate 200 --availability total --nemesis partition");
     is_found("unique-ids", "unique_ids", ("{node.id}-", ""), SHORT, "duplicated");
 }
 
-#[test]
 fn broadcast() {
     let flags = "--time-limit 4 --rate 50 --nemesis partition --nemesis-interval 1 --seed 7";
     let mistake = ("node.every(0.3, again)", "");
@@ -162,13 +154,11 @@ fn broadcast() {
     );
 }
 
-#[test]
 fn sets() {
     let mistake = (r#"elements.update(message["body"]["elements"])"#, "pass");
     both(|| passes("g-set", "g_set", SHORT), || is_found("g-set", "g_set", mistake, SHORT, "lost"));
 }
 
-#[test]
 fn counters() {
     // What others think of a node's part is written over what the node knows.
     let mistake = ("max(parts.get(name, (0, 0)), tuple(part))", "tuple(part)");
@@ -206,12 +196,9 @@ def read(message):
 node.run(threads=True)
 "#;
 
-#[test]
 fn a_counter_that_is_read_and_written_back() {
-    if has("python3") {
-        let flags = "--time-limit 3 --rate 100 --node-count 3 --concurrency 3n --latency 5";
-        finds(&written(READ_AND_WRITTEN_BACK).test("g-counter", "written.py", flags), "wrong-sum");
-    }
+    let flags = "--time-limit 3 --rate 100 --node-count 3 --concurrency 3n --latency 5";
+    finds(&written(READ_AND_WRITTEN_BACK).test("g-counter", "written.py", flags), "wrong-sum");
 }
 
 /// All but the first node hand requests on as they came, and the first one answers whoever asked.
@@ -229,39 +216,30 @@ for line in sys.stdin:
     print(json.dumps({"src": own, "dest": src, "body": answer}), flush=True)
 "#;
 
-#[test]
 fn a_request_may_be_answered_by_another_node() {
-    if has("python3") {
-        let output = written(HANDED_ON).test("echo", "written.py", SHORT);
-        assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-    }
+    let output = written(HANDED_ON).test("echo", "written.py", SHORT);
+    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
 }
 
-#[test]
 fn clocks_jump_and_drift_for_ordinary_programs() {
-    if has("python3") {
-        let flags = "--time-limit 4 --rate 20 --node-count 1 --nemesis clock --nemesis-interval 1 --seed 3";
-        // It asks for the time, or nobody could say that a clock was seen to be wrong.
-        let clocked = ("    return {\"echo\"", "    import time; time.time()\n    return {\"echo\"");
-        let output =
-            Bench::new("python").with("echo.py", clocked.0, clocked.1).test("echo", "echo.py", flags);
-        assert_eq!(output.status.code(), Some(0), "{}", told(&output));
-        let document: Json = serde_json::from_slice(&output.stdout).unwrap();
-        let faults = document["runs"][0]["faults"].as_array().unwrap();
-        // Where no program can have a clock of its own, the fault is left out, and that is said.
-        let left_out = told(&output).contains("without the fault `clock`");
-        assert!(left_out || faults.iter().any(|fault| fault["effective"] == true), "{}", told(&output));
-    }
+    let flags = "--time-limit 4 --rate 20 --node-count 1 --nemesis clock --nemesis-interval 1 --seed 3";
+    // It asks for the time, or nobody could say that a clock was seen to be wrong.
+    let clocked = ("    return {\"echo\"", "    import time; time.time()\n    return {\"echo\"");
+    let output = Bench::new("python").with("echo.py", clocked.0, clocked.1).test("echo", "echo.py", flags);
+    assert_eq!(output.status.code(), Some(0), "{}", told(&output));
+    let document: Json = serde_json::from_slice(&output.stdout).unwrap();
+    let faults = document["runs"][0]["faults"].as_array().unwrap();
+    // Where no program can have a clock of its own, the fault is left out, and that is said.
+    let left_out = told(&output).contains("without the fault `clock`");
+    assert!(left_out || faults.iter().any(|fault| fault["effective"] == true), "{}", told(&output));
 }
 
-#[test]
 fn lin_kv() {
     passes("lin-kv", "lin_kv", "--time-limit 2 --rate 200 --node-count 3 --concurrency 2n");
     let flags = "--time-limit 4 --rate 400 --node-count 3 --concurrency 2n";
     is_found("lin-kv", "lin_kv", (r#"node.ask("lin-kv""#, r#"node.ask("seq-kv""#), flags, "nonlinearizable");
 }
 
-#[test]
 fn transactions() {
     let flags = "--time-limit 3 --rate 100 --node-count 3 --concurrency 2n --key-count 3";
     passes("txn-list-append", "txn", flags);
@@ -273,18 +251,13 @@ fn transactions() {
     is_found("txn-list-append", "txn", mistake, flags, "list-append");
 }
 
-#[test]
 fn kafka() {
     let mistake = (r#"{"msgs": found}"#, r#"{"msgs": {k: v[1:] for k, v in found.items()}}"#);
     both(|| passes("kafka", "kafka", SHORT), || is_found("kafka", "kafka", mistake, SHORT, "unseen"));
 }
 
 /// Messages between the nodes are slow, so that some are on their way whenever the run ends.
-#[test]
 fn an_interrupted_run_does_not_call_late_values_lost() {
-    if !has("python3") {
-        return;
-    }
     for (workload, node) in [("broadcast", "broadcast.py"), ("g-set", "g_set.py"), ("kafka", "kafka.py")] {
         let bench = Bench::new("python");
         let mut command =
@@ -300,11 +273,7 @@ fn an_interrupted_run_does_not_call_late_values_lost() {
     }
 }
 
-#[test]
 fn a_line_that_is_no_message_is_named_with_its_node() {
-    if !has("python3") {
-        return;
-    }
     let bench =
         Bench::new("python").with("echo.py", "node.run()", "print('Listening', flush=True)\nnode.run()");
     let output = bench.test("echo", "echo.py", "--time-limit 1 --rate 20 --node-count 1");
@@ -329,11 +298,7 @@ for line in sys.stdin:
     print(json.dumps(reply), flush=True)
 "#;
 
-#[test]
 fn an_answer_of_another_form_is_named_with_its_node() {
-    if !has("python3") {
-        return;
-    }
     let bench = written(MALFORMED);
     let flags = "--time-limit 1 --rate 20 --node-count 1";
     let sound = bench.test("echo", "written.py", flags);
@@ -346,11 +311,7 @@ fn an_answer_of_another_form_is_named_with_its_node() {
     }
 }
 
-#[test]
 fn a_node_that_ends_by_itself_is_told_with_its_last_words_and_not_waited_for() {
-    if !has("python3") {
-        return;
-    }
     let mistake = (r#"return {"echo""#, r#"import os; os.write(2, b"no room left\n"); os._exit(3)  #"#);
     let bench = Bench::new("python").with("echo.py", mistake.0, mistake.1);
     let output = bench.test("echo", "echo.py", "--time-limit 1 --rate 20 --node-count 1");
@@ -360,7 +321,6 @@ fn a_node_that_ends_by_itself_is_told_with_its_last_words_and_not_waited_for() {
     assert!(text.contains("nobody starts what ended by itself on n0"), "{text}");
 }
 
-#[test]
 fn a_node_that_cannot_run_is_refused_with_what_to_do() {
     let bench = Bench::new("python");
     let missing = bench.test("echo", "nobody.py", SHORT);

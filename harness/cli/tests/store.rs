@@ -1,7 +1,6 @@
 //! Commands that look at the store, on stores that were made up: `trend`, `diff`, `export --to junit`, `serve`.
 
-#[path = "../../../../reports/tests/it/browser/open.rs"]
-mod browser;
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -13,6 +12,20 @@ use serde_json::Value as Json;
 use squall_checkers::{Anomaly, Verdict};
 use squall_history::{History, RunHeader};
 use squall_reports::{Facts, Figures, Results};
+use squall_testing::{browser, tests};
+
+fn main() -> std::process::ExitCode {
+    let pages = tests![a_real_browser_shows_the_store_without_a_word_on_its_console];
+    let commands = tests![
+        trends_say_what_is_new_what_is_gone_and_what_changed,
+        two_nights_are_compared_in_pairs,
+        verdicts_become_junit,
+        the_store_is_shown_and_nothing_beside_it,
+        only_loopback_is_listened_on,
+        a_run_of_a_later_version_is_refused_by_name_and_left_as_it_is
+    ];
+    squall_testing::main(2, pages.map(|test| test.needs(browser::missing)).into_iter().chain(commands))
+}
 
 const HOSTILE: &str = "<img src=x onerror=alert(1)>\u{1b}[31m";
 
@@ -93,7 +106,6 @@ fn store() -> tempfile::TempDir {
     dir
 }
 
-#[test]
 fn trends_say_what_is_new_what_is_gone_and_what_changed() {
     let store = store();
     let path = store.path().to_str().unwrap();
@@ -121,7 +133,6 @@ fn trends_say_what_is_new_what_is_gone_and_what_changed() {
     }
 }
 
-#[test]
 fn two_nights_are_compared_in_pairs() {
     let store = store();
     let night = |n: u32| format!("{}/nightly/2026010{n}T000000Z", store.path().display());
@@ -133,7 +144,6 @@ fn two_nights_are_compared_in_pairs() {
     assert_eq!(done.status.code(), Some(254));
 }
 
-#[test]
 fn verdicts_become_junit() {
     let store = store();
     let night = format!("{}/nightly", store.path().display());
@@ -191,7 +201,6 @@ impl Drop for Server {
 
 const RUN: &str = "nightly/20260107T000000Z/etcd-register-none-r3";
 
-#[test]
 fn the_store_is_shown_and_nothing_beside_it() {
     let store = store();
     let outside = tempfile::tempdir().unwrap();
@@ -236,7 +245,6 @@ fn the_store_is_shown_and_nothing_beside_it() {
     assert!(head.0 == 200 && head.2.is_empty() && head.1.contains("content-length"), "{head:?}");
 }
 
-#[test]
 fn only_loopback_is_listened_on() {
     let store = tempfile::tempdir().unwrap();
     let path = store.path().to_str().unwrap();
@@ -247,9 +255,7 @@ fn only_loopback_is_listened_on() {
 }
 
 /// A run in its main phase: its log has an operation that ended and no results stand beside it.
-#[test]
 fn a_real_browser_shows_the_store_without_a_word_on_its_console() {
-    let Some(chromium) = browser::browser() else { return };
     let store = store();
     fs::create_dir_all(store.path().join("nightly/20260107T000000Z/going-on")).unwrap();
     fs::write(store.path().join("nightly/20260107T000000Z/going-on/run.yaml"), "").unwrap();
@@ -261,14 +267,13 @@ fn a_real_browser_shows_the_store_without_a_word_on_its_console() {
         ("/run/nightly/20260107T000000Z/going-on".to_owned(), "Nothing was recorded yet".to_owned()),
         ("/compare?a=nightly/20260101T000000Z&b=nightly/20260107T000000Z".to_owned(), "By chance".to_owned()),
     ] {
-        let (dom, log) = browser::visit(&chromium, &format!("{}{path}", server.url));
+        let (dom, log) = browser::visit(&format!("{}{path}", server.url));
         browser::quiet(&log);
         assert!(dom.contains(&shows), "{path} shows no {shows}: {dom}");
         assert!(!dom.contains("<img"), "{path}");
     }
 }
 
-#[test]
 fn a_run_of_a_later_version_is_refused_by_name_and_left_as_it_is() {
     let dir = tempfile::tempdir().unwrap();
     let run =

@@ -10,10 +10,14 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      # Pinned, because each new Clippy adds warnings and warnings fail the build.
+      - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: rustfmt, clippy
       - uses: Swatinem/rust-cache@v2
       # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: bash .ci/run
+      # Some tests need root; they switch to an ordinary user themselves.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run
+      - if: always()
+        run: sudo chown -R "$USER" target ~/.cargo

@@ -19,7 +19,7 @@ jobs:
       SQUALL_SHRINK: 20m
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - uses: Swatinem/rust-cache@v2
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends etcd-server
       # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
@@ -51,24 +51,45 @@ jobs:
             store/latest/junit.xml
             store/latest/results.json
 
-  # The examples whose systems take too long to install or to start for every change.
-  examples:
+  # The tests that take too long for every change, or need lucky timing.
+  tests:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [clusters, exhaustive, fuzz]
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.part }}
+      - uses: actions/setup-go@v5
+        with:
+          go-version: "1.26"
+          cache: false
       - uses: mamba-org/setup-micromamba@v2
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       # A login shell has micromamba on its PATH.
-      - run: bash .ci/examples
+      - run: bash .ci/nightly-tests ${{ matrix.part }}
         shell: bash -el {0}
       - uses: actions/upload-artifact@v4
-        if: failure()
+        if: failure() && matrix.part == 'fuzz'
         with:
-          name: failures-examples
-          path: failures
+          name: failures-fuzz
+          path: fuzz/artifacts
+
+  # .ci/run builds the packages without optimization.
+  packages:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: dtolnay/rust-toolchain@1.95.0
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: bash .ci/release dist
+      - run: bash .ci/installed dist
 
   # Your own hosts over SSH, with virtual machines in their place: clocks, queues and firewalls of their own.
   real-hosts:
@@ -76,7 +97,7 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
-      - uses: dtolnay/rust-toolchain@stable
+      - uses: dtolnay/rust-toolchain@1.95.0
       - uses: Swatinem/rust-cache@v2
       - run: sudo apt-get update -q && sudo apt-get install -y -q --no-install-recommends libssl-dev pkg-config
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0

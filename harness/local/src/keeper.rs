@@ -55,7 +55,11 @@ struct Keeper {
 /// Becomes the keeper if this process was started as one, and never returns then; the same for the other
 /// parts that this crate starts its own executable for. Every binary that makes local clusters calls this
 /// first thing in `main`, before it has a second thread.
+///
+/// In a binary with a static glibc, this also restricts host and user lookups to the files in `/etc` and DNS.
 pub fn run_if_asked() {
+    #[cfg(target_env = "gnu")]
+    crate::nss::use_built_in_sources();
     ASKED.store(true, Ordering::Relaxed);
     let mut words = std::env::args_os().skip(1);
     let Some(word) = words.next() else { return };

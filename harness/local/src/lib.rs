@@ -36,6 +36,8 @@ mod links;
 mod netlink;
 mod node;
 mod node_init;
+#[cfg(target_env = "gnu")]
+mod nss;
 mod output;
 mod packet;
 mod pcap;

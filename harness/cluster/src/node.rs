@@ -97,7 +97,7 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     }
 
     /// Kills (SIGKILL) every process of the node's programs, children included, and waits until they are
-    /// gone. Works on paused nodes. Returns how many programs were running.
+    /// gone. Works on paused nodes. Returns how many programs were running, or an error if they do not exit in time.
     async fn kill(&self) -> Result<usize, Error>;
 
     /// Stops (SIGSTOP) every process of the node.
@@ -106,7 +106,8 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Lets a paused node go on. Nothing happens if it was not paused.
     async fn resume(&self) -> Result<(), Error>;
 
-    /// Asks a program to end (SIGTERM), and kills it after `grace`. Says how it ended.
+    /// Asks a program to end (SIGTERM), and kills it after `grace`. Returns its exit status, or an error
+    /// if it does not exit in time after that.
     async fn stop(&self, program: &str, grace: Duration) -> Result<Exit, Error>;
 
     /// A program's state.

@@ -8,6 +8,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
+use nix::sys::socket::{setsockopt, sockopt};
+use nix::sys::time::{TimeVal, TimeValLike};
 use squall_cluster::{Error, Exit};
 use tokio::sync::oneshot;
 
@@ -54,6 +56,7 @@ pub(crate) trait Observer: Send + Sync {
 pub(crate) struct Channel {
     name: String,
     socket: OwnedFd,
+    limit: Duration,
     waiting: Mutex<Waiting>,
 }
 
@@ -66,8 +69,16 @@ struct Waiting {
 
 impl Channel {
     /// For the node of this name.
-    pub fn new(name: &str, socket: OwnedFd) -> Self {
-        Channel { name: name.to_owned(), socket, waiting: Mutex::default() }
+    pub fn new(name: &str, socket: OwnedFd) -> Result<Self, Error> {
+        Self::with_limit(name, socket, ANSWER_LIMIT)
+    }
+
+    fn with_limit(name: &str, socket: OwnedFd, limit: Duration) -> Result<Self, Error> {
+        // If the init hangs, the socket fills up, and a send without a timeout would block forever.
+        setsockopt(&socket, sockopt::SendTimeout, &TimeVal::milliseconds(limit.as_millis() as i64)).map_err(
+            |error| Error::io(format!("setting the send timeout for {name}"), sys::io_error(error)),
+        )?;
+        Ok(Channel { name: name.to_owned(), socket, limit, waiting: Mutex::default() })
     }
 
     fn waiting(&self) -> MutexGuard<'_, Waiting> {
@@ -79,14 +90,15 @@ impl Channel {
     }
 
     /// Sends a request and waits for what came of it. The node's own failures become `Err(Failed)` inside.
-    pub async fn ask(&self, request: Request, fds: &[BorrowedFd<'_>]) -> Result<Reply, Error> {
+    pub async fn ask(&self, what: &str, request: Request, fds: &[BorrowedFd<'_>]) -> Result<Reply, Error> {
         let receiver = self.post(request, fds)?;
-        match tokio::time::timeout(ANSWER_LIMIT, receiver).await {
+        match tokio::time::timeout(self.limit, receiver).await {
             Ok(Ok(reply)) => Ok(reply),
             Ok(Err(_)) => Err(self.gone()),
-            Err(_) => {
-                Err(Error::Timeout(format!("the init of {} did not answer in {ANSWER_LIMIT:?}", self.name)))
-            }
+            Err(_) => Err(Error::Timeout(format!(
+                "{what} on {}: the node's init did not reply within {:?}",
+                self.name, self.limit
+            ))),
         }
     }
 
@@ -109,6 +121,12 @@ impl Channel {
             if matches!(error, Errno::EPIPE | Errno::ECONNRESET | Errno::ENOTCONN) {
                 return Err(self.gone());
             }
+            if error == Errno::EAGAIN {
+                let (name, limit) = (&self.name, self.limit);
+                return Err(Error::Timeout(format!(
+                    "the init of {name} did not accept a request within {limit:?}"
+                )));
+            }
             return Err(Error::io(format!("asking the init of {}", self.name), sys::io_error(error)));
         }
         Ok(receiver)
@@ -116,7 +134,7 @@ impl Channel {
 
     /// A request that answers with no more than success.
     pub async fn done(&self, what: &str, request: Request, fds: &[BorrowedFd<'_>]) -> Result<Answer, Error> {
-        match self.ask(request, fds).await? {
+        match self.ask(what, request, fds).await? {
             (Ok(answer), _) => Ok(answer),
             (Err(failed), _) => Err(self.failed(what, &failed)),
         }
@@ -196,4 +214,25 @@ pub(crate) fn listen(nodes: Vec<Heard>) -> std::io::Result<JoinHandle<()>> {
             channel.end(observer.as_ref());
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn requests_to_a_hung_init_time_out_even_when_its_socket_is_full() {
+        let (ours, _never_read) = sys::message_pair().unwrap();
+        let channel = Channel::with_limit("n1", ours, Duration::from_millis(20)).unwrap();
+        let error = channel.done("killing programs", Request::KillAll, &[]).await.unwrap_err();
+        assert_eq!(error.to_string(), "killing programs on n1: the node's init did not reply within 20ms");
+
+        let (sender, result) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
+            let error = (0..1_000_000).find_map(|_| channel.post(Request::KillAll, &[]).err());
+            sender.send(error).ok();
+        });
+        let error = result.recv_timeout(Duration::from_secs(30)).expect("the send did not return").unwrap();
+        assert_eq!(error.to_string(), "the init of n1 did not accept a request within 20ms");
+    }
 }

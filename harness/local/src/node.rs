@@ -33,6 +33,8 @@ use crate::sys;
 const EXITS: usize = 1024;
 /// How long a pause may take to show on every process.
 const PAUSE_LIMIT: Duration = Duration::from_secs(5);
+/// How long a program may take to exit after SIGKILL. A process in uninterruptible sleep may never do so.
+const KILL_LIMIT: Duration = Duration::from_secs(10);
 
 /// A node of a local cluster.
 #[derive(Debug)]
@@ -73,10 +75,8 @@ struct Process {
     name: String,
     /// Whether it is one of the node's programs, and no passing command.
     listed: bool,
-    /// Process id inside the node, 0 until it is known.
-    inner: i32,
     /// Process id on the harness's machine, 0 until it is known.
-    outer: u32,
+    pid: u32,
     expected: bool,
     exit: watch::Sender<Option<Exit>>,
 }
@@ -110,7 +110,7 @@ impl Observer for Book {
         match what {
             Happening::Hello { token, pid } => {
                 if let Some(process) = self.state().processes.get_mut(&token) {
-                    process.outer = pid;
+                    process.pid = pid;
                 }
             }
             Happening::Exited { token, exit, at } => self.ended(token, exit, at),
@@ -194,7 +194,8 @@ impl LocalNode {
 
     /// Puts a disk that can be harmed under the data directory. Before any program of the node is started.
     pub(crate) async fn give_disk(&self, seed: u64) -> Result<(), Error> {
-        let (result, fds) = self.channel.ask(Request::MountDisk { on: self.data.clone() }, &[]).await?;
+        let (result, fds) =
+            self.channel.ask("making a disk", Request::MountDisk { on: self.data.clone() }, &[]).await?;
         result.map_err(|failed| self.channel.failed("making a disk", &failed))?;
         let fuse = fds.into_iter().next();
         let fuse =
@@ -233,7 +234,7 @@ impl LocalNode {
         stdin: Option<OwnedFd>,
         stdout: OwnedFd,
         stderr: OwnedFd,
-    ) -> Result<(u64, i32, watch::Receiver<Option<Exit>>), Error> {
+    ) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
         let (exit, ends) = watch::channel(None);
         let token = self.enter(program, listed, exit)?;
         let spawn = Spawn {
@@ -252,12 +253,7 @@ impl LocalNode {
             self.channel.done(&what, Request::Spawn(spawn), &with).await
         };
         match started.await {
-            Ok(Answer::Started(pid)) => {
-                if let Some(process) = self.book.state().processes.get_mut(&token) {
-                    process.inner = pid;
-                }
-                Ok((token, pid, ends))
-            }
+            Ok(Answer::Started(_)) => Ok((token, ends)),
             Ok(other) => Err(Error::Broken(format!("{} answered a start with {other:?}", self.name))),
             Err(error) => {
                 let mut state = self.book.state();
@@ -289,7 +285,7 @@ impl LocalNode {
         state.next += 1;
         let token = state.next;
         let name = program.name.clone();
-        let process = Process { name, listed, inner: 0, outer: 0, expected: false, exit };
+        let process = Process { name, listed, pid: 0, expected: false, exit };
         state.processes.insert(token, process);
         if listed {
             state.programs.insert(program.name.clone(), token);
@@ -297,8 +293,8 @@ impl LocalNode {
         Ok(token)
     }
 
-    async fn signal(&self, pid: i32, signal: i32, group: bool) -> Result<(), Error> {
-        let request = Request::Signal { pid, signal, group };
+    async fn signal(&self, token: u64, signal: i32, group: bool) -> Result<(), Error> {
+        let request = Request::Signal { token, signal, group };
         self.channel.done("sending a signal", request, &[]).await.map(drop)
     }
 
@@ -313,7 +309,7 @@ impl LocalNode {
 /// A command that somebody waits for. When nobody does any more it is killed, with all that it started.
 struct Awaited {
     channel: Arc<Channel>,
-    pid: i32,
+    token: u64,
     ends: watch::Receiver<Option<Exit>>,
 }
 
@@ -322,9 +318,9 @@ impl Drop for Awaited {
         if self.ends.borrow().is_none()
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
         {
-            let (channel, pid) = (Arc::clone(&self.channel), self.pid);
+            let (channel, token) = (Arc::clone(&self.channel), self.token);
             runtime.spawn(async move {
-                let request = Request::Signal { pid, signal: libc::SIGKILL, group: true };
+                let request = Request::Signal { token, signal: libc::SIGKILL, group: true };
                 // If the node is gone, so is the command.
                 let _ = channel.done("ending a command", request, &[]).await;
             });
@@ -423,25 +419,30 @@ impl Node for LocalNode {
     }
 
     async fn stop(&self, program: &str, grace: Duration) -> Result<Exit, Error> {
-        let (pid, mut ends) = {
+        let (token, mut ends) = {
             let mut state = self.book.state();
-            let process = state.programs.get(program).copied();
-            let process = process.and_then(|token| state.processes.get_mut(&token));
             let absent = || Error::Invalid(format!("{program} was never started on {}", self.name));
-            let process = process.ok_or_else(absent)?;
+            let token = *state.programs.get(program).ok_or_else(absent)?;
+            let process = state.processes.get_mut(&token).ok_or_else(absent)?;
             if let Some(exit) = *process.exit.borrow() {
                 return Ok(exit);
             }
             process.expected = true;
-            (process.inner, process.exit.subscribe())
+            (token, process.exit.subscribe())
         };
-        self.signal(pid, libc::SIGTERM, false).await?;
+        self.signal(token, libc::SIGTERM, false).await?;
         let gone = || Error::Broken(format!("{} is gone", self.name));
         if let Ok(exit) = tokio::time::timeout(grace, ended(&mut ends)).await {
             return exit.ok_or_else(gone);
         }
-        self.signal(pid, libc::SIGKILL, true).await?;
-        ended(&mut ends).await.ok_or_else(gone)
+        self.signal(token, libc::SIGKILL, true).await?;
+        match tokio::time::timeout(KILL_LIMIT, ended(&mut ends)).await {
+            Ok(exit) => exit.ok_or_else(gone),
+            Err(_) => Err(Error::Timeout(format!(
+                "{program} on {} did not exit within {KILL_LIMIT:?} of SIGKILL",
+                self.name
+            ))),
+        }
     }
 
     fn state(&self, program: &str) -> ProgramState {
@@ -450,7 +451,7 @@ impl Node for LocalNode {
         match process {
             None => ProgramState::Absent,
             Some(process) => match *process.exit.borrow() {
-                None => ProgramState::Running { pid: process.outer },
+                None => ProgramState::Running { pid: process.pid },
                 Some(exit) => ProgramState::Exited(exit),
             },
         }
@@ -465,9 +466,9 @@ impl Node for LocalNode {
         let failed = |error| Error::io(format!("making a pipe for {}", program.name), error);
         let (stdout, to_stdout) = output::pipe().map_err(failed)?;
         let (stderr, to_stderr) = output::pipe().map_err(failed)?;
-        let (_, pid, mut ends) = self.launch(program, false, None, to_stdout, to_stderr).await?;
+        let (token, mut ends) = self.launch(program, false, None, to_stdout, to_stderr).await?;
         let (stdout, stderr) = (output::collect(stdout), output::collect(stderr));
-        let awaited = Awaited { channel: Arc::clone(&self.channel), pid, ends: ends.clone() };
+        let awaited = Awaited { channel: Arc::clone(&self.channel), token, ends: ends.clone() };
         let exit = tokio::time::timeout(limit, ended(&mut ends)).await;
         drop(awaited);
         let (stdout, stderr) = (stdout.finish().await, stderr.finish().await);

@@ -111,10 +111,10 @@ impl Init<'_> {
                 surroundings::write_file(&path, contents.map_err(Failed::at("writing a file"))?)?;
                 Ok(Answer::Done)
             }
-            Request::Signal { pid, signal, group } => {
+            Request::Signal { token, signal, group } => {
                 let signal = Signal::try_from(signal).map_err(Failed::at("sending a signal"))?;
-                // Its number may be another's once it ended.
-                if self.programs.contains_key(&pid) {
+                // A program that has exited is not listed, so a reused pid is never signalled.
+                if let Some((&pid, _)) = self.programs.iter().find(|(_, known)| **known == token) {
                     kill(Pid::from_raw(if group { -pid } else { pid }), signal)
                         .map_err(Failed::at("sending a signal"))?;
                 }

@@ -89,8 +89,8 @@ pub(crate) enum Request {
     },
     /// Send a signal to a process started earlier, or to its whole group.
     Signal {
-        /// The number that the start answered.
-        pid: i32,
+        /// The token of its [`Spawn`]. Unlike the pid, the harness knows it even if the start was cancelled.
+        token: u64,
         /// Which signal.
         signal: i32,
         /// Whether the process group gets it.

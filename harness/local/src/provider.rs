@@ -372,7 +372,7 @@ fn assemble(
     // Only where it is asked for: a program with a clock of its own has a supervisor beside it.
     let skewed = spec.needs.contains(&Capability::Clock);
     for (index, (node, socket)) in plan.nodes.iter().zip(raised.sockets).enumerate() {
-        let channel = Arc::new(Channel::new(&node.name, socket));
+        let channel = Arc::new(Channel::new(&node.name, socket)?);
         let book = Arc::new(Book::new(index));
         heard.push((Arc::clone(&channel), Arc::clone(&book) as Arc<dyn Observer>));
         let (data, logs) = (node.data.clone(), folders.logs(&node.name));

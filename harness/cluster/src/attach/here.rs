@@ -6,7 +6,7 @@ use std::fs::OpenOptions;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -16,7 +16,10 @@ use tokio::sync::{broadcast, watch};
 use super::command::{Group, exit};
 use crate::{Conversation, Error, Exit, ExitEvent, Node, Output, Program, ProgramState};
 
-/// See the module.
+/// How long a program may take to exit after SIGKILL. A process in uninterruptible sleep may never do so.
+const KILL_LIMIT: Duration = Duration::from_secs(10);
+
+/// This machine, as the node that runs client programs.
 #[derive(Debug)]
 pub(crate) struct Here {
     index: usize,
@@ -24,6 +27,7 @@ pub(crate) struct Here {
     data_dir: PathBuf,
     running: Mutex<BTreeMap<String, Started>>,
     exits: broadcast::Sender<ExitEvent>,
+    kill_limit: Duration,
 }
 
 /// A program that was started.
@@ -41,7 +45,14 @@ impl Here {
         let data_dir = log_dir.join("data");
         std::fs::create_dir_all(&data_dir)
             .map_err(|e| Error::io(format!("making {}", data_dir.display()), e))?;
-        Ok(Here { index, log_dir, data_dir, running: Mutex::default(), exits: broadcast::channel(64).0 })
+        Ok(Here {
+            index,
+            log_dir,
+            data_dir,
+            running: Mutex::default(),
+            exits: broadcast::channel(64).0,
+            kill_limit: KILL_LIMIT,
+        })
     }
 
     fn command(&self, program: &Program) -> Result<Command, Error> {
@@ -61,6 +72,19 @@ impl Here {
         command.spawn().map_err(|e| Error::Invalid(format!("`{}` cannot be started: {e}", named())))
     }
 
+    /// Waits for the exit of a program that was killed.
+    async fn wait_for_exit(
+        &self,
+        program: &str,
+        mut ended: watch::Receiver<Option<Exit>>,
+    ) -> Result<Exit, Error> {
+        let limit = self.kill_limit;
+        match tokio::time::timeout(limit, ended.wait_for(Option::is_some)).await {
+            Ok(exit) => Ok(exit.ok().and_then(|exit| *exit).unwrap_or(Exit::Code(-1))),
+            Err(_) => Err(Error::Timeout(format!("`{program}` did not exit within {limit:?} of SIGKILL"))),
+        }
+    }
+
     /// Watches a child until it ends or is to be ended.
     fn watch(&self, program: &Program, mut child: Child) {
         let (end, mut ending) = watch::channel(false);
@@ -72,12 +96,14 @@ impl Here {
         tokio::spawn(async move {
             let group = Group(Some(pid));
             let (status, expected) = tokio::select! {
-                status = child.wait() => (status, false),
-                _ = ending.changed() => {
-                    drop(group);
-                    (child.wait().await, true)
-                }
-            };
+                            status = child.wait() => (status, false),
+                            _ = ending.changed() => {
+                                drop(group);
+            // The program may have left its process group. If this fails, the caller times out.
+            let _ = child.start_kill();
+                                (child.wait().await, true)
+                            }
+                        };
             let exit = status.map_or(Exit::Code(-1), exit);
             // Nobody may listen any more.
             let at = std::time::Instant::now();
@@ -131,12 +157,11 @@ impl Node for Here {
 
     async fn kill(&self) -> Result<usize, Error> {
         let all = std::mem::take(&mut *self.running.lock().unwrap_or_else(PoisonError::into_inner));
-        let mut count = 0;
-        for (_, mut started) in all {
-            count += usize::from(started.ended.borrow().is_none());
-            drop(started._end);
-            // It is killed: there is nothing that it could do about it.
-            let _ = started.ended.wait_for(Option::is_some).await;
+        let count = all.values().filter(|started| started.ended.borrow().is_none()).count();
+        // Dropping the senders kills all programs now, so a stuck one does not delay the others.
+        let killed: Vec<_> = all.into_iter().map(|(program, started)| (program, started.ended)).collect();
+        for (program, ended) in killed {
+            self.wait_for_exit(&program, ended).await?;
         }
         Ok(count)
     }
@@ -151,12 +176,11 @@ impl Node for Here {
 
     async fn stop(&self, program: &str, _grace: Duration) -> Result<Exit, Error> {
         let started = self.running.lock().unwrap_or_else(PoisonError::into_inner).remove(program);
-        let Some(mut started) = started else {
+        let Some(started) = started else {
             return Err(Error::Invalid(format!("`{program}` was not started")));
         };
         drop(started._end);
-        let ended = started.ended.wait_for(Option::is_some).await.map(|exit| *exit);
-        Ok(ended.ok().flatten().unwrap_or(Exit::Code(-1)))
+        self.wait_for_exit(program, started.ended).await
     }
 
     fn state(&self, program: &str) -> ProgramState {
@@ -193,8 +217,31 @@ impl Node for Here {
     }
 }
 
-/// So that nothing outlives the run.
-pub(crate) async fn end(host: &Arc<Here>) {
-    // Everything was told to end; nothing can fail here.
-    let _ = host.kill().await;
+#[cfg(test)]
+mod tests {
+    use tokio::time::timeout;
+
+    use super::*;
+
+    const DEADLINE: Duration = Duration::from_secs(30);
+
+    #[tokio::test]
+    async fn stop_and_kill_time_out_if_a_program_never_exits() {
+        let dir = tempfile::tempdir().unwrap();
+        let host = Here { kill_limit: Duration::from_millis(20), ..Here::new(0, dir.path().into()).unwrap() };
+        let (_never_sent, ended) = watch::channel(None);
+        for name in ["a", "b"] {
+            let stuck = Started { pid: 0, ended: ended.clone(), _end: watch::channel(false).0 };
+            host.running.lock().unwrap().insert(name.into(), stuck);
+        }
+        let mut exits = host.exits();
+        host.start(&Program::new("c", ["sleep", "600"])).await.unwrap();
+
+        let stopped = timeout(DEADLINE, host.stop("a", Duration::ZERO)).await.expect("stop did not return");
+        assert_eq!(stopped.unwrap_err().to_string(), "`a` did not exit within 20ms of SIGKILL");
+        let killed = timeout(DEADLINE, host.kill()).await.expect("kill did not return");
+        assert_eq!(killed.unwrap_err().to_string(), "`b` did not exit within 20ms of SIGKILL");
+        let other = timeout(DEADLINE, exits.recv()).await.expect("`c` was not killed").unwrap();
+        assert_eq!((other.program.as_str(), other.exit), ("c", Exit::Signal(9)));
+    }
 }

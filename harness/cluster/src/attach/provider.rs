@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 
 use super::command::Commands;
 use super::definition::{AttachFile, NodeOf, endpoint};
-use super::here::{self, Here};
+use super::here::Here;
 use super::node::AttachedNode;
 use super::template::Values;
 use crate::{Capability, ClientNet, Cluster, ClusterSpec, Error, Found, Node, Probe, Provider, Teardown};
@@ -190,10 +190,10 @@ struct Leaving {
 #[async_trait]
 impl Teardown for Leaving {
     async fn shut_down(self: Box<Self>) -> Result<(), Error> {
-        here::end(&self.host).await;
-        match &self.heal {
-            Some(heal) => self.commands.must("`heal`", heal, &self.values).await.map(drop),
-            None => Ok(()),
+        let killed = self.host.kill().await;
+        if let Some(heal) = &self.heal {
+            self.commands.must("`heal`", heal, &self.values).await?;
         }
+        killed.map(drop)
     }
 }

@@ -23,7 +23,7 @@ use super::shell::Remote;
 use super::sides::View;
 use super::survey::{self, Survey};
 use super::wire::{Hello, Request};
-use crate::attach::here::{self, Here};
+use crate::attach::here::Here;
 use crate::{Capability, Clock, Cluster, ClusterSpec, Error, Links, Node, Probe, Provider, Teardown};
 
 /// Makes clusters on the hosts of an inventory. One at a time: another waits until the hosts are free.
@@ -259,7 +259,7 @@ impl Teardown for SshTeardown {
             // Whoever used a line that broke was told of it; the host mends itself.
             if node.remote.link().is_broken() { Ok(()) } else { goodbye.and(logs) }
         });
-        here::end(&self.host).await;
-        goodbye.await.map(drop)
+        let killed = self.host.kill().await;
+        goodbye.await.and(killed).map(drop)
     }
 }

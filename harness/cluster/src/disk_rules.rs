@@ -1,4 +1,4 @@
-//! The faults that stand: what becomes of a call, and the counts of what did.
+//! Active disk faults: their effect on each call, and counters of those effects.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError, RwLock};
@@ -8,18 +8,18 @@ use nix::libc;
 
 use crate::{DiskCall, DiskCounters, DiskError, DiskFault, Error, Glob, Random};
 
-/// What becomes of a call.
+/// The effect of the active faults on a call.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct DiskDecision {
     /// It fails with this error number.
     pub refuse: Option<i32>,
-    /// Its answer comes so much later.
+    /// The reply is delayed by this long.
     pub delay: Duration,
     /// A sync that makes nothing durable.
     pub lost: bool,
 }
 
-/// A standing fault, ready to be asked.
+/// An active fault, compiled for matching.
 #[derive(Debug)]
 enum Rule {
     LostFsync(Glob),
@@ -30,21 +30,21 @@ enum Rule {
     StaleReads { files: Glob, share: f64 },
 }
 
-/// All standing faults and the counters.
+/// All active faults and the counters.
 #[derive(Debug)]
 pub struct DiskRules {
-    /// Whether there is any: the usual case is that there is none, and costs one load.
+    /// Whether any fault is active. Keeps the common case, no faults, to one atomic load.
     any: AtomicBool,
     faults: RwLock<(Vec<DiskFault>, Vec<Rule>)>,
     random: Mutex<Random>,
     /// When the disk will have moved all bytes that were asked of it so far.
     busy_until: Mutex<Option<Instant>>,
-    /// What was done.
+    /// Counters of calls and of the faults' effects.
     pub counts: DiskCounts,
 }
 
 impl DiskRules {
-    /// None yet. The seed decides which calls are harmed where only a share is.
+    /// Starts without faults. The seed picks the calls for faults that affect only a share of them.
     pub fn new(seed: u64) -> Self {
         DiskRules {
             any: AtomicBool::new(false),
@@ -55,7 +55,7 @@ impl DiskRules {
         }
     }
 
-    /// Puts these in place of those that stand.
+    /// Replaces the active faults.
     pub fn set(&self, faults: &[DiskFault]) -> Result<(), Error> {
         let rules = faults.iter().map(rule).collect::<Result<Vec<Rule>, Error>>()?;
         *self.faults.write().unwrap_or_else(PoisonError::into_inner) = (faults.to_vec(), rules);
@@ -64,17 +64,17 @@ impl DiskRules {
         Ok(())
     }
 
-    /// Those that stand.
+    /// The active faults.
     pub fn faults(&self) -> Vec<DiskFault> {
         self.faults.read().unwrap_or_else(PoisonError::into_inner).0.clone()
     }
 
-    /// Whether any stands.
+    /// Whether any fault is active.
     pub fn any(&self) -> bool {
         self.any.load(Relaxed)
     }
 
-    /// What becomes of a call on the file at a path that moves so many bytes. `grows` is whether it needs room.
+    /// Decides the effect on a call, given its path and size. `grows` is whether the call needs more disk space.
     pub fn decide(&self, call: DiskCall, path: &[u8], bytes: u64, grows: bool, now: Instant) -> DiskDecision {
         let mut decision = DiskDecision::default();
         let faults = self.faults.read().unwrap_or_else(PoisonError::into_inner);
@@ -126,7 +126,7 @@ impl DiskRules {
         })
     }
 
-    /// Whether there is no room.
+    /// Whether the disk is full.
     pub fn is_full(&self) -> bool {
         self.has(|rule| matches!(rule, Rule::Full))
     }
@@ -140,7 +140,7 @@ impl DiskRules {
         self.any() && self.faults.read().unwrap_or_else(PoisonError::into_inner).1.iter().any(wanted)
     }
 
-    /// Whether something happens that happens with this share of times.
+    /// Returns `true` with this probability.
     pub fn hits(&self, share: f64) -> bool {
         self.random.lock().unwrap_or_else(PoisonError::into_inner).hits(share)
     }
@@ -150,7 +150,7 @@ impl DiskRules {
         Duration::from_nanos(self.random.lock().unwrap_or_else(PoisonError::into_inner).below(nanos))
     }
 
-    /// How long until the disk has moved these bytes behind all others.
+    /// How long the disk needs for these bytes, including those queued before them.
     fn wait_for(&self, bytes: u64, bytes_per_second: u64, now: Instant) -> Duration {
         let mut busy_until = self.busy_until.lock().unwrap_or_else(PoisonError::into_inner);
         let start = busy_until.map_or(now, |until| until.max(now));
@@ -175,7 +175,7 @@ fn errno(error: DiskError) -> i32 {
 fn rule(fault: &DiskFault) -> Result<Rule, Error> {
     let share_of = |share: f64| match (0.0..=1.0).contains(&share) {
         true => Ok(share),
-        false => Err(Error::Invalid(format!("a disk fault's share is between 0 and 1, not {share}"))),
+        false => Err(Error::Invalid(format!("a disk fault's share must be between 0 and 1, not {share}"))),
     };
     Ok(match fault {
         DiskFault::LostFsync { files } => Rule::LostFsync(Glob::new(files)),
@@ -190,7 +190,9 @@ fn rule(fault: &DiskFault) -> Result<Rule, Error> {
             Rule::Slow { calls: calls.clone(), files: Glob::new(files), delay: *delay, jitter: *jitter }
         }
         DiskFault::Throughput { bytes_per_second: 0 } => {
-            return Err(Error::Invalid("a disk that moves no bytes at all never answers".into()));
+            return Err(Error::Invalid(
+                "a disk's throughput must be at least 1 byte per second, not 0".into(),
+            ));
         }
         DiskFault::Throughput { bytes_per_second } => {
             Rule::Throughput { bytes_per_second: *bytes_per_second }
@@ -206,14 +208,14 @@ fn rule(fault: &DiskFault) -> Result<Rule, Error> {
 pub struct DiskCount(AtomicU64);
 
 impl DiskCount {
-    /// Counts so many more.
+    /// Adds to the count.
     pub fn add(&self, more: u64) {
         if more > 0 {
             self.0.fetch_add(more, Relaxed);
         }
     }
 
-    /// How many there were.
+    /// The current count.
     pub fn get(&self) -> u64 {
         self.0.load(Relaxed)
     }
@@ -241,7 +243,7 @@ pub struct DiskCounts {
 }
 
 impl DiskCounts {
-    /// All of them, with what a power loss would put at risk now.
+    /// A snapshot of all counters, with the data that a power loss would put at risk now.
     pub fn all(&self, unsynced_bytes: u64) -> DiskCounters {
         DiskCounters {
             reads: self.reads.get(),

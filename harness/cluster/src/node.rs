@@ -16,7 +16,7 @@ use crate::{Clock, Disk, Error, Exit, Limits, Program};
 pub enum ProgramState {
     /// It was never started.
     Absent,
-    /// It runs; its process id as the harness's machine numbers it, 0 where that means nothing.
+    /// It is running. The pid is the one on the harness's machine, or 0 if there is none.
     Running {
         /// The process id.
         pid: u32,
@@ -40,7 +40,7 @@ pub struct ExitEvent {
     pub expected: bool,
 }
 
-/// What a command that ran to its end said.
+/// The exit status and output of a command.
 #[derive(Clone, Debug)]
 pub struct Output {
     /// How it ended.
@@ -93,7 +93,10 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Starts a program whose standard input and output are the caller's; its standard error goes to its log.
     async fn converse(&self, program: &Program) -> Result<Conversation, Error> {
         let (name, on) = (&program.name, self.name());
-        Err(Error::Unavailable(format!("{name} cannot be spoken to on {on}: this provider has no pipes")))
+        Err(Error::Unavailable(format!(
+            "cannot connect to the standard input and output of {name} on {on}: this provider does not \
+         support pipes"
+        )))
     }
 
     /// Kills (SIGKILL) every process of the node's programs, children included, and waits until they are
@@ -122,7 +125,7 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Removes everything in the data directory. Its programs must not be running.
     async fn wipe(&self) -> Result<(), Error>;
 
-    /// Ends of this node's programs from now on.
+    /// Subscribes to the exits of this node's programs.
     fn exits(&self) -> broadcast::Receiver<ExitEvent>;
 
     /// Brings logs that are kept elsewhere to the log directory, at the end of a run.

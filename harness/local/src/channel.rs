@@ -1,5 +1,5 @@
-//! The harness's end of the nodes' sockets: requests go out numbered, one thread per cluster hands answers to
-//! those who wait and takes note of what ended, independent of any async runtime.
+//! The harness's end of the nodes' sockets. Requests are numbered; one thread per cluster dispatches replies and
+//! exit events, independent of any async runtime.
 
 use std::collections::HashMap;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -19,12 +19,12 @@ use crate::sys::{self, Poller};
 /// How long a node's init may take over a request before it counts as hung.
 const ANSWER_LIMIT: Duration = Duration::from_secs(20);
 
-/// What came of a request, with the descriptors that came along.
+/// The result of a request, with any file descriptors.
 type Reply = (Result<Answer, Failed>, Vec<OwnedFd>);
 
 /// Something a node's programs did.
 #[derive(Debug)]
-pub(crate) enum Happening {
+pub(crate) enum NodeEvent {
     /// A program is about to `exec`; its process id as the harness's machine numbers it.
     Hello {
         /// Which program.
@@ -36,7 +36,7 @@ pub(crate) enum Happening {
     Exited {
         /// Which program.
         token: u64,
-        /// How.
+        /// Its exit status.
         exit: Exit,
         /// When that was seen.
         at: Instant,
@@ -48,7 +48,7 @@ pub(crate) enum Happening {
 /// Takes note of what happens on one node. Called by the cluster's own thread; must not block.
 pub(crate) trait Observer: Send + Sync {
     /// Something happened.
-    fn observe(&self, what: Happening);
+    fn observe(&self, what: NodeEvent);
 }
 
 /// One node's socket.
@@ -117,7 +117,7 @@ impl Channel {
         };
         if let Err(error) = protocol::send(self.socket.as_fd(), &ToNode { id, request }, fds) {
             self.waiting().replies.remove(&id);
-            // Its end may show here before the thread that listens has seen it.
+            // The send may notice a closed socket before the listener thread does.
             if matches!(error, Errno::EPIPE | Errno::ECONNRESET | Errno::ENOTCONN) {
                 return Err(self.gone());
             }
@@ -127,12 +127,15 @@ impl Channel {
                     "the init of {name} did not accept a request within {limit:?}"
                 )));
             }
-            return Err(Error::io(format!("asking the init of {}", self.name), sys::io_error(error)));
+            return Err(Error::io(
+                format!("sending a request to the init of {}", self.name),
+                sys::io_error(error),
+            ));
         }
         Ok(receiver)
     }
 
-    /// A request that answers with no more than success.
+    /// Sends a request and turns a failure on the node into an error.
     pub async fn done(&self, what: &str, request: Request, fds: &[BorrowedFd<'_>]) -> Result<Answer, Error> {
         match self.ask(what, request, fds).await? {
             (Ok(answer), _) => Ok(answer),
@@ -159,14 +162,14 @@ impl Channel {
             }
             Ok(FromNode::Hello { token }) => {
                 let pid = message.pid.and_then(|pid| u32::try_from(pid).ok()).unwrap_or(0);
-                observer.observe(Happening::Hello { token, pid });
+                observer.observe(NodeEvent::Hello { token, pid });
             }
             Ok(FromNode::Exited { token, code, signal }) => {
                 let exit = code.map_or(Exit::Signal(signal), Exit::Code);
-                observer.observe(Happening::Exited { token, exit, at: Instant::now() });
+                observer.observe(NodeEvent::Exited { token, exit, at: Instant::now() });
             }
             Ok(FromNode::Ready { .. } | FromNode::Failed(_)) | Err(_) => {
-                tracing::warn!(node = self.name, "the node's init said something unexpected");
+                tracing::warn!(node = self.name, "unexpected message from the node's init");
             }
         }
         true
@@ -177,26 +180,26 @@ impl Channel {
         waiting.gone = true;
         waiting.replies.clear();
         drop(waiting);
-        observer.observe(Happening::Gone);
+        observer.observe(NodeEvent::Gone);
     }
 }
 
-/// A node's socket and who takes note of what happens there.
-pub(crate) type Heard = (Arc<Channel>, Arc<dyn Observer>);
+/// A node's socket and the observer of its events.
+pub(crate) type ObservedChannel = (Arc<Channel>, Arc<dyn Observer>);
 
 /// Starts the thread that reads the nodes' sockets; it ends when all of them have closed.
-pub(crate) fn listen(nodes: Vec<Heard>) -> std::io::Result<JoinHandle<()>> {
+pub(crate) fn listen(nodes: Vec<ObservedChannel>) -> std::io::Result<JoinHandle<()>> {
     let mut poller = Poller::new(nodes.len())?;
     for (token, (channel, _)) in nodes.iter().enumerate() {
         poller.add(channel.socket.as_fd(), token as u64)?;
     }
     std::thread::Builder::new().name("squall-nodes".into()).spawn(move || {
-        let mut open: Vec<Option<Heard>> = nodes.into_iter().map(Some).collect();
+        let mut open: Vec<Option<ObservedChannel>> = nodes.into_iter().map(Some).collect();
         while open.iter().any(Option::is_some) {
             let ready: Vec<u64> = match poller.wait(None) {
                 Ok(ready) => ready.collect(),
                 Err(error) => {
-                    tracing::error!(%error, "cannot wait for the nodes any longer");
+                    tracing::error!(%error, "polling the nodes' sockets failed");
                     break;
                 }
             };

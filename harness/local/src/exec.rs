@@ -1,4 +1,4 @@
-//! Starting a program inside a node: `fork`, descriptors, `exec`, and an exact word about what failed.
+//! Starts a program inside a node with `fork` and `exec`, and reports which step failed.
 
 use std::ffi::{CString, OsStr};
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
@@ -15,8 +15,9 @@ use crate::clock::{Launch, LaunchError, exec_with_clock};
 use crate::protocol::{self, Failed, FromNode, Spawn};
 use crate::{surroundings, sys, usage, view};
 
-/// Starts a program and returns its process id once its `exec` succeeded. `with` is its standard input
-/// if it has one, its output and error, and its node's clock if that can be moved. Its last word before `exec` goes to the harness, whose credentials tell the outer process id.
+/// Starts a program and returns its process id once its `exec` succeeded. `with` is its standard input if it has
+/// one, its output and error, and its node's clock if that can be moved. Just before `exec` the child sends the
+/// harness a message, whose credentials carry the pid outside the node.
 pub(crate) fn start(
     spawn: &Spawn,
     with: &[OwnedFd],
@@ -34,7 +35,7 @@ pub(crate) fn start(
     // SAFETY: a node's init has one thread, so the child may do anything that its parent might.
     match unsafe { fork() }.map_err(Failed::at("forking"))? {
         ForkResult::Child => {
-            // Before anything of the program runs, or it could take what it likes first.
+            // Set the limit before `exec`, or the program could allocate first.
             let limited = memory.map_or(Ok(()), |bytes| usage::limit(0, Some(bytes)));
             let streams = (stdin, stdout.as_fd(), stderr.as_fd());
             let failed = match limited {
@@ -59,7 +60,7 @@ pub(crate) fn start(
     }
 }
 
-/// What the child said before it gave up; `None` when the pipe closed by itself, at `exec`.
+/// Reads the child's error. Returns `None` if a successful `exec` closed the pipe.
 fn read_failure(pipe: BorrowedFd<'_>) -> Option<Failed> {
     let mut text = Vec::new();
     let mut part = [0; 512];
@@ -95,7 +96,7 @@ impl Command {
         let strings = |parts: &[Vec<u8>]| {
             let strings: Result<Vec<CString>, _> =
                 parts.iter().map(|part| CString::new(part.as_slice())).collect();
-            strings.map_err(|_| Failed::at("reading its arguments: a zero byte in one")(Errno::EINVAL))
+            strings.map_err(|_| Failed::at("reading its arguments: one contains a NUL byte")(Errno::EINVAL))
         };
         let argv = strings(&spawn.argv)?;
         let env = strings(&spawn.env)?;
@@ -106,8 +107,7 @@ impl Command {
         Ok(Command { path, argv, env, cwd: spawn.cwd.clone() })
     }
 
-    /// Becomes the program; returns only what failed. `report` is told what goes wrong once another process
-    /// has to see to its clock.
+    /// Executes the program and returns only on failure. The clock's supervisor writes later errors to `report`.
     fn run(
         self,
         token: u64,
@@ -136,11 +136,11 @@ impl Command {
             .map_err(surroundings::failed(format!("entering {}", self.cwd.display())))?;
         let null = std::fs::File::open("/dev/null").map_err(surroundings::failed("opening /dev/null"))?;
         for (fd, target) in [(stdin.unwrap_or(null.as_fd()), 0), (stdout, 1), (stderr, 2)] {
-            sys::place(fd, target).map_err(Failed::at("placing its standard streams"))?;
+            sys::place(fd, target).map_err(Failed::at("redirecting its standard streams"))?;
         }
         reset_signals().map_err(Failed::at("resetting signals"))?;
         protocol::send(harness, &FromNode::Hello { token }, &[])
-            .map_err(Failed::at("telling the harness"))?;
+            .map_err(Failed::at("reporting its pid to squall"))?;
         let path = self.path.to_string_lossy().into_owned();
         let hidden = view::is_covered(Path::new(&path)) && !Path::new(&path).exists();
         let hint = if hidden { " (each node has a /tmp, /run and /dev/shm of its own)" } else { "" };
@@ -159,7 +159,7 @@ impl Command {
     }
 }
 
-/// Gives back what this process, or whoever started the harness, blocked or ignored: `exec` would keep it.
+/// Resets blocked and ignored signals, which the program would otherwise inherit.
 fn reset_signals() -> nix::Result<()> {
     let default = SigAction::new(SigHandler::SigDfl, SaFlags::empty(), SigSet::empty());
     for signal in Signal::iterator().filter(|signal| !matches!(signal, Signal::SIGKILL | Signal::SIGSTOP)) {
@@ -185,5 +185,5 @@ fn find(name: &[u8], env: &[Vec<u8>]) -> Result<CString, Failed> {
         }
     }
     let path = String::from_utf8_lossy(path).into_owned();
-    Err(Failed::at(format!("executing {shown}, which is in no folder of PATH={path}"))(Errno::ENOENT))
+    Err(Failed::at(format!("executing {shown}, which was not found in PATH={path}"))(Errno::ENOENT))
 }

@@ -40,7 +40,7 @@ pub(crate) fn run(cluster: BorrowedFd<'_>, wait: BorrowedFd<'_>) -> ! {
 }
 
 fn make_and_wait(cluster: BorrowedFd<'_>, wait: BorrowedFd<'_>) -> Result<(), Failed> {
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("tying the cluster to the keeper"))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("setting the cluster's parent-death signal"))?;
     let mut go = [0; 1];
     // The end of the pipe instead of a byte: the keeper died before the line above.
     if read(wait, &mut go).map_err(Failed::at("waiting for the user map"))? == 0 {
@@ -94,7 +94,7 @@ fn wait_for_end(cluster: BorrowedFd<'_>) -> Result<(), Errno> {
     }
 }
 
-/// Takes on user 0 of the new namespace, which takes the machine's rights away where the harness has them.
+/// Becomes root of the new user namespace, without any privileges that the harness has on the machine.
 fn become_root() -> Result<(), Failed> {
     let (uid, gid) = (Uid::from_raw(0), Gid::from_raw(0));
     // Denied where only one user is mapped, and not needed there.
@@ -102,8 +102,8 @@ fn become_root() -> Result<(), Failed> {
     setresgid(gid, gid, gid).map_err(Failed::at("becoming group 0 of the namespace"))?;
     setresuid(uid, uid, uid).map_err(Failed::at("becoming user 0 of the namespace"))?;
     // Changing users clears both of these.
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("tying the cluster to the keeper"))?;
-    prctl::set_dumpable(true).map_err(Failed::at("making /proc/self our own"))
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("setting the cluster's parent-death signal"))?;
+    prctl::set_dumpable(true).map_err(Failed::at("making the cluster's init dumpable (PR_SET_DUMPABLE)"))
 }
 
 /// Keeps mounts made here, and in the nodes that are cloned from here, to themselves.

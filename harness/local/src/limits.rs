@@ -24,7 +24,7 @@ const PERIOD: Duration = Duration::from_millis(20);
 pub(crate) struct LocalLimits {
     name: String,
     channel: Arc<Channel>,
-    /// Whether a pause has the say over stopping and continuing. Held by whoever sends such signals.
+    /// Whether the node is paused, which suspends throttling. Locked while sending SIGSTOP or SIGCONT.
     paused: Arc<Mutex<bool>>,
     throttle: StdMutex<Option<(f64, JoinHandle<()>)>>,
 }
@@ -34,15 +34,15 @@ impl LocalLimits {
         LocalLimits { name: name.to_owned(), channel, paused: Arc::default(), throttle: StdMutex::default() }
     }
 
-    /// A pause begins: nothing is continued by us until [`LocalLimits::let_go`].
-    pub async fn hold_still(&self) -> MutexGuard<'_, bool> {
+    /// Suspends throttling for a pause, until [`LocalLimits::end_pause`].
+    pub async fn begin_pause(&self) -> MutexGuard<'_, bool> {
         let mut paused = self.paused.lock().await;
         *paused = true;
         paused
     }
 
     /// A pause is over.
-    pub async fn let_go(&self) {
+    pub async fn end_pause(&self) {
         *self.paused.lock().await = false;
     }
 
@@ -51,7 +51,7 @@ impl LocalLimits {
         std::mem::replace(&mut *own, throttle).map(|(_, task)| task)
     }
 
-    /// The share that is in force: none once the task that sees to it has ended.
+    /// The current CPU share, or `None` if the throttling task has ended.
     fn share(&self) -> Option<f64> {
         let own = self.throttle.lock().unwrap_or_else(PoisonError::into_inner);
         own.as_ref().filter(|(_, task)| !task.is_finished()).map(|(share, _)| *share)
@@ -72,7 +72,7 @@ async fn throttle(channel: Arc<Channel>, paused: Arc<Mutex<bool>>, share: f64) {
     loop {
         for (request, time) in [(Request::StopAll, PERIOD - run), (Request::ContinueAll, run)] {
             let paused = paused.lock().await;
-            if !*paused && channel.done("limiting a processor", request, &[]).await.is_err() {
+            if !*paused && channel.done("limiting CPU time", request, &[]).await.is_err() {
                 return;
             }
             drop(paused);
@@ -85,18 +85,16 @@ async fn throttle(channel: Arc<Channel>, paused: Arc<Mutex<bool>>, share: f64) {
 impl Limits for LocalLimits {
     async fn cpu(&self, share: Option<f64>) -> Result<(), Error> {
         if let Some(share) = share.filter(|share| !(*share > 0.0 && *share < 1.0)) {
-            return Err(Error::Invalid(format!(
-                "a share of a processor is above 0 and below 1, not {share}"
-            )));
+            return Err(Error::Invalid(format!("a CPU share must be above 0 and below 1, not {share}")));
         }
         if let Some(task) = self.replace(None) {
             task.abort();
-            // It may be between its two signals; the last word is ours.
+            // Wait for the task, so that it cannot send SIGSTOP after the SIGCONT below.
             task.await.ok();
         }
         let paused = self.paused.lock().await;
         if !*paused {
-            self.channel.done("lifting a limit", Request::ContinueAll, &[]).await?;
+            self.channel.done("removing the CPU limit", Request::ContinueAll, &[]).await?;
         }
         drop(paused);
         if let Some(share) = share {
@@ -111,14 +109,17 @@ impl Limits for LocalLimits {
     }
 
     async fn usage(&self) -> Result<Usage, Error> {
-        match self.channel.done("asking what is used", Request::Usage, &[]).await? {
+        match self.channel.done("reading resource usage", Request::Usage, &[]).await? {
             Answer::Used { ticks, memory, limit } => Ok(Usage {
                 cpu_seconds: ticks as f64 / ticks_per_second(),
                 memory_bytes: memory,
                 memory_limit_bytes: limit,
                 cpu_share: self.share(),
             }),
-            other => Err(Error::Broken(format!("{} answered what it uses with {other:?}", self.name))),
+            other => Err(Error::Broken(format!(
+                "unexpected reply from {} to a usage request: {other:?}",
+                self.name
+            ))),
         }
     }
 }

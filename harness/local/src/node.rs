@@ -1,4 +1,4 @@
-//! A node as the harness holds it: what it was asked to run, and what became of it.
+//! The harness's handle to a local node. Tracks its processes and their exits.
 
 use std::collections::{BTreeMap, HashMap};
 use std::fs::OpenOptions;
@@ -21,7 +21,7 @@ use squall_cluster::{
 };
 use tokio::sync::{broadcast, watch};
 
-use crate::channel::{Channel, Happening, Observer};
+use crate::channel::{Channel, NodeEvent, Observer};
 use crate::clock::ClockPage;
 use crate::faultfs::{FaultFs, Options, Owner};
 use crate::limits::LocalLimits;
@@ -29,7 +29,7 @@ use crate::output;
 use crate::protocol::{Answer, Request, Spawn};
 use crate::sys;
 
-/// Ends of programs that a slow listener may lag behind.
+/// How many exit events a slow receiver may lag behind.
 const EXITS: usize = 1024;
 /// How long a pause may take to show on every process.
 const PAUSE_LIMIT: Duration = Duration::from_secs(5);
@@ -46,7 +46,7 @@ pub(crate) struct LocalNode {
     data: PathBuf,
     logs: PathBuf,
     channel: Arc<Channel>,
-    book: Arc<Book>,
+    book: Arc<ProcessTable>,
     clock: Option<Arc<ClockPage>>,
     disk: OnceLock<Arc<FaultFs>>,
     limits: Arc<LocalLimits>,
@@ -54,7 +54,7 @@ pub(crate) struct LocalNode {
 
 /// What is known of a node's processes. The cluster's thread writes it, the node's methods read it.
 #[derive(Debug)]
-pub(crate) struct Book {
+pub(crate) struct ProcessTable {
     index: usize,
     state: Mutex<State>,
     exits: broadcast::Sender<ExitEvent>,
@@ -73,7 +73,7 @@ struct State {
 #[derive(Debug)]
 struct Process {
     name: String,
-    /// Whether it is one of the node's programs, and no passing command.
+    /// Whether it is one of the node's programs rather than a one-off command.
     listed: bool,
     /// Process id on the harness's machine, 0 until it is known.
     pid: u32,
@@ -81,9 +81,9 @@ struct Process {
     exit: watch::Sender<Option<Exit>>,
 }
 
-impl Book {
+impl ProcessTable {
     pub(crate) fn new(index: usize) -> Self {
-        Book { index, state: Mutex::default(), exits: broadcast::channel(EXITS).0 }
+        ProcessTable { index, state: Mutex::default(), exits: broadcast::channel(EXITS).0 }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -97,7 +97,7 @@ impl Book {
         if process.listed {
             let program = process.name.clone();
             let expected = process.expected;
-            // Nobody may be listening.
+            // There may be no receivers.
             self.exits.send(ExitEvent { node: self.index, program, exit, at, expected }).ok();
         } else {
             state.processes.remove(&token);
@@ -105,16 +105,16 @@ impl Book {
     }
 }
 
-impl Observer for Book {
-    fn observe(&self, what: Happening) {
+impl Observer for ProcessTable {
+    fn observe(&self, what: NodeEvent) {
         match what {
-            Happening::Hello { token, pid } => {
+            NodeEvent::Hello { token, pid } => {
                 if let Some(process) = self.state().processes.get_mut(&token) {
                     process.pid = pid;
                 }
             }
-            Happening::Exited { token, exit, at } => self.ended(token, exit, at),
-            Happening::Gone => {
+            NodeEvent::Exited { token, exit, at } => self.ended(token, exit, at),
+            NodeEvent::Gone => {
                 let running: Vec<u64> = {
                     let mut state = self.state();
                     state.processes.values_mut().for_each(|process| process.expected = true);
@@ -147,7 +147,7 @@ impl LocalNode {
         data: PathBuf,
         logs: PathBuf,
         channel: Arc<Channel>,
-        book: Arc<Book>,
+        book: Arc<ProcessTable>,
         clock: Option<Arc<ClockPage>>,
     ) -> Self {
         let limits = Arc::new(LocalLimits::new(name, Arc::clone(&channel)));
@@ -217,7 +217,7 @@ impl LocalNode {
     fn log(&self, program: &Program) -> Result<OwnedFd, Error> {
         if program.name.is_empty() || program.name.contains('/') {
             return Err(Error::Invalid(format!(
-                "{:?} cannot be a program's name: it names a file",
+                "invalid program name {:?}: it must be a plain file name",
                 program.name
             )));
         }
@@ -254,7 +254,10 @@ impl LocalNode {
         };
         match started.await {
             Ok(Answer::Started(_)) => Ok((token, ends)),
-            Ok(other) => Err(Error::Broken(format!("{} answered a start with {other:?}", self.name))),
+            Ok(other) => Err(Error::Broken(format!(
+                "unexpected reply from {} to a start request: {other:?}",
+                self.name
+            ))),
             Err(error) => {
                 let mut state = self.book.state();
                 state.processes.remove(&token);
@@ -278,7 +281,7 @@ impl LocalNode {
         let old = state.programs.get(&program.name).copied().filter(|_| listed);
         if let Some(old) = old {
             if state.processes.get(&old).is_some_and(Process::runs) {
-                return Err(Error::Invalid(format!("{} runs on {} already", program.name, self.name)));
+                return Err(Error::Invalid(format!("{} is already running on {}", program.name, self.name)));
             }
             state.processes.remove(&old);
         }
@@ -301,19 +304,22 @@ impl LocalNode {
     async fn count(&self) -> Result<(usize, usize), Error> {
         match self.channel.done("counting processes", Request::Count, &[]).await? {
             Answer::Counted { all, stopped } => Ok((all, stopped)),
-            other => Err(Error::Broken(format!("{} answered a count with {other:?}", self.name))),
+            other => Err(Error::Broken(format!(
+                "unexpected reply from {} to a count request: {other:?}",
+                self.name
+            ))),
         }
     }
 }
 
-/// A command that somebody waits for. When nobody does any more it is killed, with all that it started.
-struct Awaited {
+/// Kills a command and its process group if the caller stops waiting for it.
+struct KillOnDrop {
     channel: Arc<Channel>,
     token: u64,
     ends: watch::Receiver<Option<Exit>>,
 }
 
-impl Drop for Awaited {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         if self.ends.borrow().is_none()
             && let Ok(runtime) = tokio::runtime::Handle::try_current()
@@ -386,13 +392,13 @@ impl Node for LocalNode {
             running
         };
         self.channel.done("killing programs", Request::KillAll, &[]).await?;
-        self.limits.let_go().await;
+        self.limits.end_pause().await;
         self.book.state().paused = false;
         Ok(running)
     }
 
     async fn pause(&self) -> Result<(), Error> {
-        let _turn = self.limits.hold_still().await;
+        let _turn = self.limits.begin_pause().await;
         self.book.state().paused = true;
         self.channel.done("pausing", Request::StopAll, &[]).await?;
         let start = Instant::now();
@@ -412,7 +418,7 @@ impl Node for LocalNode {
     }
 
     async fn resume(&self) -> Result<(), Error> {
-        self.limits.let_go().await;
+        self.limits.end_pause().await;
         self.channel.done("resuming", Request::ContinueAll, &[]).await?;
         self.book.state().paused = false;
         Ok(())
@@ -468,7 +474,7 @@ impl Node for LocalNode {
         let (stderr, to_stderr) = output::pipe().map_err(failed)?;
         let (token, mut ends) = self.launch(program, false, None, to_stdout, to_stderr).await?;
         let (stdout, stderr) = (output::collect(stdout), output::collect(stderr));
-        let awaited = Awaited { channel: Arc::clone(&self.channel), token, ends: ends.clone() };
+        let awaited = KillOnDrop { channel: Arc::clone(&self.channel), token, ends: ends.clone() };
         let exit = tokio::time::timeout(limit, ended(&mut ends)).await;
         drop(awaited);
         let (stdout, stderr) = (stdout.finish().await, stderr.finish().await);
@@ -476,7 +482,7 @@ impl Node for LocalNode {
             Ok(Some(exit)) => Ok(Output { exit, stdout, stderr }),
             Ok(None) => Err(Error::Broken(format!("{} is gone", self.name))),
             Err(_) => Err(Error::Timeout(format!(
-                "{} on {} did not end in {limit:?}; it said: {}",
+                "{} on {} timed out after {limit:?}; output: {}",
                 program.name,
                 self.name,
                 String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr }).trim()
@@ -494,7 +500,10 @@ impl Node for LocalNode {
                 .map(|(name, _)| name.clone())
         };
         if let Some(program) = running {
-            return Err(Error::Invalid(format!("{program} runs on {}: its data cannot be wiped", self.name)));
+            return Err(Error::Invalid(format!(
+                "cannot wipe the data of {} while {program} is running",
+                self.name
+            )));
         }
         let data = self.data.clone();
         let wiped = tokio::task::spawn_blocking(move || empty_folder(&data)).await;

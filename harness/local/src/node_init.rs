@@ -46,7 +46,7 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
 }
 
 fn set_up(plan: &Plan, node: &NodePlan) -> Result<(OwnedFd, SignalFd, View), Failed> {
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("tying the node to its cluster"))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("setting the node's parent-death signal"))?;
     prctl::set_name(c"squall-node").ok();
     nix::unistd::sethostname(&node.name).map_err(Failed::at("setting its host name"))?;
     let view = view::enter(plan, node)?;
@@ -61,7 +61,7 @@ fn set_up(plan: &Plan, node: &NodePlan) -> Result<(OwnedFd, SignalFd, View), Fai
 struct Init<'a> {
     harness: BorrowedFd<'a>,
     children: SignalFd,
-    /// Programs that run: process id inside → the harness's name for it.
+    /// The tokens of running programs, by their pid inside the node.
     programs: HashMap<i32, u64>,
     /// The limit on each process's memory, bytes.
     memory: Option<u64>,

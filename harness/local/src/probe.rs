@@ -9,7 +9,7 @@ use crate::remedies::{Facts, diagnose};
 use crate::wire::TUN_DEVICE;
 
 /// How processors are limited: needs nothing but nodes.
-const CPU: &str = "programs are stopped and continued in turn, for a share of each 20 ms";
+const CPU: &str = "programs are paused (SIGSTOP) for part of every 20 ms";
 /// How memory is limited: needs nothing but nodes.
 const MEMORY: &str = "each process gets a resource limit on its private writable memory (RLIMIT_DATA)";
 
@@ -144,7 +144,8 @@ impl LocalProvider {
         match std::fs::OpenOptions::new().read(true).write(true).open(TUN_DEVICE) {
             Ok(_) => "packets travel over TUN devices".into(),
             Err(error) => format!(
-                "packets travel over veth pairs and AF_PACKET: {TUN_DEVICE} cannot be opened ({error}); both serve"
+                "packets travel over veth pairs and AF_PACKET: {TUN_DEVICE} cannot be opened \
+                 ({error}); either method works"
             ),
         }
     }

@@ -1,4 +1,4 @@
-//! The provider: from a wish to a running cluster, or an error that names the step and leaves nothing.
+//! Provisions a cluster from a spec. On failure it names the step and cleans up.
 
 use std::fmt::Write;
 use std::net::IpAddr;
@@ -17,11 +17,11 @@ use nix::unistd::pipe2;
 use squall_cluster::{Capability, Cluster, ClusterSpec, Endpoint, Error, Node, Probe, Provider};
 
 use crate::addressing::{MAX_CLIENTS, MAX_NODES, Map};
-use crate::channel::{self, Channel, Heard, Observer};
+use crate::channel::{self, Channel, ObservedChannel, Observer};
 use crate::clock::ClockPage;
 use crate::fabric::Fabric;
 use crate::links::{LocalLinks, Table};
-use crate::node::{Book, LocalNode};
+use crate::node::{LocalNode, ProcessTable};
 use crate::pcap::Capture;
 use crate::protocol::{self, Failed, FromNode, NodePlan, Plan, Wire};
 use crate::sockets::LocalNet;
@@ -31,8 +31,8 @@ use crate::{keeper, probe, sys, wire};
 
 /// How long a cluster may take to come up before that counts as a failure.
 const LIMIT: Duration = Duration::from_secs(30);
-/// How long the word that explains a node's end may come after that end, milliseconds.
-const LAST_WORD: u16 = 2000;
+/// How long to wait for an error message after a node has exited, in milliseconds.
+const ERROR_WAIT_MS: u16 = 2000;
 /// Largest IP packet on every interface, as on Ethernet.
 const MTU: u32 = 1500;
 
@@ -135,14 +135,15 @@ impl Provider for LocalProvider {
     }
 }
 
-/// The cluster, its nodes once more as what they are, and how these see the machine's files.
+/// The cluster, its nodes as their concrete type, and their view of the machine's files.
 type Made = (Cluster, Vec<Arc<LocalNode>>, View);
 
 fn check(spec: &ClusterSpec) -> Result<(), Error> {
     if spec.nodes == 0 || spec.nodes > MAX_NODES || spec.clients > MAX_CLIENTS {
         let (nodes, clients) = (spec.nodes, spec.clients);
         return Err(Error::Invalid(format!(
-            "a local cluster has 1 to {MAX_NODES} nodes and at most {MAX_CLIENTS} clients, not {nodes} and {clients}"
+            "a local cluster must have 1 to {MAX_NODES} nodes and at most {MAX_CLIENTS} clients, not \
+             {nodes} and {clients}"
         )));
     }
     Ok(())
@@ -160,19 +161,19 @@ fn provision(spec: &ClusterSpec, wires: &[Wire], overlays: bool, folders: &Folde
             Ok(raised) => return assemble(spec, map, plan, raised, folders),
             Err(error) => {
                 view::tidy_all(&folders.own());
-                // The first kind's failure explains most: the others are only what is left.
+                // Report the first kind's error; the others are only fallbacks.
                 first.get_or_insert(error);
             }
         }
     }
-    Err(first.unwrap_or_else(|| Error::Broken("there is no kind of wire to try".into())))
+    Err(first.unwrap_or_else(|| Error::Broken("no network device type to try".into())))
 }
 
 /// Where each node keeps its things, the clients' host last.
 struct Folders {
     root: PathBuf,
     names: Vec<String>,
-    /// Whether they are there: otherwise nodes have them in memory.
+    /// Whether the folders exist on disk. Otherwise nodes keep them in memory.
     made: bool,
 }
 
@@ -234,7 +235,7 @@ fn own_networks(map: Map) -> Vec<(IpAddr, u8)> {
     v4.chain([(map.client_network6().into(), 112)]).collect()
 }
 
-/// A cluster whose nodes are up: our ends of what connects us.
+/// The harness's descriptors for a cluster whose nodes are up.
 struct Raised {
     cluster: OwnedFd,
     gone: OwnedFd,
@@ -287,7 +288,10 @@ fn await_nodes(plan: &Plan, cluster: &OwnedFd, sockets: &[OwnedFd]) -> Result<(V
                 .filter(|(_, wire)| wire.is_none())
                 .map(|(n, _)| &*n.name)
                 .collect();
-            return Err(Error::Timeout(format!("not up after {LIMIT:?}: {}", missing.join(", "))));
+            return Err(Error::Timeout(format!(
+                "nodes did not start within {LIMIT:?}: {}",
+                missing.join(", ")
+            )));
         };
         // Nodes first: what they say explains why the cluster's init ended.
         let waiting: Vec<usize> = (0..sockets.len()).filter(|node| wires[*node].is_none()).collect();
@@ -301,25 +305,31 @@ fn await_nodes(plan: &Plan, cluster: &OwnedFd, sockets: &[OwnedFd]) -> Result<(V
         }
         for (node, fd) in waiting.iter().zip(&fds) {
             if fd.any() == Some(true) {
-                let heard = hear_node(&plan.nodes[*node].name, sockets[*node].as_fd(), cluster.as_fd())?;
+                let heard = receive_ready(&plan.nodes[*node].name, sockets[*node].as_fd(), cluster.as_fd())?;
                 wires[*node] = Some(heard.0);
                 view = heard.1;
             }
         }
         if fds.last().and_then(PollFd::any) == Some(true) {
-            return Err(hear_cluster(cluster.as_fd()));
+            return Err(receive_cluster_error(cluster.as_fd()));
         }
     }
     Ok((wires.into_iter().flatten().collect(), view))
 }
 
-/// A node's first word: its wire, and what it sees. Where it ended without one, its cluster's init may say why.
-fn hear_node(name: &str, socket: BorrowedFd<'_>, cluster: BorrowedFd<'_>) -> Result<(OwnedFd, View), Error> {
-    let message = sys::receive(socket).map_err(|error| Error::io(format!("hearing {name}"), error.into()))?;
+/// Reads a node's first message, with its wire and view. If the node exited instead, the cluster's init may report
+/// why.
+fn receive_ready(
+    name: &str,
+    socket: BorrowedFd<'_>,
+    cluster: BorrowedFd<'_>,
+) -> Result<(OwnedFd, View), Error> {
+    let message =
+        sys::receive(socket).map_err(|error| Error::io(format!("receiving from {name}"), error.into()))?;
     let Some(message) = message else {
         let mut last = [PollFd::new(cluster, PollFlags::POLLIN)];
-        return match poll(&mut last, LAST_WORD) {
-            Ok(1..) => Err(hear_cluster(cluster)),
+        return match poll(&mut last, ERROR_WAIT_MS) {
+            Ok(1..) => Err(receive_cluster_error(cluster)),
             _ => Err(Error::Broken(format!("{name} ended before it was up"))),
         };
     };
@@ -327,19 +337,19 @@ fn hear_node(name: &str, socket: BorrowedFd<'_>, cluster: BorrowedFd<'_>) -> Res
     match (said, message.fds.into_iter().next()) {
         (Ok(FromNode::Ready { view }), Some(wire)) => Ok((wire, view)),
         (Ok(FromNode::Failed(failed)), _) => Err(probe::explain(&format!("{name} did not come up"), &failed)),
-        _ => Err(Error::Broken(format!("{name} said something unexpected"))),
+        _ => Err(Error::Broken(format!("unexpected message from {name}"))),
     }
 }
 
-/// The last word of a cluster's init, or of the keeper in its place.
-fn hear_cluster(socket: BorrowedFd<'_>) -> Error {
+/// Reads the error sent by a cluster's init or by the keeper.
+fn receive_cluster_error(socket: BorrowedFd<'_>) -> Error {
     match sys::receive(socket) {
         Ok(Some(message)) => match protocol::decode::<Failed>(&message) {
             Ok(failed) => probe::explain("the cluster did not come up", &failed),
-            Err(error) => Error::io("hearing the cluster's init", sys::io_error(error)),
+            Err(error) => Error::io("receiving from the cluster's init", sys::io_error(error)),
         },
         Ok(None) => Error::Broken("the cluster's init ended before its nodes were up".into()),
-        Err(error) => Error::io("hearing the cluster's init", sys::io_error(error)),
+        Err(error) => Error::io("receiving from the cluster's init", sys::io_error(error)),
     }
 }
 
@@ -366,14 +376,14 @@ fn assemble(
         move |error| Error::io(what, error)
     };
     let fabric = Fabric::start(Arc::clone(&table), plan.wire, raised.wires, captures)
-        .map_err(failed("starting the fabric"))?;
+        .map_err(failed("starting the network thread"))?;
     let mut locals: Vec<Arc<LocalNode>> = Vec::new();
-    let mut heard: Vec<Heard> = Vec::new();
+    let mut heard: Vec<ObservedChannel> = Vec::new();
     // Only where it is asked for: a program with a clock of its own has a supervisor beside it.
     let skewed = spec.needs.contains(&Capability::Clock);
     for (index, (node, socket)) in plan.nodes.iter().zip(raised.sockets).enumerate() {
         let channel = Arc::new(Channel::new(&node.name, socket)?);
-        let book = Arc::new(Book::new(index));
+        let book = Arc::new(ProcessTable::new(index));
         heard.push((Arc::clone(&channel), Arc::clone(&book) as Arc<dyn Observer>));
         let (data, logs) = (node.data.clone(), folders.logs(&node.name));
         let clock = skewed.then(ClockPage::new).transpose().map_err(failed("making a node's clock"))?;

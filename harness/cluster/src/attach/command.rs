@@ -1,4 +1,4 @@
-//! Commands of a file, run by `sh` on this machine, bounded in time and in what they may print.
+//! Runs the commands of a cluster file with `sh` on this machine, with a timeout and a limit on captured output.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -14,21 +14,21 @@ use tokio::task::JoinHandle;
 use super::template::{Values, render};
 use crate::{Error, Exit, shell_word};
 
-/// Nobody reads more of what a command printed.
-const SAID_BYTES_MAX: usize = 64 << 10;
-/// How long what a command printed may take to arrive once it has ended.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+/// Output beyond this size is discarded.
+const MAX_OUTPUT_BYTES: usize = 64 << 10;
+/// How long to wait for remaining output after a command has exited.
+const DRAIN_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// How commands are run.
 #[derive(Clone, Debug)]
 pub struct Commands {
-    /// Where: the folder of the file.
+    /// The working directory: the folder of the cluster file.
     pub dir: PathBuf,
-    /// For how long at most.
+    /// The timeout of each command.
     pub limit: Duration,
 }
 
-/// What a command said.
+/// A command's exit status and output.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Said {
     /// How it ended.
@@ -43,7 +43,7 @@ impl Said {
         self.exit == Exit::Code(0)
     }
 
-    /// Its end and the beginning of what it printed, on one line.
+    /// The exit status and the start of the output, on one line.
     pub fn short(&self) -> String {
         const CHARS_MAX: usize = 200;
         let text = self.printed.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -55,11 +55,11 @@ impl Said {
     }
 }
 
-/// Everything that a command started, ended when it is given up.
+/// A command's process group, which is killed on drop.
 pub(super) struct Group(pub Option<u32>);
 
 impl Group {
-    /// Leaves it alone from now on.
+    /// Lets the group keep running.
     pub(super) fn spare(mut self) {
         self.0 = None;
     }
@@ -67,7 +67,7 @@ impl Group {
 
 impl Drop for Group {
     fn drop(&mut self) {
-        // Gone already is what was wanted.
+        // The group may have exited already.
         if let Some(pid) = self.0.and_then(|pid| i32::try_from(pid).ok()) {
             let _ = killpg(Pid::from_raw(pid), Signal::SIGKILL);
         }
@@ -92,14 +92,14 @@ impl Commands {
     pub async fn run(&self, what: &str, command: &str, values: &Values) -> Result<Said, Error> {
         let mut shell = self.shell(command, values);
         let child = shell.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
-        let mut child = child.map_err(|e| Error::io(format!("starting the command of {what}"), e))?;
+        let mut child = child.map_err(|e| Error::io(format!("starting the command for {what}"), e))?;
         let group = Group(child.id());
         let (out, err) = (Drained::start(child.stdout.take()), Drained::start(child.stderr.take()));
         let ended = tokio::time::timeout(self.limit, child.wait()).await;
         let status = ended.map_err(|_| {
-            Error::Timeout(format!("the command of {what} did not end within {} s", self.limit.as_secs_f64()))
+            Error::Timeout(format!("the command for {what} timed out after {} s", self.limit.as_secs_f64()))
         })?;
-        let status = status.map_err(|e| Error::io(format!("waiting for the command of {what}"), e))?;
+        let status = status.map_err(|e| Error::io(format!("waiting for the command for {what}"), e))?;
         // What it left in the background lives on, as it would in a shell.
         group.spare();
         let mut printed = out.take().await;
@@ -112,12 +112,12 @@ impl Commands {
         format!("(cd {} && {})", shell_word(&self.dir.to_string_lossy()), render(command, values))
     }
 
-    /// Runs a command that is to end well.
+    /// Runs a command and fails unless its exit code is 0.
     pub async fn must(&self, what: &str, command: &str, values: &Values) -> Result<Said, Error> {
         let said = self.run(what, command, values).await?;
         match said.is_yes() {
             true => Ok(said),
-            false => Err(Error::Broken(format!("the command of {what} ended with {}", said.short()))),
+            false => Err(Error::Broken(format!("the command for {what} failed with {}", said.short()))),
         }
     }
 }
@@ -141,19 +141,19 @@ impl Drained {
         let task = tokio::spawn(async move {
             let Some(mut from) = from else { return };
             let mut piece = vec![0; 8 << 10];
-            // What cannot be read was not said.
+            // A read error counts as the end of the output.
             while let Ok(read @ 1..) = from.read(&mut piece).await {
                 let mut kept = into.lock().unwrap_or_else(PoisonError::into_inner);
-                let room = SAID_BYTES_MAX.saturating_sub(kept.len());
+                let room = MAX_OUTPUT_BYTES.saturating_sub(kept.len());
                 kept.extend_from_slice(&piece[..read.min(room)]);
             }
         });
         Drained { kept, task }
     }
 
-    /// What was kept, once all is read or nobody should wait longer.
+    /// Returns the captured output at end-of-file, or after a short timeout.
     async fn take(mut self) -> String {
-        let _ = tokio::time::timeout(LAST_WORDS, &mut self.task).await;
+        let _ = tokio::time::timeout(DRAIN_TIMEOUT, &mut self.task).await;
         let kept = std::mem::take(&mut *self.kept.lock().unwrap_or_else(PoisonError::into_inner));
         String::from_utf8_lossy(&kept).into_owned()
     }
@@ -174,7 +174,7 @@ mod tests {
         let said = all.run("a test", "echo out {node}; echo err >&2; exit 3", &values).await.unwrap();
         assert_eq!(said, Said { exit: Exit::Code(3), printed: "out n 1\nerr\n".into() });
         let refused = all.must("a test", "echo no; exit 3", &values).await.unwrap_err();
-        assert_eq!(refused.to_string(), "the command of a test ended with exit code 3: no");
+        assert_eq!(refused.to_string(), "the command for a test failed with exit code 3: no");
     }
 
     #[tokio::test]
@@ -190,7 +190,7 @@ mod tests {
         let all = commands(Duration::from_secs(20));
         let said = all.run("a test", "head -c 3000000 /dev/zero | tr '\\0' x", &Values::new()).await.unwrap();
         assert!(said.is_yes());
-        assert_eq!(said.printed.len(), SAID_BYTES_MAX);
+        assert_eq!(said.printed.len(), MAX_OUTPUT_BYTES);
     }
 
     #[tokio::test]
@@ -199,7 +199,7 @@ mod tests {
         let pid = folder.path().join("pid");
         let text = format!("sleep 600 & echo $! > {}; wait", pid.display());
         let failed = commands(Duration::from_millis(500)).run("a test", &text, &Values::new()).await;
-        assert_eq!(failed.unwrap_err().to_string(), "the command of a test did not end within 0.5 s");
+        assert_eq!(failed.unwrap_err().to_string(), "the command for a test timed out after 0.5 s");
         let pid: i32 = std::fs::read_to_string(pid).unwrap().trim().parse().unwrap();
         let gone = || {
             // An orphan that nobody has reaped yet is gone, too.

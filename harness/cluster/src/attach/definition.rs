@@ -1,4 +1,4 @@
-//! What a person says of a running cluster, and what can be wrong about it.
+//! The cluster file and its validation.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -16,13 +16,13 @@ use crate::Error;
 pub struct AttachFile {
     /// Its nodes, in order.
     pub nodes: Vec<NodeOf>,
-    /// What runs there, as the report is to say it.
+    /// The system's version, for the report.
     #[serde(default)]
     pub version: Option<String>,
     /// Empties it before each run.
     #[serde(default)]
     pub reset: Option<String>,
-    /// Its owner sees to it that it is empty when a run begins: good for one run.
+    /// The user guarantees that the cluster is empty. This allows a single run.
     #[serde(default)]
     pub starts_empty: bool,
     /// Undoes whatever a fault may have left, before and after each run.
@@ -37,7 +37,7 @@ pub struct AttachFile {
     /// Logs of each node, by name.
     #[serde(default)]
     pub logs: BTreeMap<String, LogOf>,
-    /// Faults by name, in place of those of this name that squall injects itself elsewhere.
+    /// Faults by name. Each replaces the built-in fault of the same name.
     #[serde(default)]
     pub faults: BTreeMap<String, FaultOf>,
     /// How long a command may take.
@@ -58,9 +58,9 @@ fn limit() -> u64 {
 pub struct NodeOf {
     /// Its name.
     pub name: String,
-    /// Its address: a number, or a name that is looked up when a run begins.
+    /// An IP address, or a host name that is resolved when a run begins.
     pub address: String,
-    /// Where a port of it is found instead, as `address:port` or a port of the same address: behind a forwarding.
+    /// Forwarded ports: maps a port to `address:port`, or to another port on the same address.
     #[serde(default)]
     pub ports: BTreeMap<u16, String>,
 }
@@ -75,13 +75,13 @@ pub struct ProgramsOf {
     pub stop: Option<String>,
     /// Starts them again.
     pub start: Option<String>,
-    /// Ends with 0 while they run: proves a kill and a start.
+    /// Exits with 0 while they run: proves a kill and a start.
     pub running: Option<String>,
-    /// Stops them where they are.
+    /// Pauses them.
     pub pause: Option<String>,
-    /// Lets them go on.
+    /// Resumes them.
     pub resume: Option<String>,
-    /// Ends with 0 while they are stopped: proves a pause.
+    /// Exits with 0 while they are paused: proves a pause.
     pub paused: Option<String>,
 }
 
@@ -89,14 +89,14 @@ pub struct ProgramsOf {
 #[derive(Clone, Debug, Default, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct LogOf {
-    /// Prints it as it is written, from now on. One that ends is started again until the run ends.
+    /// Streams the log. If the command exits, it is restarted until the run ends.
     pub follow: Option<String>,
     /// Prints it once, at the end of the run, which began `{seconds}` ago.
     pub fetch: Option<String>,
 }
 
-/// A fault by commands. One that speaks of a single node (`{node}`, `{address}`, `{index}`) is run once for each
-/// victim, any other once for all.
+/// A fault defined by commands. A command with `{node}`, `{address}` or `{index}` runs once per affected node; any
+/// other runs once.
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct FaultOf {
@@ -105,10 +105,11 @@ pub struct FaultOf {
     /// Ends it. A fault without one is told how long it lasts, by `{seconds}`, and ends by itself.
     #[serde(default)]
     pub end: Option<String>,
-    /// Ends with 0 if the fault is on; what it prints is the evidence. Without one nothing is proven.
+    /// Exits with 0 if the fault is active; its output is the evidence. Without this command the fault is not
+    /// proven.
     #[serde(default)]
     pub prove: Option<String>,
-    /// Whom it may be aimed at, if not everybody: `one`, `minority`, `majority`, `leader`, `all`.
+    /// Restricts the fault's targets: `one`, `minority`, `majority`, `leader`, `all`.
     #[serde(default)]
     pub targets: Vec<String>,
 }
@@ -148,7 +149,7 @@ impl AttachFile {
 
     /// What is wrong with it, if anything.
     fn wrong(&self) -> Option<String> {
-        self.wrong_nodes().or_else(|| self.wrong_commands()).or_else(|| self.wrong_words())
+        self.wrong_nodes().or_else(|| self.wrong_commands()).or_else(|| self.unknown_placeholder())
     }
 
     fn wrong_nodes(&self) -> Option<String> {
@@ -156,14 +157,15 @@ impl AttachFile {
             return Some("`nodes` is empty".into());
         }
         if self.limit_seconds == 0 {
-            return Some("`limit_seconds` is 0: no command could end in time".into());
+            return Some("`limit_seconds` must be at least 1, not 0".into());
         }
         let (mut names, mut addresses) = (BTreeSet::new(), BTreeSet::new());
         for NodeOf { name, address, ports } in &self.nodes {
             let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
             if name.is_empty() || !name.chars().all(fits) || name.starts_with(['.', '-']) {
                 return Some(format!(
-                    "`{name}` cannot name a node: letters, digits, `-`, `_` and `.`, not beginning with `.` or `-`"
+                    "invalid node name `{name}`: use letters, digits, `-`, `_` and `.`, and do not \
+                     start with `.` or `-`"
                 ));
             }
             if !names.insert(name) {
@@ -171,13 +173,13 @@ impl AttachFile {
             }
             if !addresses.insert(address) {
                 return Some(format!(
-                    "two nodes have the address {address}, by which clients tell them apart: where one is reached by \
-                     other ports, give each an address of its own, such as 127.0.0.2, and say under `ports` where \
-                     its ports are found"
+                    "two nodes have the address {address}, but clients identify nodes by address: \
+                     give each node its own, such as 127.0.0.2, and map its ports to the real ones \
+                     under `ports`"
                 ));
             }
             if let Some((_, to)) = ports.iter().find(|(_, to)| endpoint(to, address).is_none()) {
-                return Some(format!("`{to}` of {name} is no port and no `address:port`"));
+                return Some(format!("invalid port `{to}` for {name}: expected a port or `address:port`"));
             }
         }
         None
@@ -196,7 +198,8 @@ impl AttachFile {
         for (given, command, needed, by) in pairs {
             if command.is_some() && by.is_none() {
                 return Some(format!(
-                    "`programs` has `{given}` but not `{needed}`, without which it could not be undone and proven"
+                    "`programs` has `{given}` but not `{needed}`, which is needed to undo or prove \
+                     the fault"
                 ));
             }
         }
@@ -210,24 +213,26 @@ impl AttachFile {
         for (name, fault) in &self.faults {
             let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
             if name.is_empty() || !name.chars().all(fits) || name == "none" {
-                return Some(format!("`{name}` cannot name a fault: small letters, digits and `-`"));
+                return Some(format!(
+                    "invalid fault name `{name}`: use lowercase letters, digits and `-`; `none` is reserved"
+                ));
             }
             if fault.end.is_none() && !placeholders(&fault.begin).contains(&"seconds") {
                 return Some(format!(
-                    "the fault `{name}` has no `end`, and its `begin` does not say for how long (`{{seconds}}`): it \
-                     would never end"
+                    "the fault `{name}` would never end: add an `end` command, or use `{{seconds}}` \
+                     in `begin`"
                 ));
             }
             const KINDS: [&str; 5] = ["one", "minority", "majority", "leader", "all"];
             if let Some(other) = fault.targets.iter().find(|t| !KINDS.contains(&t.as_str())) {
-                return Some(format!("`{other}` is no target of a fault; they are {}", KINDS.join(", ")));
+                return Some(format!("unknown fault target `{other}`; expected one of {}", KINDS.join(", ")));
             }
         }
         None
     }
 
-    /// A placeholder that means nothing where it stands.
-    fn wrong_words(&self) -> Option<String> {
+    /// Finds a placeholder that is not available in its command.
+    fn unknown_placeholder(&self) -> Option<String> {
         let node: Vec<&str> = [&OF_NODE[..], &EVERYWHERE].concat();
         let p = &self.programs;
         let programs = [&p.kill, &p.stop, &p.start, &p.running, &p.pause, &p.resume, &p.paused];
@@ -244,14 +249,14 @@ impl AttachFile {
         for (text, known) in programs.chain(whole).chain(run).chain(follow).chain(fetch).chain(faults) {
             if let Some(word) = missing(text, &known) {
                 return Some(format!(
-                    "`{{{word}}}` in `{text}` is no placeholder here; those are {} (a word in braces that is meant as \
-                     it stands is written `{{{{{word}}}}}`)",
+                    "unknown placeholder `{{{word}}}` in `{text}`; available here: {} (for literal \
+                     braces, write `{{{{{word}}}}}`)",
                     known.iter().map(|k| format!("{{{k}}}")).collect::<Vec<_>>().join(", ")
                 ));
             }
         }
         if self.run.as_ref().is_some_and(|run| !placeholders(run).contains(&"command")) {
-            return Some("`run` does not say where the command goes (`{command}`)".into());
+            return Some("`run` must contain the placeholder `{command}`".into());
         }
         None
     }
@@ -264,7 +269,7 @@ impl FaultOf {
     }
 }
 
-/// A port's place: address and port.
+/// Parses a forwarded port into host and port.
 pub(super) fn endpoint(to: &str, address: &str) -> Option<(String, u16)> {
     if let Ok(port) = to.parse() {
         return Some((address.to_owned(), port));
@@ -303,21 +308,21 @@ mod tests {
     fn what_makes_no_sense_is_refused_by_name() {
         let cases = [
             ("nodes: []\n", "`nodes` is empty"),
-            ("nodes: [{name: a b, address: x}]\n", "`a b` cannot name a node"),
+            ("nodes: [{name: a b, address: x}]\n", "invalid node name `a b`"),
             ("nodes: [{name: a, address: x}, {name: a, address: y}]\n", "two nodes are named `a`"),
             ("nodes: [{name: a, address: x}, {name: b, address: x}]\n", "two nodes have the address x"),
-            ("nodes: [{name: a, address: x, ports: {1: y}}]\n", "`y` of a is no port"),
+            ("nodes: [{name: a, address: x, ports: {1: y}}]\n", "invalid port `y` for a"),
             ("programs: {kill: k}\n", "`programs` has `kill` but not `start`"),
             ("programs: {pause: k, resume: r}\n", "`programs` has `pause` but not `paused`"),
             ("logs: {a: {}}\n", "either `follow` or `fetch`"),
             ("logs: {../a: {fetch: x}}\n", "a plain name"),
-            ("faults: {f: {begin: b}}\n", "it would never end"),
-            ("faults: {f: {begin: b, end: e, targets: [some]}}\n", "`some` is no target of a fault"),
-            ("faults: {f: {begin: 'b {nod}', end: e}}\n", "`{nod}` in `b {nod}` is no placeholder here"),
-            ("faults: {none: {begin: b, end: e}}\n", "`none` cannot name a fault"),
-            ("heal: 'x {node}'\n", "`{node}` in `x {node}` is no placeholder here"),
-            ("run: ssh {node}\n", "does not say where the command goes"),
-            ("limit_seconds: 0\n", "`limit_seconds` is 0"),
+            ("faults: {f: {begin: b}}\n", "would never end: add an `end`"),
+            ("faults: {f: {begin: b, end: e, targets: [some]}}\n", "unknown fault target `some`"),
+            ("faults: {f: {begin: 'b {nod}', end: e}}\n", "unknown placeholder `{nod}` in `b {nod}`"),
+            ("faults: {none: {begin: b, end: e}}\n", "invalid fault name `none`"),
+            ("heal: 'x {node}'\n", "unknown placeholder `{node}` in `x {node}`"),
+            ("run: ssh {node}\n", "must contain the placeholder `{command}`"),
+            ("limit_seconds: 0\n", "`limit_seconds` must be at least 1"),
             ("fault: {}\n", "fault"),
         ];
         for (text, why) in cases {

@@ -8,11 +8,11 @@
 //!
 //! Deliberately absent: knowledge of any orchestrator. Whoever can write a command line can be attached.
 
+pub(crate) mod client_host;
 mod command;
 mod definition;
 #[cfg(test)]
 mod example;
-pub(crate) mod here;
 mod node;
 mod provider;
 mod template;

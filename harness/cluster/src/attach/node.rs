@@ -20,11 +20,11 @@ use super::definition::{AttachFile, LogOf};
 use super::template::{COMMAND, Values};
 use crate::{Error, Exit, ExitEvent, Node, Output, Program, ProgramState};
 
-/// How long programs may take to be gone, or to be there, once a command said that it did so.
+/// How long programs may take to exit or start after the command has returned.
 const EFFECT_LIMIT: Duration = Duration::from_secs(10);
-const ASK_EVERY: Duration = Duration::from_millis(50);
-/// How long a log that is followed rests before its command, having ended, is started again.
-const FOLLOW_AGAIN: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The delay before a `follow` command that exited is restarted.
+const FOLLOW_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// A node of a running cluster.
 #[derive(Debug)]
@@ -84,14 +84,14 @@ impl AttachedNode {
         format!("`{command}` on {}", self.name)
     }
 
-    /// A command that the file must have for what is wanted.
+    /// Returns a required command, or an error if the cluster file lacks it.
     fn needed<'a>(&self, name: &str, command: &'a Option<String>) -> Result<&'a str, Error> {
         command.as_deref().ok_or_else(|| {
             Error::Unavailable(format!("the cluster file has no command `{name}` under `programs`"))
         })
     }
 
-    /// Asks a proving command until it says so; whether it did in time.
+    /// Polls a proving command until its result is `wanted`. Returns `false` on timeout.
     async fn becomes(&self, name: &str, command: &str, wanted: bool) -> Result<bool, Error> {
         let begun = Instant::now();
         loop {
@@ -102,12 +102,12 @@ impl AttachedNode {
             if begun.elapsed() > EFFECT_LIMIT {
                 return Ok(false);
             }
-            tokio::time::sleep(ASK_EVERY).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// Ends the programs by a command, and sees that they are gone.
-    async fn put_down(&self, name: &str, command: &Option<String>, exit: Exit) -> Result<usize, Error> {
+    /// Runs the `kill` or `stop` command and waits until the programs are gone.
+    async fn terminate(&self, name: &str, command: &Option<String>, exit: Exit) -> Result<usize, Error> {
         let command = self.needed(name, command)?;
         let running = self.needed("running", &self.file.programs.running)?;
         let _turn = self.turn.lock().await;
@@ -118,12 +118,13 @@ impl AttachedNode {
         if !self.becomes("running", running, false).await? {
             let (name, seconds) = (&self.name, EFFECT_LIMIT.as_secs());
             return Err(Error::Broken(format!(
-                "programs of {name} still run {seconds} s after they were ended, as `running` says"
+                "the `running` command reports that programs on {name} are still running {seconds} s \
+                 after they were stopped"
             )));
         }
         *self.state() = State { ended: Some(exit), paused: false };
         let (node, program) = (self.index, "programs".to_owned());
-        // Nobody may listen any more.
+        // There may be no receivers left.
         let _ = self.exits.send(ExitEvent { node, program, exit, at: Instant::now(), expected: true });
         Ok(1)
     }
@@ -148,7 +149,7 @@ impl AttachedNode {
                         let _ = child.wait().await;
                         drop(group);
                     }
-                    tokio::time::sleep(FOLLOW_AGAIN).await;
+                    tokio::time::sleep(FOLLOW_RETRY_DELAY).await;
                 }
             });
         }
@@ -167,9 +168,11 @@ impl AttachedNode {
         let ended = tokio::time::timeout(self.commands.limit, child.wait()).await;
         match ended {
             Ok(Ok(status)) if status.success() => Ok(()),
-            Ok(Ok(status)) => Err(Error::Broken(format!("the log `{name}` of {}: {status}", self.name))),
+            Ok(Ok(status)) => {
+                Err(Error::Broken(format!("fetching the log `{name}` of {} failed: {status}", self.name)))
+            }
             Ok(Err(e)) => Err(failed(e)),
-            Err(_) => Err(Error::Timeout(format!("the log `{name}` of {} was not there in time", self.name))),
+            Err(_) => Err(Error::Timeout(format!("fetching the log `{name}` of {} timed out", self.name))),
         }
     }
 }
@@ -208,7 +211,8 @@ impl Node for AttachedNode {
         if !self.becomes("running", running, true).await? {
             let (name, seconds) = (&self.name, EFFECT_LIMIT.as_secs());
             return Err(Error::Broken(format!(
-                "programs of {name} do not run {seconds} s after they were started, as `running` says"
+                "the `running` command reports that programs on {name} are not running {seconds} s \
+                 after they were started"
             )));
         }
         self.state().ended = None;
@@ -216,7 +220,7 @@ impl Node for AttachedNode {
     }
 
     async fn kill(&self) -> Result<usize, Error> {
-        self.put_down("kill", &self.file.programs.kill, Exit::Signal(9)).await
+        self.terminate("kill", &self.file.programs.kill, Exit::Signal(9)).await
     }
 
     async fn pause(&self) -> Result<(), Error> {
@@ -232,7 +236,7 @@ impl Node for AttachedNode {
         }
         self.commands.must(&self.what("pause"), pause, &self.values()).await?;
         self.state().paused = true;
-        // Whether it came to pass is asked again for the evidence.
+        // The result is ignored because the fault checks again when it collects evidence.
         self.becomes("paused", paused, true).await.map(drop)
     }
 
@@ -248,7 +252,7 @@ impl Node for AttachedNode {
     }
 
     async fn stop(&self, _program: &str, _grace: Duration) -> Result<Exit, Error> {
-        self.put_down("stop", &self.file.programs.stop, Exit::Signal(15)).await?;
+        self.terminate("stop", &self.file.programs.stop, Exit::Signal(15)).await?;
         Ok(self.state().ended.unwrap_or(Exit::Signal(15)))
     }
 
@@ -268,8 +272,7 @@ impl Node for AttachedNode {
         let Some(run) = &self.file.run else {
             let (what, name) = (&program.name, &self.name);
             return Err(Error::Unavailable(format!(
-                "the {what} is a command on {name}, but the cluster file does not say how commands are run there \
-                 (`run`)"
+                "the {what} needs to run a command on {name}: add `run` to the cluster file"
             )));
         };
         let words: Vec<String> =
@@ -282,7 +285,7 @@ impl Node for AttachedNode {
     }
 
     async fn wipe(&self) -> Result<(), Error> {
-        Err(Error::Unavailable(format!("the data of {} is its owner's", self.name)))
+        Err(Error::Unavailable(format!("the provider `attach` cannot wipe the data of {}", self.name)))
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

@@ -9,9 +9,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tokio::net::TcpStream;
 
+use super::client_host::ClientHost;
 use super::command::Commands;
 use super::definition::{AttachFile, NodeOf, endpoint};
-use super::here::Here;
 use super::node::AttachedNode;
 use super::template::Values;
 use crate::{Capability, ClientNet, Cluster, ClusterSpec, Error, Found, Node, Probe, Provider, Teardown};
@@ -33,7 +33,7 @@ impl AttachProvider {
         AttachFile::load(path).map(AttachProvider::new)
     }
 
-    /// What its owner says of it.
+    /// The parsed cluster file.
     pub fn file(&self) -> &Arc<AttachFile> {
         &self.file
     }
@@ -57,7 +57,8 @@ impl Provider for AttachProvider {
         let lacking = [Links, LinkQuality, Clock, Disk, CpuLimit, MemoryLimit].map(|capability| Probe {
             capability,
             available: false,
-            finding: "on a running cluster faults are what its file has commands for".into(),
+            finding: "a running cluster supports only the faults that its cluster file has commands for"
+                .into(),
             remedies: vec!["describe it under `faults` of the cluster file: `begin`, `end`, `prove`".into()],
         });
         [there].into_iter().chain(lacking).collect()
@@ -67,8 +68,8 @@ impl Provider for AttachProvider {
         let only_once = match self.file.reset {
             Some(_) => None,
             None => Some(
-                "the cluster file has no `reset`: what a run leaves in the cluster would be there in the next, whose \
-                 reads would be judged as if it had never been written"
+                "the cluster file has no `reset`: a second run would read the data of the first and \
+                 report it as never written"
                     .to_owned(),
             ),
         };
@@ -82,7 +83,9 @@ impl Provider for AttachProvider {
             "stop" | "rolling-restart" => &[("stop", &p.stop)],
             "pause" => &[("pause", &p.pause)],
             "membership" | "upgrade" => {
-                return Some("it starts other programs on nodes, which are not squall's here".into());
+                return Some(
+                    "it starts new programs on the nodes, which the provider `attach` cannot do".into(),
+                );
             }
             _ => &[],
         };
@@ -100,9 +103,9 @@ impl Provider for AttachProvider {
         }
         if file.reset.is_none() && !file.starts_empty {
             return Err(Error::Invalid(
-                "the cluster file says neither how the cluster is emptied before a run (`reset`) nor that its owner \
-                 sees to that (`starts_empty: true`): reads of what somebody else left there would be taken for \
-                 anomalies"
+                "the cluster must be empty before a run, or reads of old data would be reported as \
+                 anomalies: add a `reset` command to the cluster file, or empty the cluster yourself \
+                 and set `starts_empty: true`"
                     .into(),
             ));
         }
@@ -127,13 +130,13 @@ impl Provider for AttachProvider {
             node.follow_logs()?;
             nodes.push(node as Arc<dyn Node>);
         }
-        let host = Arc::new(Here::new(nodes.len(), spec.dir.join("nodes").join("clients"))?);
+        let host = Arc::new(ClientHost::new(nodes.len(), spec.dir.join("nodes").join("clients"))?);
         Ok(Cluster {
             nodes,
             net: Arc::new(net),
             links: None,
             client_host: Some(host.clone()),
-            teardown: Box::new(Leaving { host, heal: file.heal.clone(), commands, values }),
+            teardown: Box::new(AttachTeardown { host, heal: file.heal.clone(), commands, values }),
         })
     }
 }
@@ -144,26 +147,29 @@ fn everywhere(file: &AttachFile) -> Values {
 
 async fn resolve(host: &str, port: u16) -> Result<SocketAddr, Error> {
     let found = tokio::net::lookup_host((host, port)).await;
-    let found =
-        found.map_err(|e| Error::Invalid(format!("the address {host} of the cluster file: {e}")))?.next();
-    found.ok_or_else(|| Error::Invalid(format!("the address {host} of the cluster file means no host")))
+    let found = found
+        .map_err(|e| Error::Invalid(format!("cannot resolve {host} from the cluster file: {e}")))?
+        .next();
+    found.ok_or_else(|| {
+        Error::Invalid(format!("cannot resolve {host} from the cluster file: no address found"))
+    })
 }
 
 async fn resolve_port(node: &NodeOf, to: &str) -> Result<SocketAddr, Error> {
-    // A file that was read has places only.
+    // Loading the file has already validated its ports.
     let (host, port) = endpoint(to, &node.address)
-        .ok_or_else(|| Error::Invalid(format!("`{to}` of {} is no port", node.name)))?;
+        .ok_or_else(|| Error::Invalid(format!("invalid port `{to}` for {}", node.name)))?;
     resolve(&host, port).await
 }
 
-/// How nodes are reached: directly, or where the file says that a port is found instead.
+/// Connects clients to nodes, directly or through the forwarded ports of the cluster file.
 #[derive(Clone, Debug, Default)]
 pub struct AttachNet {
     forwards: BTreeMap<SocketAddr, SocketAddr>,
 }
 
 impl AttachNet {
-    /// Has a port of a node be found elsewhere.
+    /// Redirects connections for `from` to `to`.
     pub fn forward(&mut self, from: SocketAddr, to: SocketAddr) {
         self.forwards.insert(from, to);
     }
@@ -178,17 +184,17 @@ impl ClientNet for AttachNet {
     }
 }
 
-/// Leaves the cluster as it was found: running, and without harm as far as its file knows how.
+/// Kills the client programs and runs `heal`. The cluster keeps running.
 #[derive(Debug)]
-struct Leaving {
-    host: Arc<Here>,
+struct AttachTeardown {
+    host: Arc<ClientHost>,
     heal: Option<String>,
     commands: Commands,
     values: Values,
 }
 
 #[async_trait]
-impl Teardown for Leaving {
+impl Teardown for AttachTeardown {
     async fn shut_down(self: Box<Self>) -> Result<(), Error> {
         let killed = self.host.kill().await;
         if let Some(heal) = &self.heal {

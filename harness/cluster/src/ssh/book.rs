@@ -1,4 +1,4 @@
-//! What a host was asked to run, and what became of it.
+//! Tracks the processes started on a host and their exits.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -10,7 +10,7 @@ use super::link::Observer;
 use super::wire::Ended;
 use crate::{Error, Exit, ExitEvent, ProgramState};
 
-/// Ends of programs that a slow listener may lag behind.
+/// How many exit events a slow receiver may lag behind.
 const EVENTS: usize = 256;
 
 /// The programs of a host, as far as the harness knows.
@@ -55,7 +55,7 @@ impl Book {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes a process that is about to start. Says its number, and where its end will be told.
+    /// Registers a process that is about to start. Returns its token and a receiver for its exit.
     pub fn enter(&self, name: &str, listed: bool) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
         let mut state = self.state();
         if state.paused {
@@ -64,7 +64,7 @@ impl Book {
         let old = state.programs.get(name).copied().filter(|_| listed);
         if let Some(old) = old {
             if state.processes.get(&old).is_some_and(Process::runs) {
-                return Err(Error::Invalid(format!("{name} runs on {} already", self.name)));
+                return Err(Error::Invalid(format!("{name} is already running on {}", self.name)));
             }
             state.processes.remove(&old);
         }
@@ -85,7 +85,7 @@ impl Book {
         state.programs.retain(|_, latest| *latest != token);
     }
 
-    /// Notes that every program is to end. Says where their ends will be told.
+    /// Marks all exits as expected. Returns receivers for the running programs' exits.
     pub fn end_all(&self) -> Vec<watch::Receiver<Option<Exit>>> {
         let mut state = self.state();
         state.paused = false;
@@ -99,7 +99,7 @@ impl Book {
         ends
     }
 
-    /// Notes that a program is to end. Says its number and where its end will be told.
+    /// Marks a program's exit as expected. Returns its token and a receiver for its exit.
     pub fn end(&self, program: &str) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
         let mut state = self.state();
         let token = state.programs.get(program).copied();
@@ -121,7 +121,7 @@ impl Book {
         match state.programs.get(program).and_then(|token| state.processes.get(token)) {
             None => ProgramState::Absent,
             Some(process) => match *process.exit.borrow() {
-                // Its number on another machine would mean nothing here.
+                // A remote pid is meaningless on this machine.
                 None => ProgramState::Running { pid: 0 },
                 Some(exit) => ProgramState::Exited(exit),
             },
@@ -157,7 +157,7 @@ impl Observer for Book {
                 at: Instant::now(),
                 expected: process.expected,
             };
-            // Nobody may be listening.
+            // There may be no receivers.
             let _ = self.exits.send(event);
         } else {
             state.processes.remove(&ended.token);

@@ -19,15 +19,15 @@ use super::inventory::{Host, Install, Inventory, is_plain};
 use super::session::{self, SILENCE};
 use crate::Error;
 
-/// How long a host may be silent while it installs, unpacks or sums up what may be large.
-const PATIENCE: Duration = Duration::from_secs(600);
+/// How long a host may be silent while it installs, unpacks or checksums large files.
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(600);
 /// After how many days a file that no run has asked for is removed from a host.
 const KEPT_DAYS: u32 = 14;
 
 /// A file or folder of this machine, ready to be sent.
 #[derive(Debug)]
 pub(super) struct Parcel {
-    /// What it is here.
+    /// The local path.
     local: PathBuf,
     /// What is sent: the file, or an archive of the folder.
     open: File,
@@ -63,7 +63,8 @@ impl Parcel {
     /// Puts it on a host, unless it is there. Blocking.
     pub fn send(&self, session: &Session, host: &Host) -> Result<PathBuf, Error> {
         let place = self.place(&host.dir);
-        let looked = run_patiently(session, host, &look(&place, &self.sum, self.folder), None, PATIENCE)?;
+        let looked =
+            run_with_timeout(session, host, &look(&place, &self.sum, self.folder), None, INSTALL_TIMEOUT)?;
         if looked.code == 0 {
             return Ok(place);
         }
@@ -71,7 +72,7 @@ impl Parcel {
         // An offset of its own: other hosts are sent the same file at the same time.
         let mut reader = FileAt { file: &self.open, at: 0 };
         let receive = receive(&place, &self.sum, self.folder);
-        let sent = run_patiently(session, host, &receive, Some(&mut reader), PATIENCE)?;
+        let sent = run_with_timeout(session, host, &receive, Some(&mut reader), INSTALL_TIMEOUT)?;
         match sent.code {
             0 => Ok(place),
             _ => Err(Error::Unavailable(format!("{local} cannot be sent: {}", sent.stderr.trim()))),
@@ -98,7 +99,12 @@ fn archive(folder: &Path) -> Result<File, Error> {
     let failed = |e| Error::io(format!("packing {}", folder.display()), e);
     let (parent, name) = match (folder.parent(), folder.file_name()) {
         (Some(parent), Some(name)) => (parent, name),
-        _ => return Err(Error::Invalid(format!("{} cannot be sent as a whole", folder.display()))),
+        _ => {
+            return Err(Error::Invalid(format!(
+                "cannot upload {}: the path must end in a folder name",
+                folder.display()
+            )));
+        }
     };
     let mut open = tempfile::tempfile().map_err(failed)?;
     let status = Command::new("tar")
@@ -122,7 +128,8 @@ fn archive(folder: &Path) -> Result<File, Error> {
 fn look(place: &Path, sum: &str, folder: bool) -> String {
     let (place, parent) = (place.display(), place.parent().unwrap_or(Path::new("/")).display());
     let there = match folder {
-        // What was unpacked is not summed up again; the mark is the last that is written.
+        // Unpacked files are not checksummed again; the `sum` file is written last, so it shows that they are
+        // complete.
         true => format!("test \"$(cat {parent}/sum)\" = {sum}"),
         false => format!("test \"$(sha256sum < {place})\" = \"{sum}  -\""),
     };
@@ -139,23 +146,23 @@ fn receive(place: &Path, sum: &str, folder: bool) -> String {
         false => format!("chmod 755 {parent}/new && mv {parent}/new {place}"),
     };
     format!(
-        "set -e; mkdir -p {bin}; find {bin} -mindepth 1 -maxdepth 1 -mtime +{KEPT_DAYS} -exec rm -rf {{}} +; \
-         mkdir -p {parent}; cat > {parent}/new; test \"$(sha256sum < {parent}/new)\" = \"{sum}  -\" || \
-         {{ rm {parent}/new; echo the checksum is another >&2; exit 1; }}; {keep}"
+        "set -e; mkdir -p {bin}; find {bin} -mindepth 1 -maxdepth 1 -mtime +{KEPT_DAYS} -exec rm -rf \
+         {{}} +; mkdir -p {parent}; cat > {parent}/new; test \"$(sha256sum < {parent}/new)\" = \
+         \"{sum}  -\" || {{ rm {parent}/new; echo checksum mismatch >&2; exit 1; }}; {keep}"
     )
 }
 
-/// Runs a script on a host, as root if it is to be.
+/// Runs a script on a host, with `sudo` if the inventory asks for it.
 pub(super) fn run(
     session: &Session,
     host: &Host,
     script: &str,
     input: Option<&mut dyn Read>,
 ) -> Result<session::Said, Error> {
-    run_patiently(session, host, script, input, SILENCE)
+    run_with_timeout(session, host, script, input, SILENCE)
 }
 
-fn run_patiently(
+fn run_with_timeout(
     session: &Session,
     host: &Host,
     script: &str,
@@ -177,7 +184,7 @@ pub(super) fn as_root(host: &Host, script: &str) -> String {
 /// Puts on a host what the inventory says. Blocking.
 pub(super) fn install(session: &Session, host: &Host, install: &Install) -> Result<(), Error> {
     if let Some(script) = packages(&install.packages) {
-        let said = run_patiently(session, host, &script, None, PATIENCE)?;
+        let said = run_with_timeout(session, host, &script, None, INSTALL_TIMEOUT)?;
         if said.code != 0 {
             let last: Vec<&str> = said.stderr.trim().lines().rev().take(3).collect();
             let last = last.into_iter().rev().collect::<Vec<_>>().join("; ");
@@ -187,7 +194,8 @@ pub(super) fn install(session: &Session, host: &Host, install: &Install) -> Resu
     for path in &install.tarballs {
         let parcel = Parcel::pack(path)?;
         let archive = parcel.send(session, host)?;
-        let said = run_patiently(session, host, &unpack(&archive, &host.dir, path), None, PATIENCE)?;
+        let said =
+            run_with_timeout(session, host, &unpack(&archive, &host.dir, path), None, INSTALL_TIMEOUT)?;
         if said.code != 0 {
             let text = format!("{} cannot be unpacked: {}", path.display(), said.stderr.trim());
             return Err(Error::Unavailable(text));
@@ -261,11 +269,14 @@ impl Mapping {
         }
     }
 
-    /// An argument with a path of this machine, if it has one, as it is on the host: the whole argument, or what
-    /// follows its first `=`.
+    /// Translates a local path in an argument to its path on the host. The path is the whole argument, or follows
+    /// its first `=`.
     pub fn on_host(&self, given: &OsStr) -> Result<String, Error> {
         let text = given.to_str().ok_or_else(|| {
-            Error::Invalid(format!("{} is not UTF-8: it cannot be told to a host", given.to_string_lossy()))
+            Error::Invalid(format!(
+                "cannot send {} to a host: it is not valid UTF-8",
+                given.to_string_lossy()
+            ))
         })?;
         if let Some(path) = self.moved_path(text) {
             return Ok(path);

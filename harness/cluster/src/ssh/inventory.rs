@@ -1,7 +1,7 @@
 //! The inventory: which hosts there are, how they are logged in to, and what is to be on them. YAML.
 //!
-//! Keys at the top are defaults that a host can have otherwise. Paths are relative to the inventory's own file;
-//! `~/` is the home of who runs squall. Reading it touches no host.
+//! Top-level keys are defaults that each host can override. Paths are relative to the inventory file; `~/` is the
+//! current user's home. Reading the inventory connects to no host.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, ToSocketAddrs};
@@ -24,7 +24,7 @@ pub struct Inventory {
     pub executables: BTreeMap<String, PathBuf>,
     /// How programs are run.
     pub processes: Processes,
-    /// After how long a silence of the harness a host undoes everything.
+    /// A host undoes all faults after this long without a message from the harness.
     pub dead_man: Duration,
     /// The harness's own address as the nodes see it, if it is not the one that SSH connects from.
     pub harness: Option<IpAddr>,
@@ -54,13 +54,13 @@ pub struct Login {
     pub address: String,
     /// Its sshd's port.
     pub port: u16,
-    /// Who to be there.
+    /// The user name.
     pub user: String,
     /// The private key's file.
     pub key: Option<PathBuf>,
     /// Whether to ask the SSH agent for keys.
     pub agent: bool,
-    /// Where the host's own key must be.
+    /// The `known_hosts` file that must contain the host's key.
     pub known_hosts: PathBuf,
 }
 
@@ -168,7 +168,7 @@ impl Inventory {
             *path = place.of(path);
         }
         if let Some(odd) = install.packages.iter().find(|p| !is_plain(p) || p.starts_with('-')) {
-            return Err(format!("`{odd}` is no name of a package"));
+            return Err(format!("invalid package name `{odd}`"));
         }
         Ok(Inventory {
             hosts,
@@ -207,7 +207,7 @@ fn host(entry: &Entry, file: &File, place: &Places<'_>) -> Result<Host, String> 
         known_hosts: place.of(known_hosts(entry.known_hosts.as_ref().or(file.known_hosts.as_ref()))),
     };
     if login.key.is_none() && !login.agent {
-        return Err(format!("{}: say a `key` file, or `agent: true`", login.address));
+        return Err(format!("{}: set `key` to a private key file, or set `agent: true`", login.address));
     }
     let jump = entry.jump.as_ref().or(file.jump.as_ref()).map(|jump| Login {
         address: jump.address.clone(),
@@ -224,8 +224,8 @@ fn host(entry: &Entry, file: &File, place: &Places<'_>) -> Result<Host, String> 
     if !dir.is_absolute() || depth < 2 || odd || !is_plain(&dir.to_string_lossy()) {
         let dir = dir.display();
         return Err(format!(
-            "`dir: {dir}` must be an absolute path of at least two folders, of letters, digits and `-_./` only: \
-             what is in it is removed"
+            "`dir: {dir}` must be an absolute path at least two levels deep, with only letters, \
+             digits and `-_./`, because squall deletes its contents"
         ));
     }
     let cluster_address = match entry.cluster_address {
@@ -234,7 +234,7 @@ fn host(entry: &Entry, file: &File, place: &Places<'_>) -> Result<Host, String> 
     };
     let interface = entry.interface.as_ref().or(file.interface.as_ref()).cloned();
     if let Some(odd) = interface.as_ref().filter(|i| !is_plain(i)) {
-        return Err(format!("`{odd}` is no name of an interface"));
+        return Err(format!("invalid interface name `{odd}`"));
     }
     let sudo = entry.sudo.or(file.sudo).unwrap_or_default();
     Ok(Host { login, jump, sudo, dir, cluster_address, interface })
@@ -246,12 +246,12 @@ fn known_hosts(said: Option<&PathBuf>) -> &Path {
 
 fn resolve(login: &Login) -> Result<IpAddr, String> {
     let found = (login.address.as_str(), login.port).to_socket_addrs();
-    let found = found.map_err(|e| format!("{} has no address: {e}", login.address))?;
+    let found = found.map_err(|e| format!("cannot resolve {}: {e}", login.address))?;
     let address = found.map(|s| s.ip()).next();
-    address.ok_or_else(|| format!("{} has no address", login.address))
+    address.ok_or_else(|| format!("cannot resolve {}: no address found", login.address))
 }
 
-/// What needs no quotes in a shell.
+/// Whether the text needs no quoting in a shell.
 pub(super) fn is_plain(text: &str) -> bool {
     !text.is_empty() && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./+".contains(c))
 }
@@ -290,13 +290,13 @@ mod tests {
         for (text, expected) in [
             ("hosts: []\n", "is empty"),
             ("key: id\nhosts: [{address: 10.0.0.1}, {address: 10.0.0.1}]\n", "two hosts"),
-            ("hosts: [{address: 10.0.0.1}]\n", "say a `key` file"),
-            (&format!("{host}dir: /\n"), "at least two folders"),
-            (&format!("{host}dir: /var/../etc\n"), "at least two folders"),
+            ("hosts: [{address: 10.0.0.1}]\n", "set `key` to a private key file"),
+            (&format!("{host}dir: /\n"), "at least two levels deep"),
+            (&format!("{host}dir: /var/../etc\n"), "at least two levels deep"),
             (&format!("{host}dir: '/var/lib/$(reboot)'\n"), "letters, digits"),
             (&format!("{host}dead_man_seconds: 0\n"), "between 1 and 3600"),
             (&format!("{host}strict: no\n"), "strict"),
-            (&format!("{host}install: {{packages: ['-o x']}}\n"), "no name of a package"),
+            (&format!("{host}install: {{packages: ['-o x']}}\n"), "invalid package name"),
             ("hosts: [{adress: 10.0.0.1}]\n", "adress"),
         ] {
             let told = parse(text).unwrap_err();

@@ -1,9 +1,8 @@
-//! The line to a host's agent: one session with one channel, owned by one thread, one request at a time.
+//! The connection to a host's agent: one session with one channel, owned by one thread, one request at a time.
 //!
-//! Many channels on one session get in each other's way, so everything that a run does goes over this one. The
-//! thread asks for nothing every [`BEAT`], which is the agent's heartbeat and how ends of programs are heard of.
-//! Once the line breaks it stays broken: the agent has undone everything by then, and a run on such a host would
-//! prove nothing.
+//! Channels on one session block each other, so a run uses only this one. When idle, the thread sends a heartbeat
+//! every [`BEAT`]; the replies report programs' exits. A broken connection is never reopened: the agent has undone
+//! all faults by then, so the run would prove nothing.
 
 use std::io::{Read, Write};
 use std::sync::Arc;
@@ -18,14 +17,14 @@ use super::session::SILENCE;
 use super::wire::{Answer, Command, Ended, Hello, PROTOCOL, Reply, Request, Trouble};
 use crate::{Error, Exit};
 
-/// How often a silent harness says that it lives.
+/// The heartbeat interval.
 const BEAT: Duration = Duration::from_millis(200);
 /// How long a command of the system may take on a host.
 const EXEC_LIMIT: Duration = Duration::from_secs(15);
-/// No reply is longer: what is longer is not one.
-const LONGEST: usize = 16 << 20;
+/// The maximum size of a reply, in bytes.
+const MAX_REPLY_BYTES: usize = 16 << 20;
 
-/// Hears of ends of programs.
+/// Receives the exits of programs.
 pub(super) trait Observer: Send + Sync {
     fn ended(&self, ended: &Ended);
 }
@@ -41,7 +40,7 @@ pub(super) struct Link {
 }
 
 impl Link {
-    /// Starts the agent with this command of a shell, and hears its first word. Blocking.
+    /// Starts the agent with this shell command and reads its hello. Blocking.
     pub fn start(
         name: &str,
         session: Session,
@@ -53,14 +52,18 @@ impl Link {
         let mut channel = session.channel_session().map_err(|e| broke(e.into()))?;
         channel.exec(command).map_err(|e| broke(e.into()))?;
         let mut line = Line { channel, heard: Vec::new() };
-        let hello = match line.hear() {
+        let hello = match line.read_reply() {
             Ok(reply) => reply.answer,
-            Err(error) => return Err(line.last_words(name, error)),
+            Err(error) => return Err(line.startup_error(name, error)),
         };
         let hello = match hello {
             Answer::Hello(hello) if hello.protocol == PROTOCOL => hello,
             Answer::Failed { what, .. } => return Err(Error::Unavailable(format!("{name}: {what}"))),
-            other => return Err(Error::Broken(format!("the agent on {name} began with {other:?}"))),
+            other => {
+                return Err(Error::Broken(format!(
+                    "unexpected first message from the agent on {name}: {other:?}"
+                )));
+            }
         };
         let (jobs, asked) = channel_of_jobs();
         let who: Arc<str> = name.into();
@@ -71,8 +74,7 @@ impl Link {
         Ok((Link { name: who, jobs, broken }, hello))
     }
 
-    /// Whether the line broke. The host's dead man's switch undoes everything there then: nothing is left to be undone
-    /// by anybody else.
+    /// Whether the connection broke. The host's dead man's switch then undoes all faults, so the caller need not.
     pub fn is_broken(&self) -> bool {
         self.broken.load(Ordering::Relaxed)
     }
@@ -88,12 +90,12 @@ impl Link {
         }
     }
 
-    /// Asks for something whose answer is only that it was done.
+    /// Sends a request and discards a successful reply.
     pub async fn done(&self, request: Request) -> Result<(), Error> {
         self.ask(request).await.map(drop)
     }
 
-    /// Runs a command of the system; that it fails is an error.
+    /// Runs a system command and fails unless its exit code is 0.
     pub async fn exec(&self, command: Command) -> Result<String, Error> {
         let shown = command.argv.join(" ");
         match self.try_exec(command).await? {
@@ -105,7 +107,7 @@ impl Link {
         }
     }
 
-    /// Runs a command of the system. Says how it ended, and what it said.
+    /// Runs a system command. Returns its exit status, standard output and standard error.
     pub async fn try_exec(&self, command: Command) -> Result<(Exit, String, String), Error> {
         let limit_millis = EXEC_LIMIT.as_millis() as u64;
         match self.ask(Request::Exec { command, limit_millis }).await? {
@@ -113,13 +115,13 @@ impl Link {
                 let text = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).into_owned();
                 Ok((exit, text(stdout.0), text(stderr.0)))
             }
-            other => Err(self.nonsense(&other)),
+            other => Err(self.unexpected_reply(&other)),
         }
     }
 
-    /// An answer to another question.
-    pub fn nonsense(&self, answer: &Answer) -> Error {
-        Error::Broken(format!("the agent on {} answered with {answer:?}", self.name))
+    /// The error for a reply of the wrong type.
+    pub fn unexpected_reply(&self, answer: &Answer) -> Error {
+        Error::Broken(format!("unexpected reply from the agent on {}: {answer:?}", self.name))
     }
 }
 
@@ -132,12 +134,12 @@ fn explain(name: &str, what: String, kind: Trouble) -> Error {
     match kind {
         Trouble::Invalid => Error::Invalid(text),
         Trouble::Timeout => Error::Timeout(text),
-        // The text has the system's answer already; its number says which.
+        // The text already contains the OS error; errno supplies its kind.
         Trouble::System(errno) => Error::io(text, std::io::Error::from_raw_os_error(errno)),
     }
 }
 
-/// Does one job after the other until nobody can ask any more.
+/// Sends requests one at a time until all senders are dropped.
 fn serve(
     name: &str,
     session: Session,
@@ -162,7 +164,8 @@ fn serve(
                 }
                 Err(error) => {
                     let why = format!(
-                        "the connection to {name} broke ({error}): its dead man's switch undoes everything there"
+                        "the connection to {name} broke ({error}): the host's dead man's switch will \
+                         undo all faults"
                     );
                     broken = Some(why.clone());
                     breaks.store(true, Ordering::Relaxed);
@@ -171,7 +174,7 @@ fn serve(
             },
         };
         if let Some(reply) = reply {
-            // Who asked may have given up waiting.
+            // The caller may have stopped waiting.
             let _ = reply.send(answer);
         }
     }
@@ -179,7 +182,7 @@ fn serve(
     let _ = session.disconnect(None, "done", None);
 }
 
-/// Documents over a channel, one a line.
+/// JSON lines over an SSH channel.
 struct Line {
     channel: Channel,
     heard: Vec<u8>,
@@ -191,10 +194,10 @@ impl Line {
         line.push(b'\n');
         self.channel.write_all(&line)?;
         self.channel.flush()?;
-        self.hear()
+        self.read_reply()
     }
 
-    fn hear(&mut self) -> std::io::Result<Reply> {
+    fn read_reply(&mut self) -> std::io::Result<Reply> {
         let mut buffer = [0; 32 << 10];
         let mut searched = 0;
         loop {
@@ -203,8 +206,8 @@ impl Line {
                 return Ok(serde_json::from_slice(&line)?);
             }
             searched = self.heard.len();
-            if searched > LONGEST {
-                return Err(std::io::Error::other("a reply without end"));
+            if searched > MAX_REPLY_BYTES {
+                return Err(std::io::Error::other("the reply is too long"));
             }
             match self.channel.read(&mut buffer)? {
                 0 => return Err(std::io::ErrorKind::UnexpectedEof.into()),
@@ -213,13 +216,13 @@ impl Line {
         }
     }
 
-    /// Why an agent did not even begin: what it, `sudo` or the shell said.
-    fn last_words(self, name: &str, error: std::io::Error) -> Error {
+    /// The error for an agent that did not start, with the output of the agent, `sudo` or the shell.
+    fn startup_error(self, name: &str, error: std::io::Error) -> Error {
         let mut said = String::from_utf8_lossy(&self.heard).into_owned();
         let _ = self.channel.stderr().read_to_string(&mut said);
         let said = said.trim();
         match said.is_empty() {
-            true => Error::io(format!("the agent on {name} said nothing"), error),
+            true => Error::io(format!("no response from the agent on {name}"), error),
             false => Error::Unavailable(format!("the agent on {name} cannot be started: {said}")),
         }
     }

@@ -1,8 +1,8 @@
-//! What a host's links are to do to what leaves it, as text for `tc -batch -`: a queue a neighbour, below one
-//! that tells them apart. SSH and the harness's own questions take the first queue, which does nothing.
+//! Turns link policies into input for `tc -batch -`: one netem queue per destination under a `prio` qdisc. SSH and
+//! the harness's probes use the first band, which has no faults.
 //!
-//! netem counts what it passed and what it dropped, no more. So delay and loss can be had, with evidence, and the
-//! rest is refused; and only what leaves a host can be harmed, so what clients send cannot. Pure.
+//! netem counts only passed and dropped packets, so only delay and loss can be proven; other faults are refused. It
+//! acts on outgoing packets, so it cannot affect what clients send. This module does no I/O.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -18,14 +18,14 @@ const HANDLE: &str = "5a1";
 /// Queues that `prio` can have.
 const BANDS: usize = 16;
 /// Neighbours that can be harmed: the first queue is left alone, and each number has one hexadecimal digit.
-const MOST: usize = 14;
+const MAX_DESTINATIONS: usize = 14;
 
-/// What runs the text.
+/// The command that applies a batch.
 pub(super) fn load(text: String) -> Command {
     Command::new(["tc", "-batch", "-"]).reading(text)
 }
 
-/// What takes everything off an interface. Fails if nothing is there.
+/// The command that removes all queues from an interface. It fails if there are none.
 pub(super) fn remove(interface: &str) -> Command {
     let handle = format!("{HANDLE}:");
     let look = Command::new(["tc", "qdisc", "show", "dev", interface]);
@@ -33,7 +33,7 @@ pub(super) fn remove(interface: &str) -> Command {
         .while_stands(look, &handle)
 }
 
-/// Tells what the queues did.
+/// The command that prints the queues' statistics.
 pub(super) fn count(interface: &str) -> Command {
     Command::new(["tc", "-s", "-j", "qdisc", "show", "dev", interface])
 }
@@ -44,12 +44,12 @@ pub(super) fn is_wanted(policy: &LinkPolicy) -> bool {
     !plain.is_clear()
 }
 
-/// Refuses what cannot be had, or not with evidence.
+/// Refuses faults that netem cannot inject or prove.
 pub(super) fn check(policies: &Policies) -> Result<(), Error> {
     for ((from, _), policy) in policies.iter().filter(|(_, p)| is_wanted(p) || p.half_open) {
         let lacks = |what: &str| {
             let text =
-                format!("the provider `ssh` cannot {what} on hosts: netem has nothing that would prove it");
+                format!("the provider `ssh` cannot {what} on hosts: netem has no counter to prove the fault");
             Err(Error::Unavailable(text))
         };
         if policy.half_open {
@@ -62,7 +62,8 @@ pub(super) fn check(policies: &Policies) -> Result<(), Error> {
             return lacks("limit bandwidth");
         }
         if *from == Side::Clients {
-            let text = "the provider `ssh` cannot harm what clients send: netem acts on what leaves a host";
+            let text = "the provider `ssh` cannot apply this fault to packets from clients: netem only affects a \
+             host's outgoing packets";
             return Err(Error::Unavailable(text.to_owned()));
         }
     }
@@ -82,9 +83,9 @@ pub(super) fn batch(view: &View, interface: &str, policies: &Policies) -> Result
     if queues.is_empty() {
         return Ok(text);
     }
-    if queues.len() > MOST {
+    if queues.len() > MAX_DESTINATIONS {
         return Err(Error::Unavailable(format!(
-            "a host can harm what goes to {MOST} others at most with tc"
+            "tc can apply faults to at most {MAX_DESTINATIONS} destinations per host"
         )));
     }
     let priorities = ["0"; 16].join(" ");

@@ -24,8 +24,8 @@ use crate::{
 
 /// How long programs may take to be gone after they were killed.
 const KILL_LIMIT: Duration = Duration::from_secs(10);
-/// How often is asked whether something has ended, while somebody waits for it.
-const LOOK: Duration = Duration::from_millis(20);
+/// The polling interval while waiting for an exit.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A host as a node.
 #[derive(Debug)]
@@ -33,9 +33,9 @@ pub(super) struct SshNode {
     pub name: String,
     pub index: usize,
     pub address: IpAddr,
-    /// On the host.
+    /// The data directory, on the host.
     pub data: PathBuf,
-    /// Here.
+    /// The log directory, on this machine.
     pub logs: PathBuf,
     pub remote: Arc<Remote>,
     pub book: Arc<Book>,
@@ -60,7 +60,9 @@ impl SshNode {
     ) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
         if !is_plain(&program.name) || program.name.contains('/') {
             let name = &program.name;
-            return Err(Error::Invalid(format!("{name:?} cannot be a program's name: it names a file")));
+            return Err(Error::Invalid(format!(
+                "invalid program name {name:?}: it must be a plain file name"
+            )));
         }
         let (token, ends) = self.book.enter(&program.name, listed)?;
         let started = async {
@@ -71,7 +73,7 @@ impl SshNode {
             Ok(Answer::Started { .. }) => Ok((token, ends)),
             other => {
                 self.book.forget(token);
-                other.and_then(|answer| Err(self.remote.link().nonsense(&answer)))
+                other.and_then(|answer| Err(self.remote.link().unexpected_reply(&answer)))
             }
         }
     }
@@ -95,7 +97,7 @@ impl SshNode {
         Ok(Spawn { token, name: program.name.clone(), argv, env, cwd, files, captured: !listed })
     }
 
-    /// Waits for an end, and asks for it often. `None` if it does not come in time.
+    /// Polls the agent until the process exits. Returns `None` on timeout.
     async fn ended(
         &self,
         ends: &mut watch::Receiver<Option<Exit>>,
@@ -109,8 +111,8 @@ impl SshNode {
             if begun.elapsed() > limit {
                 return Ok(None);
             }
-            // Whether it came or not is looked at above.
-            let _ = tokio::time::timeout(LOOK, ends.changed()).await;
+            // The next iteration checks for the exit.
+            let _ = tokio::time::timeout(POLL_INTERVAL, ends.changed()).await;
             self.done(Request::Beat).await?;
         }
     }
@@ -156,7 +158,7 @@ impl Node for SshNode {
         for mut end in ends {
             if self.ended(&mut end, KILL_LIMIT).await?.is_none() {
                 let text =
-                    format!("a program of {} did not end within {KILL_LIMIT:?} of being killed", self.name);
+                    format!("a program on {} did not exit within {KILL_LIMIT:?} of SIGKILL", self.name);
                 return Err(Error::Timeout(text));
             }
         }
@@ -185,7 +187,7 @@ impl Node for SshNode {
             }
         }
         Err(Error::Timeout(format!(
-            "{program} on {} did not end within {KILL_LIMIT:?} of being killed",
+            "{program} on {} did not exit within {KILL_LIMIT:?} of SIGKILL",
             self.name
         )))
     }
@@ -197,7 +199,7 @@ impl Node for SshNode {
     async fn is_paused(&self) -> Result<bool, Error> {
         match self.remote.link().ask(Request::Count).await? {
             Answer::Counted { all, stopped } => Ok(all > 0 && all == stopped),
-            other => Err(self.remote.link().nonsense(&other)),
+            other => Err(self.remote.link().unexpected_reply(&other)),
         }
     }
 
@@ -210,18 +212,21 @@ impl Node for SshNode {
         }
         let answer = self.remote.link().ask(Request::Output { token }).await?;
         let Answer::Output { stdout: Bytes(stdout), stderr: Bytes(stderr) } = answer else {
-            return Err(self.remote.link().nonsense(&answer));
+            return Err(self.remote.link().unexpected_reply(&answer));
         };
         exit.map(|exit| Output { exit, stdout: stdout.clone(), stderr: stderr.clone() }).ok_or_else(|| {
             let said = String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr });
             let (program, name, said) = (&program.name, &self.name, said.trim());
-            Error::Timeout(format!("{program} on {name} did not end in {limit:?}; it said: {said}"))
+            Error::Timeout(format!("{program} on {name} timed out after {limit:?}; output: {said}"))
         })
     }
 
     async fn wipe(&self) -> Result<(), Error> {
         if let Some(program) = self.book.running() {
-            return Err(Error::Invalid(format!("{program} runs on {}: its data cannot be wiped", self.name)));
+            return Err(Error::Invalid(format!(
+                "cannot wipe the data of {} while {program} is running",
+                self.name
+            )));
         }
         self.done(Request::Wipe).await
     }
@@ -239,7 +244,7 @@ impl Node for SshNode {
             loop {
                 let answer = self.remote.link().ask(Request::Log { name: name.clone(), from: *from }).await?;
                 let Answer::Log(Bytes(bytes)) = answer else {
-                    return Err(self.remote.link().nonsense(&answer));
+                    return Err(self.remote.link().unexpected_reply(&answer));
                 };
                 if bytes.is_empty() {
                     break;
@@ -272,7 +277,7 @@ struct SshDisk {
 impl SshDisk {
     fn lacks(&self) -> Error {
         let name = &self.name;
-        Error::Unavailable(format!("the disk of {name} is a real one: its files can be damaged, no more"))
+        Error::Unavailable(format!("{name} has a real disk: the only supported disk fault is file damage"))
     }
 }
 
@@ -293,7 +298,7 @@ impl Disk for SshDisk {
     async fn damage(&self, damage: &Damage) -> Result<Vec<Damaged>, Error> {
         match self.remote.ask(Request::Damage(damage.clone())).await? {
             Answer::Damaged(damaged) => Ok(damaged),
-            other => Err(self.remote.link().nonsense(&other)),
+            other => Err(self.remote.link().unexpected_reply(&other)),
         }
     }
 

@@ -23,7 +23,7 @@ use super::shell::Remote;
 use super::sides::View;
 use super::survey::{self, Survey};
 use super::wire::{Hello, Request};
-use crate::attach::here::Here;
+use crate::attach::client_host::ClientHost;
 use crate::{Capability, Clock, Cluster, ClusterSpec, Error, Links, Node, Probe, Provider, Teardown};
 
 /// Makes clusters on the hosts of an inventory. One at a time: another waits until the hosts are free.
@@ -68,8 +68,8 @@ impl Provider for SshProvider {
 
     fn refuses(&self, fault: &str) -> Option<String> {
         let why = match fault {
-            "duplicate" | "reorder" | "corrupt" | "bandwidth" => "netem counts nothing that would prove it",
-            "half-open" => "the firewall of a host cannot tell old connections from new ones under it",
+            "duplicate" | "reorder" | "corrupt" | "bandwidth" => "netem has no counter to prove this fault",
+            "half-open" => "a host's firewall cannot tell old connections from new ones during this fault",
             _ => return None,
         };
         Some(why.to_owned())
@@ -83,12 +83,13 @@ impl Provider for SshProvider {
         let busy = self.busy.clone().lock_owned().await;
         let there = self.inventory.hosts.len();
         if spec.nodes == 0 || spec.nodes > there {
-            let text = format!("the inventory has {there} hosts, and {} nodes are asked for", spec.nodes);
+            let text = format!("the inventory has {there} hosts, but the run needs {} nodes", spec.nodes);
             return Err(Error::Invalid(text));
         }
         let hosts = &self.inventory.hosts[..spec.nodes];
         if let Some(odd) = hosts.iter().find(|h| !is_same_kind(h.cluster_address, hosts[0].cluster_address)) {
-            let text = format!("{} is not of the kind of the other hosts' addresses", odd.cluster_address);
+            let text =
+                format!("{} has a different IP version than the first host's address", odd.cluster_address);
             return Err(Error::Invalid(text));
         }
         let parcels = Arc::new(pack(spec.visible.clone(), self.inventory.clone()).await?);
@@ -113,7 +114,7 @@ async fn pack(visible: Vec<PathBuf>, inventory: Arc<Inventory>) -> Result<Vec<Pa
         paths.dedup();
         paths.iter().map(|path| Parcel::pack(path)).collect::<Result<Vec<_>, _>>()
     });
-    packed.await.map_err(|e| Error::Broken(format!("packing what hosts need: {e}")))?
+    packed.await.map_err(|e| Error::Broken(format!("packing files for upload: {e}")))?
 }
 
 /// A host on which an agent runs.
@@ -141,7 +142,7 @@ async fn prepare(
     let book = Arc::new(Book::new(index, &name));
     let observer = book.clone();
     let taken = pool.clone();
-    // One after the other on one session, which the agent then keeps.
+    // All steps share one session, which the agent then keeps.
     pool.with(move |session| {
         let survey = survey::ask(session, &host)?;
         let mut agent = None;
@@ -174,7 +175,9 @@ fn connection(hello: &Hello, host: &Host) -> Result<(IpAddr, u16), Error> {
     let port = parts.nth(2).and_then(|p| p.parse().ok());
     from.zip(port).ok_or_else(|| {
         let (address, said) = (&host.login.address, &hello.connection);
-        Error::Broken(format!("the sshd of {address} does not say where we come from ({said:?})"))
+        Error::Broken(format!(
+            "cannot read the client address and server port from SSH_CONNECTION on {address}: {said:?}"
+        ))
     })
 }
 
@@ -214,8 +217,8 @@ async fn assemble(
     let slots = spec.clients.saturating_sub(1);
     let firewall = prepared.iter().all(|p| p.survey.has_firewall());
     let links = firewall.then(|| Arc::new(SshLinks::new(sides, slots)) as Arc<dyn Links>);
-    // Programs of foreign clients run on this machine: it is from here that hosts are reached.
-    let host = Arc::new(Here::new(spec.nodes, spec.dir.join("nodes").join("clients"))?);
+    // External client programs run on this machine, which can reach the hosts.
+    let host = Arc::new(ClientHost::new(spec.nodes, spec.dir.join("nodes").join("clients"))?);
     Ok(Cluster {
         nodes: nodes.iter().map(|node| node.clone() as Arc<dyn Node>).collect(),
         net: Arc::new(SshNet::new(slots)),
@@ -236,17 +239,17 @@ async fn interface(name: &str, p: &Prepared) -> Result<String, Error> {
     let found = told.split_whitespace().nth(1).map(|i| i.trim_end_matches(':').to_owned());
     found.ok_or_else(|| {
         Error::Unavailable(format!(
-            "{name} has no interface with {address}: say `interface` in the inventory"
+            "{name} has no interface with {address}: set `interface` in the inventory"
         ))
     })
 }
 
-/// Says goodbye to every agent, which undoes everything first. Dropped without that, the lines close, and the
-/// dead man's switches do the same.
+/// Tells every agent to undo its faults and exit. If this is only dropped, the connections close and the dead man's
+/// switches do the same.
 #[derive(Debug)]
 struct SshTeardown {
     nodes: Vec<Arc<SshNode>>,
-    host: Arc<Here>,
+    host: Arc<ClientHost>,
     _busy: OwnedMutexGuard<()>,
 }
 
@@ -256,7 +259,7 @@ impl Teardown for SshTeardown {
         let goodbye = all(self.nodes.iter().cloned(), |node| async move {
             let logs = node.gather_logs().await;
             let goodbye = node.remote.link().done(Request::Bye).await;
-            // Whoever used a line that broke was told of it; the host mends itself.
+            // A broken connection was already reported to its users, and the host undoes its own faults.
             if node.remote.link().is_broken() { Ok(()) } else { goodbye.and(logs) }
         });
         let killed = self.host.kill().await;

@@ -22,11 +22,11 @@ const CONNECT_LIMIT: Duration = Duration::from_secs(10);
 /// How long a command may be silent, unless it is known to take longer.
 pub(super) const SILENCE: Duration = Duration::from_secs(30);
 /// Waits before further tries to connect.
-const WAITS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
+const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(500), Duration::from_secs(2)];
 
 /// Why there is no session.
 enum Failure {
-    /// The network's fault: it may be better next time.
+    /// A network error, which is worth a retry.
     Network(Error),
     /// Trying again would not help.
     Final(Error),
@@ -34,7 +34,7 @@ enum Failure {
 
 /// Connects and logs in, through the jump host if there is one.
 pub(super) fn open(host: &Host) -> Result<Session, Error> {
-    let mut waits = WAITS.iter();
+    let mut waits = RETRY_DELAYS.iter();
     loop {
         match (try_open(&host.login, host.jump.as_ref()), waits.next()) {
             (Ok(opened), _) => return Ok(opened.session),
@@ -44,7 +44,7 @@ pub(super) fn open(host: &Host) -> Result<Session, Error> {
     }
 }
 
-/// A session, and its socket once more if it is one of ours.
+/// A session, and a duplicate of its socket if it is a direct connection.
 struct Opened {
     session: Session,
     socket: Option<TcpStream>,
@@ -67,9 +67,9 @@ fn try_open(login: &Login, jump: Option<&Login>) -> Result<Opened, Failure> {
                 return Ok(opened);
             }
             // A host has several keys, and `known_hosts` may have one of a kind that was not shown.
-            Err(Wrong::Unknown(error)) => drop(worst.get_or_insert(error)),
-            Err(Wrong::Changed(error)) => worst = Some(error),
-            Err(Wrong::Other(error)) => return Err(Failure::Final(error)),
+            Err(HostKeyError::Unknown(error)) => drop(worst.get_or_insert(error)),
+            Err(HostKeyError::Changed(error)) => worst = Some(error),
+            Err(HostKeyError::Other(error)) => return Err(Failure::Final(error)),
         }
     }
     Err(Failure::Final(worst.unwrap_or_else(|| Error::Broken("no kind of host key was tried".into()))))
@@ -105,13 +105,13 @@ fn start(login: &Login, jump: Option<&Login>, algorithms: &str) -> Result<Opened
     match session.handshake() {
         Ok(()) => Ok(Opened { session, socket }),
         Err(e) => {
-            let text = format!("{address}:{port} does not speak SSH with us");
+            let text = format!("the SSH handshake with {address}:{port} failed");
             Err(Failure::Network(Error::io(text, e.into())))
         }
     }
 }
 
-/// As the SSH library counts time; 0 would be without limit.
+/// Converts a timeout to libssh2's milliseconds, where 0 would mean no timeout.
 fn millis(time: Duration) -> u32 {
     time.as_millis().clamp(1, u128::from(u32::MAX)) as u32
 }
@@ -123,7 +123,7 @@ fn new_session() -> Result<Session, Error> {
 fn connect(login: &Login) -> Result<TcpStream, Error> {
     let Login { address, port, .. } = login;
     let failed = |e| Error::io(format!("{address}:{port} cannot be reached"), e);
-    let mut last = io::Error::new(io::ErrorKind::NotFound, "it has no address");
+    let mut last = io::Error::new(io::ErrorKind::NotFound, "the name resolves to no address");
     for to in (address.as_str(), *port).to_socket_addrs().map_err(failed)? {
         match TcpStream::connect_timeout(&to, CONNECT_LIMIT) {
             Ok(stream) => {
@@ -137,35 +137,35 @@ fn connect(login: &Login) -> Result<TcpStream, Error> {
 }
 
 /// What is wrong with a host's key.
-enum Wrong {
+enum HostKeyError {
     Unknown(Error),
     Changed(Error),
     Other(Error),
 }
 
-fn check_host_key(session: &mut Session, login: &Login) -> Result<(), Wrong> {
+fn check_host_key(session: &mut Session, login: &Login) -> Result<(), HostKeyError> {
     let Login { address, port, known_hosts: file, .. } = login;
     let shown = file.display();
-    let other = |text: String| Wrong::Other(Error::Unavailable(text));
+    let other = |text: String| HostKeyError::Other(Error::Unavailable(text));
     let mut known = session.known_hosts().map_err(|e| other(format!("{address}: {e}")))?;
     if file.exists() {
         let read = known.read_file(file, KnownHostFileKind::OpenSSH);
         read.map_err(|e| other(format!("{shown} cannot be read: {e}")))?;
     }
-    let (key, _) = session.host_key().ok_or_else(|| other(format!("{address}:{port} showed no host key")))?;
+    let (key, _) = session.host_key().ok_or_else(|| other(format!("{address}:{port} sent no host key")))?;
     let print = fingerprint(session);
     let named = if *port == 22 { address.clone() } else { format!("[{address}]:{port}") };
     match known.check_port(address, *port, key) {
         CheckResult::Match => Ok(()),
-        CheckResult::NotFound => Err(Wrong::Unknown(Error::Unavailable(format!(
-            "{address}:{port} is an unknown host: {shown} has no key of {named}. It shows {print}; compare that on \
-             the host itself (ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub) and add it (ssh-keyscan -p {port} \
-             {address} >> {shown})"
+        CheckResult::NotFound => Err(HostKeyError::Unknown(Error::Unavailable(format!(
+            "{address}:{port} is an unknown host: {shown} has no key for {named}. Its fingerprint is \
+             {print}; verify it on the host itself (ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub) \
+             and add it (ssh-keyscan -p {port} {address} >> {shown})"
         )))),
-        CheckResult::Mismatch => Err(Wrong::Changed(Error::Unavailable(format!(
-            "the host key of {address}:{port} is not the one in {shown}: it shows {print}. Either the host was \
-             installed anew, or somebody else answers in its place. Only if you know which: ssh-keygen -R \
-             '{named}' -f {shown}, then add the new key"
+        CheckResult::Mismatch => Err(HostKeyError::Changed(Error::Unavailable(format!(
+            "the host key of {address}:{port} is not the one in {shown}: its fingerprint is {print}. \
+             Either the host was reinstalled, or another machine is impersonating it. If you trust \
+             the new key, run ssh-keygen -R '{named}' -f {shown}, then add it"
         )))),
         CheckResult::Failure => Err(other(format!("the host key of {address}:{port} cannot be checked"))),
     }
@@ -198,20 +198,20 @@ fn log_in(session: &Session, login: &Login) -> Result<(), Error> {
             }
         }
     }
-    Err(Error::Unavailable(format!("{address}:{port} does not let {user} in; tried {tried}")))
+    Err(Error::Unavailable(format!("authentication as {user} failed on {address}:{port}; tried {tried}")))
 }
 
 fn explain_key(key: &Path, error: &ssh2::Error) -> String {
     match std::fs::read_to_string(key) {
         Err(unread) => unread.to_string(),
         Ok(text) if text.contains("ENCRYPTED") => {
-            "it is encrypted: give it to an SSH agent, and say `agent: true`".to_owned()
+            "it is encrypted: add it to an SSH agent and set `agent: true`".to_owned()
         }
         Ok(_) => error.to_string(),
     }
 }
 
-/// What a command said.
+/// A command's exit code and output.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Said {
     /// Its exit code.

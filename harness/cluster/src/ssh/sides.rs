@@ -1,12 +1,12 @@
 //! Links as a host sees them: other nodes by their addresses, and all clients as one, since they share the
-//! harness's address. The harness's own questions come from ports of their own, which faults leave alone.
+//! harness's address. The harness's probes come from reserved ports, which faults leave alone.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::{Endpoint, Error, LinkPolicy};
 
-/// Ports from which the harness itself asks, whatever is done to clients; aligned, so that one mask tells them.
+/// Source ports of the harness's probes, which faults never affect. Aligned so that one mask matches them.
 pub(super) const OWN_PORTS: std::ops::RangeInclusive<u16> = 0xf000..=0xffff;
 
 /// One end of a link.
@@ -16,7 +16,7 @@ pub(super) enum Side {
     Clients,
 }
 
-/// Policies of directed links; what is not there is clear.
+/// Policies of directed links. A link without an entry has no fault.
 pub(super) type Policies = BTreeMap<(Side, Side), LinkPolicy>;
 
 /// What a host knows of the network around it.
@@ -41,7 +41,7 @@ impl View {
     }
 }
 
-/// Puts clients together. Some of them harmed otherwise than the rest cannot be had here.
+/// Merges the links of all clients. Fails if their policies differ.
 pub(super) fn together(
     all: &BTreeMap<(Endpoint, Endpoint), LinkPolicy>,
     slots: usize,
@@ -67,8 +67,8 @@ pub(super) fn together(
 }
 
 fn apart() -> Error {
-    let text =
-        "clients of the provider `ssh` share one address: a fault can harm the links of all or of none";
+    let text = "clients of the provider `ssh` share one address: a network fault must affect all clients or \
+         none";
     Error::Unavailable(text.to_owned())
 }
 

@@ -1,6 +1,6 @@
 //! What a host is and can do, asked in one command before anything is done to it.
 //!
-//! A host without the mark that everything on it may be lost is asked for nothing but the mark.
+//! On a host that is not marked as disposable, the script only checks for the marker file.
 
 use ssh2::Session;
 
@@ -11,7 +11,7 @@ use crate::{Capability, Error, Probe};
 /// The file that a host must carry.
 pub(super) const MARK: &str = "/etc/squall-disposable";
 
-/// What a host said of itself.
+/// The result of probing a host.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Survey {
     disposable: bool,
@@ -45,7 +45,7 @@ pub(super) fn ask(session: &Session, host: &Host) -> Result<Survey, Error> {
                 "sudo on {address} does not let {} act as root without a password: {stderr}",
                 host.login.user
             ),
-            false => format!("{address} cannot be asked what it can do: {stderr}"),
+            false => format!("cannot probe the capabilities of {address}: {stderr}"),
         };
         return Err(Error::Unavailable(text));
     }
@@ -75,8 +75,9 @@ impl Survey {
         let refused = |text: String| Err(Error::Unavailable(text));
         if !self.disposable {
             return refused(format!(
-                "{address} does not carry {MARK}. squall kills programs, cuts networks and removes data: it touches \
-                 only hosts that say that everything on them may be lost. If it is one: touch {MARK} there, as root"
+                "{address} has no file {MARK}. squall kills programs, cuts networks and deletes data, \
+                 so it only uses hosts that are marked as disposable. If everything on this host may \
+                 be lost, run touch {MARK} there, as root"
             ));
         }
         let ours = std::env::consts::ARCH;
@@ -96,24 +97,26 @@ impl Survey {
             Capability::Links => (
                 self.nft,
                 "nft cannot change its firewall",
-                "apt-get install nftables, and log in as root or say `sudo: true`",
+                "apt-get install nftables, and log in as root or set `sudo: true`",
             ),
             Capability::LinkQuality => (
                 self.netem,
                 "its kernel has no netem, or tc may not use it",
-                "apt-get install iproute2; modprobe sch_netem; log in as root or say `sudo: true`",
+                "apt-get install iproute2; modprobe sch_netem; log in as root or set `sudo: true`",
             ),
             Capability::Clock => (
                 self.clock,
-                "its clock cannot be set from there",
-                "use a machine of its own, not a container, and log in as root or say `sudo: true`",
+                "no permission to set its clock",
+                "use a real or virtual machine, not a container, and log in as root or set `sudo: true`",
             ),
             Capability::Disk => {
                 (false, "a real disk cannot be made to lose or refuse writes", "use the provider `local`")
             }
-            Capability::CpuLimit | Capability::MemoryLimit => {
-                (false, "the provider `ssh` lays no limits on programs", "use the provider `local`")
-            }
+            Capability::CpuLimit | Capability::MemoryLimit => (
+                false,
+                "the provider `ssh` does not support CPU or memory limits",
+                "use the provider `local`",
+            ),
         };
         if able { Ok(()) } else { Err((lacks, remedy)) }
     }
@@ -131,7 +134,7 @@ impl Survey {
     }
 }
 
-/// Every capability, in the order in which they are told.
+/// Every capability, in display order.
 const CAPABILITIES: [Capability; 8] = [
     Capability::Nodes,
     Capability::Links,
@@ -143,7 +146,7 @@ const CAPABILITIES: [Capability; 8] = [
     Capability::MemoryLimit,
 ];
 
-/// What all hosts can do together: what one cannot, none can. A host that cannot be asked can do nothing.
+/// The capabilities that all hosts have. A host that cannot be probed has none.
 pub(super) fn probes(surveys: &[(String, Result<Survey, Error>)]) -> Vec<Probe> {
     let failed: Vec<String> =
         surveys.iter().filter_map(|(_, s)| s.as_ref().err()).map(Error::to_string).collect();

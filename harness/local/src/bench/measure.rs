@@ -180,7 +180,7 @@ pub async fn tcp_throughput(from: &dyn Node, to: &dyn Node, time: Duration) -> R
     let milliseconds = time.as_millis().to_string();
     match numbers(from, &["throughput", &peer(to), &milliseconds]).await?[..] {
         [bytes, nanos] if nanos > 0 => Ok(bytes as f64 * 8e9 / nanos as f64),
-        _ => Err(Error::Broken("the throughput program printed nonsense".into())),
+        _ => Err(Error::Broken("cannot parse the output of the throughput program".into())),
     }
 }
 

@@ -17,7 +17,7 @@ pub struct Tally {
     pub twice: u64,
     /// Arrived with other bytes.
     pub spoilt: u64,
-    /// Stands for which ones were missing, and which came twice.
+    /// A digest of which packets were lost or duplicated.
     pub digest: u64,
 }
 
@@ -55,6 +55,6 @@ async fn count(from: &dyn Node, to: &dyn Node, packets: u64) -> Result<Tally, Er
     let peer = format!("{}:{PORT}", to.address());
     match numbers(from, &["numbered", &peer, &packets.to_string()]).await?[..] {
         [missing, twice, spoilt, digest] => Ok(Tally { missing, twice, spoilt, digest }),
-        _ => Err(Error::Broken("the counting program printed nonsense".into())),
+        _ => Err(Error::Broken("cannot parse the output of the counting program".into())),
     }
 }

@@ -32,7 +32,7 @@ pub fn run_if_asked() {
     std::process::exit(127);
 }
 
-/// Returns only what went wrong.
+/// Executes the program. Returns only on failure, with the reason.
 fn become_program(page: &OsStr, argv: impl Iterator<Item = OsString>) -> String {
     // The harness has it open for as long as there are programs.
     let page = match OpenOptions::new().read(true).write(true).open(page) {
@@ -44,6 +44,6 @@ fn become_program(page: &OsStr, argv: impl Iterator<Item = OsString>) -> String 
     let variable =
         |(name, value): (OsString, OsString)| text([name.as_bytes(), b"=", value.as_bytes()].concat());
     let env: Vec<CString> = std::env::vars_os().map(variable).collect();
-    let Some(path) = argv.first() else { return "it has no name".to_owned() };
+    let Some(path) = argv.first() else { return "the command is empty".to_owned() };
     exec_with_clock(&Launch { page: page.as_fd(), report: None, path, argv: &argv, env: &env }).to_string()
 }

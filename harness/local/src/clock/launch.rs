@@ -26,14 +26,14 @@ pub struct Launch<'a> {
 #[derive(Debug, thiserror::Error)]
 pub enum LaunchError {
     /// This machine cannot do it.
-    #[error("a clock of its own needs {0}")]
+    #[error("clock faults need {0}")]
     Unsupported(&'static str),
     /// A step before `execve` failed.
     #[error("{what}: {source}")]
     Prepare {
         /// What was being done.
         what: &'static str,
-        /// The system's answer.
+        /// The OS error.
         source: io::Error,
     },
     /// `execve` itself failed: most often there is no such program.
@@ -41,7 +41,7 @@ pub enum LaunchError {
     Execute {
         /// The executable.
         path: String,
-        /// The system's answer.
+        /// The OS error.
         source: io::Error,
     },
 }

@@ -58,7 +58,7 @@ impl ClockPage {
         Ok(self.shared.reading())
     }
 
-    /// How it stands.
+    /// The clock's current state.
     pub fn reading(&self) -> ClockReading {
         self.shared.reading()
     }
@@ -77,7 +77,7 @@ impl ClockPage {
     /// latter, until the next change.
     pub fn start_strobe(&self, delta_nanos: i64, period: Duration) -> Result<(), Error> {
         if period < MIN_STROBE_PERIOD {
-            return Err(Error::Invalid(format!("a strobe's period is at least {MIN_STROBE_PERIOD:?}")));
+            return Err(Error::Invalid(format!("a strobe's period must be at least {MIN_STROBE_PERIOD:?}")));
         }
         let mut strobe = lock(&self.strobe);
         end_strobe(&mut strobe);
@@ -177,7 +177,7 @@ fn refuse(change: ClockChange, refusal: Refusal) -> Error {
             let years = MAX_OFFSET_NANOS / (365 * 86_400 * 1_000_000_000);
             format!("{change:?} would move a clock more than {years} years from true time")
         }
-        Refusal::BadRate(rate) => format!("a clock's rate is between 0 and {MAX_RATE}, not {rate}"),
+        Refusal::BadRate(rate) => format!("a clock's rate must be between 0 and {MAX_RATE}, not {rate}"),
     })
 }
 

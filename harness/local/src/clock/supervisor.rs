@@ -17,8 +17,8 @@ use super::page::MappedPage;
 use super::seccomp::{self, Announced};
 use super::tracee::{Stop, Tracee, wait};
 
-/// What a supervisor works with. `report` is where the first program's success (closing) or refusal (a text)
-/// is told.
+/// A supervisor's state. `report` is closed when the first program starts, or receives the reason why it was
+/// refused.
 #[derive(Debug)]
 pub(super) struct Supervisor {
     pub listener: OwnedFd,
@@ -50,7 +50,7 @@ impl Supervisor {
                 // It may be gone already; if not, it must not run without its clock.
                 seccomp::answer(self.listener.as_fd(), announced, Some(libc::EPERM))?;
                 if error.raw_os_error() != Some(libc::ESRCH) {
-                    self.refuse(announced.pid, &format!("it may not be traced: {error}"));
+                    self.refuse(announced.pid, &format!("ptrace cannot attach to it: {error}"));
                 }
                 return Ok(());
             }
@@ -69,8 +69,8 @@ impl Supervisor {
         Ok(())
     }
 
-    /// Counts a refusal and says why: to who launched the tree, while that waits, and on the program's own
-    /// standard error.
+    /// Counts a refusal and writes the reason to the launcher, if it still waits, and to the program's standard
+    /// error.
     fn refuse(&mut self, pid: pid_t, why: &str) {
         self.page.get().refused.0.fetch_add(1, Ordering::Relaxed);
         let text = format!("squall: cannot give this program the clock of its node: {why}\n");
@@ -86,7 +86,7 @@ impl Supervisor {
 
 /// An announced `execve` on its way.
 struct Execution {
-    /// Who executes. A thread that is not its process's first takes the first one's number when it succeeds.
+    /// The thread that calls `execve`. On success it takes the id of its thread group's leader.
     tracee: Tracee,
     executed: bool,
 }
@@ -100,8 +100,8 @@ impl Execution {
         page: &MappedPage,
     ) -> Result<Outcome, Refused> {
         seccomp::answer(listener, announced, None).map_err(failed("letting it execute"))?;
-        // Wherever it is by now: it stops after `execve` has failed, or, if that succeeds, inside of it. Its
-        // number may have changed already, in which case it will stop without being asked.
+        // The thread stops after a failed `execve`, or inside a successful one. If its id has already changed, it
+        // stops without this interrupt.
         self.tracee.interrupt().ok();
         loop {
             let (tracee, stop) = wait().map_err(failed("waiting for it"))?;
@@ -114,13 +114,13 @@ impl Execution {
                 }
                 Stop::Syscall if self.executed => {
                     give_clock(tracee, page.fd())?;
-                    // Counted before it runs: who sees it run, sees it counted.
+                    // Count before detaching, so that a running program is always counted.
                     page.get().patched.0.fetch_add(1, Ordering::Relaxed);
-                    tracee.detach().map_err(failed("letting it go"))?;
+                    tracee.detach().map_err(failed("detaching from it"))?;
                     return Ok(Outcome::Patched);
                 }
                 Stop::Interrupted if !self.executed => {
-                    tracee.detach().map_err(failed("letting it go"))?;
+                    tracee.detach().map_err(failed("detaching from it"))?;
                     return Ok(Outcome::NotExecuted);
                 }
                 Stop::Signal(signal) => self.resume(signal)?,
@@ -134,11 +134,11 @@ impl Execution {
             true => self.tracee.resume_to_syscall(signal),
             false => self.tracee.resume(signal),
         };
-        resumed.map_err(failed("letting it run on"))
+        resumed.map_err(failed("resuming it"))
     }
 }
 
-/// Kills a tracee and waits until its end has been told to us, which its parent's own waiting depends on.
+/// Kills a tracee and waits for it. Its parent cannot reap it before that.
 fn kill(tracee: Tracee) {
     // SAFETY: takes no memory. The process is held by ptrace, so its number cannot be another's.
     unsafe { libc::kill(tracee.0, libc::SIGKILL) };

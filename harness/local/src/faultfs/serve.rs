@@ -15,7 +15,7 @@ use super::options::Options;
 use super::server::Server;
 use super::state::Shared;
 
-/// How often old data is looked for.
+/// The interval of background write-back.
 const WRITE_BACK_EVERY: Duration = Duration::from_secs(1);
 
 /// A served file system. It is served until it is unmounted, or until the process ends; dropping this does not
@@ -41,12 +41,12 @@ impl FaultFs {
         let mut config = Config::default();
         config.n_threads = Some(threads);
         let session = Session::from_fd(Server::new(shared.clone()), fuse, SessionACL::All, config);
-        let session = session.map_err(failed("shaking hands with the kernel over /dev/fuse".into()))?;
+        let session = session.map_err(failed("starting the FUSE session on /dev/fuse".into()))?;
         shared.notifier.set(session.notifier()).ok();
         start_write_back(&shared).map_err(failed("starting a thread".into()))?;
         let serve = move || {
             if let Err(error) = session.run() {
-                tracing::warn!("serving a node's disk ended: {error}");
+                tracing::warn!("the FUSE server of a node's disk stopped: {error}");
             }
         };
         let session = std::thread::Builder::new().name("squall-disk".into()).spawn(serve);
@@ -58,10 +58,12 @@ impl FaultFs {
         self.session.is_finished()
     }
 
-    /// An error if nobody asks this disk any more: harm would do nothing.
+    /// Fails if the disk is no longer served, because a fault would have no effect.
     fn served(&self) -> Result<(), Error> {
         match self.is_finished() {
-            true => Err(Error::Broken("the disk is gone: it was unmounted, or serving it ended".into())),
+            true => {
+                Err(Error::Broken("the disk is gone: it was unmounted, or its FUSE server stopped".into()))
+            }
             false => Ok(()),
         }
     }
@@ -69,7 +71,7 @@ impl FaultFs {
     /// [`Disk::power_loss`], on this thread.
     pub fn lose_power(&self, loss: PowerLoss) -> Result<Discarded, Error> {
         self.served()?;
-        self.shared.lose_power(loss).map_err(|error| Error::io("undoing what was not durable", error))
+        self.shared.lose_power(loss).map_err(|error| Error::io("discarding unsynced writes", error))
     }
 
     /// [`Disk::set_faults`], on this thread.
@@ -95,8 +97,8 @@ impl Disk for FaultFs {
     async fn power_loss(&self, loss: PowerLoss) -> Result<Discarded, Error> {
         self.served()?;
         let shared = self.shared.clone();
-        let lost = apart(move || shared.lose_power(loss)).await?;
-        lost.map_err(|error| Error::io("undoing what was not durable", error))
+        let lost = run_blocking(move || shared.lose_power(loss)).await?;
+        lost.map_err(|error| Error::io("discarding unsynced writes", error))
     }
 
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
@@ -110,7 +112,7 @@ impl Disk for FaultFs {
     async fn damage(&self, damage: &Damage) -> Result<Vec<Damaged>, Error> {
         self.served()?;
         let (shared, damage) = (self.shared.clone(), damage.clone());
-        apart(move || shared.damage(&damage)).await?
+        run_blocking(move || shared.damage(&damage)).await?
     }
 
     fn counters(&self) -> DiskCounters {
@@ -118,13 +120,13 @@ impl Disk for FaultFs {
     }
 }
 
-/// Runs what may wait for a disk or for the kernel apart from the runtime's threads.
-async fn apart<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
+/// Runs blocking work outside the runtime's worker threads.
+async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
     let done = tokio::task::spawn_blocking(work).await;
-    done.map_err(|error| Error::Broken(format!("harming a disk was cut short: {error}")))
+    done.map_err(|error| Error::Broken(format!("a disk fault was interrupted: {error}")))
 }
 
-/// Writes back what is old, as long as anybody has the file system.
+/// Writes back old data periodically until the file system is dropped.
 fn start_write_back(shared: &Arc<Shared>) -> io::Result<()> {
     let weak = Arc::downgrade(shared);
     let run = move || {

@@ -8,10 +8,10 @@ use std::path::{Path, PathBuf};
 
 use super::layers::{SCRATCH, WRITTEN};
 
-/// More than this is not kept: whoever changes the rights of all files below /usr has copied them all.
+/// The most data that is kept. A recursive chmod of /usr, for example, copies every file into the overlay.
 const KEPT_MAX: u64 = 64 << 20;
 
-/// Removes from nodes' folders what says nothing to people.
+/// Removes overlay internals and empty folders from the nodes' folders.
 pub(crate) fn tidy_all(folders: &[PathBuf]) {
     for own in folders {
         if let Err(error) = tidy(own) {
@@ -25,7 +25,7 @@ fn tidy(own: &Path) -> io::Result<()> {
     let too_much = prune(&written)? > KEPT_MAX;
     if too_much {
         tracing::warn!(
-            "more than {} MiB that a node wrote are not kept: {}",
+            "a node wrote more than {} MiB outside its data directory; these files are not kept: {}",
             KEPT_MAX >> 20,
             written.display()
         );
@@ -34,7 +34,7 @@ fn tidy(own: &Path) -> io::Result<()> {
     remove(&own.join(SCRATCH))
 }
 
-/// Removes the kernel's marks for what was deleted, and folders without a file. Says how much is left.
+/// Removes whiteouts and empty folders. Returns the remaining size.
 fn prune(folder: &Path) -> io::Result<u64> {
     if !is_folder(folder) {
         return Ok(0);
@@ -75,7 +75,7 @@ fn is_folder(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|there| there.is_dir())
 }
 
-/// Lets this user into a folder of theirs.
+/// Makes one of this user's folders accessible.
 fn open_up(folder: &Path) -> io::Result<()> {
     let mode = fs::symlink_metadata(folder)?.permissions().mode();
     if mode & 0o700 == 0o700 {

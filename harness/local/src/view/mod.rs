@@ -82,7 +82,7 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     }
     memory(&root, "mode=0755").map_err(Failed::at(step()))?;
     let mut tree = Tree::new(root.clone(), inherited, Layers::new(layers, own, plan.overlays));
-    tree.grow().map_err(failed("showing the machine's files"))?;
+    tree.grow().map_err(failed("mounting the machine's files"))?;
     devices::make(&root)?;
     kernel(&root)?;
     for directory in PRIVATE {
@@ -91,10 +91,10 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
         memory(&on, "mode=1777").map_err(Failed::at(format!("mounting a private {directory}")))?;
     }
     for (path, fd) in &shown {
-        tree.show(path, fd).map_err(failed(format!("showing {}", path.display())))?;
+        tree.show(path, fd).map_err(failed(format!("mounting {}", path.display())))?;
     }
     let on = tree.at(&node.data);
-    fs::create_dir_all(&on).map_err(failed(format!("making a place for {}", node.data.display())))?;
+    fs::create_dir_all(&on).map_err(failed(format!("creating a mount point for {}", node.data.display())))?;
     if let Some((_, data)) = &data {
         bind(&by_descriptor(data), &on).map_err(Failed::at("binding the data directory"))?;
     }
@@ -109,15 +109,15 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
 
 /// A folder of the machine that can be covered while the new root is built: what is needed below it is open.
 fn place() -> Result<PathBuf, Failed> {
-    let step = "finding a place for a node's root";
+    let step = "finding a mount point for a node's root";
     let place = PRIVATE.map(PathBuf::from).into_iter().find(|path| path.is_dir());
     let place = place.ok_or(Errno::ENOENT).map_err(Failed::at(step))?;
     memory(&place, "mode=0700").map_err(Failed::at(step))?;
     Ok(place)
 }
 
-/// Opens what is there, only to refer to it. What was removed or may not be seen is left out: who needs it is told
-/// at its `exec`.
+/// Opens the paths for later mounting. Missing or inaccessible paths are skipped; a program that needs one fails at
+/// `exec`.
 fn open_all(paths: &[PathBuf]) -> Result<Vec<(PathBuf, OwnedFd)>, Failed> {
     let mut all = Vec::new();
     for path in paths {
@@ -154,9 +154,9 @@ fn kernel(root: &Path) -> Result<(), Failed> {
             .map_err(Failed::at("protecting the machine's settings"))?;
     }
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC | MsFlags::MS_RDONLY;
-    // Where the machine's is covered in part the kernel forbids a fresh one.
+    // The kernel forbids a fresh mount if the machine's own is partly covered.
     if mount::<str, Path, str, str>(Some("sysfs"), &sys, Some("sysfs"), flags, None).is_err() {
-        mounts::show_read_only(Path::new("/sys"), &sys).map_err(Failed::at("showing /sys"))?;
+        mounts::show_read_only(Path::new("/sys"), &sys).map_err(Failed::at("mounting /sys"))?;
     }
     Ok(())
 }

@@ -25,7 +25,7 @@ pub(crate) struct View {
 }
 
 impl View {
-    /// For people. Where writes are kept is another matter for each run: see `warning`.
+    /// Describes the view for users. Where writes are kept depends on the run: see `warning`.
     pub fn text(&self) -> String {
         let all = match self.keeping {
             Keeping::Folder | Keeping::Memory => "each sees the machine's files through a private overlay",
@@ -36,16 +36,20 @@ impl View {
             }
         };
         let folders: Vec<_> = self.read_only.iter().map(|path| path.display().to_string()).collect();
-        if folders.is_empty() { all.into() } else { format!("{all}, and read-only: {}", folders.join(" ")) }
+        if folders.is_empty() {
+            all.into()
+        } else {
+            format!("{all}; these folders are read-only: {}", folders.join(" "))
+        }
     }
 
-    /// What somebody should know whose run is kept in this folder.
+    /// The warning, if any, for a run that is stored in this folder.
     pub fn warning(&self, run: &Path) -> Option<String> {
         match self.keeping {
             Keeping::Folder => None,
             Keeping::Memory => Some(format!(
-                "what nodes write outside their data directories is in memory and not kept: the file system of {} \
-                 cannot carry an overlay",
+                "files that nodes write outside their data directories stay in memory and are not \
+                 kept: the file system of {} does not support overlays",
                 run.display()
             )),
             Keeping::Nowhere => Some(self.text()),

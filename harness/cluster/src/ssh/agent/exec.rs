@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
-use super::programs::{collect, exit, soon};
+use super::programs::{collect, exit, join_output};
 use crate::ssh::wire::{Answer, Bytes, Command};
 
 /// Runs a command of the system to its end, bounded.
 pub(super) fn exec(command: &Command, limit: Duration) -> io::Result<Answer> {
     use std::os::unix::process::CommandExt;
     let Some((program, args)) = command.argv.split_first() else {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, "a command without a program"));
+        return Err(io::Error::new(io::ErrorKind::InvalidInput, "the command is empty"));
     };
     // An SSH session's PATH often lacks where the system's tools are.
     let path = std::env::var("PATH").unwrap_or_default();
@@ -29,7 +29,7 @@ pub(super) fn exec(command: &Command, limit: Duration) -> io::Result<Answer> {
         .spawn()?;
     let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
     let input = command.input.clone();
-    // Whoever does not read its input closes it: no trouble of ours.
+    // A command may close its input without reading it.
     let writing = std::thread::spawn(move || stdin.map(|mut s| s.write_all(input.as_bytes())));
     let stdout = std::thread::spawn(move || stdout.map(collect).unwrap_or_default());
     let stderr = std::thread::spawn(move || stderr.map(collect).unwrap_or_default());
@@ -41,10 +41,14 @@ pub(super) fn exec(command: &Command, limit: Duration) -> io::Result<Answer> {
         if begun.elapsed() > limit {
             let _ = killpg(Pid::from_raw(child.id() as i32), Signal::SIGKILL);
             child.wait()?;
-            return Err(io::Error::new(io::ErrorKind::TimedOut, format!("not done in {limit:?}")));
+            return Err(io::Error::new(io::ErrorKind::TimedOut, format!("timed out after {limit:?}")));
         }
         std::thread::sleep(Duration::from_millis(2));
     };
     drop(writing);
-    Ok(Answer::Executed { exit: exit(status), stdout: Bytes(soon(stdout)), stderr: Bytes(soon(stderr)) })
+    Ok(Answer::Executed {
+        exit: exit(status),
+        stdout: Bytes(join_output(stdout)),
+        stderr: Bytes(join_output(stderr)),
+    })
 }

@@ -14,8 +14,8 @@ use super::processes::MARK;
 use crate::Exit;
 use crate::ssh::wire::{Ended, Spawn};
 
-/// At most so much of a command's output is kept.
-pub(super) const MOST: u64 = 1 << 20;
+/// The maximum size of captured output, in bytes.
+pub(super) const MAX_OUTPUT_BYTES: u64 = 1 << 20;
 
 /// The programs that the agent started.
 pub(super) struct Programs {
@@ -46,7 +46,7 @@ impl Programs {
             fs::write(path, &contents.0)?;
         }
         let Some((program, args)) = spawn.argv.split_first() else {
-            return Err(io::Error::new(io::ErrorKind::InvalidInput, "a program without a command"));
+            return Err(io::Error::new(io::ErrorKind::InvalidInput, "the program's command is empty"));
         };
         let mut command = Command::new(program);
         command.args(args).envs(&spawn.env).env(MARK, &self.dir).current_dir(data.join(&spawn.cwd));
@@ -73,7 +73,7 @@ impl Programs {
         let ends = self.ends.0.clone();
         let wait = move || {
             if let Ok(status) = child.wait() {
-                // Nobody listens any more only when the agent ends.
+                // The receiver is dropped only when the agent exits.
                 let _ = ends.send(Ended { token, exit: exit(status) });
             }
         };
@@ -93,7 +93,7 @@ impl Programs {
     /// What a captured program wrote. It has ended.
     pub fn output(&mut self, token: u64) -> Option<(Vec<u8>, Vec<u8>)> {
         let captured = self.captured.remove(&token)?;
-        Some((soon(captured.stdout), soon(captured.stderr)))
+        Some((join_output(captured.stdout), join_output(captured.stderr)))
     }
 
     /// What has ended since the last time.
@@ -115,17 +115,17 @@ impl Captured {
     }
 }
 
-/// Reads to the end, and keeps the first [`MOST`] bytes.
+/// Reads to the end, and keeps the first [`MAX_OUTPUT_BYTES`] bytes.
 pub(super) fn collect(mut from: impl Read) -> Vec<u8> {
     let mut kept = Vec::new();
-    let _ = from.by_ref().take(MOST).read_to_end(&mut kept);
+    let _ = from.by_ref().take(MAX_OUTPUT_BYTES).read_to_end(&mut kept);
     let _ = io::copy(&mut from, &mut io::sink());
     kept
 }
 
-/// What was read, of a writer that has ended. Somebody else may hold its end of the pipe and never let go: then
-/// nothing is known, and nobody waits for it.
-pub(super) fn soon(reading: JoinHandle<Vec<u8>>) -> Vec<u8> {
+/// Returns the output of a process that has exited. If another process keeps the pipe open for more than a second,
+/// returns nothing.
+pub(super) fn join_output(reading: JoinHandle<Vec<u8>>) -> Vec<u8> {
     let begun = Instant::now();
     while !reading.is_finished() {
         if begun.elapsed() > Duration::from_secs(1) {

@@ -16,7 +16,7 @@ use super::COMMAND;
 use super::clock::{Anchor, HostClock, System};
 use super::exec::exec;
 use super::processes;
-use super::programs::{MOST, Programs};
+use super::programs::{MAX_OUTPUT_BYTES, Programs};
 use super::undo::Undo;
 use crate::empty_folder;
 use crate::ssh::wire::{Answer, Bytes, Command, Hello, PROTOCOL, Reply, Request, Trouble};
@@ -29,18 +29,18 @@ pub(super) fn serve(dir: &Path, args: &[String]) -> i32 {
     let mut agent = match Agent::start(dir) {
         Ok(agent) => agent,
         Err(failed) => {
-            say(&Reply { answer: failed, ended: Vec::new() });
+            send_reply(&Reply { answer: failed, ended: Vec::new() });
             return 1;
         }
     };
     let root = nix::unistd::geteuid().is_root();
     let hello = Answer::Hello(Hello { protocol: PROTOCOL, root, connection });
-    say(&Reply { answer: hello, ended: Vec::new() });
+    send_reply(&Reply { answer: hello, ended: Vec::new() });
     let requests = listen();
     loop {
         match requests.recv_timeout(Duration::from_secs_f64(silence)) {
             Ok(line) => {
-                let bye = agent.hear(&line);
+                let bye = agent.handle_line(&line);
                 if bye {
                     return 0;
                 }
@@ -67,8 +67,8 @@ fn listen() -> Receiver<String> {
     requests
 }
 
-/// A reply that cannot be written is for nobody: the end of standard input follows.
-fn say(reply: &Reply) -> bool {
+/// A write error means that the harness is gone; end-of-file on standard input follows.
+fn send_reply(reply: &Reply) -> bool {
     let Ok(mut line) = serde_json::to_vec(reply) else { return false };
     line.push(b'\n');
     let mut out = io::stdout().lock();
@@ -80,7 +80,7 @@ struct Agent {
     programs: Programs,
     undo: Undo,
     clock: Option<HostClock>,
-    // Held, they keep other agents out and tell the guard that this one lives.
+    // While held, these keep other agents out and tell the guard that this agent is alive.
     _lock: Flock<File>,
     _guard: Child,
 }
@@ -103,7 +103,7 @@ impl Agent {
             };
             Answer::Failed { what, kind: Trouble::Invalid }
         })?;
-        // What an agent and its guard left that were both killed.
+        // Clean up after an earlier agent that was killed together with its guard.
         let stale = Undo::read(dir).unwrap_or_default().perform(dir);
         if !stale.is_empty() {
             let what = format!("an earlier run's faults cannot be undone: {}", stale.join("; "));
@@ -121,7 +121,7 @@ impl Agent {
             _lock: lock,
             _guard: guard,
         };
-        agent.arm(Vec::new()).map_err(step("writing what is to be undone in"))?;
+        agent.arm(Vec::new()).map_err(step("writing the undo file in"))?;
         Ok(agent)
     }
 
@@ -131,24 +131,24 @@ impl Agent {
     }
 
     fn undo_all(&mut self) -> Vec<String> {
-        // First of all, or its thread would go on setting it.
+        // Do this first, or the clock's thread would keep setting the time.
         self.clock = None;
         self.undo.perform(&self.dir)
     }
 
-    /// Answers a line. Says whether it was the last.
-    fn hear(&mut self, line: &str) -> bool {
+    /// Handles one request. Returns whether it was the last.
+    fn handle_line(&mut self, line: &str) -> bool {
         let request = match serde_json::from_str::<Request>(line) {
             Ok(request) => request,
             Err(error) => {
                 let what = format!("a request was not understood: {error}");
-                return !say(&Reply { answer: invalid(what), ended: Vec::new() });
+                return !send_reply(&Reply { answer: invalid(what), ended: Vec::new() });
             }
         };
         let bye = request == Request::Bye;
         let answer = self.answer(request).unwrap_or_else(|failed| failed);
         // A reply that nobody reads is no reason to end: end of input is.
-        say(&Reply { answer, ended: self.programs.ended() });
+        send_reply(&Reply { answer, ended: self.programs.ended() });
         bye
     }
 
@@ -177,7 +177,7 @@ impl Agent {
             Request::Output { token } => {
                 let output = self.programs.output(token);
                 let (stdout, stderr) =
-                    output.ok_or_else(|| invalid(format!("no output of {token} is kept")))?;
+                    output.ok_or_else(|| invalid(format!("no captured output for command {token}")))?;
                 return Ok(Answer::Output { stdout: Bytes(stdout), stderr: Bytes(stderr) });
             }
             Request::Exec { command, limit_millis } => {
@@ -185,7 +185,7 @@ impl Agent {
                 return exec(&command, Duration::from_millis(limit_millis)).map_err(|e| failed(what, &e));
             }
             Request::Arm(commands) => {
-                self.arm(commands).map_err(|e| failed("writing what is to be undone".into(), &e))?;
+                self.arm(commands).map_err(|e| failed("writing the undo file".into(), &e))?;
             }
             Request::Clock(order) => {
                 return self.clock(order).map_err(|e| failed("setting the clock".into(), &e));
@@ -223,7 +223,7 @@ impl Agent {
         match processes::until(&self.dir, signal, holds) {
             Ok(true) => Ok(()),
             Ok(false) => {
-                let what = format!("some processes are not {what} in time");
+                let what = format!("timed out waiting until all processes are {what}");
                 Err(Answer::Failed { what, kind: Trouble::Timeout })
             }
             Err(error) => Err(failed(format!("sending {signal}"), &error.into())),
@@ -231,9 +231,10 @@ impl Agent {
     }
 
     fn signal(&self, token: u64, signal: i32, group: bool) -> Result<(), Answer> {
-        // What has ended needs no signal; its end is on its way.
+        // The program has exited already, and its exit is about to be reported.
         let Some(pid) = self.programs.pid(token) else { return Ok(()) };
-        let signal = Signal::try_from(signal).map_err(|e| failed("a signal".into(), &e.into()))?;
+        let signal =
+            Signal::try_from(signal).map_err(|e| failed("parsing the signal number".into(), &e.into()))?;
         let pid = Pid::from_raw(pid);
         match if group { killpg(pid, signal) } else { kill(pid, signal) } {
             Ok(()) | Err(Errno::ESRCH) => Ok(()),
@@ -276,7 +277,7 @@ fn read_from(path: &Path, from: u64) -> io::Result<Vec<u8>> {
     };
     file.seek(SeekFrom::Start(from))?;
     let mut read = Vec::new();
-    file.take(MOST).read_to_end(&mut read)?;
+    file.take(MAX_OUTPUT_BYTES).read_to_end(&mut read)?;
     Ok(read)
 }
 

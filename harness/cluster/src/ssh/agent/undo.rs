@@ -1,5 +1,5 @@
-//! What undoes everything: commands, and where the clock's true time is to be found. On disk before anything is
-//! done, so that whoever comes later can do it.
+//! The undo file: commands that remove all faults, and a reference for restoring the clock. It is written before a
+//! fault begins, so that the guard or a later agent can apply it.
 
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -33,12 +33,12 @@ impl Undo {
         dir.join(UNDO_FILE)
     }
 
-    /// What stands in a folder, if anything does.
+    /// Reads the undo file in a folder, if there is one.
     pub fn read(dir: &Path) -> Option<Undo> {
         serde_json::from_slice(&std::fs::read(Undo::path(dir)).ok()?).ok()
     }
 
-    /// Writes it down, for good.
+    /// Writes the undo file durably.
     pub fn write(&self, dir: &Path) -> std::io::Result<()> {
         let (path, fresh) = (Undo::path(dir), dir.join("undo.json.new"));
         let mut file = std::fs::File::create(&fresh)?;
@@ -47,19 +47,18 @@ impl Undo {
         std::fs::rename(fresh, path)
     }
 
-    /// Does it, and forgets what was done. What could not be done is told with its command, and stays written down for
-    /// whoever comes next.
+    /// Undoes the faults. Commands that fail are reported and stay in the file for the next attempt.
     pub fn perform(&self, dir: &Path) -> Vec<String> {
         let (mut trouble, mut left) = (Vec::new(), Undo::default());
         match processes::until(dir, Signal::SIGKILL, <[Process]>::is_empty) {
             Ok(true) => {}
             Ok(false) => trouble.push("some processes could not be killed".to_owned()),
-            Err(error) => trouble.push(format!("killing what runs: {error}")),
+            Err(error) => trouble.push(format!("killing processes: {error}")),
         }
         if let Some(anchor) = &self.clock
             && let Err(error) = clock::restore(anchor)
         {
-            trouble.push(format!("setting the clock right: {error}"));
+            trouble.push(format!("restoring the clock: {error}"));
             left.clock = self.clock;
         }
         for command in &self.commands {
@@ -83,9 +82,9 @@ impl Undo {
     }
 }
 
-/// How often a command is tried whose harm still stands, and how long after each time.
+/// How often an undo command is tried while its fault is still active, and the delay between tries.
 const TRIES: usize = 3;
-const TRY_AGAIN: Duration = Duration::from_millis(100);
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Runs a command until what it undoes is gone. The error says how it ended.
 fn undone(command: &Command) -> Result<(), String> {
@@ -102,10 +101,10 @@ fn undone(command: &Command) -> Result<(), String> {
                     if String::from_utf8_lossy(&stdout.0).contains(prints) => {}
                 // It was gone already.
                 Ok(_) => return Ok(()),
-                Err(error) => why = format!("{why}; whether it was needed cannot be told: {error}"),
+                Err(error) => why = format!("{why}; cannot check whether the fault is still active: {error}"),
             }
         }
-        std::thread::sleep(TRY_AGAIN);
+        std::thread::sleep(RETRY_DELAY);
     }
     Err(why)
 }

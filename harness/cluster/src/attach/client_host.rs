@@ -1,5 +1,5 @@
-//! This machine as the host of client programs: ordinary children of the harness, each with a process group of its
-//! own. They end with the harness as far as an ordinary parent can see to it: when it drops them.
+//! Runs client programs on this machine, as children of the harness, each in its own process group. They are killed
+//! when the host is dropped.
 
 use std::collections::BTreeMap;
 use std::fs::OpenOptions;
@@ -21,7 +21,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(10);
 
 /// This machine, as the node that runs client programs.
 #[derive(Debug)]
-pub(crate) struct Here {
+pub(crate) struct ClientHost {
     index: usize,
     log_dir: PathBuf,
     data_dir: PathBuf,
@@ -35,17 +35,17 @@ pub(crate) struct Here {
 struct Started {
     pid: u32,
     ended: watch::Receiver<Option<Exit>>,
-    // Dropped or told, it ends the program.
+    // Dropping this sender kills the program.
     _end: watch::Sender<bool>,
 }
 
-impl Here {
+impl ClientHost {
     /// Its logs and data go below this folder of the run.
     pub(crate) fn new(index: usize, log_dir: PathBuf) -> Result<Self, Error> {
         let data_dir = log_dir.join("data");
         std::fs::create_dir_all(&data_dir)
             .map_err(|e| Error::io(format!("making {}", data_dir.display()), e))?;
-        Ok(Here {
+        Ok(ClientHost {
             index,
             log_dir,
             data_dir,
@@ -63,7 +63,7 @@ impl Here {
 
     fn spawn(&self, program: &Program, mut command: Command) -> Result<Child, Error> {
         if let ProgramState::Running { .. } = self.state(&program.name) {
-            return Err(Error::Invalid(format!("`{}` runs already", program.name)));
+            return Err(Error::Invalid(format!("`{}` is already running", program.name)));
         }
         let log = self.log_dir.join(format!("{}.log", program.name));
         let opened = OpenOptions::new().create(true).append(true).open(&log);
@@ -105,7 +105,7 @@ impl Here {
                             }
                         };
             let exit = status.map_or(Exit::Code(-1), exit);
-            // Nobody may listen any more.
+            // There may be no receivers left.
             let at = std::time::Instant::now();
             let _ = exits.send(ExitEvent { node, program, exit, at, expected });
             let _ = over.send(Some(exit));
@@ -114,7 +114,7 @@ impl Here {
 }
 
 #[async_trait]
-impl Node for Here {
+impl Node for ClientHost {
     fn name(&self) -> &str {
         "clients"
     }
@@ -148,7 +148,7 @@ impl Node for Here {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = self.spawn(program, command)?;
         let broken = |e| Error::io(format!("taking the pipes of `{}`", program.name), e);
-        let missing = || broken(std::io::Error::other("a pipe that was asked for is not there"));
+        let missing = || broken(std::io::Error::other("the child process has no such pipe"));
         let stdin = child.stdin.take().ok_or_else(missing)?.into_owned_fd().map_err(broken)?;
         let stdout = child.stdout.take().ok_or_else(missing)?.into_owned_fd().map_err(broken)?;
         self.watch(program, child);
@@ -167,7 +167,7 @@ impl Node for Here {
     }
 
     async fn pause(&self) -> Result<(), Error> {
-        Err(Error::Unavailable("the machine of the clients cannot be paused".into()))
+        Err(Error::Unavailable("the client host cannot be paused".into()))
     }
 
     async fn resume(&self) -> Result<(), Error> {
@@ -203,13 +203,14 @@ impl Node for Here {
             child.map_err(|e| Error::Invalid(format!("`{}` cannot be started: {e}", program.name)))?;
         let _group = Group(child.id());
         let output = tokio::time::timeout(limit, child.wait_with_output()).await;
-        let output = output.map_err(|_| Error::Timeout(format!("`{}` did not end in time", program.name)))?;
+        let output =
+            output.map_err(|_| Error::Timeout(format!("`{}` timed out after {limit:?}", program.name)))?;
         let output = output.map_err(|e| Error::io(format!("waiting for `{}`", program.name), e))?;
         Ok(Output { exit: exit(output.status), stdout: output.stdout, stderr: output.stderr })
     }
 
     async fn wipe(&self) -> Result<(), Error> {
-        Err(Error::Unavailable("the machine of the clients is not wiped".into()))
+        Err(Error::Unavailable("the client host cannot be wiped".into()))
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {
@@ -228,7 +229,10 @@ mod tests {
     #[tokio::test]
     async fn stop_and_kill_time_out_if_a_program_never_exits() {
         let dir = tempfile::tempdir().unwrap();
-        let host = Here { kill_limit: Duration::from_millis(20), ..Here::new(0, dir.path().into()).unwrap() };
+        let host = ClientHost {
+            kill_limit: Duration::from_millis(20),
+            ..ClientHost::new(0, dir.path().into()).unwrap()
+        };
         let (_never_sent, ended) = watch::channel(None);
         for name in ["a", "b"] {
             let stuck = Started { pid: 0, ended: ended.clone(), _end: watch::channel(false).0 };

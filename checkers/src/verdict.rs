@@ -34,7 +34,9 @@ impl<'de> Deserialize<'de> for Valid {
             Json::Bool(true) => Ok(Valid::Yes),
             Json::Bool(false) => Ok(Valid::No),
             Json::String(s) if s == "unknown" => Ok(Valid::Unknown),
-            other => Err(serde::de::Error::custom(format!("{other} is none of true, false, \"unknown\""))),
+            other => {
+                Err(serde::de::Error::custom(format!("expected true, false or \"unknown\", found {other}")))
+            }
         }
     }
 }
@@ -89,8 +91,8 @@ pub struct Verdict {
     /// Proof, if the check gives one.
     #[serde(skip)]
     pub certificate: Option<Certificate>,
-    /// Whether the history is none of what was asked for: `reason` names what does not fit. Whoever was given
-    /// such a history as a file refuses it.
+    /// Whether the history does not fit this check; `reason` says why. A history file that does not fit is refused
+    /// as bad input.
     #[serde(skip)]
     pub misfit: bool,
 }
@@ -116,7 +118,7 @@ impl Verdict {
         Verdict { valid: Valid::Unknown, reason: Some(reason.into()), ..Verdict::valid(check) }
     }
 
-    /// Undecided, because something in the history is none of what this check judges.
+    /// Undecided, because the history has something that this check does not support.
     pub fn misfit(check: &str, reason: impl Into<String>) -> Self {
         Verdict { misfit: true, ..Verdict::unknown(check, reason) }
     }

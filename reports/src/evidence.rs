@@ -1,7 +1,7 @@
-//! What proves that a fault took effect, in words that a person reads at once: `n2: 307 ms ahead`.
+//! Formats a fault's evidence as short phrases, such as `n2: 307 ms ahead`.
 //!
-//! Faults measure under keys of their own choice. Those that are known have a phrase; any other key is told by its
-//! name, with the unit that it names.
+//! Faults choose their own evidence keys. Known keys have a fixed phrase; any other is printed by name, with the
+//! unit that its suffix implies.
 
 use std::collections::BTreeMap;
 
@@ -9,64 +9,75 @@ use serde_json::Value as Json;
 
 use crate::text::{count, counted, cut, inert, seconds};
 
-/// Characters of one phrase: what a command printed may be long.
+/// Maximum length of a phrase in characters; a command's output may be long.
 const PHRASE: usize = 200;
 
-/// One phrase for each thing that was measured on these nodes; who saw it comes last.
+/// One phrase per measurement on these nodes, followed by the observer.
 pub fn phrases(evidence: &BTreeMap<String, Json>, nodes: &[String]) -> Vec<String> {
     let gone = evidence.get("gone") == Some(&Json::Bool(true)) && evidence.contains_key("programs_ended");
     let told = evidence
         .iter()
         .filter(|(key, _)| *key != "seen_by")
-        // That the programs were gone is said by how many were ended.
+        // Omit `gone: true`; `programs_ended` implies it.
         .filter(|(key, _)| !(gone && *key == "gone"))
         .filter_map(|(key, value)| match (nodes, value) {
-            // Whose it is was said already.
+            // Omit the name of the only node; the caller already shows it.
             ([only], Json::Object(parts)) if only == key => Some(object(parts)),
             _ => phrase(key, value),
         });
-    let seen = evidence.get("seen_by").and_then(Json::as_str).map(|who| format!("seen by {}", inert(who)));
+    let seen =
+        evidence.get("seen_by").and_then(Json::as_str).map(|who| format!("observed by {}", observer(who)));
     told.chain(seen).map(|phrase| cut(&phrase, PHRASE)).collect()
 }
 
-/// What was measured under a key; `None` if it says nothing worth a phrase.
+/// The display name of a `seen_by` value. The values themselves are part of the stored format and cannot change.
+fn observer(seen_by: &str) -> String {
+    match seen_by {
+        "the network that does it" | "the disk that does it" | "the fault itself" => {
+            "the fault injector".to_owned()
+        }
+        other => inert(other),
+    }
+}
+
+/// Formats one measurement; `None` if it is not worth showing.
 fn phrase(key: &str, value: &Json) -> Option<String> {
     let n = value.as_u64();
     Some(match (key, n, value) {
         ("links_cut", Some(n), _) => format!("{} cut", counted(n, "link")),
-        ("links_harmed", Some(n), _) => format!("{} harmed", counted(n, "link")),
+        ("links_harmed", Some(n), _) => format!("{} degraded", counted(n, "link")),
         ("packets_dropped", Some(n), _) => format!("{} dropped", counted(n, "packet")),
-        ("programs_ended", Some(n), _) => format!("{} ended", counted(n, "program")),
-        ("nodes_restarted", Some(n), _) => format!("{} started again", counted(n, "node")),
+        ("programs_ended", Some(n), _) => format!("{} terminated", counted(n, "program")),
+        ("nodes_restarted", Some(n), _) => format!("{} restarted", counted(n, "node")),
         ("nodes_stopped", Some(n), _) => format!("{} stopped", counted(n, "node")),
         ("nodes_that_gave_up", Some(0), _) | ("had_to_be_killed", _, Json::Bool(false)) => return None,
         ("nodes_that_gave_up", Some(n), _) => {
-            format!("{} gave up and had to be started again", counted(n, "node"))
+            format!("{} exited and had to be restarted", counted(n, "node"))
         }
-        ("calls_harmed", Some(n), _) => format!("{} to the disk harmed", counted(n, "call")),
+        ("calls_harmed", Some(n), _) => format!("{} to the disk affected", counted(n, "call")),
         ("leader_changed", _, Json::Bool(true)) => "the leader changed".to_owned(),
-        ("leader_changed", _, Json::Bool(false)) => "the leader stayed".to_owned(),
+        ("leader_changed", _, Json::Bool(false)) => "the leader did not change".to_owned(),
         (_, _, Json::Object(parts)) => format!("{}: {}", inert(key), object(parts)),
         _ => format!("{} {}", name(key), plain(key, value)),
     })
 }
 
-/// What was measured of one node.
+/// Formats the measurements of one node.
 fn object(parts: &serde_json::Map<String, Json>) -> String {
-    // That it was seen is said by whoever saw it.
+    // Omit `seen: true`; the observer is shown separately.
     let told = parts.iter().filter(|(key, value)| *key != "seen" || **value != Json::Bool(true));
     let told = told.map(|(key, value)| match (key.as_str(), value.as_f64(), value) {
-        ("offset_seconds", Some(0.0), _) => "moved, and true again at the end".to_owned(),
+        ("offset_seconds", Some(0.0), _) => "clock changed, no offset at the end".to_owned(),
         ("offset_seconds", Some(s), _) if s < 0.0 => format!("{} behind", seconds(-s)),
         ("offset_seconds", Some(s), _) => format!("{} ahead", seconds(s)),
-        ("cpu_share", Some(share), _) => format!("{:.0} % of a processor", share * 100.0),
-        ("seen", _, Json::Bool(false)) => "not noticed".to_owned(),
+        ("cpu_share", Some(share), _) => format!("{:.0} % of a CPU", share * 100.0),
+        ("seen", _, Json::Bool(false)) => "not observed".to_owned(),
         _ => format!("{} {}", name(key), plain(key, value)),
     });
     told.collect::<Vec<_>>().join(", ")
 }
 
-/// What a key measures, in words: its unit stands with the value.
+/// A key as words, without its unit suffix; the unit is printed with the value.
 fn name(key: &str) -> String {
     let bare = ["_seconds", "_ms", "_bytes"].iter().find_map(|unit| key.strip_suffix(unit)).unwrap_or(key);
     inert(&bare.replace('_', " "))
@@ -110,16 +121,23 @@ mod tests {
     #[test]
     fn evidence_reads_like_a_report_to_a_colleague() {
         let clock = json!({"n2": {"offset_seconds": 0.307, "seen": true}, "seen_by": "the node's programs"});
-        assert_eq!(told(clock.clone()), "n2: 307 ms ahead; seen by the node's programs");
+        assert_eq!(told(clock.clone()), "n2: 307 ms ahead; observed by the node's programs");
         let alone = phrases(&serde_json::from_value(clock).unwrap(), &["n2".to_owned()]);
-        assert_eq!(alone, ["307 ms ahead", "seen by the node's programs"]);
+        assert_eq!(alone, ["307 ms ahead", "observed by the node's programs"]);
         let strobe = json!({"n2": {"offset_seconds": 0.0, "seen": true}});
-        assert_eq!(told(strobe), "n2: moved, and true again at the end");
+        assert_eq!(told(strobe), "n2: clock changed, no offset at the end");
         let kill = json!({"gone": true, "nodes_restarted": 1, "programs_ended": 3, "seen_by": "the kernel"});
-        assert_eq!(told(kill), "1 node started again; 3 programs ended; seen by the kernel");
+        assert_eq!(told(kill), "1 node restarted; 3 programs terminated; observed by the kernel");
         let cut = json!({"leader_changed": true, "links_cut": 4, "packets_dropped": 12_345});
         assert_eq!(told(cut), "the leader changed; 4 links cut; 12,345 packets dropped");
-        assert_eq!(told(json!({"gone": false, "programs_ended": 0})), "gone no; 0 programs ended");
+        assert_eq!(told(json!({"gone": false, "programs_ended": 0})), "gone no; 0 programs terminated");
+    }
+
+    #[test]
+    fn stored_names_of_the_injector_are_reworded() {
+        for stored in ["the network that does it", "the disk that does it", "the fault itself"] {
+            assert_eq!(told(json!({"seen_by": stored})), "observed by the fault injector");
+        }
     }
 
     #[test]

@@ -13,7 +13,7 @@ use crate::{
     RunOutcome, RunResult,
 };
 
-/// What a log does not know about its run.
+/// Facts about a run that its log does not contain.
 #[derive(Clone, Debug, Default)]
 pub struct Facts {
     /// What the campaign expected.
@@ -28,11 +28,11 @@ pub struct Facts {
     pub skipped: Skipped,
     /// Where the report will be.
     pub report: Option<String>,
-    /// The command that does the same again; made from the log's header if absent.
+    /// The command that reproduces the run; derived from the log's header if absent.
     pub reproduce: Option<String>,
     /// Messages between nodes that were seen, for space-time diagrams; in any order.
     pub messages: Vec<Message>,
-    /// Whether `messages.html` stands beside the report.
+    /// Whether `messages.html` exists next to the report.
     pub talk: bool,
     /// The digest of everything that the run did, if it was simulated.
     pub hash: Option<String>,
@@ -44,7 +44,7 @@ pub struct Facts {
 const SENTENCE: usize = 600;
 /// The name of the check that is about liveness.
 const RECOVERY: &str = "recovery";
-/// What it finds.
+/// The anomaly that the recovery check reports.
 pub(crate) const NOT_RECOVERED: &str = "not-recovered";
 
 /// Folds one run. `invalid` outranks `unknown` outranks `valid`; a failed recovery fails the run but leaves
@@ -60,7 +60,7 @@ pub fn run_result(history: &History, verdicts: &[Verdict], facts: &Facts) -> Run
     }
     let mut kinds: BTreeSet<&str> = safety.iter().flat_map(|v| &v.anomalies).map(|a| &*a.kind).collect();
     let fails = recovery_failed && !facts.liveness_is_warning;
-    // Who expects that it does not recover has found what was looked for.
+    // A campaign may list the failure to recover among its expected anomalies.
     let found = fails && facts.expected.names(NOT_RECOVERED);
     if found {
         kinds.insert(NOT_RECOVERED);
@@ -155,7 +155,7 @@ pub(crate) fn tally(runs: &[RunResult]) -> String {
     format!("{} runs: {}", runs.len(), parts.join(", "))
 }
 
-/// Every check in short. Where two have one name the worse answer stands, with the anomalies of both.
+/// Summarizes each check. Checks with the same name are merged: the worse verdict, and the anomalies of both.
 fn checks(verdicts: &[Verdict]) -> BTreeMap<String, CheckResult> {
     let mut checks: BTreeMap<String, CheckResult> = BTreeMap::new();
     for v in verdicts {
@@ -167,7 +167,7 @@ fn checks(verdicts: &[Verdict]) -> BTreeMap<String, CheckResult> {
     checks
 }
 
-/// Operations that were due and that were started: as the engine noted, else what the history has.
+/// Counts of scheduled and started operations, from the engine's note or else from the history.
 fn offered(history: &History) -> (u64, u64) {
     let note = history.notes.iter().rev().find(|n| n.kind == "offered");
     let number = |key: &str| note.and_then(|n| n.data.get(key)).and_then(Json::as_u64);
@@ -201,7 +201,7 @@ fn warnings(history: &History, verdicts: &[Verdict], facts: &Facts, recovery_fai
     let notes = history.notes.iter().filter(|n| n.kind == "warning").map(|n| n.text.clone());
     let cut = (!facts.skipped.reason.is_empty()).then(|| {
         let Skipped { bytes, events, reason } = &facts.skipped;
-        format!("the log was cut: {reason} ({events} events and {bytes} bytes left out)")
+        format!("the log was truncated: {reason} ({events} events and {bytes} bytes ignored)")
     });
     let recovery = (recovery_failed && facts.liveness_is_warning)
         .then(|| "the cluster did not recover after healing".to_owned());
@@ -228,25 +228,25 @@ fn reason(
     if recovery_failed {
         parts.push("the cluster did not recover after healing".into());
     }
-    // What broke explains by itself why little could be judged.
+    // If the run broke, its error already explains the unknown verdict.
     if valid == Valid::Unknown && facts.error.is_none() {
         let unknown = safety.iter().filter(|v| v.valid == Valid::Unknown);
         parts.extend(unknown.map(|v| format!("{}: {}", v.check, v.reason.as_deref().unwrap_or("undecided"))));
         if safety.is_empty() {
-            parts.push("nothing was judged".into());
+            parts.push("nothing was checked".into());
         }
     }
     if valid == Valid::Yes {
-        // Who asked for the map is told what it shows.
+        // A check for the strongest model reports its result in its reason.
         let mapped = safety.iter().filter(|v| v.details.contains_key("weakest_violated"));
         let told: Vec<&str> = mapped.filter_map(|v| v.reason.as_deref()).collect();
         let n = count(history.len() as u64);
         parts.push(match told.is_empty() {
             true => format!("not violated in {n} operations"),
-            false => format!("in {n} operations {}", told.join("; ")),
+            false => format!("in {n} operations, {}", told.join("; ")),
         });
         if outcome == RunOutcome::Fail && facts.expected != Expected::Valid {
-            parts.push("an anomaly was expected, and none was found".into());
+            parts.push("an anomaly was expected, but none was found".into());
         }
     }
     parts.join("; ")

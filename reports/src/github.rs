@@ -27,12 +27,12 @@ pub fn annotations(document: &Document) -> String {
     }
     let more = told.count().saturating_sub(ANNOTATIONS);
     if more > 0 {
-        let _ = writeln!(out, "::notice::{more} more runs did not pass; the summary has all");
+        let _ = writeln!(out, "::notice::{more} more runs did not pass; the summary lists them all");
     }
     out
 }
 
-/// A workflow command ends with its line; nothing in a value may begin another.
+/// Escapes a value so that it cannot start another workflow command on a new line.
 fn message(text: &str) -> String {
     inert(text).replace('%', "%25").replace("::", ": :")
 }
@@ -49,13 +49,14 @@ pub fn job_summary(document: &Document) -> String {
         Valid::Unknown => "❔ Unknown",
     };
     let mut out = format!("## {word}\n\n{}\n\n", markdown(&document.reason));
-    out.push_str("| | run | target | workload | seed | operations | faults that took effect | why |\n");
+    out.push_str("| | run | target | workload | seed | operations | faults that took effect | reason |\n");
     out.push_str("| --- | --- | --- | --- | ---: | ---: | ---: | --- |\n");
     let mut runs: Vec<&RunResult> = document.runs.iter().collect();
     runs.sort_by_key(|r| r.outcome == RunOutcome::Pass);
     for (i, run) in runs.iter().enumerate() {
         if out.len() > SUMMARY {
-            let _ = writeln!(out, "\n… and {} more runs; the campaign's page has all.", runs.len() - i);
+            let _ =
+                writeln!(out, "\n… and {} more runs; the campaign's page lists them all.", runs.len() - i);
             break;
         }
         let mark = match run.outcome {
@@ -93,7 +94,7 @@ pub fn triage_summary(signatures: &[Signature]) -> String {
             State::New => "🆕 new",
             State::Known => "🔁 known",
             State::Gone => "✅ gone",
-            State::Untested => "❔ not looked for",
+            State::Untested => "❔ not tested",
         };
         let _ =
             writeln!(out, "| {state} | {} | {} | {} |", markdown(&s.signature), s.seen, markdown(&s.last));
@@ -109,7 +110,7 @@ fn markdown(text: &str) -> String {
             '&' => out.push_str("&amp;"),
             '<' => out.push_str("&lt;"),
             '>' => out.push_str("&gt;"),
-            // `@name` would call people, `#12` link to what has nothing to do with it.
+            // GitHub would turn `@name` into a mention and `#12` into a link to an unrelated issue.
             '@' => out.push_str("&#64;"),
             '#' => out.push_str("&#35;"),
             '\\' | '`' | '*' | '_' | '[' | ']' | '(' | ')' | '!' | '|' | '~' | '$' => {

@@ -1,4 +1,4 @@
-//! What an anomaly is, in words that need no book: for the first line that anybody reads.
+//! Short descriptions of anomalies without jargon, for headlines.
 
 use squall_checkers::Anomaly;
 
@@ -6,28 +6,28 @@ use crate::RunResult;
 use crate::fold::simplest_first;
 use crate::text::{count, inert};
 
-/// By kind, without what says how far apart in time its operations were.
+/// Descriptions by anomaly kind, without the suffixes `-realtime` and `-process`.
 const WORDS: &[(&str, &str)] = &[
-    ("nonlinearizable", "answers that no order of the operations explains"),
+    ("nonlinearizable", "results that no order of the operations explains"),
     ("G0", "writes of two transactions in different orders"),
-    ("G1a", "a read of what was never committed"),
-    ("dirty-update", "a write on top of what was never committed"),
-    ("thin-air-read", "a read of what nobody wrote"),
-    ("G1b", "a read of what a transaction overwrote itself"),
+    ("G1a", "a read of an aborted write"),
+    ("dirty-update", "a write on top of an aborted write"),
+    ("thin-air-read", "a read of a value that was never written"),
+    ("G1b", "a read of a transaction's intermediate write"),
     ("G1c", "transactions that each saw the other's writes"),
-    ("G-single", "a transaction that missed a write before it"),
+    ("G-single", "a transaction that missed an earlier write"),
     ("G-nonadjacent", "transactions that no common order explains"),
     ("G2-item", "transactions that each missed the other's write"),
     ("G2", "transactions that each missed the other's write"),
-    ("lost-update", "an update that another one overwrote unseen"),
-    ("fractured-read", "a read of only a part of a transaction"),
+    ("lost-update", "a lost update"),
+    ("fractured-read", "a read that saw only part of a transaction"),
     ("internal", "a transaction that did not see its own write"),
     ("incompatible-order", "two reads that disagree on the order of writes"),
-    ("lost", "acknowledged data that is gone"),
-    ("duplicated", "an element that is there twice"),
+    ("lost", "acknowledged data that was lost"),
+    ("duplicated", "a duplicated element"),
     ("stale", "an element that was seen too late"),
     ("stale-read", "a stale read"),
-    ("lost-write", "an acknowledged write that is gone"),
+    ("lost-write", "an acknowledged write that was lost"),
     ("unseen", "acknowledged messages that were never delivered"),
     ("duplicate", "a message that is in its log twice"),
     ("inconsistent-offsets", "two messages with the same offset"),
@@ -37,19 +37,19 @@ const WORDS: &[(&str, &str)] = &[
     ("nonmonotonic-poll", "a consumer that went back in its log"),
     ("nonmonotonic-send", "messages of one producer out of order"),
     ("two-holders", "a lock with two holders at a time"),
-    ("lease-cut-short", "a lease that ended before its time"),
-    ("stale-token-accepted", "a write with an old token that was let through"),
+    ("lease-cut-short", "a lease that ended early"),
+    ("stale-token-accepted", "a write accepted with a stale fencing token"),
     ("wrong-total", "balances that do not add up"),
     ("negative-value", "a negative balance"),
     ("diverged-replicas", "replicas that differ"),
-    ("missed", "a change that a watcher was never told of"),
+    ("missed", "an event that a watcher never received"),
     ("two-leaders", "two leaders in one term"),
     ("unexpected-exit", "a program that ended by itself"),
     ("panic", "a program that panicked"),
-    ("not-recovered", "a cluster that did not come back after healing"),
+    ("not-recovered", "a cluster that did not recover after healing"),
 ];
 
-/// An anomaly in a few words. One without any is called by its kind.
+/// Describes an anomaly in a few words, falling back to its kind.
 pub fn plainly(anomaly: &Anomaly) -> String {
     let told = [
         ("Stale read: ", "a stale read"),
@@ -60,13 +60,13 @@ pub fn plainly(anomaly: &Anomaly) -> String {
         return (*words).to_owned();
     }
     let kind = anomaly.kind.trim_end_matches("-realtime").trim_end_matches("-process");
-    // What goes wrong within one transaction on logs is told like what goes wrong between two.
+    // Log anomalies within a transaction (`int-`) are described like those between transactions.
     let kind = kind.trim_start_matches("int-");
     let words = WORDS.iter().find(|(of, _)| *of == kind).map(|(_, words)| (*words).to_owned());
     words.unwrap_or_else(|| inert(&anomaly.kind))
 }
 
-/// What a run found, in a few words: the anomaly that is told first, and how many more there are.
+/// Describes a run's simplest anomaly and counts the others.
 pub fn found(run: &RunResult) -> Option<String> {
     let all = simplest_first(run.checks.values().flat_map(|check| &check.anomalies).map(|a| ((), a)));
     let (_, first) = all.first()?;
@@ -93,7 +93,7 @@ mod tests {
             })
         };
         assert_eq!(told("nonlinearizable", "Key 7: Stale read: n5 returned 3"), "a stale read");
-        assert_eq!(told("G-single-realtime", "#1"), "a transaction that missed a write before it");
+        assert_eq!(told("G-single-realtime", "#1"), "a transaction that missed an earlier write");
         assert_eq!(told("somebody's own", ""), "somebody's own");
     }
 }

@@ -16,11 +16,11 @@ use crate::models::{FencedMutex, FencedOp, Model, Mutex, OwnerMutex, OwnerOp, Re
 
 /// What a fast algorithm says.
 pub(crate) enum Fast<M> {
-    /// The shape is not one that it is complete for.
+    /// The algorithm is not complete for these operations.
     NotThisShape,
     /// There is a legal order: of these history indexes, if that was found as well.
     Linearizable(&'static str, Option<Vec<u32>>),
-    /// There is none, as these operations alone show.
+    /// Not linearizable, as these operations alone show.
     Broken(Suspects<M>),
 }
 
@@ -34,7 +34,7 @@ pub(crate) struct Suspects<M> {
     pub sentence: String,
     /// By history index, ascending.
     pub operations: Vec<u32>,
-    /// The model that sees only these elements, and they, if the rest must not be looked at.
+    /// A model restricted to some elements, and those elements, if all others must be ignored.
     pub only: Option<(M, Vec<Value>)>,
 }
 
@@ -70,15 +70,15 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> F
         Patterns::Broken(found) => found,
     };
     let sentence = match found.shape {
-        "unmatched-dequeue" => "An element came out that never went in.",
-        "duplicate-dequeue" => "An element came out twice.",
-        "dequeue-before-enqueue" => "An element came out before it went in.",
-        "reordered-dequeue" => "Elements did not come out in the order in which they went in.",
-        "reordered-pop" => "Elements did not come out in the reverse of the order in which they went in.",
-        "overtaking-dequeue" => "An element came out while a less one was in the queue.",
-        _ => "It was seen to be empty when it was not.",
+        "unmatched-dequeue" => "An element was removed that was never added.",
+        "duplicate-dequeue" => "An element was removed twice.",
+        "dequeue-before-enqueue" => "An element was removed before it was added.",
+        "reordered-dequeue" => "Elements were not removed in first-in, first-out order.",
+        "reordered-pop" => "Elements were not removed in last-in, first-out order.",
+        "overtaking-dequeue" => "An element was removed while a smaller one was in the queue.",
+        _ => "The collection appeared empty when it was not.",
     };
-    // All that is about these elements, and what was taken unseen, which may be any of them.
+    // Keep the operations on these elements, and removals with an unknown result, which may have taken any of them.
     let puts = |f: &str| matches!(f, "enqueue" | "push");
     let of = |i: u32| {
         let op = history.op(i as usize);
@@ -125,7 +125,7 @@ fn locks<M: Model>(
     algorithm: &'static str,
     judge: impl Fn(&Problem<M::Op>) -> Locks,
 ) -> Fast<M> {
-    // What the model cannot read, the general search reports.
+    // The general search reports operations that the model cannot parse.
     let Ok(problem) = project(model, history, object.indexes(history)) else { return Fast::NotThisShape };
     let index = |call: u32| problem.calls[call as usize].index;
     match judge(&problem) {
@@ -137,8 +137,8 @@ fn locks<M: Model>(
             let sentence = match shape {
                 lock::OVERLAP => "Two processes held the lock at the same time.",
                 lock::TOKEN => "A token was not greater than the one before it.",
-                _ if algorithm == TURNS => "Acquires and releases cannot have taken turns.",
-                _ => "A process released what it did not hold, or acquired what it held.",
+                _ if algorithm == TURNS => "Acquires and releases cannot have alternated.",
+                _ => "A process released a lock that it did not hold, or acquired one that it already held.",
             };
             let operations = before.map(|c| c.index).collect();
             Fast::Broken(Suspects { algorithm, shape, sentence: sentence.to_owned(), operations, only: None })
@@ -156,11 +156,14 @@ pub(crate) fn set(history: &History, object: &Object) -> Fast<Set> {
     let names: Vec<String> = found.elements.iter().map(Value::to_string).collect();
     let sentence = match found.shape {
         "never-added" => format!("{} was read, but never added.", names.join(", ")),
-        "element-twice" => format!("{} was read twice in one answer; a set holds an element once.", names[0]),
+        "element-twice" => format!("{} appears twice in one read, but a set has no duplicates.", names[0]),
         "reads-disagree" => {
-            format!("Each of two reads lacks what the other has, of {}.", names.join(" and "))
+            format!(
+                "Two reads disagree on {}: each has an element that the other lacks.",
+                names.join(" and ")
+            )
         }
-        _ => format!("What was read of {} does not fit the order of events.", names.join(" and ")),
+        _ => format!("The reads of {} contradict the order of operations.", names.join(" and ")),
     };
     let only = Set { only: Some(found.elements.iter().cloned().collect()) };
     Fast::Broken(Suspects {
@@ -198,8 +201,8 @@ pub(crate) fn register(history: &History, object: &Object, model: &Register) -> 
             });
             let sentence = match failed {
                 Some(by) => format!(
-                    "#{read} read {value}, which the failed #{by} had written. If #{by} was not refused but timed \
-                     out, its outcome is unknown (info), not fail."
+                    "#{read} read {value}, which the failed #{by} had written. If #{by} timed out, record \
+                     it as info (outcome unknown), not as fail."
                 ),
                 None => format!("#{read} read {value}, which nobody wrote."),
             };

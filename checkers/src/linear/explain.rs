@@ -22,8 +22,8 @@ pub(crate) struct About<'a> {
     pub nil_reads_unknown: bool,
 }
 
-/// More operations than this are not told one by one.
-const TOLD: usize = 24;
+/// Maximum number of operations that an explanation lists individually.
+const MAX_LISTED_OPS: usize = 24;
 
 impl About<'_> {
     fn op(&self, index: u32) -> Op<'_> {
@@ -62,7 +62,7 @@ impl About<'_> {
             }
             text.push(' ');
         }
-        let told = found.calls.len() <= TOLD;
+        let told = found.calls.len() <= MAX_LISTED_OPS;
         if told {
             for call in found.calls.iter().filter(|c| c.index != found.fatal) {
                 text.push_str(&self.tell(call));
@@ -88,7 +88,7 @@ impl About<'_> {
             )),
         }
         if found.any_start {
-            text.push_str(" This holds whatever happened before.");
+            text.push_str(" This holds for any starting state.");
         }
         text
     }

@@ -25,10 +25,10 @@ pub(super) const NAME: &str = "linearizable";
 const FRONTIER: &str = "frontier";
 /// Operations of one valid history whose order is given as a certificate; more would make a file that nobody
 /// reads.
-const CERTIFIED_MOST: usize = 3_000_000;
-/// Configurations that may be made to find the order of a history that is known to be linearizable: so many,
-/// and so many for each operation.
-const ORDERED_MOST: (u64, u64) = (250_000, 30);
+const MAX_CERTIFIED_OPS: usize = 3_000_000;
+/// Limit on configurations when searching for the order of a history known to be linearizable: (base, per
+/// operation).
+const ORDER_SEARCH_LIMIT: (u64, u64) = (250_000, 30);
 /// Below this many operations threads cost more than they bring.
 const PARALLEL: usize = 1000;
 
@@ -73,7 +73,7 @@ pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Ver
         name,
         history,
         keyed: options.keyed,
-        certificate: options.certificate && history.len() <= CERTIFIED_MOST,
+        certificate: options.certificate && history.len() <= MAX_CERTIFIED_OPS,
         initial: &options.initial,
         nil_reads_unknown,
         budget,
@@ -93,11 +93,17 @@ pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Ver
         ModelName::FencedMutex => by.either(&FencedMutex, |object| choose::fenced(history, object)),
         ModelName::Semaphore => match number(1).filter(|&n| n >= 0) {
             Some(permits) => by.model(&Semaphore { permits }),
-            None => Verdict::misfit(NAME, format!("a semaphore has a number of permits, not {initial}")),
+            None => Verdict::misfit(
+                NAME,
+                format!("the initial value of a semaphore must be a number of permits, not {initial}"),
+            ),
         },
         ModelName::Counter => match number(0) {
             Some(initial) => by.model(&Counter { initial }),
-            None => Verdict::misfit(NAME, format!("a counter starts at a number, not {initial}")),
+            None => Verdict::misfit(
+                NAME,
+                format!("the initial value of a counter must be a number, not {initial}"),
+            ),
         },
         ModelName::Set => by.either(&Set::default(), |object| choose::set(history, object)),
         ModelName::FifoQueue => by.collection(Rule::Oldest),
@@ -108,8 +114,8 @@ pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Ver
     };
     let mut verdict = if ignored > 0 { verdict.with("nil_reads_ignored", ignored) } else { verdict };
     if options.certificate && verdict.valid == Valid::Yes && verdict.certificate.is_none() {
-        let why = if history.len() > CERTIFIED_MOST {
-            format!("it has more than {CERTIFIED_MOST} operations")
+        let why = if history.len() > MAX_CERTIFIED_OPS {
+            format!("it has more than {MAX_CERTIFIED_OPS} operations")
         } else {
             "a legal order was shown to exist, but finding one would take too long".to_owned()
         };
@@ -156,7 +162,7 @@ fn nil_reads(history: &History, initial: &Value) -> (bool, u64) {
     (true, history.ops().map(unknown).sum::<usize>() as u64)
 }
 
-/// What became of one object.
+/// The result for one object.
 struct Judged {
     outcome: Answer,
     algorithm: &'static str,
@@ -211,7 +217,8 @@ impl<'a> Judge<'a> {
         if verdict.valid != Valid::Yes {
             return verdict;
         }
-        let why = "other operations began or ended during a drain, and when it took which element decides";
+        let why = "other operations began or ended during a drain, and the verdict depends on when the drain \
+             removed each element";
         Verdict::unknown(NAME, why).with("model", self.name)
     }
 
@@ -336,7 +343,8 @@ impl<'a> Judge<'a> {
         let traced = self.certificate && suspects.is_none();
         let (mut found, mut effort, mut order) = self.race(model, &problem, operations, traced);
         if traced && matches!(found, Found::Spent { why: Exhausted::Memory, .. }) {
-            // The record may be what took the memory, and a verdict without proof is better than none.
+            // Tracing may have exhausted the memory; retry without it, as a verdict without a certificate is better
+            // than none.
             (found, effort, order) = self.race(model, &problem, operations, false);
         }
         let outcome = match found {
@@ -360,7 +368,7 @@ impl<'a> Judge<'a> {
     /// A legal order of a history that is known to have one, by history index, if it is not too hard to find.
     fn order<M: Model>(self, model: &M, object: &Object) -> Option<Vec<u32>> {
         let problem = project(model, self.history, object.indexes(self.history)).ok()?;
-        let most = ORDERED_MOST.0 + ORDERED_MOST.1 * problem.calls.len() as u64;
+        let most = ORDER_SEARCH_LIMIT.0 + ORDER_SEARCH_LIMIT.1 * problem.calls.len() as u64;
         self.search(model, &problem, true, most, None).2
     }
 

@@ -86,7 +86,7 @@ impl Model for Strings {
             .filter_map(|op| if let KvOp::Append(text) = op { Some(text.as_str()) } else { None })
             .filter(|text| !text.is_empty())
             .collect();
-        // Of all others no answer here can come, whatever is appended.
+        // No other state can lead to one of these results, whatever is appended.
         let mut states = vec![None];
         for op in ops {
             let KvOp::Get(answer) = op else { continue };
@@ -105,7 +105,7 @@ impl Model for Strings {
     fn describe_state(&self, held: &Seen) -> String {
         match held {
             Some(at) => KvAppend.describe_state(&self.text(*at).to_owned()),
-            None => "a string that nobody saw".to_owned(),
+            None => "a string that no read returned".to_owned(),
         }
     }
 }

@@ -28,7 +28,7 @@ impl<'a> Scene<'a> {
         crate::run::node_of(self.history, op).map_or_else(|| format!("process {}", op.process), str::to_owned)
     }
 
-    /// Why a register cannot have answered this read, where one other operation tells.
+    /// Explains an impossible register read, if one other operation is enough to show it.
     pub(super) fn of_read(self, read: &Op<'_>) -> Option<String> {
         if read.f != "read" || read.outcome != Outcome::Ok {
             return None;
@@ -38,13 +38,14 @@ impl<'a> Scene<'a> {
         if !value.is_nil() && writes().next().is_some_and(|first| first.invoked > read.completed) {
             return Some(format!("Read from the future: {who} returned {value} before it was written."));
         }
-        // Whatever was written when every write of the value was over, and was over when the read began.
+        // Look for a write that began after every write of this value completed, and completed before the read
+        // began.
         let last = writes().map(|op| op.completed).max();
         let newer = |op: &Op<'_>| {
             written(op).is_some_and(|new| new != value)
                 && op.outcome == Outcome::Ok
                 && op.completed < read.invoked
-                // Nothing is what a register holds before the first write.
+                // A register holds nil before the first write.
                 && last.map_or(value.is_nil(), |last| last < op.invoked)
         };
         let newest = self.ops().filter(newer).max_by_key(|op| op.completed)?;
@@ -52,7 +53,7 @@ impl<'a> Scene<'a> {
         Some(format!("Stale read: {who} returned {value} after {new} had been written (#{}).", newest.index))
     }
 
-    /// That a string was answered without its end, which somebody had seen before.
+    /// Explains a read that lacks a suffix which an earlier read returned.
     pub(super) fn of_text(self, get: &Op<'_>) -> Option<String> {
         let seen = get.output.as_str().filter(|_| get.f == "get" && get.outcome == Outcome::Ok)?;
         let before = |op: &Op<'_>| op.f == "get" && op.outcome == Outcome::Ok && op.completed < get.invoked;
@@ -62,7 +63,7 @@ impl<'a> Scene<'a> {
             .filter(before)
             .find_map(|op| Some((op.index, more(&op)?)).filter(|(_, m)| !m.is_empty()));
         let (index, more) = longer?;
-        // Whoever puts a string may put the beginning of the one before.
+        // A put may legitimately replace a string with its own prefix.
         let put = |op: &Op<'_>| op.f == "put" && op.outcome != Outcome::Fail && op.invoked < get.completed;
         if self.ops().filter(put).any(|op| op.completed > self.history.op(index as usize).invoked) {
             return None;
@@ -74,7 +75,7 @@ impl<'a> Scene<'a> {
         ))
     }
 
-    /// That something was answered which only a failed operation had put there.
+    /// Explains a result that only a failed operation had written.
     pub(super) fn of_failure(self, answer: &Op<'_>) -> Option<String> {
         if answer.outcome != Outcome::Ok || answer.output.is_nil() {
             return None;
@@ -90,8 +91,8 @@ impl<'a> Scene<'a> {
         let failure = self.ops().find(|op| failed(op) && !given(op).is_some_and(happened))?;
         let value = given(&failure)?;
         Some(format!(
-            "{} returned {value}, although the {} of {value} (#{}) had failed: it took effect after all. A client \
-             that reports a time-out as a failure is the likeliest cause.",
+            "{} returned {value}, although the {} of {value} (#{}) had failed: it took effect after all. A \
+             client that reports a timeout as a failure is the likeliest cause.",
             self.who(answer),
             failure.f,
             failure.index

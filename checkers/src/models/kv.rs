@@ -37,7 +37,7 @@ impl Model for KvAppend {
             "get" if op.outcome == Outcome::Info => Ok(None),
             "get" => match text(op.output) {
                 Some(seen) => Ok(Some(KvOp::Get(seen))),
-                None => Err(bad_op(op, "get that answers a string")),
+                None => Err(bad_op(op, "get that returns a string")),
             },
             _ => Err(bad_op(op, "put, append or get")),
         }

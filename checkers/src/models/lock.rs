@@ -49,7 +49,7 @@ impl Model for OwnerMutex {
                 OwnerOp::Acquire(by) | OwnerOp::Release(by) => Some(*by),
             })
             .collect();
-        // Nobody, and somebody else.
+        // Also try no holder, and a holder that is none of these processes.
         holders.extend([None, Some(ProcessId::MAX)]);
         holders.sort_unstable();
         holders.dedup();
@@ -97,7 +97,7 @@ impl Model for FencedMutex {
                 Ok(Some(FencedOp::Acquire(op.process, token)))
             }
             ("release", _) => Ok(Some(FencedOp::Release(op.process))),
-            _ => Err(bad_op(op, "acquire that answers a number, or release")),
+            _ => Err(bad_op(op, "acquire that returns a number, or release")),
         }
     }
 
@@ -135,16 +135,16 @@ impl Model for FencedMutex {
 /// A number of permits. `acquire` and `release` take how many, one if nothing is said.
 #[derive(Clone, Copy, Debug)]
 pub struct Semaphore {
-    /// Permits there are.
+    /// The total number of permits.
     pub permits: i64,
 }
 
 /// An operation on a semaphore.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum SemaphoreOp {
-    /// So many permits were there to take.
+    /// Takes this many permits, which must be available.
     Acquire(i64),
-    /// So many had been taken.
+    /// Returns this many permits, which must have been taken.
     Release(i64),
 }
 
@@ -161,7 +161,7 @@ impl Model for Semaphore {
         match (op.f, count.filter(|&n| n >= 0)) {
             ("acquire", Some(n)) => Ok(Some(SemaphoreOp::Acquire(n))),
             ("release", Some(n)) => Ok(Some(SemaphoreOp::Release(n))),
-            _ => Err(bad_op(op, "acquire or release of nothing or a number from 0")),
+            _ => Err(bad_op(op, "acquire or release, with no value or a non-negative number")),
         }
     }
 

@@ -53,7 +53,7 @@ impl Model for MultiRegister {
         let list = if answered { op.output } else { op.input };
         let items = list.as_list().filter(|_| op.f == "txn").ok_or_else(|| bad_op(op, EXPECTED))?;
         if answered && !op.input.as_list().is_some_and(|asked| fits(asked, items)) {
-            return Err(bad_op(op, "an answer with the reads and writes that were asked for"));
+            return Err(bad_op(op, "a result with the same reads and writes as the invocation"));
         }
         let mut accesses = Vec::with_capacity(items.len());
         for item in items {

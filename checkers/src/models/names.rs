@@ -43,7 +43,7 @@ pub enum ModelName {
 /// A built-in model and what it is.
 #[derive(Clone, Copy, Debug)]
 pub struct ModelInfo {
-    /// Which.
+    /// The model.
     pub model: ModelName,
     /// Its name everywhere.
     pub name: &'static str,
@@ -62,12 +62,12 @@ static LIST: [ModelInfo; 15] = [
     info(ModelName::VersionedRegister, "versioned-register", "cas-register whose replies carry a revision"),
     info(ModelName::Mutex, "mutex", "a lock: acquire, release by anyone"),
     info(ModelName::OwnerMutex, "owner-mutex", "a lock: acquire, release by the process that holds it"),
-    info(ModelName::FencedMutex, "fenced-mutex", "an owner-mutex whose acquire answers a growing token"),
+    info(ModelName::FencedMutex, "fenced-mutex", "an owner-mutex whose acquire returns an increasing token"),
     info(ModelName::Semaphore, "semaphore", "permits (--initial): acquire n, release n"),
     info(ModelName::Set, "set", "elements: add, remove, read of all"),
     info(ModelName::FifoQueue, "fifo-queue", "first in, first out: enqueue, dequeue (nil: empty)"),
     info(ModelName::UnorderedQueue, "unordered-queue", "out in any order: enqueue, dequeue (nil: empty)"),
-    info(ModelName::PriorityQueue, "priority-queue", "least first: enqueue, dequeue (nil: empty)"),
+    info(ModelName::PriorityQueue, "priority-queue", "smallest first: enqueue, dequeue (nil: empty)"),
     info(ModelName::Stack, "stack", "last in, first out: push, pop (nil: empty)"),
     info(ModelName::Counter, "counter", "a sum: add, increment, decrement, add-and-get, read"),
     info(ModelName::KvAppend, "kv-append", "a string at each key: put, append, get"),

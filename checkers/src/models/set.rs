@@ -52,7 +52,7 @@ impl Model for Set {
                 }
                 Ok(Some(SetOp::Read(held)))
             }
-            _ => Err(bad_op(op, "add, remove, or read that answers a list")),
+            _ => Err(bad_op(op, "add, remove, or read that returns a list")),
         }
     }
 

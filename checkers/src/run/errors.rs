@@ -8,8 +8,8 @@ use crate::{Budget, Check, Verdict};
 
 /// Groups that are listed; the rest is counted.
 const LISTED: usize = 100;
-/// Characters of an error that tell groups apart where no row does.
-const TOLD_APART_BY: usize = 120;
+/// Errors that match no row of the error table are grouped by this many leading characters.
+const ERROR_PREFIX_LEN: usize = 120;
 
 /// The check `errors`: operations that did not end `ok`, by function, outcome and reason, most frequent first.
 ///
@@ -35,8 +35,8 @@ impl Check for Errors {
             let meta = history.meta(op.index as usize);
             let error = meta.and_then(|m| m.error.as_deref());
             let row = meta.and_then(|m| m.row.as_deref());
-            let open = if op.end == u64::MAX { "still open when the log ended" } else { "no reason noted" };
-            let reason: String = row.or(error).unwrap_or(open).chars().take(TOLD_APART_BY).collect();
+            let open = if op.end == u64::MAX { "still open when the log ended" } else { "no error recorded" };
+            let reason: String = row.or(error).unwrap_or(open).chars().take(ERROR_PREFIX_LEN).collect();
             let group = groups.entry((op.f_id, op.outcome, reason)).or_insert_with(|| Group {
                 count: 0,
                 first: op.index,

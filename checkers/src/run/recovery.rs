@@ -29,7 +29,7 @@ impl Check for Recovery {
             (Some((recovered, took)), _) => (judge(history, recovered), Some(recovered), took),
             (None, None) => {
                 let mut verdict = Verdict::valid("recovery");
-                verdict.warnings.push("the log has no healing, so recovery was not observed".into());
+                verdict.warnings.push("the log has no heal phase, so recovery was not observed".into());
                 (verdict, None, None)
             }
             (None, Some(_)) => {
@@ -62,7 +62,7 @@ fn judge(history: &History, recovered: bool) -> Verdict {
     let target = history.run.as_ref().map_or("", |r| r.target.as_str());
     let note = history.notes.iter().rev().find(|n| n.kind == "recovery").map_or("", |n| n.text.as_str());
     let explanation = format!(
-        "After every fault was healed the cluster did not serve again.{}{note}",
+        "After every fault was healed, the cluster did not recover.{}{note}",
         if note.is_empty() { "" } else { " " }
     );
     let anomaly = Anomaly {

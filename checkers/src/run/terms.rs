@@ -1,4 +1,4 @@
-//! What nodes say of their terms, where the target promises something of them.
+//! Checks the terms that nodes report, for targets that make guarantees about them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,13 +18,13 @@ use crate::{Anomaly, Budget, Check, Verdict};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Terms;
 
-/// Faults after which a node owes nobody what it once knew.
-const FORGIVEN: [&str; 5] = ["lost-fsync", "disk-error", "stale-read", "bit-flip", "truncate"];
+/// Faults after which a node may legitimately have lost durable state.
+const DATA_LOSS_FAULTS: [&str; 5] = ["lost-fsync", "disk-error", "stale-read", "bit-flip", "truncate"];
 
-/// Whether it may have taken from its nodes what was durable: of changes of members, only where the data are wiped.
+/// Whether a fault may have destroyed durable state. A membership change does so only if it wipes the data.
 fn takes_data(fault: &Fault) -> bool {
     let wiped = fault.kind == "membership" && fault.detail["plan"]["kind"] == "replace";
-    wiped || FORGIVEN.contains(&fault.kind.as_str())
+    wiped || DATA_LOSS_FAULTS.contains(&fault.kind.as_str())
 }
 
 impl Check for Terms {
@@ -54,7 +54,7 @@ struct Seen<'a> {
     leaders: BTreeMap<u64, &'a str>,
     // Faults of this kind that are on, for each node.
     harmed: BTreeMap<&'a str, u32>,
-    // Some node has forgotten: it may have voted twice.
+    // Whether some node may have lost its state, and so may have voted twice.
     amnesia: bool,
 }
 
@@ -78,8 +78,10 @@ impl<'a> Seen<'a> {
             _ => self.terms.insert(node, term),
         };
         if let Some(before) = before.filter(|before| *before > term) {
-            let text =
-                format!("{node} was in term {before}, and later, after a crash or not, in term {term}.");
+            let text = format!(
+                "The term of {node} decreased from {before} to {term}, which must not happen even after \
+                     a crash."
+            );
             return Some(anomaly(history, "terms", "term-went-back", "", text, note));
         }
         if !leads || self.amnesia {
@@ -87,8 +89,10 @@ impl<'a> Seen<'a> {
         }
         let other = *self.leaders.entry(term).or_insert(node);
         (other != node).then(|| {
-            let text =
-                format!("{other} and {node} both led in term {term}: somebody voted twice, or had no vote.");
+            let text = format!(
+                "{other} and {node} both led in term {term}: a node voted twice, or a non-voter's vote \
+                     was counted."
+            );
             anomaly(history, "terms", "two-leaders", "", text, note)
         })
     }

@@ -40,15 +40,16 @@ impl Check for Vacuity {
             if found < *floor {
                 let why = commonest_error(history, f)
                     .map_or_else(String::new, |error| format!(" (most often: {error})"));
-                reasons
-                    .push(format!("only {found} `{f}` were ok in the main phase, of at least {floor}{why}"));
+                reasons.push(format!(
+                    "only {found} `{f}` were ok in the main phase, below the minimum of {floor}{why}"
+                ));
             }
         }
-        // Whoever filled it: what a system does without a disk to write to proves nothing.
+        // A run on a full disk proves nothing, whatever filled the disk.
         reasons.extend(history.notes.iter().filter(|n| n.kind == "no-room").map(|n| n.text.clone()));
         let during = invoked_during(history, &windows);
         if !kinds.is_empty() && during == 0 {
-            reasons.push("no operation was invoked while a fault was on".into());
+            reasons.push("no operation was invoked while a fault was active".into());
         }
         let any = kinds.values().any(|(_, effective)| *effective > 0);
         let mut warnings = Vec::new();
@@ -57,7 +58,7 @@ impl Check for Vacuity {
             match (all, effective) {
                 (0, _) => reasons.push(format!("`{kind}` was never injected")),
                 (_, 0) => {
-                    let text = format!("none of {all} `{kind}` is proven to have taken effect");
+                    let text = format!("none of {all} `{kind}` faults is proven to have taken effect");
                     if asked || !any { reasons.push(text) } else { warnings.push(text) }
                 }
                 _ => {}
@@ -70,7 +71,7 @@ impl Check for Vacuity {
         verdict.warnings = warnings;
         for w in windows.iter().filter(|w| w.effective() == Some(false)) {
             let Window { begin, .. } = w;
-            verdict.warnings.push(format!("fault {} (`{}`) took no effect", begin.id, begin.kind));
+            verdict.warnings.push(format!("fault {} (`{}`) had no effect", begin.id, begin.kind));
         }
         let effective = kinds.into_iter().map(|(kind, (all, effective))| {
             (kind.to_owned(), json!({"injections": all, "effective": effective}))
@@ -155,7 +156,7 @@ mod tests {
         assert_eq!(judged(&floor("read", 1), script()).valid, Valid::Yes);
         let v = judged(&floor("read", 2), script());
         assert_eq!(v.valid, Valid::Unknown, "the warm-up does not count");
-        assert_eq!(v.reason.unwrap(), "only 1 `read` were ok in the main phase, of at least 2");
+        assert_eq!(v.reason.unwrap(), "only 1 `read` were ok in the main phase, below the minimum of 2");
         assert_eq!(judged(&floor("write", 1), script()).valid, Valid::Unknown);
         assert_eq!(judged(&floor("cas", 1), script()).valid, Valid::Unknown);
     }
@@ -173,7 +174,7 @@ mod tests {
         );
         let reason =
             judged(&Vacuity { floors: vec![("write".into(), 1)], faults: vec![] }, script).reason.unwrap();
-        assert!(reason.ends_with("of at least 1 (most often: no volume)"), "{reason}");
+        assert!(reason.ends_with("below the minimum of 1 (most often: no volume)"), "{reason}");
     }
 
     #[test]
@@ -181,7 +182,7 @@ mod tests {
         let v = Vacuity::default();
         let script = || Script::new().op(0, "read", Ok, 1, 2).op(0, "read", Ok, 50, 51);
         let idle = script().fault(10, 1, "kill", &["n1"]).heal(40, 1, Some(true));
-        assert_eq!(judged(&v, idle).reason.unwrap(), "no operation was invoked while a fault was on");
+        assert_eq!(judged(&v, idle).reason.unwrap(), "no operation was invoked while a fault was active");
         let busy = script().fault(10, 1, "kill", &["n1"]).heal(60, 1, Some(true));
         let busy = judged(&v, busy);
         assert_eq!((busy.valid, &busy.details["invoked_during_faults"]), (Valid::Yes, &json!(1)));
@@ -192,7 +193,10 @@ mod tests {
         let v = Vacuity { floors: vec![], faults: vec!["partition".into(), "none".into()] };
         let script = || Script::new().op(0, "read", Ok, 11, 12).op(0, "read", Ok, 31, 32);
         let dud = || script().fault(10, 1, "partition", &["n1"]).heal(20, 1, Some(false));
-        assert_eq!(judged(&v, dud()).reason.unwrap(), "none of 1 `partition` is proven to have taken effect");
+        assert_eq!(
+            judged(&v, dud()).reason.unwrap(),
+            "none of 1 `partition` faults is proven to have taken effect"
+        );
         let both = judged(&v, dud().fault(30, 2, "partition", &["n2"]).heal(40, 2, Some(true)));
         assert_eq!((both.valid, both.warnings.len()), (Valid::Yes, 1));
         let unproven = dud().fault(30, 2, "partition", &["n2"]).heal(40, 2, None);
@@ -211,7 +215,7 @@ mod tests {
             (Vacuity { floors: vec![], faults: vec!["cpu".into()] }, Vacuity::default());
         let verdict = judged(&drawn_only, drawn(Some(true)));
         assert_eq!(verdict.valid, Valid::Yes);
-        assert_eq!(verdict.warnings, ["none of 1 `cpu` is proven to have taken effect"]);
+        assert_eq!(verdict.warnings, ["none of 1 `cpu` faults is proven to have taken effect"]);
         assert_eq!(judged(&asked, drawn(Some(true))).valid, Valid::Unknown);
         assert_eq!(judged(&drawn_only, drawn(None)).valid, Valid::Unknown, "nothing at all is proven");
     }

@@ -10,7 +10,7 @@ use std::collections::{BinaryHeap, VecDeque};
 use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
 
-use super::decide::{Answer, Plainly};
+use super::decide::{Answer, ModelDecider};
 use super::graph::{Edges, Graph, Kind};
 use crate::consistency::Consistency;
 use crate::txn::causal::check::Prepared;
@@ -41,7 +41,7 @@ pub fn of_reads(anomaly: &Anomaly, initial: &Json) -> Option<Certificate> {
     })
 }
 
-impl Plainly {
+impl ModelDecider {
     /// The proof of an answer about a model, where there is one.
     pub fn certify(&self, model: &Consistency, answer: &Answer, budget: &Budget) -> Option<Certificate> {
         match answer {

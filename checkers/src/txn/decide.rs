@@ -38,9 +38,9 @@ pub enum Answer {
     Undecided(String),
 }
 
-/// A history of plain reads and writes, ready to be asked.
+/// Decides consistency models for a history of register reads and writes.
 #[derive(Clone, Debug)]
-pub struct Plainly {
+pub struct ModelDecider {
     /// The transactions.
     pub prepared: Prepared,
     /// Whether the order of events is real time.
@@ -51,20 +51,23 @@ pub struct Plainly {
     check: &'static str,
 }
 
-impl Plainly {
+/// The earlier name of [`ModelDecider`].
+pub use self::ModelDecider as Plainly;
+
+impl ModelDecider {
     /// Reads a history.
     pub fn new(history: &History, initial: &Value, realtime: bool, check: &'static str) -> Self {
-        Plainly::prepared(prepare(history, initial), initial, realtime, check)
+        ModelDecider::prepared(prepare(history, initial), initial, realtime, check)
     }
 
     /// Reads a history in columns.
     pub fn of_accesses(accesses: Accesses, initial: &Value, realtime: bool, check: &'static str) -> Self {
-        Plainly::prepared(prepare_accesses(accesses, initial), initial, realtime, check)
+        ModelDecider::prepared(prepare_accesses(accesses, initial), initial, realtime, check)
     }
 
     fn prepared(prepared: Prepared, initial: &Value, realtime: bool, check: &'static str) -> Self {
         let single = !prepared.plain.composed;
-        Plainly { prepared, realtime, single, initial: initial.clone(), check }
+        ModelDecider { prepared, realtime, single, initial: initial.clone(), check }
     }
 
     /// The value of every key before the first write.
@@ -73,16 +76,16 @@ impl Plainly {
     }
 
     /// Another part of the history, read in the same way.
-    pub(super) fn part(&self, prepared: Prepared) -> Plainly {
-        Plainly { prepared, initial: self.initial.clone(), ..*self }
+    pub(super) fn part(&self, prepared: Prepared) -> ModelDecider {
+        ModelDecider { prepared, initial: self.initial.clone(), ..*self }
     }
 
     /// Lists, read as registers.
     pub(super) fn of_lists(plain: ReadWriteHistory, realtime: bool) -> Self {
-        Plainly::prepared(prepared(plain), &Value::Nil, realtime, "list-append")
+        ModelDecider::prepared(prepared(plain), &Value::Nil, realtime, "list-append")
     }
 
-    /// Asks for a model. `None` if it has no procedure of its own for this history.
+    /// Decides a model. `None` if the model has no algorithm of its own for this history.
     pub fn decide(&self, model: &Consistency, budget: &Budget) -> Option<Answer> {
         match (&self.prepared.plain.open, self.procedure(model, budget)) {
             (Some(open), Some(Answer::Undecided(why))) => {
@@ -219,8 +222,7 @@ impl Plainly {
         );
         if tried > 0 {
             explanation.push_str(&format!(
-                " This is the last of {} contradictions: every order of the writes that reads leave open was \
-                 tried.",
+                " Every write order that the reads allow was tried; this is the last of {} contradictions.",
                 tried + 1
             ));
         }
@@ -243,7 +245,7 @@ impl Plainly {
         match answer {
             Answer::Holds(_) if !p.ambiguous.is_empty() => Answer::Undecided(p.ambiguous.join("; ")),
             Answer::Holds(_) if !p.txns.iter().any(|t| t.committed()) => {
-                Answer::Undecided("nothing was completed, so nothing can be judged".to_owned())
+                Answer::Undecided("no operation completed, so there is nothing to check".to_owned())
             }
             Answer::Holds(_) | Answer::Violated(_) | Answer::Undecided(_) => answer,
         }
@@ -387,7 +389,7 @@ impl Plainly {
         nodes: impl Iterator<Item = u32>,
     ) -> Certificate {
         let index = |node: u32| problem.p.txns[problem.txn(node) as usize].index;
-        // Of a long history this is the largest thing of all, so there is only one of it.
+        // For a long history this is the largest allocation, so it is never copied.
         let mut steps: Vec<Json> = Vec::with_capacity(problem.nodes());
         for node in nodes {
             // A beginning is -1 - index.
@@ -414,7 +416,7 @@ impl Plainly {
 
     fn circle(&self, problem: &Problem<'_>, circle: &[(u32, Kind, Option<u32>)], tried: u64) -> Anomaly {
         let p = problem.p;
-        // A transaction's own way from beginning to commit is no step.
+        // Skip the edge from a transaction's own begin to its commit.
         let steps: Vec<&(u32, Kind, Option<u32>)> = circle.iter().filter(|s| s.1 != Kind::Pass).collect();
         let cycle = Cycle {
             nodes: steps.iter().map(|s| problem.txn(s.0)).collect(),
@@ -430,8 +432,7 @@ impl Plainly {
         });
         if tried > 0 {
             anomaly.explanation.push_str(&format!(
-                " This is the last of {} contradictions: every order of the writes that reads leave open was \
-                 tried.",
+                " Every write order that the reads allow was tried; this is the last of {} contradictions.",
                 tried + 1
             ));
             anomaly.details.insert("contradictions".to_owned(), json!(tried + 1));
@@ -449,7 +450,7 @@ impl Plainly {
         let value = |t: u32| p.value(t, key).unwrap_or_default();
         let text = if kind == Kind::Ww {
             format!(
-                "#{} must have written {} to key {name} before #{} wrote {}, for its readers' sake",
+                "#{} must have written {} to key {name} before #{} wrote {}, to explain what was read",
                 index(a),
                 value(a),
                 index(b),
@@ -490,9 +491,9 @@ fn alone(prepared: &Prepared) -> Prepared {
 
 /// Pairs of transactions that are judged anew while choices of writers are tried: many choices of a short history, few
 /// of a long one.
-const JUDGED: usize = 1 << 20;
+const MAX_RECHECKED_PAIRS: usize = 1 << 20;
 
-/// Decides a history with open reads by trying who was read. `why` says what is open.
+/// Decides a history with ambiguous reads by trying each choice of writers. `why` describes the ambiguity.
 fn by_choice(
     open: &Open,
     transactions: usize,
@@ -500,7 +501,7 @@ fn by_choice(
     why: String,
     budget: &Budget,
 ) -> Answer {
-    // Only an order that is played through proves something by itself.
+    // Keep only certificates that the verifier replays; the others depend on the choice of writers.
     let proof = |certificate: Option<Certificate>| certificate.filter(|c| c.kind == "order");
     for plain in open.likely() {
         if let Some(Answer::Holds(certificate)) = ask(plain) {
@@ -508,7 +509,7 @@ fn by_choice(
         }
     }
     let mut last = Vec::new();
-    for choice in 0..open.choices(JUDGED / transactions.max(4).pow(2)).unwrap_or(0) {
+    for choice in 0..open.choices(MAX_RECHECKED_PAIRS / transactions.max(4).pow(2)).unwrap_or(0) {
         match ask(open.chosen(choice)) {
             _ if budget.is_stopped() => return Answer::Undecided(why),
             Some(Answer::Holds(certificate)) => return Answer::Holds(proof(certificate)),
@@ -521,7 +522,7 @@ fn by_choice(
     }
     for anomaly in &mut last {
         anomaly.explanation.push_str(
-            " The same is true of every other choice of who was read, where several wrote a value.",
+            " Several transactions wrote the same value; there is a violation whichever write was read.",
         );
     }
     Answer::Violated(last)

@@ -75,18 +75,16 @@ pub fn judge(check: &str, model: &'static Consistency, e: Evidence<'_>) -> Verdi
     }
     if !e.report.cut_short.is_empty() {
         verdict.warnings.push(format!(
-            "the search for a shortest cycle of {} was cut short in a component of up to {} transactions: there \
-             may be shorter cycles, and more names",
+            "the search for a shortest cycle of {} was cut short in a component of up to {} transactions: \
+             there may be shorter cycles, and other anomaly types",
             e.report.cut_short.join(", "),
             e.report.largest
         ));
     }
     if e.ignored > 0 {
-        // Whatever they did may explain what looks wrong.
-        let reason = format!(
-            "{} operations are neither appends nor reads of lists: what they did is unknown",
-            e.ignored
-        );
+        // The ignored operations might explain the apparent anomalies.
+        let reason =
+            format!("{} operations are neither appends nor reads of lists: the effect is unknown", e.ignored);
         return Verdict {
             anomalies: Vec::new(),
             certificate: None,
@@ -99,7 +97,7 @@ pub fn judge(check: &str, model: &'static Consistency, e: Evidence<'_>) -> Verdi
         let reason = if e.report.undecided {
             Some("the time limit was reached before every component was searched".to_owned())
         } else if committed == 0 {
-            Some("no transaction was completed, so nothing can be judged".to_owned())
+            Some("no transaction completed, so there is nothing to check".to_owned())
         } else if e.doubts.is_empty() {
             None
         } else {

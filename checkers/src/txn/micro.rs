@@ -31,8 +31,7 @@ pub fn micro(item: &Value) -> Option<Micro<'_>> {
     }
 }
 
-/// The first operation whose answer is not to its question: of another length, for another key, of another kind or
-/// with another value written. In words that say that the history cannot be read.
+/// Describes the first operation whose result does not match its invocation in length, key, kind or written value.
 pub fn misfit(history: &History) -> Option<String> {
     let wrong = |op: &Op<'_>| {
         let (Some(asked), Some(answered)) = (op.input.as_list(), op.output.as_list()) else { return false };
@@ -48,7 +47,7 @@ pub fn misfit(history: &History) -> Option<String> {
     };
     let op = history.ops().find(|op| op.outcome == Outcome::Ok && wrong(op))?;
     Some(format!(
-        "operation #{}, `{}` of {} giving {}: that is no answer to this question",
+        "operation #{}, `{}` of {} giving {}: the result does not match the invocation",
         op.index, op.f, op.input, op.output
     ))
 }

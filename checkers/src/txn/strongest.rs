@@ -9,7 +9,7 @@ use serde_json::{Map, Value as Json, json};
 use squall_history::{Accesses, History, Value};
 
 use super::append::check::{Analysis, analysis, analysis_of_accesses};
-use super::decide::{Answer, Plainly};
+use super::decide::{Answer, ModelDecider};
 use super::micro::{Micro, list, micro, misfit};
 use crate::consistency::{Consistency, Family, MODELS, forbids, implied, model, split_weakest, strongest};
 use crate::linear::{Options, check_model};
@@ -138,7 +138,7 @@ impl Standing {
         self.answers.insert(m.name, answer);
     }
 
-    /// Leaves a model out: it does not speak of this history.
+    /// Removes a model that does not apply to this history.
     fn forget(&mut self, name: &str) {
         self.answers.remove(name);
         self.follows.remove(name);
@@ -153,12 +153,12 @@ impl Standing {
     pub fn answer(&self, name: &str) -> Answer {
         match self.answers.get(name) {
             Some(answer) => answer.clone(),
-            None => Answer::Undecided("no procedure decides it for this history".to_owned()),
+            None => Answer::Undecided("no algorithm decides it for this history".to_owned()),
         }
     }
 
     /// Asks for the proof of the strongest models that hold.
-    fn prove(&mut self, asked: &Plainly, budget: &Budget) {
+    fn prove(&mut self, asked: &ModelDecider, budget: &Budget) {
         for name in strongest(&self.select(|a| matches!(a, Answer::Holds(_)))) {
             if let (Some(m), Answer::Holds(None)) = (model(name), self.answer(name))
                 && let Some(proof) = asked.certify(m, &Answer::Holds(None), budget)
@@ -174,7 +174,7 @@ impl Standing {
 }
 
 /// Asks every model for a history of plain reads and writes.
-pub fn map_of_plain(asked: &Plainly, budget: &Budget) -> Standing {
+pub fn map_of_plain(asked: &ModelDecider, budget: &Budget) -> Standing {
     let mut map = Standing::default();
     // A serial order settles nearly everything at once.
     let first: &[&str] = if asked.prepared.serial {
@@ -192,7 +192,7 @@ pub fn map_of_plain(asked: &Plainly, budget: &Budget) -> Standing {
         }
     }
     if !asked.single {
-        // These two speak of single operations.
+        // These two models apply only to single operations.
         map.forget("linearizable");
         map.forget("sequential");
     }
@@ -272,8 +272,8 @@ fn placed(map: &Standing) -> Verdict {
         .with("undecided", Json::Object(reasons))
 }
 
-/// To ask for the strongest model is to be content with any: only a history that satisfies none is invalid, and
-/// what convicts it are the violations of the weakest.
+/// The verdict of a search for the strongest model. It is invalid only if no model holds, and then reports the
+/// violations of the weakest ones.
 fn verdict_of(map: &Standing, holds: &[&'static Consistency], violated: &[&'static Consistency]) -> Verdict {
     if !holds.is_empty() {
         let proof = strongest(holds).into_iter().find_map(|name| match map.answer(name) {
@@ -302,8 +302,8 @@ impl Strongest {
         if accesses.has_lists() {
             return placed(&map_of_lists(&analysis_of_accesses(accesses, *realtime, budget), budget));
         }
-        let kept = (accesses.len() < KEPT).then(|| accesses.clone());
-        let asked = Plainly::of_accesses(accesses, initial, *realtime, "strongest");
+        let kept = (accesses.len() < MAX_RETAINED_LEN).then(|| accesses.clone());
+        let asked = ModelDecider::of_accesses(accesses, initial, *realtime, "strongest");
         let mut map = map_of_plain(&asked, budget);
         if let (Some(kept), true) = (kept, *realtime && asked.prepared.plain.open.is_some()) {
             self.registers(&kept.history(), asked.single, &mut map, budget);
@@ -317,7 +317,8 @@ impl Strongest {
         match form(history) {
             Form::Lists => map_of_lists(&analysis(history, self.reading.realtime, budget), budget),
             Form::Plain => {
-                let asked = Plainly::new(history, &self.reading.initial, self.reading.realtime, "strongest");
+                let asked =
+                    ModelDecider::new(history, &self.reading.initial, self.reading.realtime, "strongest");
                 let mut map = map_of_plain(&asked, budget);
                 if self.reading.realtime && asked.prepared.plain.open.is_some() {
                     self.registers(history, asked.single, &mut map, budget);
@@ -368,8 +369,8 @@ fn violation(a: &Anomaly) -> Json {
     json!({"type": a.kind, "explanation": a.explanation, "operations": a.operations, "details": a.details})
 }
 
-/// Longer histories in columns are not kept beside what is made of them.
-const KEPT: usize = 200_000;
+/// Longer columnar histories are dropped after conversion, to save memory.
+const MAX_RETAINED_LEN: usize = 200_000;
 
 /// Judges plain reads and writes, single or in transactions, by any model of the map.
 #[derive(Clone, Debug)]
@@ -393,7 +394,7 @@ impl Check for ReadWriteCheck {
             return Verdict::misfit("rw-register", why);
         }
         let Reading { initial, realtime } = &self.reading;
-        let asked = Plainly::new(history, initial, *realtime, "rw-register");
+        let asked = ModelDecider::new(history, initial, *realtime, "rw-register");
         self.judge(&asked, || linearized(history, initial, budget), budget)
     }
 }
@@ -405,15 +406,15 @@ impl ReadWriteCheck {
             return self.check(&accesses.history(), budget);
         }
         let Reading { initial, realtime } = &self.reading;
-        let kept = (accesses.len() < KEPT).then(|| accesses.clone());
-        let asked = Plainly::of_accesses(accesses, initial, *realtime, "rw-register");
+        let kept = (accesses.len() < MAX_RETAINED_LEN).then(|| accesses.clone());
+        let asked = ModelDecider::of_accesses(accesses, initial, *realtime, "rw-register");
         self.judge(&asked, || linearized(&kept?.history(), initial, budget), budget)
     }
 
     /// `linearized` asks the linearizability checker, the last resort where several wrote a value.
     fn judge(
         &self,
-        asked: &Plainly,
+        asked: &ModelDecider,
         linearized: impl FnOnce() -> Option<Answer>,
         budget: &Budget,
     ) -> Verdict {
@@ -456,9 +457,9 @@ impl ReadWriteCheck {
 
 impl ReadWriteCheck {
     /// A model without a procedure holds if a stronger one does, and is violated if a weaker one is.
-    fn by_implication(&self, asked: &Plainly, budget: &Budget) -> Answer {
+    fn by_implication(&self, asked: &ModelDecider, budget: &Budget) -> Answer {
         let map = map_of_plain(asked, budget);
-        // Of transactions these say the same, but only one of them is on the map.
+        // These models are equivalent for transactions, but only one is on the map.
         let same = (self.model.name == "linearizable" && !asked.single).then(|| model("strict-serializable"));
         let model = same.flatten().unwrap_or(self.model);
         let answer = map.answer(model.name);

@@ -36,7 +36,7 @@ fn stronger_models_never_hold_where_weaker_ones_are_violated() {
     for round in 0..600 {
         let what = format!("round {round}");
         let h = if round % 2 == 0 { wild(&mut random, false, 5) } else { registers(&mut random, 9, 3, 2) };
-        let asked = Plainly::new(&h, &Value::Nil, true, "test");
+        let asked = ModelDecider::new(&h, &Value::Nil, true, "test");
         consistent(&|m| asked.decide(m, &Budget::default()), &what, &h);
     }
     for round in 0..600 {

@@ -57,9 +57,10 @@ impl KnownVersions {
         for (t, txn) in (0..).zip(&p.txns) {
             for &key in p.writes_of(t) {
                 let (place, lacks) = match self.order {
-                    VersionOrder::Values => {
-                        (p.value(t, key).and_then(|value| value.as_int()), "wrote no integer")
-                    }
+                    VersionOrder::Values => (
+                        p.value(t, key).and_then(|value| value.as_int()),
+                        "wrote a value that is not an integer",
+                    ),
                     VersionOrder::Commits => (
                         history.meta(txn.index as usize).and_then(|meta| meta.revision),
                         "has no integer as `commit_ts`",
@@ -70,7 +71,7 @@ impl KnownVersions {
                     None => {
                         doubt = doubt.or_else(|| {
                             Some(format!(
-                                "#{} {lacks}, so its place among the versions is unknown",
+                                "#{} {lacks}, so its position in the version order is unknown",
                                 txn.index
                             ))
                         })
@@ -88,7 +89,7 @@ impl KnownVersions {
                 let [a, b] = [t, other.2].map(|t| p.txns[t as usize].index);
                 doubt.get_or_insert_with(|| {
                     format!(
-                        "#{a} and #{b} have the same place among the versions of key {}",
+                        "#{a} and #{b} have the same position in the version order of key {}",
                         p.keys.name(key)
                     )
                 });
@@ -137,7 +138,7 @@ impl Check for KnownVersions {
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
         let (name, realtime) = (self.model.name, self.reading.realtime);
-        let other = || format!("an order of versions decides {}, not {name}", MODELS.join(", "));
+        let other = || format!("a version order can only check {}, not {name}", MODELS.join(", "));
         let p = plain(history, &self.reading.initial);
         if let Some(why) =
             (!MODELS.contains(&name)).then(other).or_else(|| misfit(history)).or_else(|| p.unreadable())
@@ -150,7 +151,7 @@ impl Check for KnownVersions {
             doubts.push("some reads may have seen one of several writes".to_owned());
         }
         if !realtime && matches!(name, "strict-serializable" | "strong-snapshot-isolation") {
-            doubts.push("the history does not say what was before what in time".to_owned());
+            doubts.push("the history has no real-time order".to_owned());
         }
         let mut edges = Edges::default();
         for (from, to, kind, _) in (0..p.len() as u32).flat_map(|t| dependencies(&p, &next, t)) {

@@ -28,11 +28,11 @@ impl Check for Bank {
             .filter(|op| op.f == "read" && op.outcome == Outcome::Ok)
             .filter_map(|op| Some((op.index, op.output.as_map()?)))
             .collect();
-        // A balance that is there and no whole number cannot be added up.
+        // A balance that is not a whole number cannot be summed.
         let mut balances = reads.iter().flat_map(|(index, pairs)| pairs.iter().map(move |(_, v)| (index, v)));
         if let Some((index, v)) = balances.find(|(_, v)| !v.is_nil() && v.as_int().is_none()) {
             let reason =
-                format!("#{index} read {v} as a balance: only whole numbers are added up, such as cents");
+                format!("#{index} read {v} as a balance: balances must be whole numbers, such as cents");
             return Verdict::misfit("bank", reason);
         }
         let Some((_, first)) = reads.first() else {

@@ -1,5 +1,4 @@
-//! What a lease promises: whoever took it or renewed it has it for its time to live, counted from when that was
-//! asked for at the latest.
+//! Checks that a lease lasts for at least its TTL, counted from the invocation that acquired or renewed it.
 //!
 //! The store's timer begins when it applies the request, so between asking and answer, and never before the asking.
 //! A store may keep a lease for longer (a new leader counts anew); it may not end it sooner. That holds whatever
@@ -23,11 +22,11 @@ const DRIFT: f64 = 0.05;
 struct Held {
     process: ProcessId,
     acquire: u32,
-    // Rank of the acquire's answer: whoever asks later meets the lease.
+    // Rank of the acquire's completion; operations invoked later must see the lease.
     from: u32,
-    // Nanoseconds of the lease that nobody may take away.
+    // The guaranteed lifetime of the lease, in nanoseconds.
     lives: u64,
-    // The latest request that made it live on, when that was asked, and until when it lives.
+    // The latest acquire or renewal, its invocation time, and the resulting expiry.
     renewed: u32,
     at: u64,
     until: u64,
@@ -71,7 +70,7 @@ pub(super) fn cut_short(check: &str, history: &History) -> Vec<Anomaly> {
                 if gone && op.end < held.until {
                     found.push(told(check, &held, &op, "was told that the lease had ended"));
                 }
-                // From when it begins to give it back nobody owes it anything.
+                // The guarantee ends when the holder invokes the release.
                 held.until = held.until.min(op.start);
                 ended.entry(op.key).or_default().push(held);
             }
@@ -95,7 +94,7 @@ fn given_to_others(
     for held in ended.values_mut() {
         held.sort_unstable_by_key(|h| std::cmp::Reverse(h.from));
     }
-    // Of each lock those that were answered and may live; operations come in the order of their asking.
+    // Per lock: granted leases that may still be live. Operations are in invocation order.
     let mut live: BTreeMap<&Value, Vec<Held>> = BTreeMap::new();
     for op in history.ops().filter(|op| op.f == "acquire" && op.outcome == Outcome::Ok) {
         let Some(waiting) = ended.get_mut(op.key) else { continue };
@@ -104,7 +103,7 @@ fn given_to_others(
         live.retain(|held| held.until > op.start);
         let others = live.iter().filter(|held| held.until > op.end && held.process != op.process);
         if let Some(held) = others.max_by_key(|held| held.until) {
-            found.push(told(check, held, &op, "was given it although nobody had released it"));
+            found.push(told(check, held, &op, "acquired the lock although it had not been released"));
         }
     }
 }
@@ -112,8 +111,8 @@ fn given_to_others(
 fn told(check: &str, held: &Held, op: &Op<'_>, what: &str) -> Anomaly {
     let (key, by) = (op.key, if held.renewed == held.acquire { "took" } else { "renewed" });
     let text = format!(
-        "Process {} {by} the lease of the lock {key} at {:.3} s (#{}), and so has it until {:.3} s at least; process \
-         {} {what} at {:.3} s (#{}).",
+        "Process {} {by} the lease of the lock {key} at {:.3} s (#{}), so it holds the lock until at least \
+         {:.3} s; process {} {what} at {:.3} s (#{}).",
         held.process,
         seconds(held.at),
         held.renewed,

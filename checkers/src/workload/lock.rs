@@ -20,8 +20,8 @@ use super::leases;
 use super::report::{anomaly, few, seconds};
 use crate::{Anomaly, Budget, Check, Verdict};
 
-/// Anomalies told of one history: more of the same help nobody.
-const TOLD: usize = 8;
+/// Maximum number of anomalies to report.
+const MAX_ANOMALIES: usize = 8;
 
 /// No two processes hold one lock at a time.
 #[derive(Clone, Copy, Debug, Default)]
@@ -34,7 +34,7 @@ struct Hold {
     process: ProcessId,
     from: (u32, u64),
     until: (u32, u64),
-    // What shows that it believed until then.
+    // The last operation that shows that the process believed it held the lock.
     last: u32,
 }
 
@@ -84,13 +84,13 @@ impl Check for Exclusion {
         let (mut found, mut pairs, mut longest) = (Vec::new(), 0u64, 0u64);
         for (key, mut spans) in holds {
             spans.sort_unstable_by_key(|h| h.from);
-            // Whoever held it longest of all that began before.
+            // Of all earlier holds, the one that ends last.
             let mut before: Option<Hold> = None;
             for hold in spans {
                 if let Some(other) = before.filter(|b| hold.from.0 < b.until.0) {
                     pairs += 1;
                     longest = longest.max(other.until.1.min(hold.until.1).saturating_sub(hold.from.1));
-                    if found.len() < TOLD {
+                    if found.len() < MAX_ANOMALIES {
                         found.push(two_holders(key, &other, &hold));
                     }
                 }
@@ -99,8 +99,8 @@ impl Check for Exclusion {
         }
         let ok = |f: &str| history.ops().filter(|op| op.f == f && op.outcome == Outcome::Ok).count();
         let lost = history.ops().filter(|op| op.f == "release" && op.output.as_str() == Some("lost")).count();
-        // Neither kind hides the other.
-        found.extend(leases::cut_short("exclusion", history).into_iter().take(TOLD));
+        // Lease anomalies have their own limit, so that other anomalies cannot crowd them out.
+        found.extend(leases::cut_short("exclusion", history).into_iter().take(MAX_ANOMALIES));
         Verdict::from_anomalies("exclusion", found)
             .with("hold_count", count)
             .with("release_count", ok("release"))
@@ -112,9 +112,9 @@ impl Check for Exclusion {
 
 fn two_holders(key: &Value, a: &Hold, b: &Hold) -> Anomaly {
     let text = format!(
-        "Process {} held the lock {key} from #{} ({:.3} s) until at least #{} ({:.3} s); process {} was given it \
-         by #{} at {:.3} s, in between. No store can prevent this if a holder is cut off or paused for longer than \
-         its lease: `{{lock: {{fenced: true}}}}` tests what a store can promise.",
+        "Process {} held the lock {key} from #{} ({:.3} s) until at least #{} ({:.3} s); process {} \
+         acquired it in #{} at {:.3} s, in between. No store can prevent this if a holder is cut off or \
+         paused for longer than its lease: `{{lock: {{fenced: true}}}}` tests what a store can promise.",
         a.process,
         a.acquire,
         seconds(a.from.1),
@@ -182,7 +182,7 @@ impl Check for Fencing {
         let cut_short = leases::cut_short("fencing", history);
         let count = found.len() + cut_short.len();
         let mut found = few(found);
-        found.extend(cut_short.into_iter().take(TOLD));
+        found.extend(cut_short.into_iter().take(MAX_ANOMALIES));
         Verdict::from_anomalies("fencing", found)
             .with("acquire_count", all().count() - writes)
             .with("write_count", writes)
@@ -233,8 +233,8 @@ fn out_of_order(key: &Value, uses: &[Use], found: &mut Vec<Anomaly>) {
     }
 }
 
-/// A write that found an older token before it than one that had been written with: somebody whose answer
-/// never came wrote in between, and should not have.
+/// Finds writes whose predecessor had an older token than an earlier write: a stale write with unknown outcome was
+/// accepted in between.
 fn went_back(key: &Value, uses: &[Use], found: &mut Vec<Anomaly>) {
     let writes = || uses.iter().filter(|u| u.before.is_some());
     let mut ends: Vec<&Use> = writes().collect();
@@ -249,7 +249,8 @@ fn went_back(key: &Value, uses: &[Use], found: &mut Vec<Anomaly>) {
         if let Some(newer) = greatest.filter(|g| before.is_none_or(|b| b < g.token)) {
             let what = before.map_or("nothing".to_owned(), |b| format!("a write with token {b}"));
             let text = format!(
-                "#{} found {what} before it on the lock {key}, although #{} had written with token {}.",
+                "#{} found {what} as the previous write under the lock {key}, although #{} had written with \
+                 token {}.",
                 write.index, newer.index, newer.token
             );
             found.push(anomaly("fencing", "resource-went-back", text, vec![newer.index, write.index]));

@@ -68,8 +68,10 @@ impl Check for LongFork {
         if verdict.valid == Valid::Yes {
             if let Some((a, b)) = twice {
                 verdict.valid = Valid::Unknown;
-                verdict.reason =
-                    Some(format!("#{a} and #{b} read two values of one key; keys may be written once"));
+                verdict.reason = Some(format!(
+                    "#{a} and #{b} read two values of one key; this check requires that each key is \
+                         written only once"
+                ));
             } else if reads == 0 {
                 verdict.valid = Valid::Unknown;
                 verdict.reason = Some("no group was read".to_owned());

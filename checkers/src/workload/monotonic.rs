@@ -54,10 +54,13 @@ impl Check for Monotonic {
             .take(8)
             .map(|circle| {
                 let ops: Vec<u32> = circle.into_iter().filter(|&n| n < nodes).collect();
-                let shown: Vec<String> =
-                    ops.iter().take(6).map(|&i| format!("#{i} saw {}", history.op(i as usize).output)).collect();
+                let shown: Vec<String> = ops
+                    .iter()
+                    .take(6)
+                    .map(|&i| format!("#{i} saw {}", history.op(i as usize).output))
+                    .collect();
                 let text = format!(
-                    "{} operations each come before the next by what they saw, and the last before the first: {}.",
+                    "The values seen by {} operations order them in a cycle: {}.",
                     ops.len(),
                     shown.join("; ")
                 );

@@ -24,12 +24,12 @@ pub struct TotalQueue {
     pub seen_empty: bool,
 }
 
-/// What became of a queue in the end. Ranks.
+/// The final state of a queue. Times are ranks.
 #[derive(Default)]
 struct Emptied {
     // When the last dequeue began that found nothing.
     empty: u32,
-    // Dequeues of which nobody knows what they took.
+    // The number of dequeues with unknown outcome.
     unseen: u64,
     missing: u64,
 }
@@ -72,7 +72,7 @@ impl Check for Queue {
                 match inside.get_mut(value) {
                     Some(n) if *n > 0 => *n -= 1,
                     Some(_) | None => {
-                        let text = format!("#{index} took out {value}, which was not there to be taken.");
+                        let text = format!("#{index} dequeued {value}, which was not in the queue.");
                         found.push(anomaly("queue", "unexpected", text, vec![index]));
                     }
                 }
@@ -146,16 +146,16 @@ impl Check for TotalQueue {
         let recovered = |c: &Counts<'_>| out(c).min(c.attempts).saturating_sub(c.acknowledged);
         for (value, c) in &all {
             if lost(c) > 0 {
-                let text = format!("{value} was acknowledged (#{}) and never came out.", c.first);
+                let text = format!("{value} was acknowledged (#{}) but never dequeued.", c.first);
                 found.push(anomaly("total-queue", "lost", text, vec![c.first]));
             }
             if unexpected(c) > 0 {
-                let text = format!("#{} took out {value}, which nobody had enqueued.", c.out[0]);
+                let text = format!("#{} dequeued {value}, which nobody had enqueued.", c.out[0]);
                 found.push(anomaly("total-queue", "unexpected", text, c.out.clone()));
             }
             if duplicated(c) > 0 && !self.at_least_once {
                 let text =
-                    format!("{value} came out {} times, but went in {} times.", c.out.len(), c.attempts);
+                    format!("{value} was dequeued {} times, but enqueued {} times.", c.out.len(), c.attempts);
                 found.push(anomaly("total-queue", "duplicated", text, c.out.clone()));
             }
         }

@@ -28,7 +28,7 @@ struct Said<'a> {
 
 impl Said<'_> {
     fn can_be_compared_with(&self, other: &Said<'_>) -> bool {
-        // Whoever has no such revision differs from everybody who has.
+        // A node that lacks the revision differs from every node that has it.
         let missing = self.digest.is_nil() || other.digest.is_nil();
         self.node != other.node && (missing || self.base == other.base)
     }
@@ -53,7 +53,7 @@ impl Check for Replicas {
             let Some((digest, base)) = op.output.as_pair() else {
                 return Verdict::unknown(
                     NAME,
-                    format!("#{} is no `digest` as this check knows them", op.index),
+                    format!("#{} is not a well-formed `digest` operation", op.index),
                 );
             };
             count += 1;
@@ -70,7 +70,7 @@ impl Check for Replicas {
         }
         let errors = found.len();
         let verdict = if compared == 0 {
-            Verdict::unknown(NAME, "no two nodes said what they hold at the same revision")
+            Verdict::unknown(NAME, "no two nodes reported a digest at the same revision")
         } else {
             Verdict::from_anomalies(NAME, few(found))
         };

@@ -19,13 +19,13 @@ pub fn anomaly(check: &str, kind: &str, text: String, mut operations: Vec<u32>) 
     }
 }
 
-/// Nanoseconds as people read them.
+/// Converts nanoseconds to seconds.
 pub fn seconds(nanos: u64) -> f64 {
     nanos as f64 / 1e9
 }
 
-/// Anomalies that one check tells of: a thousand of a kind help nobody, and their number stands beside them.
-const TOLD_MAX: usize = 32;
+/// Maximum number of anomalies that a check reports; the total is given separately.
+const MAX_ANOMALIES: usize = 32;
 
 /// The first few of each kind, in their order: a kind that is rare must not be hidden by one that is not.
 pub fn few(found: Vec<Anomaly>) -> Vec<Anomaly> {
@@ -37,7 +37,7 @@ pub fn few(found: Vec<Anomaly>) -> Vec<Anomaly> {
         ranked.push((*rank, at, anomaly));
     }
     ranked.sort_unstable_by_key(|(rank, at, _)| (*rank, *at));
-    ranked.truncate(TOLD_MAX);
+    ranked.truncate(MAX_ANOMALIES);
     ranked.sort_unstable_by_key(|(_, at, _)| *at);
     ranked.into_iter().map(|(_, _, anomaly)| anomaly).collect()
 }
@@ -58,8 +58,7 @@ pub fn items(value: &Value) -> Vec<&Value> {
     }
 }
 
-/// The first read that answered with anything but a list of what there is, in words that say that the history cannot be
-/// judged.
+/// Describes the first read whose result is not a collection of elements.
 pub fn no_list(history: &History) -> Option<String> {
     let odd = |op: &Op<'_>| {
         let scalar = matches!(op.output, Value::Bool(_) | Value::Int(_) | Value::Str(_));
@@ -69,8 +68,8 @@ pub fn no_list(history: &History) -> Option<String> {
     Some(format!("#{} read {}: expected a list of all elements", op.index, op.output))
 }
 
-/// Warns of elements that were there although putting them there (by the function `put`) had failed, every time: that
-/// may be all right for a check, but hardly for the client that recorded it.
+/// Warns of elements that are present although every `put` of them failed. The check may allow that, but it points
+/// to a bug in the client.
 pub fn after_all(mut verdict: Verdict, history: &History, put: &str) -> Verdict {
     // Of each element the first failure, unless it may have come in another way.
     let mut failed: FxHashMap<(&Value, &Value), Option<u32>> = FxHashMap::default();
@@ -90,8 +89,8 @@ pub fn after_all(mut verdict: Verdict, history: &History, put: &str) -> Verdict 
     }
     if let Some((failure, item)) = seen.iter().min() {
         verdict.warnings.push(format!(
-            "{} elements were there although the {put} of each had failed, {item} (#{failure}) for one: a client that \
-             reports a time-out as a failure is the likeliest cause",
+            "{} elements were present although their {put} had failed, for example {item} (#{failure}): a \
+             client that reports a timeout as a failure is the likeliest cause",
             seen.len()
         ));
     }
@@ -108,7 +107,7 @@ mod tests {
         let mut found: Vec<Anomaly> = (0..100).map(|at| of("duplicated", at)).collect();
         found.extend([of("lost", 100), of("lost", 101)]);
         let told = few(found);
-        assert_eq!(told.len(), TOLD_MAX);
+        assert_eq!(told.len(), MAX_ANOMALIES);
         assert_eq!(told.iter().filter(|a| a.kind == "lost").count(), 2);
         assert!(told.is_sorted_by_key(|a| a.operations[0]), "in their order");
     }

@@ -44,7 +44,7 @@ impl Check for Set {
             .iter()
             .flat_map(|(key, read)| items(read.output).into_iter().map(|item| (*key, item)))
             .collect();
-        // What was acknowledged while the read was under way, or later, it need not show.
+        // The read need not include adds that were acknowledged after it began.
         let is_due = |op: &Op<'_>| {
             op.outcome == Outcome::Ok && last.get(op.key).is_some_and(|last| op.completed < last.invoked)
         };
@@ -63,7 +63,8 @@ impl Check for Set {
             let added = adds().find(|op| (op.key, op.input) == (*key, *first)).map(|op| op.index);
             let read = last[key].index;
             let text = format!(
-                "{} elements were acknowledged, but the last read (#{read}) does not show them: {first} is one.",
+                "{} elements were acknowledged, but the last read (#{read}) does not show them, for example \
+                 {first}.",
                 lost.len()
             );
             found.push(anomaly("set", "lost", text, added.into_iter().chain([read]).collect()));
@@ -71,7 +72,7 @@ impl Check for Set {
         if let Some((key, first)) = unexpected.first() {
             let read = last[key].index;
             let text = format!(
-                "{} elements of the last read (#{read}) were never added: {first} is one.",
+                "{} elements of the last read (#{read}) were never added, for example {first}.",
                 unexpected.len()
             );
             found.push(anomaly("set", "unexpected", text, vec![read]));

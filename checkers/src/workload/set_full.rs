@@ -199,7 +199,7 @@ impl SetFull {
             .with("stable_latency_seconds", quantiles(&latencies));
         if verdict.valid == Valid::Yes && stable == 0 {
             verdict.valid = Valid::Unknown;
-            verdict.reason = Some("no element was read after it was known".to_owned());
+            verdict.reason = Some("no read came after an element was known to be in the set".to_owned());
         }
         verdict
     }

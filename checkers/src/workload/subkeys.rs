@@ -48,14 +48,14 @@ impl Check for Subkeys {
             some += u64::from(parts.iter().any(Value::is_nil));
             if let (Some(seen), Some(_)) = (seen, missing) {
                 let text = format!(
-                    "#{} saw {}, but not every part that the same client had written before it.",
+                    "#{} saw {}, but not every subkey that the same client had written before it.",
                     op.index, parts[seen]
                 );
                 found.push(anomaly("sequential", "out-of-order", text, vec![op.index]));
             }
         }
         if all + some == 0 {
-            return Verdict::unknown("sequential", "no key was read with its parts");
+            return Verdict::unknown("sequential", "no key was read with its subkeys");
         }
         let bad = found.len();
         Verdict::from_anomalies("sequential", few(found))

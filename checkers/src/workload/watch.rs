@@ -41,7 +41,7 @@ impl Check for Watch {
         };
         let events: usize = facts.slices.iter().map(|s| s.told().count()).sum();
         if events == 0 {
-            return Verdict::unknown(NAME, "no watcher was told of anything");
+            return Verdict::unknown(NAME, "no watcher received an event");
         }
         let mut found = Vec::new();
         facts.slices.iter().for_each(|slice| well_formed(slice, &mut found));
@@ -55,14 +55,14 @@ impl Check for Watch {
             complete(slice, &log, &mut found);
             values_before(slice, &log, &mut before, &mut found);
         }
-        facts.compacted.iter().for_each(|c| too_much(c, &facts, &mut found));
+        facts.compacted.iter().for_each(|c| check_compaction(c, &facts, &mut found));
         let last = facts.changes.iter().filter_map(|c| c.at().map(|at| (at, c.index))).max();
         let unwatched = facts.changes.iter().filter(|c| c.at().is_some_and(|at| !log.covers(at, at))).count();
         let errors = found.len();
         let verdict = match last.filter(|(at, _)| errors == 0 && !log.covers(*at, *at)) {
             Some((at, index)) => Verdict::unknown(
                 NAME,
-                format!("no watcher came as far as revision {at}, the last that was acknowledged (#{index})"),
+                format!("no watcher reached revision {at}, the last that was acknowledged (#{index})"),
             ),
             None => Verdict::from_anomalies(NAME, few(found)),
         };
@@ -84,7 +84,7 @@ fn bad(kind: &str, text: String, operations: Vec<u32>) -> Anomaly {
     anomaly(NAME, kind, text, operations)
 }
 
-/// What was certainly there when: ranks with the greatest revision that was known by then, and to whom.
+/// The highest known revision over time: (rank, revision, operation that showed it).
 struct Known(Vec<(u32, i64, u32)>);
 
 impl Known {
@@ -117,7 +117,8 @@ fn revisions_in_order(facts: &Facts<'_>, log: &Log<'_, '_>, known: &Known, found
     for (at, change) in acknowledged.chain(log.placed()) {
         if let Some((newer, by)) = known.before(change.invoked).filter(|(newer, _)| *newer >= at) {
             let text = format!(
-                "#{} made revision {at}, although revision {newer} was there before it began, as #{by} shows.",
+                "#{} created revision {at}, although revision {newer} existed before it began, as #{by} \
+                 shows.",
                 change.index
             );
             found.push(bad("revision-went-back", text, vec![by, change.index]));
@@ -137,29 +138,28 @@ fn well_formed(slice: &Slice<'_>, found: &mut Vec<Anomaly>) {
         };
         let at = told.revision;
         if at < slice.from {
-            let text = format!("#{me} watched from revision {} and was told of {at}.", slice.from);
+            let text = format!("#{me} watched from revision {} but received revision {at}.", slice.from);
             found.push(bad("before-its-start", text, vec![me]));
         } else if at <= marked {
-            let text = format!(
-                "#{me} was told of revision {at} after it had been told that everything up to {marked} was there."
-            );
+            let text =
+                format!("#{me} received revision {at} after a progress notification for revision {marked}.");
             found.push(bad("late", text, vec![me]));
         }
         if !seen.insert((at, told.key)) {
-            let text = format!("#{me} was told twice of key {} at revision {at}.", told.key);
+            let text = format!("#{me} received the event for key {} at revision {at} twice.", told.key);
             found.push(bad("repeated", text, vec![me]));
         } else if let Some((before, _)) = last.filter(|(before, _)| *before > at) {
-            let text = format!("#{me} was told of revision {at} after {before}.");
+            let text = format!("#{me} received revision {at} after {before}.");
             found.push(bad("out-of-order", text, vec![me]));
         } else if last.is_some_and(|(before, its)| before == at && its != answer) {
-            let text = format!("#{me} was told of revision {at} in two answers.");
+            let text = format!("#{me} received revision {at} split across two responses.");
             found.push(bad("torn", text, vec![me]));
         }
         last = Some((at, answer));
     }
 }
 
-/// Everything that is known to be there, between the first revision and the last.
+/// Checks that a watch received every known event between its first and last revision.
 fn complete(slice: &Slice<'_>, log: &Log<'_, '_>, found: &mut Vec<Anomaly>) {
     let told: std::collections::BTreeSet<(i64, &Value)> =
         slice.told().map(|told| (told.revision, told.key)).collect();
@@ -167,12 +167,12 @@ fn complete(slice: &Slice<'_>, log: &Log<'_, '_>, found: &mut Vec<Anomaly>) {
         let missing: Vec<_> = entries.iter().filter(|(key, _)| !told.contains(&(at, *key))).collect();
         let Some((key, entry)) = missing.first() else { continue };
         let (kind, of) = if missing.len() == entries.len() {
-            ("missed", format!("not of {at}"))
+            ("missed", format!("not revision {at}"))
         } else {
-            ("torn", format!("of {at} only in part, without key {key}"))
+            ("torn", format!("only part of revision {at}, without key {key}"))
         };
         let text = format!(
-            "#{} was told of revisions {} to {}, and {of}: {}.",
+            "#{} received revisions {} to {}, but {of}: {}.",
             slice.index,
             slice.from,
             slice.reach(),
@@ -182,7 +182,7 @@ fn complete(slice: &Slice<'_>, log: &Log<'_, '_>, found: &mut Vec<Anomaly>) {
     }
 }
 
-/// Where the store says what was there before, it is what was there before.
+/// Checks the previous values that the store reports with events.
 fn values_before(slice: &Slice<'_>, log: &Log<'_, '_>, count: &mut (u64, u64), found: &mut Vec<Anomaly>) {
     for told in slice.told() {
         let Some(said) = told.before else { continue };
@@ -190,7 +190,7 @@ fn values_before(slice: &Slice<'_>, log: &Log<'_, '_>, count: &mut (u64, u64), f
         let right = match known {
             Before::Unknown => true,
             Before::Absent => said.is_nil(),
-            // It may be compacted away; whoever never says it is counted.
+            // A missing previous value is allowed, since it may have been compacted.
             Before::Present(value) => said.is_nil() || said == value,
         };
         if said.is_nil() && matches!(known, Before::Present(_)) {
@@ -213,7 +213,7 @@ fn values_before(slice: &Slice<'_>, log: &Log<'_, '_>, count: &mut (u64, u64), f
 }
 
 /// A watch is refused as compacted only for revisions that somebody asked to be compacted, where that is known.
-fn too_much(refused: &facts::Compacted, facts: &Facts<'_>, found: &mut Vec<Anomaly>) {
+fn check_compaction(refused: &facts::Compacted, facts: &Facts<'_>, found: &mut Vec<Anomaly>) {
     let asked = facts.compactions.iter().filter(|c| c.invoked < refused.completed).map(|c| c.at).max();
     let most = if facts.compactions.is_empty() { i64::MAX } else { asked.unwrap_or(0) };
     if refused.from >= refused.at || refused.at > most {
@@ -222,7 +222,11 @@ fn too_much(refused: &facts::Compacted, facts: &Facts<'_>, found: &mut Vec<Anoma
             refused.index,
             refused.from,
             refused.at,
-            if refused.at > most { "nobody had asked for that" } else { "it is not before that" }
+            if refused.at > most {
+                "no client had requested that compaction"
+            } else {
+                "the requested revision is not in that range"
+            }
         );
         found.push(bad("compacted-too-much", text, vec![refused.index]));
     }

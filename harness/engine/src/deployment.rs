@@ -1,8 +1,8 @@
 //! A target deployed on a cluster: what faults act on.
 //!
-//! Several faults may be on at once and harm the same node or link. So nobody changes a link or kills a node
-//! directly: each fault lays down what it wants under its own id, and what is in force is all of them
-//! together. A node runs again when the last fault that holds it down lets go.
+//! Several active faults may affect the same node or link, so no fault changes a link or kills a node directly.
+//! Each registers a request under its own id, and the combination of all requests is applied. A node restarts when
+//! the last fault that holds it down releases it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,11 +28,11 @@ use crate::stop::Stop;
 pub struct Deployment {
     /// The nodes.
     pub nodes: Vec<Arc<dyn Node>>,
-    /// How they are reached.
+    /// The network through which clients reach the nodes.
     pub net: Arc<dyn ClientNet>,
-    /// Where they are.
+    /// The nodes' names, addresses and data directories.
     pub layout: Arc<Layout>,
-    /// What runs on them.
+    /// The system under test.
     pub target: Arc<dyn Target>,
     /// Client slots of workers; the slot after them is the harness's own, and faults leave it alone.
     pub workers: usize,
@@ -42,7 +42,7 @@ pub struct Deployment {
     pub stop: Stop,
     /// Who leads, as last seen.
     pub leader: LeaderView,
-    /// Which nodes may give up, and why.
+    /// Which nodes are allowed to exit, and why.
     pub excuses: Excuses,
     /// Who is a member, and whose membership is pending.
     pub roll: Standings,
@@ -53,19 +53,19 @@ pub struct Deployment {
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
     wants: Vec<AsyncMutex<Wants>>,
-    // What runs on a node in place of what the target says: another version, or one that joins.
+    // Programs that override the target's on a node, for an upgrade or a join.
     instead: Mutex<BTreeMap<usize, Vec<Program>>>,
     active: RwLock<BTreeMap<u32, String>>,
     harmed: AtomicBool,
     awaited: Mutex<Option<String>>,
-    // What could not be undone when its fault ended.
+    // Undo actions that failed when their fault ended; healing retries them.
     owed: Mutex<Vec<Arc<dyn Undo>>>,
 }
 
-/// Takes off a harm of which the harness knows nothing itself, such as one by a command.
+/// Undoes a fault that the harness does not track itself, such as one injected by a command.
 #[async_trait::async_trait]
 pub trait Undo: Send + Sync + std::fmt::Debug {
-    /// Tries it, once. The error says what a person can do instead.
+    /// Makes one attempt. The error says how to undo the fault by hand.
     async fn undo(&self) -> Result<(), Error>;
 }
 
@@ -73,7 +73,7 @@ pub trait Undo: Send + Sync + std::fmt::Debug {
 struct Holds {
     down: BTreeSet<u32>,
     paused: BTreeSet<u32>,
-    // Let up while it was paused: it is started once it may go on.
+    // The node was released while paused, so it must be started when it resumes.
     owed: bool,
 }
 
@@ -131,7 +131,7 @@ impl Deployment {
         Deployment { client_host, ..self }
     }
 
-    /// Lets nodes take so long to serve after they were started.
+    /// Sets how long nodes may take to become ready after a start.
     #[must_use]
     pub fn with_ready_limit(self, ready_limit: Duration) -> Self {
         Deployment { ready_limit, ..self }
@@ -154,10 +154,12 @@ impl Deployment {
 
     /// The links, if they can be changed.
     pub fn links(&self) -> Result<&Layers, Error> {
-        self.links.as_ref().ok_or_else(|| Error::Config("this provider cannot change links".into()))
+        self.links
+            .as_ref()
+            .ok_or_else(|| Error::Config("this provider does not support network faults".into()))
     }
 
-    /// Reads afresh what proves faults, where that is not kept in the harness.
+    /// Refreshes the fault evidence that is kept outside the harness.
     pub async fn measure(&self) -> Result<(), Error> {
         match &self.links {
             Some(layers) => Ok(layers.links.measure().await?),
@@ -171,13 +173,13 @@ impl Deployment {
         instead.unwrap_or_else(|| self.target.programs(node, &self.layout))
     }
 
-    /// Has other programs run on a node from its next start on.
+    /// Replaces a node's programs from its next start on.
     pub fn run_instead(&self, node: usize, programs: Vec<Program>) {
         self.instead.lock().unwrap_or_else(PoisonError::into_inner).insert(node, programs);
     }
 
-    /// Whether the cluster does not know a node: it was removed, and nobody has agreed to its return. Started as it
-    /// was at first, and perhaps without its data, it would pass for the member that it no longer is.
+    /// Whether a node was removed and not yet readmitted. If started with its original configuration, perhaps
+    /// without its data, it would pose as the member that it no longer is.
     fn is_stranger(&self, node: usize) -> bool {
         let agreed = || self.instead.lock().unwrap_or_else(PoisonError::into_inner).contains_key(&node);
         match self.roll.standing(node) {
@@ -189,7 +191,7 @@ impl Deployment {
 
     /// Whether a fault can act on a node: it is in the cluster, and no other fault keeps it down or paused now.
     pub fn is_free(&self, node: usize) -> bool {
-        // Whoever holds the lock is changing just that.
+        // If the lock is taken, another fault is changing this node's state.
         let free =
             |holds: tokio::sync::MutexGuard<'_, Holds>| holds.down.is_empty() && holds.paused.is_empty();
         !self.roll.is_out(node) && self.holds[node].try_lock().is_ok_and(free)
@@ -201,7 +203,7 @@ impl Deployment {
         self.programs(node).iter().filter(runs).count()
     }
 
-    /// Starts everything that runs on a node, but what runs already.
+    /// Starts those programs of a node that are not running.
     pub async fn start(&self, node: usize) -> Result<(), Error> {
         for program in self.programs(node) {
             if !matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
@@ -282,17 +284,17 @@ impl Deployment {
 
     /// A node's disk.
     pub fn disk(&self, node: usize) -> Result<Arc<dyn Disk>, Error> {
-        let none = || Error::Config("this provider cannot harm the disks of nodes".into());
+        let none = || Error::Config("this provider does not support disk faults".into());
         self.nodes[node].disk().ok_or_else(none)
     }
 
     /// A node's limits.
     pub fn limits(&self, node: usize) -> Result<Arc<dyn Limits>, Error> {
-        let none = || Error::Config("this provider cannot limit what nodes use".into());
+        let none = || Error::Config("this provider does not support resource limits".into());
         self.nodes[node].limits().ok_or_else(none)
     }
 
-    /// Has these faults stand on a node's disk, beside those of others, in place of what `id` wanted before.
+    /// Replaces the disk faults that `id` requested on a node; those of other ids remain.
     pub async fn lay_disk(&self, id: u32, node: usize, faults: Vec<DiskFault>) -> Result<(), Error> {
         let disk = self.disk(node)?;
         let mut wants = self.wants[node].lock().await;
@@ -300,7 +302,7 @@ impl Deployment {
         Ok(disk.set_faults(&wants.disk_faults()).await?)
     }
 
-    /// Takes off the disk what `id` wanted.
+    /// Removes the disk faults that `id` requested.
     pub async fn lift_disk(&self, id: u32, node: usize) -> Result<(), Error> {
         let disk = self.disk(node)?;
         let mut wants = self.wants[node].lock().await;
@@ -330,8 +332,8 @@ impl Deployment {
         Ok(limits.memory(wants.bytes()).await?)
     }
 
-    /// Takes every harm off, whoever did it, and proves it: links, disks, limits, clocks, paused and killed
-    /// programs. Data that was damaged stays so. What fails keeps nothing else from being healed.
+    /// Removes all faults and verifies the result: links, disks, limits, clocks, paused and killed programs.
+    /// Corrupted data stays corrupted. A failed step does not prevent the others.
     pub async fn heal(&self) -> Result<(), Error> {
         let mut failed = Vec::new();
         failed.extend(self.heal_links().await.err());
@@ -349,7 +351,7 @@ impl Deployment {
         }
     }
 
-    /// Has healing try again what could not be undone when its fault ended.
+    /// Registers a failed undo action for healing to retry.
     pub fn owe(&self, undo: Arc<dyn Undo>) {
         self.owed.lock().unwrap_or_else(PoisonError::into_inner).push(undo);
     }
@@ -373,7 +375,7 @@ impl Deployment {
         for &from in &ends {
             for &to in &ends {
                 if from != to && !layers.links.policy(from, to).is_clear() {
-                    let text = format!("the link {from:?} → {to:?} is not clear after healing");
+                    let text = format!("the link {from:?} → {to:?} still has a fault after healing");
                     return Err(Error::Broken(text));
                 }
             }
@@ -398,7 +400,7 @@ impl Deployment {
                 limits.cpu(None).await?;
                 limits.memory(None).await?;
             }
-            self.healed(index, "share of the machine", !stands(limits.usage().await?))?;
+            self.healed(index, "CPU or memory", !stands(limits.usage().await?))?;
         }
         if let Some(clock) = node.clock()
             && !is_true(&clock.read())
@@ -408,7 +410,7 @@ impl Deployment {
         }
         let owed = std::mem::take(&mut holds.owed);
         let held = !std::mem::take(&mut holds.down).is_empty();
-        // What gave up under harm that excuses it is started too.
+        // Also restart programs that a fault allowed to exit.
         if (held || owed || self.excuses.ever(index)) && !self.is_stranger(index) {
             self.start(index).await?;
         }
@@ -418,9 +420,10 @@ impl Deployment {
     fn healed(&self, node: usize, what: &str, so: bool) -> Result<(), Error> {
         match so {
             true => Ok(()),
-            false => {
-                Err(Error::Broken(format!("the {what} of {} is still harmed after healing", self.name(node))))
-            }
+            false => Err(Error::Broken(format!(
+                "the {what} of {} still has a fault after healing",
+                self.name(node)
+            ))),
         }
     }
 

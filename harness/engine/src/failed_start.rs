@@ -46,7 +46,7 @@ pub fn none_exited(deployment: &Deployment, nodes: impl IntoIterator<Item = usiz
     Ok(())
 }
 
-/// The error for a node that was waited for in vain. `why` is the last answer of its probe.
+/// The error for a node that did not become ready in time. `why` is its last probe result.
 pub fn not_ready(deployment: &Deployment, node: usize, limit: Duration, why: &str) -> Error {
     let (name, limit, logs) = (deployment.name(node), limit.as_secs_f64(), quotes(deployment, node));
     Error::Target(format!("node {name} did not become ready within {limit} s: {why}{logs}"))
@@ -79,10 +79,11 @@ fn printable(line: &str) -> impl Iterator<Item = char> {
     line.chars().map(|c| if c == '\t' { ' ' } else { c }).filter(|c| !c.is_control())
 }
 
-/// A program that is content and gone has often left a child behind, which nobody could stop or watch.
+/// A program that exits successfully during startup has often daemonized, and its child cannot be stopped or
+/// monitored.
 fn background_hint(exit: squall_cluster::Exit) -> &'static str {
     match exit {
-        squall_cluster::Exit::Code(0) => "; if it goes to the background, tell it to stay in the foreground",
+        squall_cluster::Exit::Code(0) => "; if it daemonizes, configure it to stay in the foreground",
         _ => "",
     }
 }

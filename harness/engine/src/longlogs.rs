@@ -1,5 +1,5 @@
-//! Logs of nodes' programs that grow without end. Each keeps its beginning and its end; what lies between is looked
-//! through for trouble and then given up, so that a talkative target does not fill the disk.
+//! Caps the size of node logs, so that a verbose target cannot fill the disk. A log keeps its head and tail; the
+//! middle is scanned for errors and discarded.
 //!
 //! The program goes on appending meanwhile, so the middle becomes a hole first, which moves nothing. When the programs
 //! have ended the end of the log is moved up.
@@ -37,13 +37,13 @@ struct Inner {
     middles: Mutex<BTreeMap<PathBuf, Middle>>,
 }
 
-/// What a log has lost: whole lines.
+/// The discarded range of a log, in whole lines.
 #[derive(Debug)]
 struct Middle {
     node: String,
     from: u64,
     to: u64,
-    /// The trouble that was in it.
+    /// Pattern matches in the discarded range.
     found: Vec<Note>,
 }
 
@@ -53,7 +53,7 @@ impl LongLogs {
         LongLogs::with_limit(places.collect(), patterns, LOG_BYTES_MAX)
     }
 
-    /// What means trouble in a log.
+    /// The patterns that indicate an error in a log.
     pub fn patterns(&self) -> &[LogPattern] {
         &self.0.patterns
     }
@@ -62,17 +62,17 @@ impl LongLogs {
         LongLogs(Arc::new(Inner { nodes, patterns, limit, middles: Mutex::default() }))
     }
 
-    /// Looks at all logs now and then, for ever.
+    /// Checks the size of all logs periodically; never returns.
     pub async fn watch(self) {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
             let logs = self.clone();
-            // Where that task ended early, the next look is in time, too.
+            // If the task fails, the next round catches up.
             let _ = tokio::task::spawn_blocking(move || logs.0.look()).await;
         }
     }
 
-    /// Puts together what is left of logs that were too long, once nobody writes to them. Gives what there is to say.
+    /// Joins the head and tail of each shortened log once its writers have exited. Returns notes for the run log.
     pub fn close(&self) -> Vec<Note> {
         self.0.look();
         let middles = std::mem::take(&mut *self.0.middles());
@@ -81,12 +81,12 @@ impl LongLogs {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             let Middle { node, from, to, found } = middle;
             let text = format!(
-                "the log {name} of {node} was longer than {} MiB: {} MiB of its middle were looked through for trouble \
-                 and not kept",
+                "the log {name} of {node} was longer than {} MiB: {} MiB from the middle were scanned for \
+                 errors and discarded",
                 self.0.limit >> 20,
                 (to - from) >> 20
             );
-            // What cannot be moved stays behind a hole.
+            // If the move fails, the tail stays in place after the hole.
             close_up(&path, from, to).ok();
             let kind = "warning".to_owned();
             notes.push(Note { time: 0, kind, node: Some(node), text, data: BTreeMap::new() });
@@ -119,7 +119,7 @@ impl Inner {
         }
     }
 
-    /// Gives up what is between the first quarter and the last half of the limit, where there is more than the limit.
+    /// If a log exceeds the limit, keeps a head of a quarter and a tail of half the limit, and discards the rest.
     fn shorten(
         &self,
         node: &str,

@@ -15,7 +15,7 @@ use crate::{Deployment, Error};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
-    /// It takes part.
+    /// A current member.
     #[default]
     Member,
     /// Its removal was asked for; whether it happened is not known.
@@ -60,7 +60,7 @@ impl Standings {
     }
 }
 
-/// Between two tries.
+/// The retry interval.
 const TRY_EVERY: Duration = Duration::from_millis(100);
 /// How long one try may take.
 const TRY_LIMIT: Duration = Duration::from_secs(3);
@@ -79,8 +79,8 @@ pub async fn join(deployment: &Deployment, id: u32, node: usize, limit: Duration
     settle(deployment, node, limit, Some(id)).await
 }
 
-/// Takes a removed node in again, without a vote: it follows, and [`join`] gives it its vote later. It keeps running.
-/// Says whether anybody agreed in time.
+/// Adds a removed node back as a learner, without restarting it; [`join`] promotes it later. Returns whether a node
+/// accepted the request in time.
 pub async fn follow(deployment: &Deployment, node: usize, limit: Duration) -> Result<bool, Error> {
     let members = capability(deployment)?;
     deployment.roll.set(node, Standing::Joining);
@@ -124,7 +124,7 @@ pub async fn ask_removals(
     Ok(asked.join_all().await.into_iter().filter(|agreed| *agreed).count())
 }
 
-/// Asks, looks, asks again, until the cluster says that it is so or time is up.
+/// Repeats the request until the cluster confirms the change or the time limit is reached.
 async fn settle(
     deployment: &Deployment,
     node: usize,
@@ -159,8 +159,8 @@ async fn settle(
 
 /// How long a healed cluster may take to finish a change of members.
 const FINISH_LIMIT: Duration = Duration::from_secs(15);
-/// No injection has this number: whatever held a node down has let go when changes are finished.
-const NOBODY: u32 = u32::MAX;
+/// An id that no injection has. All faults have released their nodes by the time it is used.
+const NO_INJECTION: u32 = u32::MAX;
 
 /// Finishes what is pending, once everything is healed: a node that was to leave leaves, and comes back where nodes may
 /// with their data; one that was to join joins. What the cluster does not agree to even then is said in the log, and shows as a
@@ -171,10 +171,10 @@ pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
         let mut is = match was {
             Standing::Member | Standing::Out => continue,
             Standing::Leaving => remove(deployment, node, FINISH_LIMIT).await?,
-            Standing::Joining => join(deployment, NOBODY, node, FINISH_LIMIT).await?,
+            Standing::Joining => join(deployment, NO_INJECTION, node, FINISH_LIMIT).await?,
         };
         if is == Standing::Out && capability(deployment)?.keeps_data() {
-            is = join(deployment, NOBODY, node, FINISH_LIMIT).await?;
+            is = join(deployment, NO_INJECTION, node, FINISH_LIMIT).await?;
         }
         if is == Standing::Out {
             // It is no part of the cluster any more; a server that goes on would only ask to be let in.
@@ -188,9 +188,9 @@ pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
 fn note(deployment: &Deployment, node: usize, was: Standing, is: Standing) {
     let name = deployment.name(node);
     let text = match is {
-        Standing::Member => format!("{name} is a member, as the cluster says itself"),
-        Standing::Out => format!("{name} was removed, as the cluster says itself"),
-        Standing::Leaving | Standing::Joining => format!("what became of {name} is not known after healing"),
+        Standing::Member => format!("the cluster reports that {name} is a member"),
+        Standing::Out => format!("the cluster reports that {name} was removed"),
+        Standing::Leaving | Standing::Joining => format!("the membership of {name} is unknown after healing"),
     };
     let data = [("was", was), ("is", is)].map(|(key, s)| (key.to_owned(), serde_json::json!(s))).into();
     let (kind, node) = ("membership".to_owned(), Some(name));
@@ -199,7 +199,7 @@ fn note(deployment: &Deployment, node: usize, was: Standing, is: Standing) {
 
 fn capability(deployment: &Deployment) -> Result<&dyn Members, Error> {
     let name = deployment.target.name();
-    let none = || Error::Config(format!("the target `{name}` cannot change its members"));
+    let none = || Error::Config(format!("the target `{name}` does not support membership changes"));
     deployment.target.members().ok_or_else(none)
 }
 
@@ -214,16 +214,16 @@ async fn look(deployment: &Deployment, members: &dyn Members, node: usize) -> Op
     None
 }
 
-/// Whether somebody agreed.
+/// Requests the change. Returns whether a node accepted it.
 async fn ask(deployment: &Deployment, members: &dyn Members, node: usize, wanted: bool) -> bool {
-    // Who leads may have to remove itself.
+    // A leader may have to remove itself.
     let itself = (!wanted).then_some(node);
     for other in others(deployment, node).into_iter().chain(itself) {
         let via = deployment.via();
         let asked = async {
             if wanted { members.add(other, node, via).await } else { members.remove(other, node, via).await }
         };
-        // An error may be an answer that was lost: what became of it is seen by looking.
+        // An error may only mean a lost reply; the member list shows whether the change happened.
         if let Ok(Ok(())) = tokio::time::timeout(TRY_LIMIT, asked).await {
             return true;
         }
@@ -231,7 +231,7 @@ async fn ask(deployment: &Deployment, members: &dyn Members, node: usize, wanted
     false
 }
 
-/// Everyone else, who leads first.
+/// All other nodes, the leader first.
 fn others(deployment: &Deployment, node: usize) -> Vec<usize> {
     let leader = deployment.leader.now().map(|(leader, _)| leader);
     let mut others: Vec<usize> =

@@ -14,8 +14,8 @@ use crate::deployment::Deployment;
 use crate::leader::Elected;
 use crate::protocol::{NodeStatus, Status};
 
-/// A node's clock is noted when it moved by more than this against the harness's since the last note: what a
-/// slow answer can make of an unharmed clock stays below it.
+/// A clock offset is recorded when it has changed by more than this since the last note. Smaller changes can be
+/// caused by slow replies.
 const CLOCK_MOVED_SECONDS: f64 = 0.1;
 
 /// Asks every node who leads, and writes down what changes, until dropped.
@@ -120,7 +120,7 @@ fn note_clock(deployment: &Deployment, node: usize, offset: f64) {
         Entry::Note(Box::new(Note {
             time,
             kind: "clock".into(),
-            text: format!("{name}'s clock is {offset:+.3} s off, as it says itself"),
+            text: format!("{name} reports a clock offset of {offset:+.3} s"),
             node: Some(name.clone()),
             data: [("offset_seconds".to_owned(), offset.into())].into(),
         }))

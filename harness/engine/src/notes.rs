@@ -20,7 +20,7 @@ use crate::recorder::Recorder;
 use crate::run::RunSpec;
 use crate::{logscan, monitor};
 
-/// What the log says first.
+/// The header of the run log.
 pub(crate) fn header(spec: &RunSpec, layout: &Layout, version: &str) -> RunHeader {
     RunHeader {
         schema_version: SCHEMA_VERSION,
@@ -41,7 +41,7 @@ pub(crate) fn header(spec: &RunSpec, layout: &Layout, version: &str) -> RunHeade
     }
 }
 
-/// A program's end, whether anybody need mind it, and how its log ends if so.
+/// Records a program's exit, whether it is an anomaly, and if so the tail of its log.
 pub(crate) fn note_exit(
     recorder: &Recorder,
     name: &str,
@@ -61,13 +61,13 @@ pub(crate) fn note_exit(
     if !last_words.is_empty() {
         data.insert("log_end".into(), last_words.join("\n").into());
     }
-    let how = if event.expected { "was ended" } else { "ended by itself" };
+    let how = if event.expected { "was terminated" } else { "ended by itself" };
     let text = format!("`{}` on {name} {how}: {}", event.program, event.exit);
     let node = Some(name.to_owned());
     recorder.note(|time| Entry::Note(Box::new(Note { time, kind: "exit".into(), node, text, data })));
 }
 
-/// Notes what the logs of all nodes say of trouble, at the end of a run. With `excused` nobody need mind it.
+/// Records the errors in all node logs at the end of a run. With `excused` they do not count as anomalies.
 pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bool) -> Result<(), Error> {
     let mut notes = logs.close();
     for node in &deployment.nodes {
@@ -91,8 +91,8 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
     Ok(())
 }
 
-/// Keeps what the network saw of the last messages between nodes, if it saw any. They prove nothing, so a run is not
-/// lost for want of them.
+/// Saves the last messages between nodes, if the network captured any. No verdict depends on them, so an error here
+/// does not fail the run.
 pub(crate) fn keep_messages(deployment: &Deployment, dir: &Path) -> io::Result<()> {
     let Ok(links) = deployment.links() else { return Ok(()) };
     let (messages, said) = (links.messages(), links.said());
@@ -121,7 +121,7 @@ pub(crate) fn keep_messages(deployment: &Deployment, dir: &Path) -> io::Result<(
     Ok(())
 }
 
-/// Writes a file, or leaves none: half of the messages would say that the rest never was.
+/// Writes a file completely or not at all: a partial file would suggest that the other messages were never sent.
 fn whole(path: &Path, write: impl FnOnce(BufWriter<File>) -> io::Result<()>) -> io::Result<()> {
     let written = File::create(path).and_then(|file| write(BufWriter::new(file)));
     if written.is_err() {

@@ -1,4 +1,4 @@
-//! What a workload has every node told before anybody acts.
+//! Sends a workload's initial operations to every node before clients start.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,7 +48,7 @@ pub(crate) async fn ask_all(
                     if !matches!(completion.outcome, Outcome::Ok(_)) {
                         let why = completion.meta.and_then(|meta| meta.error).unwrap_or_default();
                         let name = deployment.name(node);
-                        return Err(Error::Target(format!("{name} did not take in `{}`: {why}", op.f)));
+                        return Err(Error::Target(format!("{name} did not accept `{}`: {why}", op.f)));
                     }
                 }
                 client.close().await;
@@ -62,7 +62,7 @@ pub(crate) async fn ask_all(
         });
     }
     while let Some(answer) = asked.join_next().await {
-        answer.map_err(|e| Error::Broken(format!("asking a node broke: {e}")))??;
+        answer.map_err(|e| Error::Broken(format!("the task that initializes a node failed: {e}")))??;
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! Whether nodes serve: asked of all at once, again and again, until they do, one has ended, or time is up.
+//! Readiness: probes all nodes concurrently until they serve requests, one exits, or the time limit is reached.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -9,10 +9,10 @@ use tokio::task::JoinSet;
 use crate::deployment::Deployment;
 use crate::{Error, failed_start};
 
-/// Between two rounds of asking.
+/// The interval between probe rounds.
 const ASK_EVERY: Duration = Duration::from_millis(20);
 
-/// What nodes are asked.
+/// The kind of readiness probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Question {
     Ready,
@@ -22,7 +22,7 @@ pub(crate) enum Question {
 /// Waits until every node serves. A program that ends meanwhile ends the wait, with what its log says.
 pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Duration) -> Result<(), Error> {
     let begun = Instant::now();
-    let mut last = vec![String::from("it was not asked yet"); deployment.nodes.len()];
+    let mut last = vec![String::from("it has not been probed yet"); deployment.nodes.len()];
     loop {
         if deployment.stop.is_stopped() {
             return Err(Error::Interrupted);
@@ -39,8 +39,8 @@ pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Dur
     }
 }
 
-/// How long to wait for an answer. Where the machine is busy a probe may take longer than an operation may, so that
-/// each one would be given up just before it is answered: the longer nodes have been asked, the longer they may take.
+/// The probe timeout, which grows with the time spent waiting. On a busy machine a fixed timeout could cancel every
+/// probe just before its reply.
 pub(crate) fn patience(least: Duration, asked_since: Instant) -> Duration {
     least.max(asked_since.elapsed() / 4)
 }
@@ -72,7 +72,7 @@ pub(crate) async fn ask_all(
     let tired = question == Question::Healed { tired: true };
     let mut waiting = Vec::new();
     while let Some(answer) = asked.join_next().await {
-        // A node whose data was spoilt may refuse to serve: nobody waits for it for long.
+        // A node with corrupted data may refuse to serve, so the wait for it is short.
         if let Ok((node, Some(why))) = answer
             && !(deployment.excuses.is_spoilt(node) && (tired || deployment.running(node) == 0))
         {

@@ -1,5 +1,5 @@
-//! Room on the disk that keeps the run, its log and (of local nodes) their data: a target that fills it is stopped
-//! while there is still some left for the log. Where nodes are elsewhere, only what comes here is seen.
+//! Monitors free space on the disk that stores the run and the data of local nodes. The run is stopped while there
+//! is still space for its log. The disks of remote nodes are not monitored.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use crate::stop::Stop;
 
-/// With less than this left, a run does not go on.
-const LEFT_MIN: u64 = 32 << 20;
+/// A run stops when fewer bytes than this are free.
+const MIN_FREE_BYTES: u64 = 32 << 20;
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 
-/// The room that a run has, and why it cannot go on, once there is too little. Cheap to clone.
+/// The free-space monitor of a run. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct Room(Arc<Inner>);
 
@@ -26,7 +26,7 @@ struct Inner {
 }
 
 impl Room {
-    /// The room of the run in this folder, with these nodes.
+    /// A monitor for the run in `dir`.
     pub fn new(dir: PathBuf, nodes: Vec<String>) -> Self {
         let at_first = left(&dir).unwrap_or(0);
         Room(Arc::new(Inner { dir, nodes, at_first, trouble: OnceLock::new() }))
@@ -37,12 +37,12 @@ impl Room {
         self.0.trouble.get().cloned()
     }
 
-    /// Whether there is too little now, or was before: what ends then need not have done so by itself.
+    /// Whether space is or was low, in which case an exit may not be the target's fault.
     pub fn is_short(&self) -> bool {
-        self.0.trouble.get().is_some() || left(&self.0.dir).is_some_and(|left| left < LEFT_MIN)
+        self.0.trouble.get().is_some() || left(&self.0.dir).is_some_and(|left| left < MIN_FREE_BYTES)
     }
 
-    /// Looks whether there is too little room, and keeps the reason.
+    /// Checks the free space, and stores the error if it is too low.
     pub async fn look(&self) -> Option<String> {
         if self.is_short() && self.0.trouble.get().is_none() {
             let inner = self.0.clone();
@@ -55,7 +55,7 @@ impl Room {
         self.trouble()
     }
 
-    /// Looks until there is too little, and then ends the run.
+    /// Polls until space is low, then stops the run.
     pub async fn watch(self, stop: Stop) {
         loop {
             if let Some(why) = self.look().await {
@@ -67,7 +67,7 @@ impl Room {
     }
 }
 
-/// Bytes that this process may still write there; none where nobody can say.
+/// Bytes available to this process in `dir`; `None` if unknown.
 fn left(dir: &Path) -> Option<u64> {
     let stat = nix::sys::statvfs::statvfs(dir).ok()?;
     Some(stat.blocks_available() as u64 * stat.fragment_size() as u64)
@@ -82,7 +82,7 @@ fn text(dir: &Path, nodes: &[String], at_first: u64, left: u64) -> String {
     let (own, gone) = (size(dir), at_first.saturating_sub(left));
     let who = if own < gone / 2 {
         format!(
-            "the run took {} MiB of the {} MiB that went since it began, something else the rest",
+            "the run used {} MiB of the {} MiB consumed since it began, and something else used the rest",
             mebi(own),
             mebi(gone)
         )
@@ -90,8 +90,8 @@ fn text(dir: &Path, nodes: &[String], at_first: u64, left: u64) -> String {
         "the run filled it".to_owned()
     };
     format!(
-        "the disk that keeps the run is nearly full: {} MiB are left in {}; {who}. Files of nodes there: {}. Its log is \
-         whole; `--store` puts the next run elsewhere",
+        "the disk that stores the run is nearly full: {} MiB are left in {}; {who}. Disk usage per node: \
+         {}. The run log is intact; use `--store` to put the next run elsewhere",
         mebi(left),
         dir.display(),
         files.join(", ")
@@ -128,7 +128,7 @@ mod tests {
             "{said}"
         );
         let said = text(dir.path(), &nodes, 100 << 20, 1 << 20);
-        assert!(said.contains("took 3 MiB of the 99 MiB") && said.contains("something else"), "{said}");
+        assert!(said.contains("used 3 MiB of the 99 MiB") && said.contains("something else"), "{said}");
         assert!(left(dir.path()).is_some());
     }
 }

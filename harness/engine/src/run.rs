@@ -43,7 +43,7 @@ pub struct RunSpec {
     pub nodes: usize,
     /// Processes that act at a time.
     pub workers: usize,
-    /// Operations a second, all processes together; `None` for as fast as answers come.
+    /// Operations per second over all processes; `None` for no limit.
     pub rate: Option<f64>,
     /// How long clients act before faults begin.
     pub warm_up: Duration,
@@ -67,7 +67,7 @@ pub struct RunSpec {
     pub options: Json,
     /// Whether to keep packet captures.
     pub pcap: bool,
-    /// After how long whatever exits by itself is started again; never if not said. Such exits are excused.
+    /// The delay before a program that exited is restarted; `None` disables restarts. Such exits are not anomalies.
     pub watchdog: Option<Duration>,
 }
 
@@ -84,7 +84,7 @@ pub struct Finished {
     pub stopped: Option<String>,
 }
 
-/// How long a node whose data was spoilt may take to find that out.
+/// How long a node may take to detect that its data is corrupted.
 const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 
 /// The run log's name in a run's folder.
@@ -98,7 +98,7 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
     for f in spec.workload.functions() {
         if !spec.target.supports(f) {
             return Err(Error::Config(format!(
-                "the workload `{}` needs `{f}`, which the target `{}` cannot do",
+                "the workload `{}` needs `{f}`, which the target `{}` does not support",
                 spec.workload.name(),
                 spec.target.name()
             )));
@@ -152,7 +152,7 @@ pub async fn run(
     };
     progress.phase("shut down");
     let down = cluster.shut_down().await;
-    // If that task ended early, the zeros stay.
+    // If the task fails, the files only take more space.
     let _ = tokio::task::spawn_blocking(move || sparse::dig(&nodes)).await;
     match (result, down) {
         (result, Ok(())) => result,
@@ -169,8 +169,7 @@ fn layout(cluster: &Cluster, target: &dyn Target) -> Result<Layout, Error> {
     let nodes = cluster.nodes.iter().map(|node| {
         let name = node.name().to_owned();
         let address = if target.uses_ipv6() { node.ipv6_address() } else { Some(node.address()) };
-        let none =
-            || Error::Config(format!("`{}` uses IPv6, and {name} has no such address here", target.name()));
+        let none = || Error::Config(format!("`{}` uses IPv6, but {name} has no IPv6 address", target.name()));
         Ok(NodeLayout { address: address.ok_or_else(none)?, name, data_dir: node.data_dir().to_owned() })
     });
     Ok(Layout { nodes: nodes.collect::<Result<_, Error>>()? })
@@ -184,7 +183,7 @@ struct ActiveRun {
     writing: Writing,
     progress: Progress,
     background: JoinSet<()>,
-    // Whether it ran before: then nothing is started, and nothing ended.
+    // Whether the cluster was already running; if so, the run neither starts nor stops it.
     found: bool,
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
     served: Arc<AtomicBool>,
@@ -240,7 +239,7 @@ impl ActiveRun {
 
     async fn finish(mut self) -> Result<Finished, Error> {
         let mut lived = self.live().await;
-        // Whatever came of it, or gave up first: for want of room it was not carried through.
+        // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());
             lived = Err(Error::Broken(full));
@@ -252,23 +251,23 @@ impl ActiveRun {
                 let _ = node.kill().await;
             }
             if let Err(e) = node.gather_logs().await {
-                self.note("warning", format!("the logs of {} were not gathered: {e}", node.name()));
+                self.note("warning", format!("cannot collect the logs of {}: {e}", node.name()));
             }
         }
         if let Err(e) = &lived {
             self.note("warning", format!("the run broke: {e}"));
-            // Nobody throws away a cluster that was found, so it is not left harmed either.
+            // An attached cluster outlives the run, so its faults must be removed.
             if self.found
                 && let Err(harm) = self.deployment.heal().await
             {
-                self.note("warning", format!("the cluster may still be harmed: {harm}"));
+                self.note("warning", format!("a fault may still be active in the cluster: {harm}"));
                 lived = Err(Error::Harmed { why: e.to_string(), left: vec![harm.to_string()] });
             }
         }
         note_trouble(&self.deployment, &self.logs, self.room.is_short())?;
         self.note_messages();
         if let Err(e) = keep_messages(&self.deployment, &self.spec.dir) {
-            self.note("warning", format!("the messages between nodes were not kept: {e}"));
+            self.note("warning", format!("cannot save the messages between nodes: {e}"));
         }
         self.phase("end");
         self.progress.set(|w| *w = Watched::default());
@@ -327,12 +326,12 @@ impl ActiveRun {
         };
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
-        // Final reads may have shown it, too.
+        // The final reads may also have hit a fatal error.
         self.trouble()?;
         Ok((driven, recovery_seconds))
     }
 
-    /// What makes the run worthless, whatever was seen.
+    /// Returns an error that voids the run regardless of its history.
     fn trouble(&self) -> Result<(), Error> {
         self.spec.target.trouble().map_or(Ok(()), |trouble| Err(Error::Target(trouble)))
     }
@@ -358,7 +357,7 @@ impl ActiveRun {
         let mut client = opening::first_connection(&self.deployment, 0).await?;
         tokio::time::timeout(self.spec.ready_limit, client.setup())
             .await
-            .map_err(|_| Error::Target("the workload's set-up did not end in time".into()))??;
+            .map_err(|_| Error::Target("the workload's setup timed out".into()))??;
         client.close().await;
         opening::ask_all(&self.deployment, &*self.spec.workload, self.spec.ready_limit).await?;
         Ok(Worker::all(self.spec.workers, self.spec.nodes))
@@ -403,7 +402,7 @@ impl ActiveRun {
         self.trouble()?;
         self.note_data(
             "offered",
-            format!("{} operations were due, {} were started", driven.offered, driven.started),
+            format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
             [("offered", driven.offered.into()), ("started", driven.started.into())],
         );
         if self.deployment.recorder.has_failed() {
@@ -435,20 +434,23 @@ impl ActiveRun {
                 ready::ask_all(&self.deployment, ask, ready::Question::Healed { tired }, &mut last).await;
             let seconds = healed.elapsed().as_secs_f64();
             if waiting.is_empty() {
-                self.note_recovery(true, seconds, "every node serves again".into());
+                self.note_recovery(true, seconds, "every node serves requests again".into());
                 self.phase("recovered");
                 return Some(seconds);
             }
             if self.room.is_short() {
-                // It need not serve without room on the disk.
+                // The cluster is not required to recover on a full disk.
                 return None;
             }
             let gone = |node: &usize| ready::ended(&self.deployment, *node);
             let lost: Vec<usize> = waiting.iter().copied().filter(gone).collect();
             if tired && !lost.is_empty() && self.spec.watchdog.is_none() {
-                // Nobody starts it again, however long one waits.
+                // Nothing restarts the program, so waiting longer is pointless.
                 let who: Vec<_> = lost.iter().map(|&n| self.deployment.name(n)).collect();
-                let text = format!("nobody starts what ended by itself on {}", who.join(", "));
+                let text = format!(
+                    "a program ended by itself on {}, and no watchdog is set to restart it",
+                    who.join(", ")
+                );
                 self.note_recovery(false, seconds, text);
                 return None;
             }
@@ -458,7 +460,7 @@ impl ActiveRun {
                 self.note_recovery(
                     false,
                     seconds,
-                    format!("not every node serves again: {}", who.join("; ")),
+                    format!("not every node has recovered: {}", who.join("; ")),
                 );
                 return None;
             }
@@ -477,7 +479,7 @@ impl ActiveRun {
             return;
         }
         let data = tally.into_iter().map(|(name, count)| (name, count.into())).collect();
-        let text = "messages by who talked and by type".to_owned();
+        let text = "message counts by participants and type".to_owned();
         let kind = MESSAGES.to_owned();
         self.deployment
             .recorder

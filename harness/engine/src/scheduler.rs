@@ -35,23 +35,23 @@ const OVERDUE_MAX: u64 = 10_000_000;
 /// Everything that workers share.
 #[derive(Clone, Debug)]
 pub struct Stage {
-    /// Who is asked.
+    /// The system under test.
     pub target: Arc<dyn Target>,
     /// How nodes are reached.
     pub net: Arc<dyn ClientNet>,
-    /// Where nodes are.
+    /// The nodes' names, addresses and data directories.
     pub layout: Arc<Layout>,
     /// Where events go.
     pub recorder: Recorder,
     /// Ends everything early.
     pub stop: Stop,
-    /// Draws everything.
+    /// The source of all randomness.
     pub seed: Seed,
     /// How long an operation may take.
     pub op_timeout: Duration,
 }
 
-/// A worker: the place that one process after another takes.
+/// A slot that runs one process at a time.
 pub struct Worker {
     id: usize,
     process: u32,
@@ -89,7 +89,7 @@ impl Worker {
     }
 }
 
-/// What came of a phase.
+/// Operation counts of a phase.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Driven {
     /// Operations that were due.
@@ -142,14 +142,14 @@ pub(crate) async fn drive_while(
     let mut back = Vec::with_capacity(count);
     let mut driven = Driven::default();
     while let Some(joined) = tasks.join_next().await {
-        let (worker, d) = joined.map_err(|e| Error::Broken(format!("a worker's task ended: {e}")))?;
+        let (worker, d) = joined.map_err(|e| Error::Broken(format!("a worker task failed: {e}")))?;
         driven.offered += d.offered;
         driven.started += d.started;
         back.push(worker);
     }
     back.sort_by_key(|w| w.id);
     let generator = Arc::into_inner(generator)
-        .ok_or_else(|| Error::Broken("a worker's task kept the generator".into()))?
+        .ok_or_else(|| Error::Broken("a worker task did not release the generator".into()))?
         .into_inner()
         .unwrap_or_else(PoisonError::into_inner);
     Ok((back, generator, driven))
@@ -204,7 +204,7 @@ impl Task {
         self.generator.lock().unwrap_or_else(PoisonError::into_inner).next(&mut ctx)
     }
 
-    /// Operations that were due before the end, which is now, but that nobody was free for.
+    /// Counts the operations that were scheduled before the phase ended but not sent because the worker was busy.
     fn overdue(&self, worker: &mut Worker, now: u64) -> u64 {
         let mut count = 0;
         while count < OVERDUE_MAX {
@@ -268,7 +268,7 @@ impl Task {
                         completion
                     }
                     Err(_) => {
-                        // The answer may still come: this connection can no longer be told apart from it.
+                        // A late reply could be mistaken for that of the next operation, so drop the connection.
                         worker.client = None;
                         Completion::unclear(op, "op-timeout", "no answer within op_timeout")
                     }
@@ -276,7 +276,7 @@ impl Task {
             }
             None => {
                 let why = refused.as_ref().map(|e| format!(": {e}")).unwrap_or_default();
-                Completion::fail("no-connection", format!("nothing was sent, for want of a connection{why}"))
+                Completion::fail("no-connection", format!("not sent: no connection{why}"))
             }
         };
         let mut event = completion.event(op);
@@ -317,7 +317,7 @@ impl Task {
         let open = self.stage.target.connect(worker.at, via);
         let mut client = tokio::time::timeout_at(deadline, open)
             .await
-            .map_err(|_| Error::Target("the connection took longer than op_timeout".into()))??;
+            .map_err(|_| Error::Target("connecting took longer than op_timeout".into()))??;
         if let Some(seen) = worker.seen {
             client.resume(seen);
         }
@@ -330,7 +330,7 @@ impl Task {
 pub async fn close(workers: Vec<Worker>, limit: Duration) {
     for worker in workers {
         if let Some(client) = worker.client {
-            // A client that cannot say goodbye is dropped: its connection ends with it.
+            // A client that does not close in time is dropped, which closes its connection.
             let _ = tokio::time::timeout(limit, client.close()).await;
         }
     }

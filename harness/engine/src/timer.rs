@@ -31,12 +31,12 @@ impl Timer {
     /// A timer. Must be made inside the runtime.
     pub fn new() -> Result<Self, Error> {
         let fd = TimerFd::new(ClockId::CLOCK_MONOTONIC, TimerFlags::TFD_NONBLOCK | TimerFlags::TFD_CLOEXEC)
-            .map_err(|e| Error::io("a timer cannot be made", e.into()))?;
+            .map_err(|e| Error::io("cannot create a timer", e.into()))?;
         // Deprecated because a descriptor could change under it, which this private type rules out; the
         // replacement differs only in being `unsafe` to call.
         #[allow(deprecated, reason = "see above")]
         let fd = AsyncFd::with_interest(Raw(fd), Interest::READABLE)
-            .map_err(|e| Error::io("a timer cannot be registered", e))?;
+            .map_err(|e| Error::io("cannot register a timer", e))?;
         Ok(Timer(fd))
     }
 

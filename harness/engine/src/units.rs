@@ -39,7 +39,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
             None if unit.is_empty() => {
                 return Err(format!("`{text}` lacks a unit; write for example {text}s or {text}ms"));
             }
-            None => return Err(format!("`{unit}` is no unit of time; use us, ms, s, min (or m) or h")),
+            None => return Err(format!("unknown time unit `{unit}`; use us, ms, s, min (or m) or h")),
         };
         let part = Duration::try_from_secs_f64(number * scale).map_err(|_| out_of_range())?;
         sum = sum.checked_add(part).ok_or_else(out_of_range)?;
@@ -60,7 +60,7 @@ pub fn parse_size(text: &str) -> Result<u64, String> {
         Some((_, scale)) if number >= 0.0 && number * scale < u64::MAX as f64 => Ok((number * scale) as u64),
         Some(_) => Err(format!("`{text}` is out of range for a size")),
         None if unit.is_empty() => Err(format!("`{text}` lacks a unit; write for example {text}MiB")),
-        None => Err(format!("`{unit}` is no unit of size; use B, kB, MB, GB, KiB, MiB or GiB")),
+        None => Err(format!("unknown size unit `{unit}`; use B, kB, MB, GB, KiB, MiB or GiB")),
     }
 }
 
@@ -141,7 +141,7 @@ mod tests {
         assert!(parse_duration("1m30").unwrap_err().contains("lacks a unit"));
         assert!(parse_duration("1m-30s").unwrap_err().contains("out of range"));
         assert!(parse_duration("30").unwrap_err().contains("lacks a unit"));
-        assert!(parse_duration("30 parsecs").unwrap_err().contains("no unit of time"));
+        assert!(parse_duration("30 parsecs").unwrap_err().contains("unknown time unit"));
         assert!(parse_duration("-3s").unwrap_err().contains("out of range"));
         assert!(parse_duration("soon").unwrap_err().contains("not a duration"));
         for d in ["30s", "150ms", "25us", "0s"] {

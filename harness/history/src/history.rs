@@ -66,16 +66,16 @@ pub enum BadEvent {
         /// The open one.
         open: String,
     },
-    /// An answer for another object than that of the question.
-    #[error("process {process} answers `{f}` for the key {key}, but was asked for {asked}")]
+    /// A completion whose key differs from that of its invocation.
+    #[error("process {process} completes `{f}` for the key {key}, but invoked it for {asked}")]
     OtherKey {
         /// The process.
         process: ProcessId,
         /// The function.
         f: String,
-        /// The key of the answer.
+        /// The key of the completion.
         key: Value,
-        /// That of the question.
+        /// The key of the invocation.
         asked: Value,
     },
     /// A second invocation while one is open.
@@ -97,7 +97,7 @@ pub enum BadEvent {
         before: u64,
     },
     /// More operations than ranks can count.
-    #[error("more than two thousand million events")]
+    #[error("more than two billion events")]
     TooMany,
 }
 

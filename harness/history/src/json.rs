@@ -23,7 +23,7 @@ pub(crate) struct Json<'a, 's> {
 }
 
 impl<'a, 's> Json<'a, 's> {
-    /// For a first look: the times that are read mean nothing.
+    /// For the pass that detects the unit; the times that it parses are not used.
     pub const ANY_UNIT: u64 = 0;
 
     pub fn new(bytes: &'a [u8], at: usize, pool: &'s mut Pool) -> Self {
@@ -146,7 +146,7 @@ impl<'a, 's> Json<'a, 's> {
                 let pair = 0x10000 + ((high - 0xd800) << 10) + (low - 0xdc00);
                 return char::from_u32(pair).map_or_else(|| Stop::bad(at, "a whole Unicode character"), Ok);
             }
-            _ => return Stop::bad(at, "an escape that JSON has"),
+            _ => return Stop::bad(at, "a valid JSON escape"),
         })
     }
 

@@ -18,7 +18,7 @@ pub(crate) enum Actor<'a> {
     Name(Cow<'a, str>),
 }
 
-/// Whose names of fields are read.
+/// Which field names are accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Spelling {
     /// Those of squall's own log; its lines have many more fields, which are somebody else's.
@@ -55,9 +55,9 @@ pub(crate) struct Object<'a> {
     pub rebalances: Option<Value>,
     /// An answer that was taken for how the operation ended.
     pub ended_as: Option<String>,
-    /// What stands under a name that may mean one of the above: it counts where that is missing.
+    /// Fields under alternative names, used if the standard field is missing.
     pub other: Others<'a>,
-    /// Names that nobody here knows.
+    /// Unrecognized field names.
     pub unknown: Vec<String>,
     /// The first of them that has a list of objects, which may be the history.
     pub list: Option<String>,
@@ -84,7 +84,7 @@ pub(crate) fn read<'a, 'v>(
     spelling: Spelling,
     like: impl Fn(u32) -> Option<&'v Value>,
 ) -> Result<Object<'a>, Stop> {
-    json.expect(b'{', "`{`: an object a line")?;
+    json.expect(b'{', "`{`: one object per line")?;
     let mut o = Object { from: json.cursor.at - 1, ..Object::default() };
     let mut first = true;
     while json.another(&mut first, b'}')? {
@@ -94,23 +94,31 @@ pub(crate) fn read<'a, 'v>(
             Spelling::Any => fields::field(&name),
         };
         match field {
-            Field::Type => o.kind = text_or_null(json, "a text as `type`")?,
+            Field::Type => o.kind = text_or_null(json, "a string as `type`")?,
             Field::Process => o.process = actor(json)?,
-            Field::F => o.f = text_or_null(json, "a text as `f`")?,
-            Field::Time => o.time = time(json, nanos, "whole nanoseconds from 0 as `time`")?,
-            Field::Intended => o.intended = time(json, nanos, "whole nanoseconds from 0 as `intended`")?,
-            Field::Start => o.start = time(json, nanos, "whole nanoseconds from 0 as `start`")?,
+            Field::F => o.f = text_or_null(json, "a string as `f`")?,
+            Field::Time => {
+                o.time = time(json, nanos, "a non-negative whole number of nanoseconds as `time`")?
+            }
+            Field::Intended => {
+                o.intended = time(json, nanos, "a non-negative whole number of nanoseconds as `intended`")?
+            }
+            Field::Start => {
+                o.start = time(json, nanos, "a non-negative whole number of nanoseconds as `start`")?
+            }
             Field::End => {
-                o.end = time(json, nanos, "whole nanoseconds from 0, or null, as `end`")?;
+                o.end = time(json, nanos, "a non-negative whole number of nanoseconds, or null, as `end`")?;
                 o.endless = o.end.is_none();
             }
-            Field::Duration => o.duration = time(json, nanos, "whole nanoseconds from 0 as `duration`")?,
+            Field::Duration => {
+                o.duration = time(json, nanos, "a non-negative whole number of nanoseconds as `duration`")?
+            }
             // Only marks count entries; elsewhere the name is free.
             Field::Entries if json.peek()?.is_ascii_digit() => {
                 o.entries = time(json, 1, "a count as `entries`")?;
             }
             Field::Call if !matches!(json.peek()?, b'"' | b'n') => {
-                o.other.called = time(json, nanos, "whole nanoseconds from 0 as `call`")?;
+                o.other.called = time(json, nanos, "a non-negative whole number of nanoseconds as `call`")?;
             }
             Field::Call if json.peek()? == b'"' => o.other.function = Some(json.string()?.into_owned()),
             Field::Return => {
@@ -146,7 +154,7 @@ pub(crate) fn read<'a, 'v>(
             Field::Client if o.other.client.is_none() => o.other.client = actor(json)?,
             Field::Function if json.peek()? == b'"' => o.other.function = Some(json.string()?.into_owned()),
             Field::Stamp if json.peek()?.is_ascii_digit() => {
-                o.other.stamp = time(json, nanos, "whole nanoseconds from 0 as a time")?;
+                o.other.stamp = time(json, nanos, "a non-negative whole number of nanoseconds as a time")?;
             }
             Field::Stamp if json.peek()? == b'"' => o.other.stamp = times::instant(&json.string()?),
             Field::Function | Field::Unknown if spelling == Spelling::Any && json.peek()? != b'n' => {
@@ -216,7 +224,7 @@ impl Object<'_> {
         (self.input, self.output) = (Some(value), answer);
     }
 
-    /// Puts what stands under other names into its place. What is said twice, and differently, is an error.
+    /// Moves values from alternative names to the standard fields. Conflicting values are an error.
     pub fn settle(&mut self) -> Result<(), Stop> {
         let at = self.from;
         let others = std::mem::take(&mut self.other);
@@ -235,7 +243,7 @@ impl Object<'_> {
                 );
             }
             (None, Some(status), _) => {
-                // Beside a status, a type says what was done.
+                // If there is a status, `type` names the function.
                 if let Some(f) = self.kind.replace(Cow::Borrowed(status)) {
                     self.f = self.f.take().or(Some(f));
                 }
@@ -295,7 +303,7 @@ fn actor<'a>(json: &mut Json<'a, '_>) -> Result<Option<Actor<'a>>, Stop> {
         b'n' => json.cursor.literal("null").map(|()| None),
         _ => {
             let at = json.cursor.at;
-            let what = "a number below 2^32, or a text, as `process`";
+            let what = "a number below 2^32, or a string, as `process`";
             let number = u32::try_from(json.cursor.count(what)?);
             number.map_or_else(|_| Stop::bad(at, what), |n| Ok(Some(Actor::Number(n))))
         }

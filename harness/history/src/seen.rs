@@ -39,7 +39,7 @@ pub fn read_messages(from: impl Read, mut keep: impl FnMut(u64) -> bool) -> io::
     let mut lines = BufReader::new(zstd::Decoder::new(from)?).lines();
     match lines.next() {
         Some(Ok(line)) if line == HEAD => {}
-        _ => return Err(io::Error::new(io::ErrorKind::InvalidData, "this is no list of messages")),
+        _ => return Err(io::Error::new(io::ErrorKind::InvalidData, "this is not a list of messages")),
     }
     let parsed = |line: &str| {
         let mut parts = line.split(',');

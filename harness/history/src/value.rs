@@ -242,7 +242,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
     type Value = Value;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("null, a truth value, an integer, a string, a list or an object")
+        f.write_str("null, a boolean, an integer, a string, a list or an object")
     }
 
     fn visit_unit<E>(self) -> Result<Value, E> {
@@ -258,7 +258,7 @@ impl<'de> Visitor<'de> for ValueVisitor {
     }
 
     fn visit_u64<E: de::Error>(self, u: u64) -> Result<Value, E> {
-        i64::try_from(u).map(Value::Int).map_err(|_| E::custom("integers have 64 bits, signed"))
+        i64::try_from(u).map(Value::Int).map_err(|_| E::custom("an integer must fit in 64 bits, signed"))
     }
 
     fn visit_f64<E: de::Error>(self, x: f64) -> Result<Value, E> {

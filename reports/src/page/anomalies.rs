@@ -107,7 +107,7 @@ fn table(run: &Run<'_>, ops: &[Op<'_>]) -> Markup {
                 thead { tr {
                     th scope="col" { "Operation" } th scope="col" { "" } th scope="col" { "Outcome" }
                     th scope="col" { "Invoked" } th scope="col" { "Took" } th scope="col" { "Process, node" }
-                    th scope="col" { "Leader then" } th scope="col" { "Faults on" }
+                    th scope="col" { "Leader at the time" } th scope="col" { "Active faults" }
                 } }
                 tbody { @for op in ops.iter().take(ROWS) { (row(run, op)) } }
             }
@@ -126,7 +126,7 @@ fn row(run: &Run<'_>, op: &Op<'_>) -> Markup {
             td { code { (operation(op)) } @if !noted.is_empty() { br; span.soft { (noted) } } (logs::beside(run, op)) }
             td { span.chip.(outcome(op.outcome)) { (outcome(op.outcome)) } }
             td.num.tight { (at(op.start)) }
-            td.num.tight { @if op.end == u64::MAX { "never ended" } @else { (duration(op.end - op.start)) } }
+            td.num.tight { @if op.end == u64::MAX { "never completed" } @else { (duration(op.end - op.start)) } }
             td { (op.process) (node) }
             td { (run.leader_name(op.start)) }
             td { @if on.is_empty() { span.soft { "none" } } @for w in on { div.kind style={"--c:" (run.colour(&w.begin.kind))} { (fault_name(w)) } } }

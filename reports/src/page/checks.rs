@@ -21,9 +21,9 @@ pub fn section(run: &Run<'_>) -> Markup {
     html! {
         section id="checks" {
             h2 { "Checks" }
-            p.soft { "A run is valid only if every check decided and passed." }
+            p.soft { "A run is valid only if every check is valid." }
             @for v in run.verdicts { (check(v)) }
-            @if run.verdicts.is_empty() { p { "Nothing was judged." } }
+            @if run.verdicts.is_empty() { p { "Nothing was checked." } }
             h3 { "Operations by function" }
             (by_function(run))
             (errors(run))
@@ -46,7 +46,7 @@ fn check(v: &Verdict) -> Markup {
                     @if v.warnings.len() > WARNINGS { li { "… and " (v.warnings.len() - WARNINGS) " more" } }
                 }
             }
-            @if v.details.is_empty() { p.soft { "This check has no figures." } }
+            @if v.details.is_empty() { p.soft { "This check has no statistics." } }
             @else { pre tabindex="0" { (cut(&pretty(&Json::Object(v.details.clone())), FIGURES)) } }
         }
     }
@@ -74,7 +74,7 @@ fn by_function(run: &Run<'_>) -> Markup {
             thead { tr {
                 th scope="col" { "Function" }
                 @for name in ["Count", "ok", "fail", "info", "Median", "95 %", "99 %", "Longest"] { th.right scope="col" { (name) } }
-                @if open_load { th.right scope="col" { "Median since due" } th.right scope="col" { "99 % since due" } }
+                @if open_load { th.right scope="col" { "Median incl. queueing" } th.right scope="col" { "99 % incl. queueing" } }
             } }
             tbody { @for ((f, c), (sent, due)) in &rows { tr {
                 td { code { (inert(f)) } }
@@ -95,7 +95,7 @@ fn errors(run: &Run<'_>) -> Markup {
     let text = |g: &Json, key: &str| inert(g.get(key).and_then(Json::as_str).unwrap_or_default());
     let number = |g: &Json, key: &str| g.get(key).and_then(Json::as_u64).unwrap_or_default();
     html! {
-        h3 { "What did not end ok, and why" }
+        h3 { "Errors of fail and info operations" }
         div.scroll { table {
             thead { tr { th.right scope="col" { "Count" } th scope="col" { "Function" } th scope="col" { "Outcome" } th scope="col" { "Reason" } th scope="col" { "First" } th scope="col" { "Example" } } }
             tbody { @for g in groups { tr {

@@ -1,4 +1,4 @@
-//! The cluster over time, a row a node: how much it answered, who led, what harmed it, what ended.
+//! Plots the cluster over time, one row per node: outcomes, leadership, faults and exits.
 
 use std::fmt::Write;
 
@@ -35,7 +35,7 @@ pub fn lanes(run: &Run<'_>) -> Option<String> {
     }
     answers(run, &scale, &nodes, &mut svg);
     ticks(&scale, HEAD + nodes.len() * ROW, &mut svg);
-    let label = "The cluster over time: for each node the share of operations answered, who led, and faults";
+    let label = "The cluster over time: operation outcomes, leadership and faults per node";
     Some(format!("<svg viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"{label}\">{svg}</svg>"))
 }
 
@@ -127,7 +127,7 @@ fn alarms(run: &Run<'_>, scale: &Scale, node: &str, top: usize, svg: &mut String
     }
 }
 
-/// A strip a node: the height of the bar is the share that ended `ok`; what is above it did not.
+/// One strip per node; the height of a bar is the share of operations that ended `ok`.
 fn answers(run: &Run<'_>, scale: &Scale, nodes: &[&str], svg: &mut String) {
     let width = bucket(scale.to - scale.from);
     let mut cells: FxHashMap<(usize, u64), Counts> = FxHashMap::default();
@@ -160,7 +160,7 @@ fn answers(run: &Run<'_>, scale: &Scale, nodes: &[&str], svg: &mut String) {
     }
 }
 
-/// Times below a picture.
+/// Draws the time axis below a plot.
 pub fn ticks(scale: &Scale, top: usize, svg: &mut String) {
     let step = scale.ticks().windows(2).map(|t| t[1] - t[0]).next().unwrap_or(1);
     let digits = (9usize.saturating_sub(step.ilog10() as usize)).min(9);

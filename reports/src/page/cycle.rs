@@ -12,12 +12,12 @@ const STEP: usize = 66;
 const BOX: usize = 34;
 const LEFT: usize = 12;
 const RIGHT: usize = WIDTH as usize - 150;
-/// Steps that are drawn; longer cycles are only told.
+/// Maximum number of steps to draw; longer cycles are only described in text.
 const STEPS: usize = 24;
 /// Characters of an operation, and of a reason.
 const WIDE: usize = 116;
 
-/// Draws the cycle, if the steps are one.
+/// Draws the edges if they form a cycle.
 pub fn picture(run: &Run<'_>, edges: &[Edge]) -> String {
     let closed = edges.iter().zip(edges.iter().cycle().skip(1)).all(|(a, b)| a.to == b.from);
     if edges.is_empty() || edges.len() > STEPS || !closed {
@@ -44,8 +44,9 @@ pub fn picture(run: &Run<'_>, edges: &[Edge]) -> String {
     back(edges, &mut svg);
     let height = (edges.len() - 1) * STEP + BOX + 8;
     format!(
-        "<figure class=\"plot wide\"><figcaption>The cycle <span>each must come before the next, and the last before the first</span></figcaption>\
-         <svg viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" aria-label=\"The cycle, step by step; the list below tells it\">{svg}</svg></figure>"
+        "<figure class=\"plot wide\"><figcaption>The cycle <span>each must come before the next, and the \
+         last before the first</span></figcaption><svg viewBox=\"0 0 {WIDTH} {height}\" role=\"img\" \
+         aria-label=\"The cycle, step by step; the list below describes each step\">{svg}</svg></figure>"
     )
 }
 

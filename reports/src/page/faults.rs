@@ -1,4 +1,4 @@
-//! Every injection with what proves that it took effect, and what clients felt of it.
+//! The table of injected faults, with their evidence and their impact on clients.
 
 use maud::{Markup, html};
 use serde_json::Value as Json;
@@ -26,7 +26,7 @@ pub fn section(run: &Run<'_>) -> Markup {
     html! {
         section id="faults" {
             h2 { "Faults and their evidence" }
-            p.soft { "Measured, not assumed: what each fault did, and what clients saw of it." }
+            p.soft { "The measured effect of each fault, and its impact on clients." }
             (table(&rows[..rows.len().min(LISTED)]))
             @if rows.len() > LISTED {
                 details { summary { (counted((rows.len() - LISTED) as u64, "more fault")) } (table(&rows[LISTED..])) }
@@ -39,15 +39,15 @@ fn table(rows: &[Markup]) -> Markup {
     html! {
         div.scroll { table {
             thead { tr {
-                th scope="col" { "Fault" } th scope="col" { "Nodes" } th.right scope="col" { "From" } th.right scope="col" { "For" }
-                th scope="col" { "Effect" } th scope="col" { "Evidence" } th.right scope="col" { "Answered ok" } th.right scope="col" { "99 % within" } th.right scope="col" { "Longest silence" } th.right scope="col" { "Served again" }
+                th scope="col" { "Fault" } th scope="col" { "Nodes" } th.right scope="col" { "Start" } th.right scope="col" { "Duration" }
+                th scope="col" { "Effect" } th scope="col" { "Evidence" } th.right scope="col" { "Share ok" } th.right scope="col" { "p99 latency" } th.right scope="col" { "Longest gap" } th.right scope="col" { "Service resumed" }
             } }
             tbody { @for row in rows { (row) } }
         } }
     }
 }
 
-/// Ends and latencies of the operations that were ok, by their ends.
+/// End time and latency of each ok operation, sorted by end time.
 fn answers(run: &Run<'_>) -> Vec<(u64, u64)> {
     let ok = run.history.ops().filter(|op| op.outcome == Outcome::Ok);
     let mut ok: Vec<(u64, u64)> = ok.map(|op| (op.end, op.end - op.start)).collect();
@@ -55,7 +55,7 @@ fn answers(run: &Run<'_>) -> Vec<(u64, u64)> {
     ok
 }
 
-/// The latency within which 99 % of what was answered while a fault was on stayed.
+/// The 99th percentile latency of the ok operations during a fault.
 fn slowest(run: &Run<'_>, w: &Window<'_>, answers: &[(u64, u64)]) -> Option<u64> {
     let (from, to) = (w.from(), w.to().min(run.span.1));
     let on = &answers[answers.partition_point(|a| a.0 < from)..answers.partition_point(|a| a.0 <= to)];
@@ -87,11 +87,11 @@ fn row(run: &Run<'_>, w: &Window<'_>, felt: Option<&Json>, answers: &[(u64, u64)
 }
 
 fn evidence(w: &Window<'_>) -> Markup {
-    let Some(end) = w.end else { return html! { span.soft { "the log ends first" } } };
+    let Some(end) = w.end else { return html! { span.soft { "the log ends before the fault does" } } };
     let phrases = phrases(&end.evidence, &w.begin.nodes);
     html! {
         ul.evidence { @for phrase in &phrases { li { (phrase) } } }
-        // It says the same in a sentence.
+        // The description repeats the evidence, so it is only a fallback.
         @if phrases.is_empty() && end.description != w.begin.description { span.soft { (inert(&end.description)) } }
     }
 }

@@ -10,7 +10,7 @@ use crate::plot::{FAIL, INFO, OK, QUANTILES, offsets, quantiles, rate, raw, stan
 use crate::text::{duration, inert};
 use crate::{Facts, RunResult};
 
-/// Buckets of plots over time, about.
+/// Approximate number of time buckets per plot.
 const BUCKETS: u64 = 120;
 
 /// The section.
@@ -23,28 +23,28 @@ pub fn section(run: &Run<'_>) -> Markup {
         section id="time" {
             h2 { "Over time" }
             @if !run.kinds.is_empty() {
-                p.legend { "Behind each plot: " @for k in &run.kinds { span { i style={"--c:" (run.colour(k))} {} (inert(k)) } } }
+                p.legend { "Shaded in each plot: " @for k in &run.kinds { span { i style={"--c:" (run.colour(k))} {} (inert(k)) } } }
             }
             @if let Some(svg) = cluster::lanes(run) {
                 figure.plot.wide {
-                    figcaption { "Cluster " span { "who led (dark bars), which nodes were harmed, and how operations on each node ended" } }
+                    figcaption { "Cluster " span { "leaders (dark bars), faults and operation outcomes per node" } }
                     (legend(&[("ok", OK), ("fail", FAIL), ("info", INFO)]))
                     (PreEscaped(svg))
                 }
             }
             @if let Some((svg, told)) = links::matrix(run) {
                 figure.plot.wide {
-                    figcaption { "Links " span { (told) "; pale: late, lossy or otherwise bad, but not cut" } }
+                    figcaption { "Links " span { (told) "; pale: delayed, lossy or otherwise degraded, but not cut" } }
                     (PreEscaped(svg))
                 }
             }
             figure.plot.wide {
-                figcaption { "Throughput " span { "operations a second by outcome, " (each) } }
+                figcaption { "Throughput " span { "operations per second by outcome, " (each) } }
                 (legend(&[("ok", OK), ("fail", FAIL), ("info", INFO)]))
                 (PreEscaped(rate(h, run.span, width, &bands, 200)))
             }
             figure.plot.wide {
-                figcaption { "Latency " span { "of every operation; marks that would cover each other are drawn once. Rings: operations of an anomaly" } }
+                figcaption { "Latency " span { "of every operation; overlapping marks are drawn once. Rings: operations of an anomaly" } }
                 (legend(&[("ok (dots)", OK), ("fail (×)", FAIL), ("info (+)", INFO)]))
                 (PreEscaped(raw(h, run.span, &bands, &run.proof, 300)))
             }
@@ -55,7 +55,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             }
             @if let Some((svg, nodes)) = offsets(h, run.span, &bands, 200) {
                 figure.plot.wide {
-                    figcaption { "Clocks " span { "how far each node's wall clock was off; the scale is logarithmic beyond a millisecond" } }
+                    figcaption { "Clocks " span { "offset of each node's wall clock; the scale is logarithmic beyond a millisecond" } }
                     p.legend { @for (node, colour) in &nodes { span { i.line style={"--c:" (colour)} {} (inert(node)) } } }
                     (PreEscaped(svg))
                 }
@@ -87,7 +87,7 @@ fn legend(names: &[(&str, &str)]) -> Markup {
     html! { p.legend { @for (name, colour) in names { span { i.line style={"--c:" (colour)} {} (name) } } } }
 }
 
-/// A round length of time of which about [`BUCKETS`] make the whole.
+/// A round bucket width that divides `span` into about [`BUCKETS`] buckets.
 pub fn bucket(span: u64) -> u64 {
     let wanted = (span / BUCKETS).max(1_000_000);
     let decade = 10u64.pow(wanted.ilog10());

@@ -48,7 +48,7 @@ pub fn index(name: &str, document: &Document, links: &[Option<String>], past: &P
                     (list(&runs))
                     (trends(past))
                 }
-                footer { p { "Written by squall " (env!("CARGO_PKG_VERSION")) ". “Valid” means: not violated in the operations that were seen." } }
+                footer { p { "Written by squall " (env!("CARGO_PKG_VERSION")) ". “Valid” means that no violation was found in the recorded operations." } }
                 script { (PreEscaped(SCRIPT)) }
             }
         }
@@ -69,7 +69,7 @@ fn headline(document: &Document) -> (&'static str, &'static str) {
     }
 }
 
-/// What a campaign came to in a few words: how many of its runs ended as its first word says.
+/// How many runs have the outcome that the headline names.
 fn how_many(document: &Document) -> String {
     let all = document.runs.len();
     let runs = counted(all as u64, "run");
@@ -129,12 +129,12 @@ pub(crate) fn outcome_mark(outcome: RunOutcome) -> (&'static str, &'static str, 
     }
 }
 
-/// The same for a run. One that had to find an anomaly, and did, is no plain success: it says so.
+/// The mark of a run. A run that found its expected anomaly is marked differently from a plain pass.
 fn run_mark(run: &RunResult) -> (&'static str, &'static str, &'static str) {
     if run.found_as_expected() { ("=", "expected", "as expected") } else { outcome_mark(run.outcome) }
 }
 
-/// What storms a run had, as a column: its kinds of fault.
+/// The matrix column of a run: its kinds of fault.
 fn storm(run: &RunResult) -> String {
     let mut kinds: Vec<&str> = run.faults.iter().map(|f| f.kind.as_str()).collect();
     kinds.sort_unstable();
@@ -163,7 +163,7 @@ fn matrix(runs: &[Linked<'_>]) -> Markup {
     html! {
         section {
             h2 { "Matrix" }
-            p.soft { "A mark a run: ✓ passed, = found what it had to find, ✗ failed, ? unknown, ! broke." }
+            p.soft { "One mark per run: ✓ passed, = found the expected anomaly, ✗ failed, ? unknown, ! broke." }
             div.scroll { table.matrix {
                 thead { tr { th scope="col" { "Target" } th scope="col" { "Workload" } @for c in &columns { th scope="col" { (inert(c)) } } } }
                 tbody { @for ((target, workload), cells) in &rows { tr {
@@ -209,7 +209,7 @@ fn signatures(runs: &[Linked<'_>], past: &Past) -> Markup {
     html! {
         section {
             h2 { "What was found" }
-            p.soft { "A signature is the same wherever the same kind of thing went wrong." }
+            p.soft { "Anomalies of the same kind and shape share a signature." }
             div.scroll { table {
                 thead { tr { th scope="col" { "Anomaly" } th scope="col" { "Signature" } th.right scope="col" { "Runs" } th scope="col" { "Where" } } }
                 tbody { @for (signature, (kind, runs)) in &found { tr {

@@ -1,4 +1,4 @@
-//! The state of every link between nodes over time: a row a directed link that was ever harmed, as the log notes it.
+//! Plots link states over time, one row per directed link that had a fault.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -54,9 +54,8 @@ pub fn matrix(run: &Run<'_>) -> Option<(String, String)> {
     }
     let height = 2 + shown * ROW;
     ticks(&scale, height, &mut svg);
-    let label = format!(
-        "Links over time: a row for each of the {shown} directed links between nodes that were harmed, with what was wrong and when"
-    );
+    let label =
+        format!("Link faults over time: one row for each of {shown} affected directed links between nodes");
     let svg = format!(
         "<svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" aria-label=\"{label}\">{svg}</svg>",
         height + 26
@@ -64,19 +63,19 @@ pub fn matrix(run: &Run<'_>) -> Option<(String, String)> {
     let nodes = run.history.run.as_ref().map_or(0, |h| h.nodes.len());
     let clear = (nodes * nodes.saturating_sub(1)).saturating_sub(links.len());
     let told = match links.len() - shown {
-        0 => format!("every directed link between nodes that was harmed; {clear} were clear throughout"),
-        more => format!("directed links between nodes that were harmed; {more} more do not fit"),
+        0 => format!("every directed link between nodes that had a fault; {clear} had none"),
+        more => format!("directed links between nodes that had a fault; {more} more are not shown"),
     };
     Some((svg, told))
 }
 
-/// The fault that a link's state comes of: the last one on a network that had begun by then.
+/// The fault that caused a link's state: the latest network fault that had begun by then.
 fn cause<'a>(run: &Run<'a>, stretch: &Stretch) -> Option<&'a str> {
     // The note of a link's state is written just before or after its fault's beginning.
     let near = stretch.from.saturating_add(1_000_000_000).min(stretch.to);
     let on = run.windows.iter().filter(|w| w.from() <= near && w.to() >= stretch.from);
     let mut on = on.map(|w| w.begin.kind.as_str()).filter(|kind| ON_LINKS.contains(kind));
-    // One whose name the state has comes first.
+    // Prefer a fault that the state is named after.
     let named = on.clone().find(|kind| stretch.state.split('+').any(|word| word == *kind));
     named.or_else(|| on.next_back())
 }
@@ -127,7 +126,7 @@ fn harmed(run: &Run<'_>) -> Matrix {
             let (Some(from), Some(to), Some(state)) = (text(0), text(1), text(2)) else { continue };
             let link = (from, to);
             match open.remove(&link) {
-                // It is as it was: another fault wants the same.
+                // The state is unchanged: another fault requests the same one.
                 Some((since, before)) if before == state => {
                     open.insert(link, (since, state));
                     continue;

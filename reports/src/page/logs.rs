@@ -40,32 +40,32 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>]) -> Markup {
     lines.sort_by_key(|l| l.time);
     html! {
         details {
-            summary { "Node logs of this time (" (count(lines.len() as u64)) ")" }
+            summary { "Node logs around this time (" (count(lines.len() as u64)) ")" }
             div.scroll { table {
                 thead { tr { th.right scope="col" { "At" } th scope="col" { "Node" } th scope="col" { "Line" } } }
                 tbody { @for line in lines.iter().take(LISTED) { tr {
                     td.num.right { (at(line.time)) } td { (inert(&line.node)) } td { code { (cut(&inert(&line.text), WIDE)) } }
                 } } }
             } }
-            @if lines.len() > LISTED { p.soft { (count((lines.len() - LISTED) as u64)) " more lines stand in the nodes' logs." } }
+            @if lines.len() > LISTED { p.soft { (count((lines.len() - LISTED) as u64)) " more lines are in the nodes' logs." } }
         }
     }
 }
 
-/// Lines of the whole run that a page holds.
-const HELD: usize = 600;
-/// Words of lines that are held before others.
-const TELLING: [&str; 10] =
+/// Maximum number of log lines in the section for the whole run.
+const MAX_LINES: usize = 600;
+/// Lines with one of these words are kept in preference to others.
+const PRIORITY_WORDS: [&str; 10] =
     ["panic", "fatal", "error", "fail", "warn", "elect", "leader", "vote", "timeout", "timed out"];
 
-/// What stands in the log of a run: a node's line, or what happened.
+/// A row of the log table: a node's log line or a cluster event.
 enum Row<'a> {
     Line(&'a LogLine),
     Event(u64, String),
 }
 
-/// The logs of all nodes over the whole run, with faults, leaders and ends between them. Where there are too many
-/// lines, those that tell of trouble or of elections stay, and of the others an even sample.
+/// The logs of all nodes, interleaved with faults, leader changes and exits. If there are too many lines, those
+/// about errors or elections are kept and the rest is sampled evenly.
 pub fn section(run: &Run<'_>) -> Markup {
     let all = &run.facts.logs;
     if all.is_empty() {
@@ -81,9 +81,9 @@ pub fn section(run: &Run<'_>) -> Markup {
         section id="logs" {
             h2 { "Node logs" }
             p.soft {
-                "Placed by the time that each line carries, which its node's clock said; what happened to the cluster stands between. "
+                "Lines are ordered by their timestamps, which come from each node's own clock, and interleaved with cluster events. "
                 @if held.len() < all.len() {
-                    "Of " (count(all.len() as u64)) " lines " (count(held.len() as u64)) " are here: those that tell of trouble and elections, and a sample of the others. The run's folder has all."
+                    "Of " (count(all.len() as u64)) " lines " (count(held.len() as u64)) " are shown: those about errors and elections, and a sample of the rest. The run's folder has the log files."
                 }
             }
             details {
@@ -109,28 +109,28 @@ fn shown(row: &Row<'_>) -> Markup {
 }
 
 fn held(all: &[LogLine]) -> Vec<&LogLine> {
-    if all.len() <= HELD {
+    if all.len() <= MAX_LINES {
         return all.iter().collect();
     }
     let tells = |line: &&LogLine| {
         let text = line.text.to_lowercase();
-        TELLING.iter().any(|word| text.contains(word))
+        PRIORITY_WORDS.iter().any(|word| text.contains(word))
     };
     let (telling, others): (Vec<_>, Vec<_>) = all.iter().partition(tells);
-    let mut held = evenly(telling, HELD * 2 / 3);
-    let room = HELD - held.len();
+    let mut held = evenly(telling, MAX_LINES * 2 / 3);
+    let room = MAX_LINES - held.len();
     held.extend(evenly(others, room));
     held
 }
 
-/// At most so many, evenly spread.
+/// An even sample of at most `room` items.
 fn evenly<T>(items: Vec<T>, room: usize) -> Vec<T> {
     let count = items.len();
     let keeps = |i: usize| count <= room || (i + 1) * room / count > i * room / count;
     items.into_iter().enumerate().filter(|(i, _)| keeps(*i)).map(|(_, item)| item).collect()
 }
 
-/// Faults, leaders and ends.
+/// Rows for faults, leader changes and exits.
 fn events<'a>(run: &Run<'_>) -> Vec<Row<'a>> {
     let mut events = Vec::new();
     for w in &run.windows {
@@ -154,11 +154,11 @@ mod tests {
         let mut all: Vec<LogLine> = (0..5_000).map(|i| line(i, "nothing of note")).collect();
         all[4_321].text = "a PANIC, once".into();
         let shown = held(&all);
-        assert_eq!(shown.len(), HELD);
+        assert_eq!(shown.len(), MAX_LINES);
         assert!(shown.iter().any(|l| l.time == 4_321));
         assert_eq!(held(&all[..9]).len(), 9);
         let many: Vec<LogLine> = (0..5_000).map(|i| line(i, "an error")).collect();
-        assert_eq!(held(&many).len(), HELD * 2 / 3);
+        assert_eq!(held(&many).len(), MAX_LINES * 2 / 3);
         assert_eq!(evenly((0..100).collect(), 3).len(), 3);
     }
 }

@@ -108,12 +108,12 @@ fn borders(verdict: &Verdict, map: &BTreeMap<&'static str, Stands>) -> Markup {
     html! {
         p {
             @if !strongest.is_empty() {
-                "Not violated, the strongest: "
+                "Strongest models not violated: "
                 @for (i, m) in strongest.iter().enumerate() { @if i > 0 { ", " } strong { (m.name) } }
                 ". "
             }
             @if !weakest.is_empty() {
-                "Violated, the weakest: "
+                "Weakest models violated: "
                 @for (i, m) in weakest.iter().enumerate() { @if i > 0 { ", " } strong.alarmed { (m.name) } }
                 "."
             }
@@ -137,7 +137,7 @@ pub fn violations(verdict: &Verdict) -> Vec<Anomaly> {
     let mut found: Vec<Anomaly> = all.keys().filter_map(|name| violation(verdict, name)).collect();
     found.sort_by(|a, b| (&a.kind, a.operations.len()).cmp(&(&b.kind, b.operations.len())));
     found.dedup_by(|a, b| a.kind == b.kind);
-    // Who has read the short ones understands the long ones.
+    // Small counterexamples are easier to read, so they come first.
     found.sort_by_key(|a| a.operations.len());
     found
 }
@@ -202,10 +202,11 @@ pub fn picture(map: &BTreeMap<&'static str, Stands>) -> String {
         node(m, word(i), x, y, &mut svg);
     }
     format!(
-        "<figure class=\"plot wide\"><figcaption>The map <span>each model above those that it implies</span></figcaption>\
-         <div class=\"legend\"><span><i class=\"m-holds\"></i>✓ not violated</span><span><i class=\"m-violated\"></i>✗ violated</span>\
-         <span><i class=\"m-open\"></i>? undecided</span></div>\
-         <svg class=\"models\" viewBox=\"0 0 {width:.0} {height:.0}\" role=\"img\" aria-label=\"The map of consistency models; the borders are told above\">{svg}</svg></figure>"
+        "<figure class=\"plot wide\"><figcaption>The map <span>each model above those that it \
+         implies</span></figcaption><div class=\"legend\"><span><i class=\"m-holds\"></i>✓ not \
+         violated</span><span><i class=\"m-violated\"></i>✗ violated</span><span><i class=\"m-open\"></i>? \
+         undecided</span></div><svg class=\"models\" viewBox=\"0 0 {width:.0} {height:.0}\" role=\"img\" \
+         aria-label=\"The map of consistency models; the text above summarizes it\">{svg}</svg></figure>"
     )
 }
 
@@ -251,7 +252,7 @@ fn lines(name: &str) -> Vec<&str> {
     }
 }
 
-/// From box to box, smoothly through the layers between.
+/// A smooth SVG path between two boxes, through the layers between them.
 fn way(points: &[(f64, f64)]) -> String {
     let mut path = String::new();
     let last = points.len().saturating_sub(1);

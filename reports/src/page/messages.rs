@@ -17,13 +17,13 @@ use crate::{Facts, Message, RunResult};
 
 const SCRIPT: &str = include_str!("script/messages.js");
 /// Messages that the page holds: those behind an anomaly, and the last ones.
-const HELD: usize = 40_000;
-/// Characters of what a message says.
-const SAID: usize = 300;
+const MAX_MESSAGES: usize = 40_000;
+/// Maximum length of a message's text, in characters.
+const MAX_TEXT_CHARS: usize = 300;
 /// Operations whose messages are looked for.
 const OPERATIONS: usize = 100;
-/// An operation's value is carried on for some time after its end: nanoseconds.
-const CARRIED: u64 = 2_000_000_000;
+/// How long after an operation's end its value may still be propagated, in nanoseconds.
+const PROPAGATION_NANOS: u64 = 2_000_000_000;
 
 /// Writes the page. `messages` are in the order in which they left.
 pub fn messages(
@@ -35,7 +35,7 @@ pub fn messages(
 ) -> String {
     let run = Run::new(history, verdicts, result, facts);
     let marks = behind(&run, messages);
-    let left_out = messages.len().saturating_sub(HELD);
+    let left_out = messages.len().saturating_sub(MAX_MESSAGES);
     let held: Vec<usize> = (0..messages.len()).filter(|i| *i >= left_out || marks.contains_key(i)).collect();
     let page = html! {
         (DOCTYPE)
@@ -46,8 +46,8 @@ pub fn messages(
                     p.eyebrow { a href="report.html" { "Report of " (inert(&result.name)) } }
                     h1 { "Messages" }
                     p.soft {
-                        "Time goes down, a line a participant. Wheel or drag: move. Ctrl with the wheel, + and −: zoom. "
-                        @if !marks.is_empty() { "Messages behind an anomaly are marked. " }
+                        "One line per participant; time runs downward. Scroll or drag to pan. Zoom with Ctrl + scroll, or + and −. "
+                        @if !marks.is_empty() { "Messages involved in an anomaly are marked. " }
                         @if left_out > 0 { (count((messages.len() - held.len()) as u64)) " earlier messages are left out." }
                     }
                 }
@@ -61,7 +61,7 @@ pub fn messages(
                         " " span.soft id="found" role="status" {}
                     }
                     canvas id="talk" tabindex="0" style="width:100%;height:70vh;touch-action:none" aria-label="Messages over time" {}
-                    pre id="said" aria-live="polite" { "Point at a message, or search, to read it." }
+                    pre id="said" aria-live="polite" { "Hover over a message, or search, to see its content." }
                 } }
                 script type="application/json" id="data" { (PreEscaped(data(messages, &held, &marks))) }
                 script { (PreEscaped(SCRIPT)) }
@@ -71,10 +71,10 @@ pub fn messages(
     page.into_string()
 }
 
-/// Messages by their place, each with the operation that it belongs to.
+/// Maps a message's index to the operation that it belongs to.
 type Marks = BTreeMap<usize, u32>;
 
-/// What was said for the operations of anomalies: their requests, their answers, and who carried on what they brought.
+/// Finds the messages of anomalous operations: requests, replies and messages that propagate their values.
 fn behind(run: &Run<'_>, messages: &[Message]) -> Marks {
     let mut marks = Marks::new();
     for op in run.proof.iter().take(OPERATIONS).map(|i| run.history.op(*i as usize)) {
@@ -95,8 +95,9 @@ fn behind(run: &Run<'_>, messages: &[Message]) -> Marks {
             let answer = answer.take_while(|(_, m)| m.sent <= end).find(|(_, m)| m.to == request.from);
             marks.extend(answer.map(|(i, _)| (i, op.index)));
         }
-        let carried =
-            within.take_while(|(_, m)| m.sent <= end.saturating_add(CARRIED)).filter(|(_, m)| carries(m));
+        let carried = within
+            .take_while(|(_, m)| m.sent <= end.saturating_add(PROPAGATION_NANOS))
+            .filter(|(_, m)| carries(m));
         for (i, _) in carried {
             marks.entry(i).or_insert(op.index);
         }
@@ -119,7 +120,7 @@ fn mentions(text: &str, value: &str) -> bool {
         .any(|(at, _)| !text[..at].ends_with(part) && !text[at + value.len()..].starts_with(part))
 }
 
-/// Times in microseconds, names as places in a list.
+/// The script's data: times in microseconds, names as indexes into a list.
 fn data(messages: &[Message], held: &[usize], marks: &Marks) -> String {
     let mut names: Vec<&str> = Vec::new();
     let mut place = |name| match names.iter().position(|known| *known == name) {
@@ -135,7 +136,7 @@ fn data(messages: &[Message], held: &[usize], marks: &Marks) -> String {
         let took = m.arrived.map_or(-1, |at| (at.saturating_sub(m.sent) / 1000) as i64);
         let comma = if n == 0 { "" } else { "," };
         let _ = write!(json, "{comma}[{},{took},{},{},", m.sent / 1000, place(&*m.from), place(&*m.to));
-        text(&mut json, &inert(&cut(&m.what, SAID)));
+        text(&mut json, &inert(&cut(&m.what, MAX_TEXT_CHARS)));
         let _ = marks.get(&i).map(|op| write!(json, ",{op}"));
         json.push(']');
     }

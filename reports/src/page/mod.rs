@@ -89,7 +89,7 @@ pub fn report(history: &History, verdicts: &[Verdict], result: &RunResult, facts
                     (checks::section(&run))
                     (top::reproduce(&run))
                 }
-                footer { p { "Written by squall " (env!("CARGO_PKG_VERSION")) ". “Valid” means: not violated in the operations that were seen." } }
+                footer { p { "Written by squall " (env!("CARGO_PKG_VERSION")) ". “Valid” means that no violation was found in the recorded operations." } }
                 (operations::data(&run))
                 script { (PreEscaped(SCRIPT)) }
             }

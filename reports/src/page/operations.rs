@@ -1,6 +1,6 @@
 //! The table of operations: its frame, and the data from which the script draws the rows in sight.
 //!
-//! Columns of JSON, small enough that a million operations stay under ten megabytes: beyond [`ROOM`]
+//! Columns of JSON, small enough that a million operations stay under ten megabytes: beyond [`MAX_OPERATIONS`]
 //! operations those that ended `ok` are sampled evenly (and the page says so); `info`, `fail` and the
 //! operations of an anomaly, with what happened around them, are always there.
 
@@ -15,7 +15,7 @@ use crate::plot::DARK;
 use crate::text::{count, cut, inert, transaction, value};
 
 /// Operations that a page holds before it begins to sample.
-const ROOM: usize = 100_000;
+const MAX_OPERATIONS: usize = 100_000;
 /// Neighbours of each operation of an anomaly that are kept, on either side.
 const AROUND: u32 = 60;
 /// Characters of a transaction.
@@ -30,8 +30,8 @@ pub fn timeline(run: &Run<'_>) -> Markup {
         section id="timeline-section" {
             h2 { "Timeline" }
             p.soft {
-                "A lane a worker, by node; its processes follow each other. Drag or use the arrow keys to move; zoom with the buttons, + and −, or Ctrl and the wheel. "
-                "A click opens the operation. " @if held < total { "Drawn are the " (count(held as u64)) " operations that this page holds. " }
+                "One lane per worker, grouped by node; a worker's processes share its lane. Drag or use the arrow keys to pan. Zoom with the buttons, + and −, or Ctrl + scroll. "
+                "Click an operation to open it. " @if held < total { "The timeline shows the " (count(held as u64)) " operations included in this page. " }
                 span id="timeline-note" {}
             }
             div.tools id="timeline-tools" hidden {
@@ -53,10 +53,10 @@ pub fn section(run: &Run<'_>) -> Markup {
             h2 { "Operations" }
             @if held < total {
                 p.soft {
-                    "This page holds " (count(held as u64)) " of " (count(total as u64)) " operations: every fail and info, every operation of an anomaly and its neighbours, "
+                    "This page includes " (count(held as u64)) " of " (count(total as u64)) " operations: every fail and info, every operation of an anomaly and its neighbours, "
                     "and an even sample of the others. The run's history has all of them."
                 }
-            } @else { p.soft { "All " (count(total as u64)) " operations. Each has an address: add " code { "#op=12" } " to this page's." } }
+            } @else { p.soft { "All " (count(total as u64)) " operations. To link to one, add " code { "#op=12" } " to this page's URL." } }
             noscript { p { "The table of operations needs JavaScript; everything else on this page does not." } }
             div.tools id="tools" hidden {
                 label { "Find " input type="search" id="find" placeholder="value, node, error, #number"; }
@@ -85,7 +85,7 @@ pub fn section(run: &Run<'_>) -> Markup {
 /// The operations that the page holds, ascending.
 fn chosen(run: &Run<'_>) -> Vec<u32> {
     let total = run.history.len();
-    if total <= ROOM {
+    if total <= MAX_OPERATIONS {
         return (0..total as u32).collect();
     }
     let mut keep = vec![false; total];
@@ -101,8 +101,8 @@ fn chosen(run: &Run<'_>) -> Vec<u32> {
     }
     let kept = keep.iter().filter(|k| **k).count();
     let rest = total - kept;
-    let room = ROOM.saturating_sub(kept);
-    // Of `rest` others, `room`, evenly: whenever the wanted number passes the next whole one.
+    let room = MAX_OPERATIONS.saturating_sub(kept);
+    // Keep an even sample of `room` of the `rest` remaining operations.
     for (seen, k) in keep.iter_mut().filter(|k| !**k).enumerate() {
         *k = (seen + 1) * room / rest.max(1) > seen * room / rest.max(1);
     }
@@ -120,7 +120,7 @@ pub fn data(run: &Run<'_>) -> Markup {
         let _ = write!(out, "{}", op.index - last.0);
         last.0 = op.index;
     });
-    // Microseconds, and each as the distance from the one before.
+    // Start times are delta-encoded, in microseconds.
     list(&mut json, "start", &ops, |out, op| {
         let start = op.start / 1_000;
         let _ = write!(out, "{}", start as i64 - last.1 as i64);
@@ -174,8 +174,7 @@ fn put(out: &mut String, number: impl std::fmt::Display) {
     let _ = write!(out, "{number}");
 }
 
-/// Text as JSON that may stand in a script element: no `<`, so nothing can end or open an element there.
-/// A text as JSON in which `<` cannot stand.
+/// Writes a JSON string with `<` escaped, so that it is safe inside a script element.
 pub(super) fn text(out: &mut String, text: &str) {
     let quoted = serde_json::Value::from(text).to_string();
     out.push_str(&quoted.replace('<', "\\u003c"));
@@ -190,7 +189,7 @@ fn cell(out: &mut String, v: &Value) {
     }
 }
 
-/// What clients noted, each different text once.
+/// Writes the clients' metadata, with equal texts stored once.
 fn notes(json: &mut String, run: &Run<'_>, ops: &[Op<'_>]) {
     let mut all: Vec<String> = vec![String::new()];
     let mut known: FxHashMap<String, usize> = FxHashMap::default();
@@ -206,7 +205,7 @@ fn notes(json: &mut String, run: &Run<'_>, ops: &[Op<'_>]) {
     list(json, "notes", &all, |out, note| text(out, note));
 }
 
-/// What a client noted, in a line: the row that decided, the raw error or reply, the revision.
+/// An operation's metadata in one line: the matching row of the error table, the raw error or reply, the revision.
 pub fn noted(meta: &Meta) -> String {
     let revision = meta.revision.map(|r| format!("revision {r}"));
     let parts = [meta.row.as_deref().map(str::to_owned), meta.error.clone(), revision];

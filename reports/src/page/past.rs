@@ -1,4 +1,4 @@
-//! What earlier nights say: each run's name over time, as marks and small curves, with what changed.
+//! Trends over earlier executions of a campaign: verdict marks, sparklines and changes per run name.
 
 use std::fmt::Write;
 
@@ -49,7 +49,7 @@ pub fn unseen(past: &Past) -> Markup {
                 thead { tr { th scope="col" { "Signature" } th scope="col" { "State" } th scope="col" { "Last seen" } th.right scope="col" { "Nights" } } }
                 tbody { @for s in unseen { tr {
                     td { code { (inert(&s.signature)) } }
-                    td { @if s.state == State::Gone { span.chip.yes { "gone" } } @else { span.chip.maybe { "not looked for" } } }
+                    td { @if s.state == State::Gone { span.chip.yes { "gone" } } @else { span.chip.maybe { "not tested" } } }
                     td { (inert(&s.last)) } td.num.right { (s.seen) }
                 } } }
             } }
@@ -57,7 +57,7 @@ pub fn unseen(past: &Past) -> Markup {
     }
 }
 
-/// A row a name; nothing on a first night.
+/// One row per run name; empty if the campaign has not run before.
 pub fn trends(past: &Past) -> Markup {
     let trends: Vec<&Trend> = past.trends.iter().filter(|t| t.points.len() > 1).collect();
     if trends.is_empty() {
@@ -66,7 +66,7 @@ pub fn trends(past: &Past) -> Markup {
     html! {
         section {
             h2 { "Over time" }
-            p.soft { "The last nights of each run, the newest to the right. A figure is marked as changed only beyond the spread of the runs before." }
+            p.soft { "Recent results of each run, newest on the right. A metric is marked as changed only if it is outside the spread of earlier runs." }
             div.scroll { table {
                 thead { tr { th scope="col" { "Run" } th scope="col" { "Verdicts" } @for f in CURVES { th scope="col" { (figure_name(f)) } } } }
                 tbody { @for t in trends { tr {

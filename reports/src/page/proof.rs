@@ -17,9 +17,9 @@ use super::prose;
 use crate::plot::escape;
 use crate::text::{clip, cut, inert};
 
-/// Orders that are told, and operations of one.
-const WAYS: usize = 6;
-const TOLD: usize = 40;
+/// Maximum number of orders to list, and of operations per order.
+const MAX_ORDERS: usize = 6;
+const MAX_ORDER_LEN: usize = 40;
 /// Characters of a state.
 const STATE: usize = 160;
 
@@ -54,7 +54,7 @@ pub struct Edge {
     pub to: u32,
     /// `ww`, `wr`, `rw`, `process`, `realtime`, …
     pub kind: String,
-    /// Why it is so.
+    /// The reason for the dependency.
     pub text: String,
     /// The key on which the two meet, if the step is one of data.
     pub key: Option<String>,
@@ -81,7 +81,7 @@ impl Edge {
 }
 
 impl Proof {
-    /// Reads what it knows. `operations` says how many there are: other indexes are not believed.
+    /// Parses the known forms. Indexes that are not below `operations` are ignored.
     pub fn of(anomaly: &Anomaly, operations: usize) -> Self {
         let list = |key: &str| anomaly.details.get(key).and_then(Json::as_array).into_iter().flatten();
         let index = |json: &Json| {
@@ -116,11 +116,11 @@ impl Proof {
         html! {
             @if !self.ways.is_empty() {
                 p {
-                    @if self.ways.iter().all(|w| w.order.is_empty()) { "What was possible just before" }
-                    @else { "Legal orders, as far as any goes" }
-                    @if self.ways.len() > WAYS { " (" (WAYS) " of " (self.ways.len()) ")" } ":"
+                    @if self.ways.iter().all(|w| w.order.is_empty()) { "Possible states just before" }
+                    @else { "Longest legal orders" }
+                    @if self.ways.len() > MAX_ORDERS { " (" (MAX_ORDERS) " of " (self.ways.len()) ")" } ":"
                 }
-                ol.ways { @for way in self.ways.iter().take(WAYS) { li { (told(way)) } } }
+                ol.ways { @for way in self.ways.iter().take(MAX_ORDERS) { li { (told(way)) } } }
             }
             @if !self.edges.is_empty() {
                 ol.ways { @for e in &self.edges {
@@ -132,7 +132,7 @@ impl Proof {
 }
 
 fn told(way: &Way) -> Markup {
-    let last = way.order.len().saturating_sub(TOLD);
+    let last = way.order.len().saturating_sub(MAX_ORDER_LEN);
     let order: Vec<String> = way.order[last..].iter().map(|i| format!("#{i}")).collect();
     html! {
         @if last > 0 { "… " }

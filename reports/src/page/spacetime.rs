@@ -36,7 +36,7 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>]) -> String {
     let near = |m: &Message| ops.iter().map(|op| op.start.abs_diff(m.sent)).min().unwrap_or(0);
     let all = messages.len();
     messages.sort_by_key(|m| (near(m), m.sent));
-    // Of those that would cover each other one is drawn.
+    // Draw only one of several overlapping messages.
     let mut drawn = FxHashSet::default();
     messages
         .retain(|m| drawn.insert((&*m.from, &*m.to, m.arrived.is_some(), (scale.x(m.sent) / APART) as u64)));
@@ -69,15 +69,15 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>]) -> String {
     ticks(&scale, height, &mut svg);
     let left_out = match all - drawn {
         0 => String::new(),
-        n => format!(
-            "<p class=\"soft\">{} more messages of this time are left out of the diagram.</p>",
-            count(n as u64)
-        ),
+        n => {
+            format!("<p class=\"soft\">{} more messages in this interval are not shown.</p>", count(n as u64))
+        }
     };
     format!(
-        "<figure class=\"plot wide\"><figcaption>Messages <span>a row a node, time to the right; dashed with ×: never arrived; \
-         shaded: operations of the anomaly</span></figcaption>\
-         <svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" aria-label=\"Messages between nodes around the anomaly\">{svg}</svg></figure>{left_out}",
+        "<figure class=\"plot wide\"><figcaption>Messages <span>one row per node, time to the right; dashed \
+         with ×: never arrived; shaded: operations of the anomaly</span></figcaption><svg viewBox=\"0 0 \
+         {WIDTH} {}\" role=\"img\" aria-label=\"Messages between nodes around the \
+         anomaly\">{svg}</svg></figure>{left_out}",
         height + 26
     )
 }
@@ -100,7 +100,7 @@ fn operations(run: &Run<'_>, scale: &Scale, ops: &[Op<'_>], height: usize, svg: 
     for op in ops {
         let (x, right) = (scale.x(op.start), scale.x(run.end_of(op)));
         let wide = (op.index.to_string().len() + 1) as f64 * 7.0 + 3.0;
-        // The lowest line that is free; where none is, the title tells.
+        // Use the lowest free line; if there is none, the tooltip still has the number.
         let lines = (1..=LINES).map(|line| (TOP - 14 * line) as f64);
         let label = labels.place(lines.map(|top| (x, top, x + wide, top + 14.0)));
         let label = label.map_or(String::new(), |(.., bottom)| {

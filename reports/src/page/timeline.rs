@@ -20,8 +20,9 @@ const ROWS: usize = 36;
 const BARS: usize = 600;
 /// Characters of a label.
 const LABEL: usize = 30;
-/// A picture of fewer operations than this begins with what led to them: so many, from so many nanoseconds.
-const ALONE: usize = 3;
+/// A picture with fewer operations than this also shows preceding ones, limited by the count and the nanoseconds
+/// below.
+const FEW_OPERATIONS: usize = 3;
 const LED_TO: usize = 12;
 const REACH: u64 = 2_000_000_000;
 
@@ -64,11 +65,11 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>], proof: &Proof) -> String {
     for (x, y) in proof.ways.first().map(|way| points(way, place)).unwrap_or_default() {
         labels.keep((x - POINT, y - POINT, x + POINT, y + POINT));
     }
-    // The cross on what cannot follow.
+    // The cross that marks the operation that cannot be linearized.
     if let Some((left, _, y)) = proof.ways.first().and_then(|way| way.fails).and_then(place) {
         labels.keep((left, y - POINT, left + 16.0, y + POINT));
     }
-    // Those of the anomaly choose first.
+    // The anomaly's operations get their label positions first.
     let (own, others): (Vec<&Op<'_>>, Vec<&Op<'_>>) = shown.iter().partition(drawn);
     for (of_anomaly, op) in own.iter().map(|op| (true, op)).chain(others.iter().map(|op| (false, op))) {
         let top = head + rows[&op.process] * ROW;
@@ -80,19 +81,21 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>], proof: &Proof) -> String {
     let omitted = match left_out {
         0 => String::new(),
         n => format!(
-            "<p class=\"soft\">{} more operations of this time are left out of the picture; the table of operations has them.</p>",
+            "<p class=\"soft\">{} more operations in this interval are not shown; the table of operations has them.</p>",
             count(n as u64)
         ),
     };
     let numbered = match (proof.ways.first().is_none_or(|w| w.order.is_empty()), proof.edges.is_empty()) {
-        (false, _) => "; numbered: a legal order, as far as it goes",
+        (false, _) => "; numbered: a legal order, up to where it gets stuck",
         (true, false) => "; arrows: what must come before what",
         (true, true) => "",
     };
     format!(
-        "<figure class=\"plot wide\"><figcaption>Around it <span>a row a process; outlined: operations of the anomaly; \
-         an info (dashed) may take effect at any later time{numbered}</span></figcaption>\
-         <svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" aria-label=\"Operations by process around the anomaly; the table above lists those that prove it\">{svg}</svg></figure>{omitted}",
+        "<figure class=\"plot wide\"><figcaption>Around the anomaly <span>one row per process; outlined: \
+         operations of the anomaly; an info (dashed) may take effect at any later \
+         time{numbered}</span></figcaption><svg viewBox=\"0 0 {WIDTH} {}\" role=\"img\" \
+         aria-label=\"Operations by process around the anomaly; the table above lists those that prove \
+         it\">{svg}</svg></figure>{omitted}",
         height + 26
     )
 }
@@ -103,13 +106,13 @@ pub fn scale(run: &Run<'_>, ops: &[Op<'_>]) -> Scale {
     // An operation that nobody answered would stretch the picture to its time-out.
     let end = |op: &Op<'_>| if op.outcome == Outcome::Info { op.start } else { run.end_of(op) };
     let to = ops.iter().map(end).max().unwrap_or(from).max(from.saturating_add(1_000));
-    let from = if ops.len() < ALONE { before(run, ops, from) } else { from };
+    let from = if ops.len() < FEW_OPERATIONS { before(run, ops, from) } else { from };
     let pad = (to - from) / 12;
     Scale::new(from.saturating_sub(pad), to.saturating_add(pad))
 }
 
-/// Where a picture of few operations begins: with the last ones on their keys before them, since an answer
-/// that cannot be is only seen beside what led to it.
+/// The start time of a picture with few operations. It includes the preceding operations on the same keys, without
+/// which an impossible result makes no sense.
 fn before(run: &Run<'_>, ops: &[Op<'_>], from: u64) -> u64 {
     let earliest = from.saturating_sub(REACH);
     let at = run.history.ops().take_while(|op| op.start < from).count();
@@ -163,7 +166,7 @@ fn bar(run: &Run<'_>, scale: &Scale, op: &Op<'_>, top: usize, proof: bool, svg: 
     let (x, right) = edges(run, scale, op);
     let width = right - x;
     let key = if proof { " key" } else { "" };
-    let took = if op.end == u64::MAX { "never ended".to_owned() } else { duration(op.end - op.start) };
+    let took = if op.end == u64::MAX { "never completed".to_owned() } else { duration(op.end - op.start) };
     let _ = write!(
         svg,
         "<a href=\"#op={0}\"><rect class=\"bar bar-{1}{key}\" x=\"{x:.1}\" y=\"{2}\" width=\"{width:.1}\" height=\"18\" rx=\"2\">\
@@ -178,10 +181,7 @@ fn bar(run: &Run<'_>, scale: &Scale, op: &Op<'_>, top: usize, proof: bool, svg: 
 
 /// Writes what an operation did, in its bar or beside it. Beside it only if it is of the anomaly, and never on another
 /// bar of its row while there is room elsewhere.
-#[expect(
-    clippy::too_many_arguments,
-    reason = "a picture's parts are many, and a struct for one call says no more"
-)]
+#[expect(clippy::too_many_arguments, reason = "a struct for the only caller would be no clearer")]
 fn label(
     run: &Run<'_>,
     scale: &Scale,

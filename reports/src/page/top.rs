@@ -1,4 +1,4 @@
-//! The first screen (the verdict, why, and the run in figures), and the last: how to do it again.
+//! The report's header (verdict, reason, key figures) and its section on reproducing the run.
 
 use maud::{Markup, html};
 use serde_json::Value as Json;
@@ -14,7 +14,7 @@ use crate::{Expected, RunOutcome};
 
 /// Characters of the explanation that stands beside the verdict; the whole one is below.
 const WHY: usize = 400;
-/// What a reason says of a cluster that stayed away, which no anomaly tells.
+/// Marks a reason that reports a failed recovery.
 const DID_NOT_RECOVER: &str = "did not recover";
 
 /// The verdict and the run in figures.
@@ -51,10 +51,10 @@ fn rest(run: &Run<'_>) -> String {
     match (run.result.outcome, run.result.valid) {
         (RunOutcome::Error, _) => "the run could not be finished".to_owned(),
         (_, Valid::No) => found(run.result).unwrap_or_else(|| "see below".to_owned()),
-        (RunOutcome::Fail, Valid::Yes) => format!("though nothing was violated in {n}"),
-        (_, Valid::Yes) if is_map(run) => format!("{n} have their place on the map of models"),
+        (RunOutcome::Fail, Valid::Yes) => format!("although no violation was found in {n}"),
+        (_, Valid::Yes) if is_map(run) => format!("{n} checked against the consistency models below"),
         (_, Valid::Yes) => format!("not violated in {n}"),
-        (_, Valid::Unknown) => "neither violated nor shown to hold".to_owned(),
+        (_, Valid::Unknown) => "the checks were inconclusive".to_owned(),
     }
 }
 
@@ -69,9 +69,9 @@ fn expectation(run: &Run<'_>) -> Option<String> {
     };
     let kinds = inert(&kinds);
     Some(match run.result.outcome {
-        RunOutcome::Pass => format!("This campaign had to find {kinds}, and did."),
+        RunOutcome::Pass => format!("This campaign found {kinds}, as expected."),
         RunOutcome::Fail | RunOutcome::Unknown | RunOutcome::Error => {
-            format!("This campaign must find {kinds}, and {beside}.")
+            format!("This campaign is expected to find {kinds}, and {beside}.")
         }
     })
 }
@@ -84,7 +84,7 @@ fn facts(run: &Run<'_>) -> Markup {
         dl.meta {
             div { dt { "target" } dd { (inert(&r.target)) " " (inert(&r.target_version)) } }
             div { dt { "workload" } dd { (inert(&r.workload)) } }
-            @if !consistency.is_empty() { div { dt { "judged as" } dd { (inert(consistency)) } } }
+            @if !consistency.is_empty() { div { dt { "checked against" } dd { (inert(consistency)) } } }
             @if let Some(h) = header {
                 div { dt { "cluster" } dd { (counted(h.nodes.len() as u64, "node")) ", " (h.concurrency) " processes" } }
             }
@@ -137,7 +137,7 @@ fn tiles(run: &Run<'_>) -> Markup {
                 Some(true) => div.tile {
                     p.label { "Recovery" }
                     p.figure { (run.result.liveness.recovery_seconds.map_or("yes".to_owned(), seconds)) }
-                    p.detail { "until it served again after healing" }
+                    p.detail { "from healing until the cluster served requests" }
                 },
                 Some(false) => div.tile { p.label { "Recovery" } p.figure { "did not recover" } p.detail { "after every fault was healed" } },
                 None => {},
@@ -145,21 +145,21 @@ fn tiles(run: &Run<'_>) -> Markup {
             @if o.offered > o.started {
                 div.tile {
                     p.label { "Load" } p.figure { (percent(o.started as f64 / o.offered as f64)) }
-                    p.detail { "of " (count(o.offered)) " due found a free process" }
+                    p.detail { "of " (count(o.offered)) " scheduled operations were sent; for the rest, no client was free" }
                 }
             }
         }
     }
 }
 
-/// One command that does it again, and on what it was done.
+/// The command that reproduces the run, and the environment that it ran in.
 pub fn reproduce(run: &Run<'_>) -> Markup {
     let header = run.history.run.as_deref();
     html! {
         section id="reproduce" {
-            h2 { "Do it again" }
+            h2 { "Reproduce this run" }
             @if let Some(command) = run.facts.reproduce.clone().or_else(|| header.map(command)) {
-                p.soft { "The same seed draws the same operations and faults." }
+                p.soft { "The same seed generates the same operations and faults." }
                 pre tabindex="0" { (inert(&command)) }
             }
             @if let Some(h) = header {
@@ -168,7 +168,7 @@ pub fn reproduce(run: &Run<'_>) -> Markup {
                 }
                 (machine(h))
                 @if !h.options.is_null() {
-                    details { summary { "Every option, resolved" } pre tabindex="0" { (pretty(&h.options)) } }
+                    details { summary { "Resolved options" } pre tabindex="0" { (pretty(&h.options)) } }
                 }
             }
             @if !run.result.warnings.is_empty() {
@@ -179,7 +179,7 @@ pub fn reproduce(run: &Run<'_>) -> Markup {
     }
 }
 
-/// What it was done on, as the header has it.
+/// The machine and versions from the log's header.
 fn machine(h: &RunHeader) -> Markup {
     let Some(machine) = h.options.get("machine").and_then(Json::as_object) else { return html! {} };
     let told = |name: &str, value: &Json| match value {

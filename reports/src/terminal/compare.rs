@@ -10,7 +10,7 @@ const LISTED: usize = 20;
 /// Characters of a signature: that of a long cycle names each of its steps.
 const SIGNATURE: usize = 100;
 
-/// One name's runs over time: a line a run, what changed, and which anomalies are new, known or gone.
+/// The trend of one run name: one line per run, changed metrics, and new, known or gone anomalies.
 pub fn trend(trend: &Trend) -> String {
     let mut out = format!("{}\n", inert(&trend.name));
     let earlier = trend.points.len().saturating_sub(LISTED);
@@ -26,7 +26,7 @@ pub fn trend(trend: &Trend) -> String {
     }
     for c in &trend.changes {
         let (last, median) = (value(c.figure, c.last), value(c.figure, c.median));
-        let _ = writeln!(out, "  CHANGED {}: {last}, before {median}", name(c.figure));
+        let _ = writeln!(out, "  CHANGED {}: {last}, previously {median}", name(c.figure));
     }
     trend.signatures.iter().for_each(|s| {
         let _ = writeln!(out, "  {}", sighting(s));
@@ -44,12 +44,12 @@ fn sighting(s: &Signature) -> String {
         State::New => "NEW".to_owned(),
         State::Known => format!("seen {} since {}", counted(s.seen as u64, "time"), inert(&s.first)),
         State::Gone => format!("gone, last seen {}", inert(&s.last)),
-        State::Untested => format!("not looked for, last seen {}", inert(&s.last)),
+        State::Untested => format!("not tested, last seen {}", inert(&s.last)),
     };
     format!("{}: {state}", inert(&clip(&s.signature, SIGNATURE)))
 }
 
-/// What differs between two campaigns; figures that chance explains are counted only.
+/// The differences between two campaigns; metrics without a significant change are only counted.
 pub fn comparison(c: &Comparison) -> String {
     let mut out = format!("{} of runs\n", counted(c.pairs as u64, "pair"));
     for (label, only) in [("only in the first", &c.only_first), ("only in the second", &c.only_second)] {
@@ -66,13 +66,13 @@ pub fn comparison(c: &Comparison) -> String {
         let (pairs, chance) = (d.pairs, percent(d.chance));
         let _ = writeln!(
             out,
-            "  {}, {}: {first} → {second} ({pairs} pairs; by chance {chance} of times)",
+            "  {}, {}: {first} → {second} ({pairs} pairs; p-value {chance})",
             inert(&d.name),
             name(d.figure)
         );
     }
     if !same.is_empty() {
-        let _ = writeln!(out, "  {} without a change beyond chance", counted(same.len() as u64, "figure"));
+        let _ = writeln!(out, "  {} with no significant change", counted(same.len() as u64, "metric"));
     }
     out
 }
@@ -132,7 +132,7 @@ mod tests {
             ),
             "{text}"
         );
-        assert!(text.contains("  CHANGED p99: 3.20 ms, before 1.00 ms\n"));
+        assert!(text.contains("  CHANGED p99: 3.20 ms, previously 1.00 ms\n"));
         assert!(text.ends_with("  set/lost\\u{1b}[0m: NEW\n"), "{text}");
     }
 
@@ -155,8 +155,8 @@ mod tests {
             figures: vec![difference("ok_share", true), difference("p50_seconds", false)],
         });
         let expected = "8 pairs of runs\n  only in the first: b (seed 1)\n  a (seed 3): passed → FAILED\n  \
-            a, ok share: 99.0 % → 95.0 % (8 pairs; by chance 1.0 % of times)\n  \
-            1 figure without a change beyond chance\n";
+            a, ok share: 99.0 % → 95.0 % (8 pairs; p-value 1.0 %)\n  \
+            1 metric with no significant change\n";
         assert_eq!(text, expected);
     }
 }

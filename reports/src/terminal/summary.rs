@@ -11,7 +11,7 @@ use crate::plain::found;
 use crate::text::{count, counted, cut, inert, inert_lines, seconds};
 use crate::{FaultResult, RunOutcome, RunResult};
 
-/// Faults that are listed one by one; more are counted by kind.
+/// Maximum number of faults to list; the rest is counted.
 const LISTED: usize = 12;
 /// Anomalies that are explained.
 const EXPLAINED: usize = 3;
@@ -28,7 +28,7 @@ pub fn summary(run: &RunResult) -> String {
     let what = inert(&format!("{}: {}{version}, {}, seed {}", run.name, run.target, run.workload, run.seed));
     line(&mut out, &headline(run));
     if run.outcome == RunOutcome::Error {
-        // Such as the end of a log.
+        // An error may span several lines, such as the tail of a node's log.
         for more in inert_lines(&run.reason).lines().skip(1) {
             line(&mut out, more);
         }
@@ -38,7 +38,7 @@ pub fn summary(run: &RunResult) -> String {
     let o = &run.operations;
     let late = match o.offered.saturating_sub(o.started) {
         0 => String::new(),
-        n => format!("; {} more were due while every process was busy", count(n)),
+        n => format!("; {} more not sent because no client was free", count(n)),
     };
     line(
         &mut out,
@@ -83,7 +83,7 @@ pub fn headline(run: &RunResult) -> String {
         (RunOutcome::Error, _) => " (the run broke)",
         _ => "",
     };
-    // What else went wrong stands in the reason alone.
+    // Errors and failed recoveries appear only in the reason, so show that instead of the anomaly.
     let whole = run.outcome == RunOutcome::Error || run.liveness.recovered == Some(false);
     let why = found(run).filter(|_| run.valid == Valid::No && !whole);
     let reason = || {
@@ -93,7 +93,7 @@ pub fn headline(run: &RunResult) -> String {
     format!("{verdict}{expectation}: {}", why.unwrap_or_else(reason))
 }
 
-/// How the runs of a campaign ended, by number.
+/// Counts the runs of a campaign by outcome.
 pub fn tally(runs: &[RunResult]) -> String {
     crate::fold::tally(runs)
 }
@@ -126,7 +126,7 @@ fn faults(out: &mut String, faults: &[FaultResult]) {
     let proven = faults.iter().filter(|f| f.effective == Some(true)).count();
     line(out, &format!("  {}, {proven} proven to have taken effect", counted(faults.len() as u64, "fault")));
     for fault in faults.iter().take(LISTED) {
-        // What was measured says by itself that there was an effect.
+        // Evidence already implies that the fault took effect.
         let effect = match fault.effective {
             Some(true) if !fault.evidence.is_empty() => "",
             Some(true) => ": took effect",
@@ -186,7 +186,7 @@ mod tests {
         });
         let text = summary(&run);
         for part in [
-            "INVALID: answers that no order of the operations explains\n",
+            "INVALID: results that no order of the operations explains\n",
             "  nonlinearizable (linearizable):\n    #40 read 3.\n    But #12 had written 4.\n",
             "3.0–8.2 s  partition on n1, n2: 120 packets dropped",
             "report: store/latest/report.html",

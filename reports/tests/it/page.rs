@@ -66,12 +66,12 @@ fn links_logs_and_the_machine_are_there_over_the_whole_run() {
     let rows = page.matches("<text class=\"link-name\"").count();
     let stretches = page.matches("<rect class=\"link-cut\"").count();
     assert!(rows >= 12 && stretches == 12 * cut.len() / 2, "{rows} rows, {stretches} stretches");
-    assert!(page.contains(&format!("{} were clear throughout", 20 - rows)));
+    assert!(page.contains(&format!("{} had none", 20 - rows)));
     let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("no {text}"));
     let begins = format!("<strong>partition of {} begins</strong>", cut[0].nodes.join(", "));
     assert!(at("all is well") < at(&begins) && at(&begins) < at("lost touch"), "in the order of time");
     assert!(page.contains("<dt>kernel</dt><dd>6.1.0-x</dd>") && page.contains("<dd>8.0 GiB</dd>"));
-    assert!(page.contains("99 % within"), "of what was answered during a fault");
+    assert!(page.contains("p99 latency"), "of what was answered during a fault");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn an_unknown_run_says_why() {
     let verdicts = demo::verdicts(&history, Verdict::valid("linearizable"));
     let (result, page) = page("unknown", &history, &verdicts);
     assert_eq!(result.outcome, RunOutcome::Unknown);
-    assert!(page.contains("none of 2 <code>partition</code> is proven to have taken effect"));
+    assert!(page.contains("none of 2 <code>partition</code> faults is proven to have taken effect"));
     println!("{}", terminal::summary(&result));
 }
 
@@ -135,7 +135,7 @@ fn a_page_that_samples_says_so_and_keeps_everything_that_matters() {
         .collect();
     assert!(held.len() < history.len() && held.len() >= 90_000, "{}", held.len());
     let held_of = squall_reports::text::count(held.len() as u64);
-    assert!(page.contains(&format!("This page holds {held_of} of ")), "the page says what it holds");
+    assert!(page.contains(&format!("This page includes {held_of} of ")), "the page says what it holds");
     for op in
         history.ops().filter(|op| op.outcome != squall_history::Outcome::Ok || proof.contains(&op.index))
     {
@@ -221,10 +221,10 @@ fn the_first_words_tell_violation_failure_and_expectation_apart() {
     let known = Facts { expected: Expected::Invalid(vec!["nonlinearizable".into()]), ..facts() };
     let broken = Facts { error: Some("a node died".into()), ..facts() };
     let good = Verdict::valid("linearizable");
-    assert_eq!(first(&bad, &facts()), "✗ Invalid: answers that no order of the operations explains");
-    assert_eq!(first(&bad, &known), "= As expected: answers that no order of the operations explains");
+    assert_eq!(first(&bad, &facts()), "✗ Invalid: results that no order of the operations explains");
+    assert_eq!(first(&bad, &known), "= As expected: results that no order of the operations explains");
     assert!(first(&good, &facts()).starts_with("✓ Valid: not violated in "));
-    assert!(first(&good, &known).starts_with("✗ Failed: though nothing was violated in "));
+    assert!(first(&good, &known).starts_with("✗ Failed: although no violation was found in "));
     assert!(first(&stuck, &facts()).starts_with("✗ Failed: "));
     assert_eq!(first(&good, &broken), "! Broke: the run could not be finished");
 }

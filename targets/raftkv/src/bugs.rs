@@ -49,11 +49,15 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
         "stale-read",
         "a leader answers linearizable reads without confirming that it still leads",
     ),
-    (Bug::LeaseClock, "lease-clock", "timers and leases run on the wall clock: set back, a lease never ends"),
+    (
+        Bug::LeaseClock,
+        "lease-clock",
+        "timers and leases run on the wall clock: if it is set back, a lease does not expire",
+    ),
     (
         Bug::CausalTokenIgnored,
         "causal-token-ignored",
-        "session reads do not wait for what their token stands for",
+        "session reads do not wait for the node to catch up with their token",
     ),
     (
         Bug::FollowerReadsAsLinearizable,
@@ -96,28 +100,28 @@ pub const BUGS: &[(Bug, &str, &str)] = &[
     (
         Bug::ApplyOutOfOrder,
         "apply-out-of-order",
-        "entries that are committed together are applied last first",
+        "entries that are committed together are applied in reverse order",
     ),
     (
         Bug::CasCheckOutsideLog,
         "cas-check-outside-log",
         "a compare is made on local state when the request arrives, not when it is applied",
     ),
-    (Bug::WriteSkew, "write-skew", "a transaction's guards are judged on local state when it arrives"),
+    (Bug::WriteSkew, "write-skew", "a transaction's guards are evaluated on local state when it arrives"),
     (
         Bug::LostUpdate,
         "lost-update",
-        "appends and additions go on from what the key held when the request arrived",
+        "appends and additions use the value that the key held when the request arrived",
     ),
     (Bug::TxnNotAtomic, "txn-not-atomic", "the second half of a transaction is applied with the next entry"),
     (Bug::CounterWraps, "counter-wraps", "a counter is kept in eight bits"),
-    (Bug::WatchSkips, "watch-skips", "of several changes between two looks a watcher gets only the last"),
+    (Bug::WatchSkips, "watch-skips", "a watcher gets only the last of several changes between two polls"),
     (Bug::WatchReorders, "watch-reorders", "changes that a watcher gets together are ordered by key"),
     (Bug::LockWithoutFence, "lock-without-fence", "a fencing token is not compared with the lock's holder"),
     (
         Bug::LeaseRevokedByOldLeader,
         "lease-revoked-by-old-leader",
-        "a node that led keeps timing leases, and an expiry does not look for renewals",
+        "a former leader keeps timing leases, and expiry ignores renewals",
     ),
     (
         Bug::MembershipTwoMajorities,

@@ -47,17 +47,19 @@ pub fn run(args: impl IntoIterator<Item = OsString>) -> i32 {
             Ok(options) => simulate(&options),
             Err(why) => complain(&why),
         },
-        Some(other) => complain(&format!("unknown command {other:?}; there are: serve, ctl, sim, bugs")),
-        None => complain("no command given; there are: serve, ctl, sim, bugs"),
+        Some(other) => {
+            complain(&format!("unknown command {other:?}; the commands are: serve, ctl, sim, bugs"))
+        }
+        None => complain("no command given; the commands are: serve, ctl, sim, bugs"),
     }
 }
 
 const SIM_OPTIONS: &str = "\
-  --seeds N        how many storms (default: 1000)
-  --first-seed N   the first of them (default: 0)
+  --seeds N        number of simulations (default: 1000)
+  --first-seed N   seed of the first simulation (default: 0)
   --nodes N        nodes in each cluster (default: 5)
   --seconds N      virtual seconds with faults (default: 10)
-  --bug NAME       carry a classic mistake; stops at the first seed that finds it";
+  --bug NAME       enable a deliberate bug; stops at the first seed that finds it";
 
 /// What `sim` runs.
 #[derive(Debug)]
@@ -87,14 +89,14 @@ impl SimOptions {
     }
 }
 
-/// What several storms came to.
+/// Totals over several simulations.
 #[derive(Debug, Default)]
 struct Tally {
     acknowledged: usize,
     reads: usize,
     elections: usize,
     crashes: usize,
-    /// The first seed that broke a promise, and how.
+    /// The first seed that violated an invariant, and the violation.
     broken: Option<(u64, String)>,
 }
 
@@ -135,7 +137,8 @@ fn simulate(options: &SimOptions) -> i32 {
     let sum = |of: fn(&Tally) -> usize| tallies.iter().map(of).sum::<usize>();
     let (seeds, seconds) = (options.seeds, begun.elapsed().as_secs_f64());
     println!(
-        "{seeds} seeds in {seconds:.1} s ({:.0} a minute): {} writes, {} reads, {} elections, {} crashes, no promise broken",
+        "{seeds} seeds in {seconds:.1} s ({:.0} per minute): {} writes, {} reads, {} elections, {} crashes, \
+         no invariant violated",
         seeds as f64 * 60.0 / seconds.max(1e-9),
         sum(|t| t.acknowledged),
         sum(|t| t.reads),
@@ -147,7 +150,7 @@ fn simulate(options: &SimOptions) -> i32 {
 
 fn usage() -> String {
     format!(
-        "squall raftkv serve OPTIONS    run one node\nsquall raftkv ctl OPTIONS      ask a cluster (`ctl --help`)\nsquall raftkv sim OPTIONS      run simulated clusters through storms\nsquall raftkv museum OPTIONS   run the campaign made for each classic mistake\nsquall raftkv bugs             list the names that --bug takes\n\nserve:\n{OPTIONS}\n\nsim:\n{SIM_OPTIONS}"
+        "squall raftkv serve OPTIONS    run one node\nsquall raftkv ctl OPTIONS      send a request to a cluster (`ctl --help`)\nsquall raftkv sim OPTIONS      run simulated clusters under random faults\nsquall raftkv museum OPTIONS   run the campaign for each deliberate bug\nsquall raftkv bugs             list the names that --bug takes\n\nserve:\n{OPTIONS}\n\nsim:\n{SIM_OPTIONS}"
     )
 }
 
@@ -179,7 +182,7 @@ fn run_server(args: impl Iterator<Item = String>) -> i32 {
     }
 }
 
-/// A thread that died would leave a server that looks alive: rather none at all.
+/// Aborts on any panic: a server with a dead thread would still look alive.
 fn abort_on_panic() {
     let report = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {

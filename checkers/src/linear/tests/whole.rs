@@ -190,7 +190,7 @@ fn the_verifier_rejects_what_is_not_so() {
         changed
     };
     let late = change(&order, "/objects/0/order", serde_json::json!([1, 0, 2]));
-    assert!(verify::accept(&good, &late).unwrap_err().contains("when it had completed"));
+    assert!(verify::accept(&good, &late).unwrap_err().contains("after it completed"));
     let less = change(&order, "/objects/0/order", serde_json::json!([0, 1]));
     assert!(verify::accept(&good, &less).unwrap_err().contains("not in the order"));
     // A lone read of 1 has no explanation, but its write was left out.
@@ -246,7 +246,10 @@ fn an_answer_to_another_question_is_refused() {
     ] {
         let did = [("txn", asked.clone(), Value::list(answer))];
         let verdict = judged(&history(&[(0, 1)], &did), ModelName::MultiRegister);
-        assert!(verdict.reason.is_some_and(|why| why.contains("that were asked for")), "{did:?}");
+        assert!(
+            verdict.reason.is_some_and(|why| why.contains("same reads and writes as the invocation")),
+            "{did:?}"
+        );
     }
 }
 

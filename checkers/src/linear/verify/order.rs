@@ -12,7 +12,7 @@ use crate::Certificate;
 use crate::linear::drains::{Meanwhile, drained};
 
 /// Orders tried before giving up.
-const MOST: usize = 4_000_000;
+const MAX_ORDERS: usize = 4_000_000;
 
 #[derive(Deserialize)]
 struct About {
@@ -78,7 +78,7 @@ pub fn accept(history: &History, certificate: &Certificate) -> Result<(), String
             kind.elements = claim.elements.as_ref().map(|e| e.iter().cloned().collect());
             no_order(history, &kind, keyed, &claim)
         }
-        other => Err(format!("this is no certificate of linearizability: {other}")),
+        other => Err(format!("not a linearizability certificate: {other}")),
     }
 }
 
@@ -102,12 +102,12 @@ fn every_operation_is_ordered(
         for &index in &object.order {
             let op = op_at(history, index)?;
             if !ordered.insert(index) || op.outcome == Outcome::Fail || keyed && *op.key != object.key {
-                return Err(format!("#{index} has no place in the order of {}", object.key));
+                return Err(format!("#{index} does not belong in the order of {}", object.key));
             }
         }
     }
     if !keyed && orders.objects.len() > 1 {
-        return Err("one object has one order".to_owned());
+        return Err("a single object must have exactly one order".to_owned());
     }
     let must = |op: &Op<'_>| op.outcome == Outcome::Ok && !kind.says_nothing(op);
     match history.ops().find(|op| must(op) && !kind.saw_nothing(op) && !ordered.contains(&op.index)) {
@@ -117,13 +117,13 @@ fn every_operation_is_ordered(
 }
 
 fn legal(history: &History, kind: &Kind, _keyed: bool, object: &ObjectOrder) -> Result<(), String> {
-    let mut state = kind.start().ok_or_else(|| format!("there is no model {}", kind.model))?;
+    let mut state = kind.start().ok_or_else(|| format!("unknown model {}", kind.model))?;
     let mut latest = 0;
     for &index in &object.order {
         let op = op_at(history, index)?;
         if op.completed < latest {
             return Err(format!(
-                "#{index} is ordered after an operation that was invoked when it had completed"
+                "#{index} is ordered after an operation that was invoked after it completed"
             ));
         }
         latest = latest.max(op.invoked);
@@ -140,7 +140,7 @@ fn no_order(history: &History, kind: &Kind, keyed: bool, claim: &NoOrder) -> Res
     for entry in &claim.operations {
         let op = op_at(history, entry.index)?;
         if op.outcome == Outcome::Fail || kind.says_nothing(&op) || keyed && *op.key != claim.key {
-            return Err(format!("#{} says nothing here", entry.index));
+            return Err(format!("#{} failed, constrains nothing or belongs to another key", entry.index));
         }
         listed.push(Listed { op, open: entry.open || op.completed == NEVER });
     }
@@ -156,7 +156,8 @@ fn no_order(history: &History, kind: &Kind, keyed: bool, claim: &NoOrder) -> Res
     }
     let ops: Vec<Op<'_>> = listed.iter().map(|l| l.op).collect();
     let starts = if claim.any_start { kind.anywhere(&ops) } else { kind.start().map(|s| vec![s]) };
-    let starts = starts.ok_or_else(|| format!("{} cannot start anywhere", kind.model))?;
+    let starts =
+        starts.ok_or_else(|| format!("{} does not support an arbitrary starting state", kind.model))?;
     for start in starts {
         let found = some_order(history, kind, &listed, start.clone())?;
         if found {
@@ -171,7 +172,7 @@ fn some_order(history: &History, kind: &Kind, listed: &[Listed<'_>], start: Stat
     let mut seen: HashSet<(Vec<u64>, State)> = HashSet::new();
     let mut stack = vec![(vec![0u64; listed.len().div_ceil(64)], start)];
     while let Some((done, state)) = stack.pop() {
-        if seen.len() > MOST {
+        if seen.len() > MAX_ORDERS {
             return Err("too many orders to try".to_owned());
         }
         if !seen.insert((done.clone(), state.clone())) {

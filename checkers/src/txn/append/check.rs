@@ -16,7 +16,7 @@ use super::visibility::judge_visibility;
 use crate::consistency::{Consistency, Family, boundary, implied, model};
 use crate::txn::certify::sorted;
 use crate::txn::cycles::analyze::{Input, Report, analyze};
-use crate::txn::decide::{Answer, Plainly};
+use crate::txn::decide::{Answer, ModelDecider};
 use crate::txn::graph::Kind;
 use crate::txn::judge::{Evidence, judge};
 use crate::txn::micro::misfit;
@@ -45,7 +45,7 @@ pub struct Analysis {
     pub order: Option<Vec<u32>>,
     /// Whether the order of events is real time.
     pub realtime: bool,
-    // Where several appended the same element: what was found for each choice of who was read.
+    // If several transactions appended the same element: one analysis per choice of writer.
     choices: Vec<Analysis>,
     // Whether the budget ended before every read was compared with all that its transaction depends on.
     unseen: Option<Exhausted>,
@@ -87,7 +87,7 @@ const BY_ORDERED_CYCLES: &[&str] = &[
 ];
 
 /// Longer histories get no order as proof: it would cost more than the check.
-const TOLD: usize = 50_000;
+const MAX_CERTIFIED_TXNS: usize = 50_000;
 
 /// Finds all anomalies, whatever model is asked for.
 pub fn analysis(history: &History, realtime: bool, budget: &Budget) -> Analysis {
@@ -99,8 +99,7 @@ pub fn analysis(history: &History, realtime: bool, budget: &Budget) -> Analysis 
     found
 }
 
-/// Finds all anomalies of a history in columns. One that is given away is dropped as soon as it is not needed any more:
-/// both together are more than the rest of the check takes.
+/// Finds all anomalies of a columnar history. If passed by value, it is dropped early to reduce peak memory.
 pub fn analysis_of_accesses(accesses: impl Borrow<Accesses>, realtime: bool, budget: &Budget) -> Analysis {
     let mut columns = columns_of_accesses(accesses.borrow());
     let versions = columns.as_mut().map(versions).filter(|v| v.ambiguous.is_empty());
@@ -125,7 +124,7 @@ fn with_versions(mut columns: Columns, versions: Versions, realtime: bool, budge
     judge_versions(&mut columns, &versions);
     let found = dependencies(&columns, &versions);
     let report = analyze(input_of(&columns, &found, realtime), budget);
-    // Where nothing is wrong at all, nothing was missed either.
+    // Without any cycle, no read can have missed a dependency.
     let unseen = match report.components {
         0 => None,
         _ => judge_visibility(&mut columns, &versions, budget).err(),
@@ -133,7 +132,7 @@ fn with_versions(mut columns: Columns, versions: Versions, realtime: bool, budge
     let order = (report.components == 0
         && !report.undecided
         && columns.findings.iter().next().is_none()
-        && columns.txns.len() <= TOLD)
+        && columns.txns.len() <= MAX_CERTIFIED_TXNS)
         .then(|| serial_order(&columns, &versions, &found, realtime))
         .flatten();
     let guess = (report.components > 0).then(|| unordered(&columns, &versions)).filter(|all| !all.is_empty());
@@ -192,7 +191,7 @@ impl Analysis {
 
     /// The verdict for a model, where a search may be needed.
     pub fn verdict_within(&self, asked: &'static Consistency, budget: &Budget) -> Verdict {
-        // For transactions these say the same.
+        // These models are equivalent for transactions.
         let same = match asked.name {
             "linearizable" => model("strict-serializable"),
             "sequential" => model("strong-session-serializable"),
@@ -206,7 +205,8 @@ impl Analysis {
         if same.is_some() { verdict.with("consistency", json!(asked.name)) } else { verdict }
     }
 
-    /// The verdict where several appended the same element. `None` if some choice of who was read leaves it open.
+    /// The verdict when several transactions appended the same element. `None` if some choice of writer is
+    /// undecided.
     fn by_choice(&self, asked: &'static Consistency, budget: &Budget) -> Option<Verdict> {
         let mut last = None;
         for choice in &self.choices {
@@ -216,7 +216,7 @@ impl Analysis {
                 Valid::Unknown => return None,
                 // Where sessions may disagree on the order of writes, each may have read another one's element.
                 Valid::No if asked.family == Family::Objects => return None,
-                // It is about elements that the history calls otherwise.
+                // The certificate refers to renamed elements, so it does not match the history.
                 Valid::No => verdict.certificate = None,
             }
             last = Some(verdict);
@@ -224,7 +224,8 @@ impl Analysis {
         let mut last = last?;
         for anomaly in &mut last.anomalies {
             anomaly.explanation.push_str(
-                " The same is true of every other choice of who was read, where several appended an element.",
+                " Several transactions appended the same element; there is a violation whichever append was \
+                 read.",
             );
         }
         Some(last)
@@ -267,14 +268,14 @@ impl Analysis {
             };
             return match by_process.map(|weaker| self.settled(weaker, budget)) {
                 Some(Answer::Violated(anomalies)) => Answer::Violated(anomalies),
-                _ => Answer::Undecided("the history does not say what was before what in time".to_owned()),
+                _ => Answer::Undecided("the history has no real-time order".to_owned()),
             };
         }
         let sound = self.columns.findings.iter().next().is_none();
         if (self.report.components == 0 && sound) || self.is_decided(asked) {
             return Answer::Holds(None);
         }
-        // What holds implies what is weaker.
+        // A model that holds implies all weaker ones.
         let stronger = |m: &&'static str| {
             model(m).is_some_and(|m| {
                 implied(m).iter().any(|w| w.name == asked.name)
@@ -292,15 +293,15 @@ impl Analysis {
             }
         }
         let undecided =
-            |why: &str| Answer::Undecided(format!("{why} decides {} for this history", asked.name));
+            |why: &str| Answer::Undecided(format!("cannot decide {} for this history: {why}", asked.name));
         let Some(plain) = registers(&self.columns, &self.versions) else {
-            return undecided("it is too long for the search that");
+            return undecided("it is too long to search");
         };
-        match Plainly::of_lists(plain, self.realtime).decide(asked, budget) {
+        match ModelDecider::of_lists(plain, self.realtime).decide(asked, budget) {
             // Sessions may disagree on the order of writes; lists show one, and no definition says what that means.
-            Some(Answer::Holds(_)) if asked.family == Family::Objects => undecided("no procedure"),
+            Some(Answer::Holds(_)) if asked.family == Family::Objects => undecided("no algorithm applies"),
             Some(answer) => answer,
-            None => undecided("no procedure"),
+            None => undecided("no algorithm applies"),
         }
     }
 
@@ -329,15 +330,15 @@ impl Analysis {
     fn by_anomalies(&self, report: &Report, model: &'static Consistency) -> Verdict {
         let c = &self.columns;
         let explainer = Explainer { columns: c, versions: &self.versions };
-        // Of stronger models cycles say the same.
+        // For stronger models, cycle detection finds the same anomalies.
         let unseen = self.unseen.filter(|_| ["causal", "causal-cerone"].contains(&model.name));
-        let unseen = unseen.map(|why| format!("{why} before every cause was looked for"));
+        let unseen = unseen.map(|why| format!("{why} before all causal dependencies were checked"));
         let doubts = unseen
             .into_iter()
             .chain(self.versions.ambiguous.iter().map(|&(key, value, a, b)| {
                 let index = |a: u32| c.txns[c.appends[a as usize].txn as usize].index;
                 format!(
-                    "#{} and #{} both appended {} to key {}: who is read cannot be told",
+                    "#{} and #{} both appended {} to key {}: reads of it are ambiguous",
                     index(a),
                     index(b),
                     c.codes.value(value),

@@ -82,8 +82,11 @@ impl Explainer<'_> {
             }
             let (old, new) = (self.value(before), self.columns.codes.value(append.value));
             let key = self.columns.keys.name(append.key);
-            let how =
-                if place.is_some() { "" } else { " (nobody read it, so it lies behind all that was read)" };
+            let how = if place.is_some() {
+                ""
+            } else {
+                " (no read saw the later element, so it follows all elements that were read)"
+            };
             let text = format!(
                 "#{} appended {new} to key {key} after #{} had appended {old}{how}",
                 self.name(to),

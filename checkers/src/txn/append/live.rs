@@ -25,7 +25,7 @@ use crate::consistency::{Consistency, forbids};
 use crate::txn::watch::Pace;
 use crate::{Budget, Check, IncrementalCheck, Valid, Verdict};
 
-/// Operations that are watched.
+/// Maximum number of operations that are checked live.
 pub const LONGEST: usize = 4_000_000;
 /// Pairs of readers and unread appends of one key that are joined one by one.
 const PAIRS: usize = 4096;
@@ -36,7 +36,7 @@ const NONE: u32 = u32::MAX;
 struct Append {
     txn: u32,
     observed: bool,
-    // The one before by the same transaction to the same key, and whether there is one after.
+    // The transaction's previous append to this key, and whether it has a later one.
     before: u32,
     more: bool,
 }
@@ -73,7 +73,7 @@ pub struct LiveAppend {
     order: LiveOrder,
     pace: Pace,
     suspect: bool,
-    /// From now on only the whole tells.
+    /// Whether incremental checking was abandoned for periodic full checks.
     coarse: bool,
     bad: Option<String>,
     found: Option<Verdict>,
@@ -130,7 +130,7 @@ impl LiveAppend {
 
     fn announce(&mut self, t: u32, step: Step) {
         let a = self.appends.len() as u32;
-        // What two appended cannot be told apart.
+        // An element that is appended twice has an ambiguous writer.
         self.suspect |= self.by_value.insert((step.key, step.number), a).is_some();
         let mine = self.status[t as usize].first_append;
         let before = (mine..a).rev().find(|&b| self.by_key(b) == Some(step.key)).unwrap_or(NONE);
@@ -252,7 +252,7 @@ impl LiveAppend {
         sound
     }
 
-    /// An element is seen behind all others for the first time.
+    /// Records the first observation of an element at the end of a list.
     fn observe(&mut self, key: u32, code: i64, a: u32) -> bool {
         let at = self.keys[key as usize].spine.len();
         let last = self.last_writer(key, at);
@@ -336,7 +336,7 @@ impl LiveAppend {
         }
     }
 
-    /// Two that read the same state of a key and both append to it.
+    /// Detects lost updates: two transactions read the same state of a key and both append to it.
     fn update(&mut self, t: u32, key: u32, len: usize, later: &[Step]) {
         if later.iter().any(|s| s.append && s.key == key) {
             let other = *self.updates.entry((key, len as u32)).or_insert(t);
@@ -344,7 +344,7 @@ impl LiveAppend {
         }
     }
 
-    /// A transaction certainly happened: what it appended and nobody read lies behind all that was read.
+    /// Marks a transaction as committed. Its unread appends follow all elements that were read.
     fn happen(&mut self, t: u32) {
         if std::mem::replace(&mut self.status[t as usize].happened, true) {
             return;
@@ -369,12 +369,12 @@ impl LiveAppend {
         }
     }
 
-    /// From now on only the whole tells.
+    /// Falls back to periodic checks of the whole history.
     fn give_up(&mut self) {
         self.coarse = true;
     }
 
-    /// Lets go of what followed events one by one.
+    /// Frees the incremental state.
     fn let_go(&mut self) {
         self.order.let_go();
         self.by_value = FxHashMap::default();
@@ -405,7 +405,7 @@ impl IncrementalCheck for LiveAppend {
         }
         let pushed = match event.kind {
             EventKind::Invoke if self.kept.len() >= LONGEST => {
-                self.bad = Some(format!("after {LONGEST} operations nothing is watched any more"));
+                self.bad = Some(format!("live checking stops after {LONGEST} operations"));
                 self.let_go();
                 self.kept = Kept::default();
                 return;

@@ -84,7 +84,7 @@ pub fn versions(c: &mut Columns) -> Versions {
             if append == NONE {
                 unknown_element(c, &v, key, value, at, &mut findings);
             } else if v.observed[append as usize] && v.writer[from..].contains(&append) {
-                // However often it is there, it is told once.
+                // Report each duplicated element once.
                 if c.spines[key as usize][..at].iter().filter(|&&v| v == value).count() == 1 {
                     duplicate_element(c, key, value, at, &mut findings);
                 }
@@ -215,7 +215,7 @@ fn duplicate_element(c: &Columns, key: u32, value: i64, at: usize, findings: &mu
         let who = reader.map_or_else(|| "A transaction".to_owned(), |i| format!("#{i}"));
         let times = c.spines[key as usize].iter().filter(|&&v| v == value).count();
         let text = format!(
-            "{who} read key {} with {times} times the element {}, which was appended once.",
+            "{who} read key {} with {times} copies of the element {}, which was appended once.",
             c.keys.name(key),
             c.codes.value(value)
         );
@@ -258,8 +258,8 @@ fn aborted(c: &Columns, v: &Versions, key: u32, reads: &[u32], findings: &mut Fi
             let reader = c.txns[read.txn as usize].index;
             findings.add("G1a", || {
                 let text = format!(
-                    "#{reader} read {} from key {}, which the failed #{writer} had appended. If #{writer} was not \
-                     refused but timed out, its outcome is unknown (info), not fail.",
+                    "#{reader} read {} from key {}, which the failed #{writer} had appended. If #{writer} \
+                     timed out, record it as info (outcome unknown), not as fail.",
                     c.codes.value(c.spines[key as usize][at]),
                     c.keys.name(key)
                 );
@@ -344,7 +344,7 @@ fn own_order(c: &Columns, v: &Versions, key: u32, findings: &mut Findings) {
         if c.appends[a as usize].txn != c.appends[b as usize].txn || !known(a) || !known(b) {
             continue;
         }
-        // What nobody read lies behind everything that was read.
+        // Unread elements follow all elements that were read.
         let (Some(second), first) = (place.get(&b), place.get(&a)) else { continue };
         if first.is_some_and(|first| first < second) {
             continue;

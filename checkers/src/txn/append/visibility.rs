@@ -237,13 +237,13 @@ fn report(c: &Columns, lists: &Lists, kind: &'static str, miss: Miss, findings: 
     let index = |t: u32| lists.plain.txns[t as usize].index;
     findings.add(kind, || {
         let how = match kind {
-            "fractured-read" => "saw another effect of it in the same transaction",
-            "non-monotonic-atomic-view" => "had seen another effect of it before",
+            "fractured-read" => "saw another write of that transaction",
+            "non-monotonic-atomic-view" => "had already seen another write of that transaction",
             "fractured-read-process" => "came later in the same process",
-            _ => "depends on it",
+            _ => "depends on that transaction",
         };
         let text = format!(
-            "#{} read {} elements from key {} without what #{} appended to it, although it {how}.",
+            "#{} read {} elements from key {} without what #{} appended to it, although the reader {how}.",
             index(reader),
             seen.len,
             c.keys.name(seen.key),

@@ -47,9 +47,9 @@ pub fn prepare_accesses(accesses: Accesses, initial: &Value) -> Prepared {
     prepared(plain_of_accesses(accesses, initial))
 }
 
-/// How often the try may be stuck. Of a history without times that is soon: it has an order that agrees, but hardly
-/// ever one that follows from its lines.
-const PATIENCE: usize = 32;
+/// How often the search for a first order may get stuck. A history without times reaches this soon, because its
+/// line order rarely suggests a serial order.
+const MAX_STALLS: usize = 32;
 
 /// Looks for a first order.
 pub fn prepared(plain: ReadWriteHistory) -> Prepared {
@@ -62,7 +62,7 @@ pub fn prepared(plain: ReadWriteHistory) -> Prepared {
     let serial = order.as_deref().is_some_and(|o| sound && is_serial(&plain, o));
     // A serial order answers nearly every question at once, so it is worth another try.
     if sound && !serial && order.is_some() {
-        let played = greedy_order(&plain, PATIENCE, &Budget::default());
+        let played = greedy_order(&plain, MAX_STALLS, &Budget::default());
         if let Some(played) = played.filter(|o| in_session_order(&plain, o)) {
             return Prepared { plain, order: Some(played), serial: true };
         }
@@ -310,7 +310,7 @@ impl Prepared {
         let key = p.keys.name(c.key);
         let value = |t: u32| p.value(t, c.key).unwrap_or_default();
         let text = format!(
-            "#{} read {} from key {key}, which #{} wrote, although it knew #{}, which wrote {}",
+            "#{} read {} from key {key}, which #{} wrote, although it depends on #{}, which wrote {}",
             index(c.reader),
             value(c.after),
             index(c.after),
@@ -325,7 +325,7 @@ impl Prepared {
         let index = |t: u32| p.txns[t as usize].index;
         let key = p.keys.name(c.key);
         let text = format!(
-            "#{} read the initial value of key {key}, although it knew #{}, which wrote {}.",
+            "#{} read the initial value of key {key}, although it depends on #{}, which wrote {}.",
             index(c.reader),
             index(c.before),
             p.value(c.before, c.key).unwrap_or_default()
@@ -354,7 +354,7 @@ impl Prepared {
             kind: "WriteCORead".to_owned(),
             signature: format!("{check}/WriteCORead/transaction"),
             explanation: format!(
-                "No order of what #{} knew explains all that it read: {}.",
+                "No order of the writes visible to #{} explains all of its reads: {}.",
                 index(t),
                 sentences.join("; ")
             ),
@@ -447,7 +447,7 @@ impl Check for Causal {
             "causal-memory" => prepared.per_session("causal", Start::CausalMemory, budget),
             "pram" => prepared.per_session("causal", Start::Pram, budget),
             other => {
-                return Verdict::unknown("causal", format!("{other} is not a model that this check knows"));
+                return Verdict::unknown("causal", format!("this check does not support the model {other}"));
             }
         };
         prepared.verdict("causal", self.model, found)
@@ -467,7 +467,7 @@ impl Prepared {
         if verdict.valid == Valid::Yes {
             if !self.plain.txns.iter().any(|t| t.committed()) {
                 verdict.valid = Valid::Unknown;
-                verdict.reason = Some("nothing was completed, so nothing can be judged".to_owned());
+                verdict.reason = Some("no operation completed, so there is nothing to check".to_owned());
             } else if !self.plain.ambiguous.is_empty() {
                 verdict.valid = Valid::Unknown;
                 verdict.reason = Some(self.plain.ambiguous.join("; "));

@@ -104,7 +104,7 @@ impl ReadWriteHistory {
         let several = if self.ignored == 1 { "operation is" } else { "operations are" };
         let text = || {
             format!(
-                "{} {several} neither reads nor writes of single values: what they did is unknown",
+                "{} {several} neither reads nor writes of single values: the effect is unknown",
                 self.ignored
             )
         };
@@ -191,7 +191,7 @@ pub(super) fn happened(d: &Draft, owner: &[u32], source: &[u32], genesis: Option
             }
         }
     }
-    // One without an answer may have needed what another one without an answer wrote.
+    // A transaction with unknown outcome may depend on another such transaction.
     while let Some(t) = found.pop() {
         for e in d.events_of(t as usize).filter(|&e| !d.event(e).write) {
             let s = source[e as usize];

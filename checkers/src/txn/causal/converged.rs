@@ -34,7 +34,7 @@ impl Check for Convergence {
                 ends.map(|t| t.completed).max().unwrap_or(0)
             })
             .collect();
-        // Of each key: (reader, whom it read).
+        // Per key: (reader, writer).
         let mut last: Vec<Vec<(u32, u32)>> = vec![Vec::new(); p.keys.len()];
         for t in 0..p.len() as u32 {
             for r in p.reads_of(t).iter().filter(|r| p.txns[t as usize].invoked > over[r.key as usize]) {
@@ -90,7 +90,7 @@ fn judge_key(
             ));
         } else {
             let text = format!(
-                "When writing had stopped, #{} read {} from key {name}, and #{} read {}.",
+                "After the last write, #{} read {} from key {name}, and #{} read {}.",
                 index(first.0),
                 value(first.1),
                 index(other.0),
@@ -106,7 +106,7 @@ fn judge_key(
         });
         if let Some(&lost) = newer {
             let text = format!(
-                "When writing had stopped, #{} read {} from key {name}; #{} had overwritten that with {}.",
+                "After the last write, #{} read {} from key {name}; #{} had overwritten that with {}.",
                 index(reader),
                 value(from),
                 index(lost),

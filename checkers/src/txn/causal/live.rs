@@ -24,7 +24,7 @@ use crate::txn::micro::{Micro, micro};
 use crate::txn::watch::{Pace, history_of};
 use crate::{Budget, Check, IncrementalCheck, Valid, Verdict};
 
-/// Operations that are watched.
+/// Maximum number of operations that are checked live.
 pub const LONGEST: usize = 2_000_000;
 /// Transactions whose clocks are kept.
 pub const REMEMBERED: usize = 200_000;
@@ -50,7 +50,7 @@ struct Txn {
     reads: Vec<(u32, u32)>,
     // Keys that it writes.
     writes: Vec<u32>,
-    // Who waits for it to be settled.
+    // Transactions that wait for this one to settle.
     waiting: Vec<u32>,
     clock: Vec<u32>,
 }
@@ -58,7 +58,7 @@ struct Txn {
 #[derive(Clone, Copy, Debug)]
 struct Write {
     txn: u32,
-    // Its last write of the key?
+    // Whether this is the transaction's last write of the key.
     last: bool,
 }
 
@@ -177,7 +177,7 @@ impl LiveCausal {
             EventKind::Fail => {
                 self.suspect |= self.txns[t as usize].observed;
                 self.txns[t as usize].state = State::Failed;
-                // What comes after it in its session waits for nothing.
+                // Unblock the next transaction of the session.
                 self.wake(t);
                 return;
             }
@@ -187,7 +187,7 @@ impl LiveCausal {
         self.settle(t);
     }
 
-    /// Finds whom a transaction read.
+    /// Resolves a transaction's reads to their writers.
     fn answer(&mut self, t: u32, event: &Event, key: &Value) {
         let mut own: Vec<(u32, i64)> = Vec::new();
         let single = is_single(&event.f);
@@ -369,7 +369,7 @@ impl IncrementalCheck for LiveCausal {
             return;
         }
         if self.events.len() >= 2 * LONGEST {
-            self.bad = Some(format!("after {LONGEST} operations nothing is watched any more"));
+            self.bad = Some(format!("live checking stops after {LONGEST} operations"));
             self.events = Vec::new();
             self.let_go();
             return;

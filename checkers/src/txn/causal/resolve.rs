@@ -8,8 +8,8 @@ use super::columns::{INITIAL, ReadWriteHistory, UNKNOWN};
 use super::draft::Draft;
 use crate::txn::findings::Finding;
 
-/// Of every read: the event that wrote its value, or a marker. What stands at writes means nothing. Beside it, the
-/// reads that are left open.
+/// Returns, per read event, the event that wrote its value or a marker (entries of writes are unused), and the
+/// ambiguous reads.
 pub(super) fn resolve(
     d: &Draft,
     owner: &[u32],
@@ -278,7 +278,7 @@ impl Key<'_> {
         self.d.txns[self.txn(e) as usize].possible()
     }
 
-    /// Whoever may have written what was read, by other transactions and to stay.
+    /// Final writes of other transactions that this read may have seen.
     fn choices(&self, e: u32) -> Vec<u32> {
         let code = self.d.event(e).code;
         let stays = |w: &&(i64, u32, bool)| w.2 && self.txn(w.1) != self.txn(e) && self.possible(w.1);
@@ -310,7 +310,7 @@ impl Key<'_> {
         self.with_value(read).iter().any(|w| self.txn(w.1) == self.txn(e) && w.1 < e)
     }
 
-    /// What is wrong with a read that nobody explains. One of an intermediate value still has a source.
+    /// Reports a read that no final write explains. An intermediate read still gets a source.
     fn unexplained(&self, e: u32, out: &mut ReadWriteHistory) -> u32 {
         let code = self.d.event(e).code;
         let (reader, key, value) = (self.index(e), self.d.keys.name(self.key), self.d.codes.value(code));
@@ -319,8 +319,10 @@ impl Key<'_> {
         };
         let same = self.with_value(code);
         if self.d.is_mismatch(e) {
-            let text =
-                format!("#{reader} found another value than {value} at key {key}, which never held one.");
+            let text = format!(
+                "#{reader} found a value other than {value} at key {key}, which never held any other \
+                     value."
+            );
             add("unmet-condition", None, text);
             return UNKNOWN;
         }
@@ -347,8 +349,8 @@ impl Key<'_> {
                 add("unmet-condition", Some(by), text);
             } else {
                 let text = format!(
-                    "#{reader} read {value} from key {key}, which the failed #{by} had written. If #{by} was not \
-                     refused but timed out, its outcome is unknown (info), not fail."
+                    "#{reader} read {value} from key {key}, which the failed #{by} had written. If #{by} \
+                     timed out, record it as info (outcome unknown), not as fail."
                 );
                 add("G1a", Some(by), text);
             }
@@ -365,12 +367,12 @@ impl Key<'_> {
         let key = self.d.keys.name(self.key);
         let text = match choices {
             [INITIAL, writer, ..] => format!(
-                "key {key} held {} at the beginning, and #{} wrote that again: who is read cannot be told",
+                "key {key} held {} at the beginning, and #{} wrote that again: reads of it are ambiguous",
                 self.d.codes.value(self.initial),
                 self.index(*writer)
             ),
             [a, b, ..] => format!(
-                "#{} and #{} both wrote {} to key {key}: who is read cannot be told",
+                "#{} and #{} both wrote {} to key {key}: reads of it are ambiguous",
                 self.index(*a).min(self.index(*b)),
                 self.index(*a).max(self.index(*b)),
                 self.d.codes.value(self.d.event(*a).code)

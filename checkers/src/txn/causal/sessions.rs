@@ -27,7 +27,7 @@ pub struct Guarantees {
 }
 
 impl Guarantees {
-    /// Those of a model.
+    /// The guarantees that a model requires.
     pub fn of(model: &str) -> Option<Self> {
         let none = Guarantees::default();
         Some(match model {
@@ -46,7 +46,7 @@ struct Session<'a> {
     wanted: Guarantees,
     // Positions of each process's transactions, in order.
     sessions: &'a [Vec<u32>],
-    // Of each transaction: how many its process had with it.
+    // Per transaction: its position in its process, from 1.
     place: &'a [u32],
 }
 
@@ -97,7 +97,7 @@ impl Session<'_> {
             if !self.wanted.reads {
                 visible = Visible::new(self);
             }
-            // What was never answered is not in view of what its process did next.
+            // An operation with unknown outcome need not be visible to later operations of its process.
             let before = (!self.answered(t)).then(|| visible.clone());
             if self.wanted.own_writes {
                 let own = mine[..place].iter().filter(|&&own| self.answered(own));
@@ -154,8 +154,8 @@ impl Session<'_> {
         let name = p.keys.name(key);
         let value = |t: u32| p.value(t, key).unwrap_or_default();
         let text = format!(
-            "#{} read {} from key {name}, which #{} wrote, although process {} had #{} in view, which wrote {}; \
-             but #{} does not come before #{} in any order that explains the other reads.",
+            "#{} read {} from key {name}, which #{} wrote, although process {} had observed #{}, which \
+             wrote {}; but #{} does not come before #{} in any order that explains the other reads.",
             index(reader),
             value(from),
             index(from),
@@ -168,12 +168,12 @@ impl Session<'_> {
         Some(self.anomaly(check, text, vec![w, from, reader]))
     }
 
-    /// What is in view comes before itself, whoever reads it: somebody read what was written only later.
+    /// Reports a cycle in visibility itself: some read returned a value that was written later.
     fn future(&self, check: &str, out: &rustc_hash::FxHashMap<u32, Vec<u32>>) -> Option<Anomaly> {
         let p = self.p;
         let mut starts: Vec<u32> = out.keys().copied().filter(|&t| (t as usize) < p.len()).collect();
         starts.sort_unstable();
-        let circle = starts.into_iter().find_map(|start| way_back(start, out))?;
+        let circle = starts.into_iter().find_map(|start| shortest_cycle(start, out))?;
         let mut txns: Vec<u32> = circle.iter().map(|&t| t % p.len() as u32).collect();
         txns.dedup();
         let names: Vec<String> = txns.iter().map(|&t| format!("#{}", p.txns[t as usize].index)).collect();
@@ -216,7 +216,7 @@ impl Session<'_> {
         let p = self.p;
         let index = |t: u32| p.txns[t as usize].index;
         let text = format!(
-            "#{} read the initial value of key {}, although process {} had #{} in view, which wrote {}.",
+            "#{} read the initial value of key {}, although process {} had observed #{}, which wrote {}.",
             index(reader),
             p.keys.name(key),
             p.txns[reader as usize].process,
@@ -250,8 +250,8 @@ impl Session<'_> {
     }
 }
 
-/// The nodes of a shortest way from a node to itself.
-fn way_back(start: u32, out: &rustc_hash::FxHashMap<u32, Vec<u32>>) -> Option<Vec<u32>> {
+/// The nodes of a shortest cycle through `start`.
+fn shortest_cycle(start: u32, out: &rustc_hash::FxHashMap<u32, Vec<u32>>) -> Option<Vec<u32>> {
     let mut parent: rustc_hash::FxHashMap<u32, u32> = rustc_hash::FxHashMap::default();
     let mut todo = std::collections::VecDeque::from([start]);
     while let Some(node) = todo.pop_front() {

@@ -104,7 +104,7 @@ impl Check for BoundedStaleness {
                 if late && found.len() < 8 {
                     let index = p.txns[t].index;
                     let text = format!(
-                        "#{index} read key {} {} versions and {:.3} s behind what was written.",
+                        "#{index} read a stale value of key {}: {} versions and {:.3} s behind.",
                         p.keys.name(r.key),
                         s.versions,
                         seconds(s)

@@ -139,7 +139,7 @@ fn known_examples_tell_the_models_apart() {
     assert_eq!(
         verdict(&f, "weak-causal").anomalies[0].explanation,
         "#0 comes before #1 because process 0 ran #0 before #1. Yet #1 comes before #0 because #3 read 1 from \
-         key \"x\", which #0 wrote, although it knew #1, which wrote 2. So each comes before itself: a cycle."
+         key \"x\", which #0 wrote, although it depends on #1, which wrote 2. So each comes before itself: a cycle."
     );
     assert_eq!(verdict(&ops(&[(0, "r x 7")]), "weak-causal").anomalies[0].kind, "ThinAirRead");
 }

@@ -13,14 +13,14 @@ use crate::txn::causal::columns::INITIAL;
 use crate::txn::graph::Kind;
 use crate::{Budget, Exhausted};
 
-/// What came out.
+/// The result of the search.
 #[derive(Clone, Debug)]
 pub enum Solution {
     /// Nodes in an order that explains every read.
     Order(Vec<u32>),
     /// Edges that hold in every order are circular: nodes, with the kind and key of the edge that leaves each.
     Circle(Vec<(u32, Kind, Option<u32>)>),
-    /// Every choice ends in a contradiction; so many were taken back. The cycle is the one that ended the last.
+    /// Every choice leads to a contradiction: the number of backtracks, and the last cycle.
     Contradiction(u64, Vec<(u32, Kind, Option<u32>)>),
 }
 
@@ -28,19 +28,19 @@ pub enum Solution {
 pub type Side = Vec<Added>;
 
 struct Choice {
-    // Added edges when it was made.
+    // The number of added edges when the choice was made.
     len: usize,
     other: Side,
 }
 
 /// Edges that one solution may look at in all its path searches.
-const WORK: u64 = 3_000_000_000;
-/// Nodes that may be put in order in all rounds together.
-const SORTED: u64 = 100_000_000;
-/// Choices that may be taken back.
-const BACKTRACKS: u64 = 5_000;
+const MAX_EDGE_VISITS: u64 = 3_000_000_000;
+/// Maximum number of nodes to sort topologically, summed over all rounds.
+const MAX_SORTED_NODES: u64 = 100_000_000;
+/// Maximum number of backtracks.
+const MAX_BACKTRACKS: u64 = 5_000;
 
-/// Solves a problem. `wish` is where each node would like to be.
+/// Solves a problem. `wish` is the preferred position of each node.
 pub fn solve(problem: &Problem<'_>, wish: &[u32], budget: &Budget) -> Result<Solution, Exhausted> {
     let mut graph = Growing::new(problem.nodes(), &problem.base);
     let versions = Versions::new(problem);
@@ -48,7 +48,11 @@ pub fn solve(problem: &Problem<'_>, wish: &[u32], budget: &Budget) -> Result<Sol
     let (mut backtracks, mut sorted) = (0u64, 0u64);
     loop {
         sorted += problem.nodes() as u64;
-        if budget.is_stopped() || graph.work > WORK || backtracks > BACKTRACKS || sorted > SORTED {
+        if budget.is_stopped()
+            || graph.work > MAX_EDGE_VISITS
+            || backtracks > MAX_BACKTRACKS
+            || sorted > MAX_SORTED_NODES
+        {
             return Err(Exhausted::Time);
         }
         let mut blame = if graph.sort(wish) { None } else { Some(graph.blame()) };
@@ -124,13 +128,13 @@ fn step(
 pub enum Settled {
     /// One is excluded.
     Forced(Side),
-    /// Neither is.
+    /// Neither side is excluded.
     Open(Side, Side),
-    /// Both are: whom to blame, and edges that close a cycle.
+    /// Both sides are excluded: the responsible choice, and edges that close a cycle.
     Never(u32, Side),
 }
 
-/// Asks the edges. A side without edges is no way out.
+/// Tests both sides against the graph. An empty side counts as excluded.
 pub fn settle(graph: &mut Growing, first: Side, second: Side) -> Settled {
     let (a, b) = (excluded(graph, &first), excluded(graph, &second));
     let tag = |side: Side, choice: u32| side.into_iter().map(|e| Added { choice, ..e }).collect();
@@ -164,7 +168,7 @@ struct Conflict {
     between: u32,
 }
 
-/// Plays the order through.
+/// Replays the current order and returns its conflicts.
 fn conflicts(problem: &Problem<'_>, graph: &Growing) -> Vec<Conflict> {
     let p = problem.p;
     let mut latest = vec![INITIAL; p.keys.len()];

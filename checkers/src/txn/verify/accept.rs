@@ -23,6 +23,6 @@ pub fn verify(history: &History, certificate: &Certificate) -> Result<(), String
         "session-orders" => verify_session_orders(history, &certificate.body),
         "subhistory" => verify_subhistory(history, &certificate.body),
         "reads" => verify_reads(history, &certificate.body),
-        other => Err(format!("certificates of kind {other:?} are not known here")),
+        other => Err(format!("unknown certificate kind {other:?}")),
     }
 }

@@ -18,7 +18,7 @@ fn explained(history: &History, body: &Json, model: &str) -> Result<View, String
     let forgetful = matches!(model, "read-committed" | "strong-session-read-committed");
     let allowed = |why: &str| forgetful && why == "internal";
     match v.unexplained.iter().find(|(_, why)| !allowed(why)) {
-        Some((index, why)) => Err(format!("a read of #{index} has no one writer: {why}")),
+        Some((index, why)) => Err(format!("a read of #{index} has no unique writer: {why}")),
         None => Ok(v),
     }
 }
@@ -38,8 +38,8 @@ fn positions(v: &View, order: &[u32]) -> Result<Vec<usize>, String> {
     Ok(found)
 }
 
-/// Of every transaction: the one whose answer its process had before it. What was never answered may take effect while
-/// its process goes on, and so precedes nothing.
+/// Per transaction: the last completed transaction of its process before it. One with unknown outcome may take
+/// effect later, so it precedes nothing.
 fn predecessors(v: &View) -> Vec<Option<usize>> {
     let mut last: BTreeMap<u32, usize> = BTreeMap::new();
     let mut found = Vec::with_capacity(v.txns.len());
@@ -83,7 +83,7 @@ fn knowledge(v: &View, order: &[usize]) -> Result<Knowledge, String> {
         {
             if known[from].is_empty() {
                 return Err(format!(
-                    "#{} stands before #{}, which {what}",
+                    "#{} is ordered before #{}, which {what}",
                     v.txns[t].index, v.txns[from].index
                 ));
             }
@@ -127,7 +127,10 @@ fn causal(v: &View, order: &[usize], at: &[usize]) -> Result<(), String> {
             let before = all.partition_point(|&w| at[w] < at[t]);
             let last = all[..before].iter().rev().find(|&&w| known[t][session[w]] >= place[w]);
             if last != from.as_ref() {
-                return Err(format!("#{} knew another write of key {key} than it read", txn.index));
+                return Err(format!(
+                    "#{} read a write of key {key} other than the latest one visible to it",
+                    txn.index
+                ));
             }
         }
     }
@@ -145,7 +148,7 @@ fn axiom(v: &View, model: &str, order: &[usize], at: &[usize]) -> Result<(), Str
     for (t, txn) in v.txns.iter().enumerate() {
         for (i, (key, from)) in txn.reads.iter().enumerate() {
             if from.is_some_and(|w| at[w] >= at[t]) {
-                return Err(format!("#{} comes before what it read", txn.index));
+                return Err(format!("#{} comes before the write that it read", txn.index));
             }
             let reads = match model {
                 "read-committed" => &[],
@@ -179,7 +182,7 @@ pub(super) fn verify_session_orders(history: &History, body: &Json) -> Result<()
         // The rest, which the orders leave out, has to have an order too.
         let all = positions(&v, &parse::<Vec<u32>>(body, "order")?)?;
         if all.len() != v.txns.len() {
-            return Err("the order of everything is not of everything".to_owned());
+            return Err("the total order omits some transactions".to_owned());
         }
         knowledge(&v, &all)?;
     }
@@ -208,11 +211,11 @@ fn session_order(v: &View, order: &[usize], process: u32, causal: bool) -> Resul
         let txn = &v.txns[t];
         let name = txn.index;
         if before[t].is_some_and(|b| !done.contains(&b)) {
-            return Err(format!("#{name} does not follow its session"));
+            return Err(format!("#{name} violates its session order"));
         }
         for (key, from) in &txn.reads {
             if (causal || txn.process == process) && from.is_some_and(|w| !done.contains(&w)) {
-                return Err(format!("#{name} comes before what it read"));
+                return Err(format!("#{name} comes before the write that it read"));
             }
             if txn.process == process && latest.get(key) != from.as_ref() {
                 return Err(format!("#{name} did not read the latest write of key {key}"));
@@ -223,5 +226,9 @@ fn session_order(v: &View, order: &[usize], process: u32, causal: bool) -> Resul
         placed += usize::from(txn.process == process);
     }
     let all = v.txns.iter().filter(|t| t.process == process).count();
-    if placed == all { Ok(()) } else { Err(format!("process {process} is cut short")) }
+    if placed == all {
+        Ok(())
+    } else {
+        Err(format!("the order for process {process} omits some of its transactions"))
+    }
 }

@@ -7,9 +7,9 @@ use super::parts::{Does, parts};
 
 /// Whether the edges are shown by the history, and make a cycle of the name that is claimed.
 pub(super) fn verify_cycle(history: &History, body: &Json) -> Result<(), String> {
-    let edges = body["edges"].as_array().ok_or("a cycle has edges")?;
+    let edges = body["edges"].as_array().ok_or("a cycle must have edges")?;
     if edges.len() < 2 {
-        return Err("a cycle has at least two edges".to_owned());
+        return Err("a cycle must have at least two edges".to_owned());
     }
     for (i, edge) in edges.iter().enumerate() {
         let next = &edges[(i + 1) % edges.len()];
@@ -19,7 +19,7 @@ pub(super) fn verify_cycle(history: &History, body: &Json) -> Result<(), String>
         verify_edge(history, edge).map_err(|why| format!("edge {i}: {why}"))?;
     }
     let kinds: Vec<&str> = edges.iter().filter_map(|e| e["kind"].as_str()).collect();
-    let wanted = body["anomaly"].as_str().ok_or("a cycle has a name")?;
+    let wanted = body["anomaly"].as_str().ok_or("a cycle must have a name")?;
     let name = cycle_name(&kinds);
     if name == wanted { Ok(()) } else { Err(format!("the cycle is called {wanted}, but it is {name}")) }
 }
@@ -48,12 +48,12 @@ fn cycle_name(kinds: &[&str]) -> String {
 /// Whether the history shows an edge.
 pub(super) fn verify_edge(history: &History, edge: &Json) -> Result<(), String> {
     let at = |name: &str| {
-        let index = edge[name].as_u64().ok_or("an edge has two ends")? as usize;
+        let index = edge[name].as_u64().ok_or("an edge must have two ends")? as usize;
         if index < history.len() { Ok(history.op(index)) } else { Err(format!("there is no #{index}")) }
     };
     let (a, b) = (at("from")?, at("to")?);
     if a.outcome == Outcome::Fail || b.outcome == Outcome::Fail || a.index == b.index {
-        return Err("a failed transaction, or one and the same".to_owned());
+        return Err("an edge must join two different transactions that did not fail".to_owned());
     }
     let holds = match edge["kind"].as_str().unwrap_or_default() {
         "process" => a.process == b.process && a.index < b.index && a.outcome == Outcome::Ok,
@@ -61,7 +61,7 @@ pub(super) fn verify_edge(history: &History, edge: &Json) -> Result<(), String> 
         "ww" => lists_order(history, &a, &b),
         "wr" => b.outcome == Outcome::Ok && saw(history, &b, &a),
         "rw" => missed(history, &a, &b),
-        other => return Err(format!("no such edge: {other:?}")),
+        other => return Err(format!("unknown edge kind {other:?}")),
     };
     if holds { Ok(()) } else { Err(format!("the history does not show {edge}")) }
 }

@@ -1,4 +1,4 @@
-//! Orders of transactions: serial ones, and snapshots with commits. They are played through.
+//! Verifies serial orders, and orders of snapshots and commits, by replaying them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ fn counts(history: &History, op: &Op<'_>) -> bool {
     op.outcome == Outcome::Ok && history.initial_operation != Some(op.index) && !parts(op).is_empty()
 }
 
-/// Plays the order through.
+/// Replays the order.
 pub(super) fn verify_order(history: &History, body: &Json) -> Result<(), String> {
     let steps: Vec<i64> = serde_json::from_value(body["steps"].clone()).map_err(|e| e.to_string())?;
     let initial: Value = serde_json::from_value(body["initial"].clone()).map_err(|e| e.to_string())?;
@@ -103,7 +103,7 @@ impl Play<'_> {
                         value.is_nil() && self.history.nil_reads_may_be_unknown && !self.initial.is_nil();
                     let fits = (now == value || empty) == (does == Does::Read);
                     if observed(&op) && !ignored && !fits {
-                        return Err(format!("#{index} read {value} from key {key}, where {now} stood"));
+                        return Err(format!("#{index} read {value} from key {key}, which held {now}"));
                     }
                 }
             }

@@ -33,7 +33,7 @@ impl Does {
 /// What is done, the key, the value.
 pub(super) type Part<'a> = (Does, &'a Value, &'a Value);
 
-/// The parts of an operation. `None` if it is nothing that is known here.
+/// The micro-operations of an operation; `None` if it is not recognized.
 fn understood<'a>(op: &Op<'a>) -> Option<Vec<Part<'a>>> {
     let value = if op.outcome == Outcome::Ok && !op.output.is_nil() { op.output } else { op.input };
     let micro = |item: &'a Value| match item.as_list()? {
@@ -58,7 +58,7 @@ fn understood<'a>(op: &Op<'a>) -> Option<Vec<Part<'a>>> {
     }
 }
 
-/// The parts of an operation; none if it is nothing that is known here.
+/// The micro-operations of an operation; empty if it is not recognized.
 pub(super) fn parts<'a>(op: &Op<'a>) -> Vec<Part<'a>> {
     understood(op).unwrap_or_default()
 }
@@ -68,11 +68,11 @@ pub(super) fn observed(op: &Op<'_>) -> bool {
     op.outcome == Outcome::Ok || (op.outcome == Outcome::Info && op.f == "cas")
 }
 
-/// An error if something may have happened of which nobody here knows what it did: it might explain everything.
+/// Fails if an unrecognized operation may have taken effect, since it might explain any anomaly.
 pub(super) fn all_understood(history: &History) -> Result<(), String> {
     let strange = |op: &Op<'_>| op.outcome != Outcome::Fail && understood(op).is_none();
     match history.ops().find(strange) {
-        Some(op) => Err(format!("what #{}, `{}` of {}, did is not known here", op.index, op.f, op.input)),
+        Some(op) => Err(format!("cannot interpret #{}, `{}` of {}", op.index, op.f, op.input)),
         None => Ok(()),
     }
 }

@@ -45,13 +45,13 @@ pub(super) fn verify_reads(history: &History, body: &Json) -> Result<(), String>
         "future-read" => ops.any(|op| {
             reads_its_future(&op).iter().any(|(key, value)| {
                 let others = writers(key, value);
-                // What another one overwrote itself was never there to be read; an element stays in its list.
+                // An intermediate write is never visible to others, but an appended element stays in its list.
                 let stayed = |w: &(Op<'_>, bool)| w.1 || parts(&w.0).iter().any(|p| p.0 == Does::Append);
                 let possible = |w: &&(Op<'_>, bool)| w.0.index != op.index && w.0.outcome != Outcome::Fail;
                 written(key, value) && !others.iter().filter(possible).any(stayed)
             })
         }),
-        other => return Err(format!("{other:?} is not looked up by reads alone")),
+        other => return Err(format!("{other:?} cannot be verified from reads alone")),
     };
     if holds { Ok(()) } else { Err(format!("none of the operations shows {anomaly}")) }
 }

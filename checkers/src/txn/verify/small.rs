@@ -7,9 +7,9 @@ use squall_history::{History, Value};
 
 use super::view::{Txn, View, view};
 
-/// Most transactions of such a part.
-const MOST: usize = 14;
-/// Steps that are tried.
+/// Maximum number of transactions in a subhistory.
+const MAX_TXNS: usize = 14;
+/// Maximum number of search steps.
 const STEPS: u64 = 20_000_000;
 
 type Matrix = Vec<Vec<bool>>;
@@ -20,7 +20,7 @@ pub(super) fn verify_subhistory(history: &History, body: &Json) -> Result<(), St
     let named: Vec<u32> = serde_json::from_value(body["operations"].clone()).map_err(|e| e.to_string())?;
     let initial: Value = serde_json::from_value(body["initial"].clone()).map_err(|e| e.to_string())?;
     let part = view(history, &initial).part(&named);
-    if part.txns.len() > MOST {
+    if part.txns.len() > MAX_TXNS {
         return Err(format!("{} transactions are too many to try every order", part.txns.len()));
     }
     let mut steps = STEPS;
@@ -28,7 +28,7 @@ pub(super) fn verify_subhistory(history: &History, body: &Json) -> Result<(), St
         Some(false) => Ok(()),
         Some(true) => Err(format!("these operations alone do not violate {model}")),
         None if steps == 0 => Err("there are too many orders to try".to_owned()),
-        None => Err(format!("{model:?} has no definition here")),
+        None => Err(format!("the verifier does not support the model {model:?}")),
     }
 }
 
@@ -146,9 +146,9 @@ fn arbitrated(v: &View, base: &Matrix, sees: &Matrix) -> bool {
 /// What depends on what, where the order of writers is known.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// Who reads or overwrites depends on whom it read or overwrote.
+    /// A transaction depends on those that it reads from or overwrites.
     Parallel,
-    /// Who overwrites what a writer had read depends on that, too.
+    /// A transaction also depends on each writer whose read it overwrites.
     Update,
     /// As the first, but a read has to show only what earlier reads of its transaction depended on.
     Monotonic,
@@ -257,7 +257,7 @@ fn guarantees(v: &View, model: &str, session: &Matrix, reads: &Matrix) -> Option
     }
     let n = v.txns.len();
     let is_writer = |t: usize| !v.txns[t].writes.is_empty();
-    // What brings what along: earlier writes of the same session; what that session had read by then.
+    // Visibility implied by a write: earlier writes of its session, and what that session had read by then.
     let follows = matrix(n, |a, b| {
         let earlier = writes && session[a][b] && is_writer(a) && is_writer(b);
         let read = causes && is_writer(b) && (0..n).any(|x| reads[a][x] && (x == b || session[x][b]));
@@ -302,9 +302,10 @@ struct Play<'a> {
     // How many had committed when each began.
     begun: Vec<Option<usize>>,
     committed: Vec<usize>,
-    // Whose reads have to be explained; everybody's if nobody is named.
+    // The process whose reads must be explained; `None` for all.
     only: Option<u32>,
-    // Of serial orders: whom was placed, and who wrote each key last. From there on it is all the same in which order.
+    // Visited states of serial orders: the placed transactions and the last writer of each key. The rest of the
+    // search depends on nothing else.
     seen: HashSet<(Vec<usize>, Vec<usize>)>,
     steps: &'a mut u64,
 }

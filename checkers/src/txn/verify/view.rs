@@ -72,7 +72,7 @@ impl<'a> Writes<'a> {
         Writes { initial, named, by_value, by_key }
     }
 
-    /// Whom `reader` read, if it found this value, or any other.
+    /// The writer that `reader` read from when it found this value or, for a mismatch, any other.
     fn source(&self, reader: u32, does: Does, key: &'a Value, value: &'a Value) -> Source {
         let first = self.named.get(key).unwrap_or(self.initial);
         let (is_first, same): (bool, Vec<u32>) = if does == Does::Miss {
@@ -90,7 +90,7 @@ impl<'a> Writes<'a> {
     }
 }
 
-/// What an operation did to others, before it is known whether it happened.
+/// An operation's external reads and writes, assuming that it took effect.
 #[derive(Default)]
 struct Deed {
     reads: Vec<(Value, Option<u32>)>,
@@ -125,7 +125,7 @@ fn deeds(history: &History, initial: &Value) -> (BTreeMap<u32, Deed>, BTreeSet<u
         let deeds: BTreeMap<u32, Deed> =
             possible().map(|op| (op.index, deed(&op, &writes, &ignored))).collect();
         let more = deeds.iter().filter(|(index, deed)| {
-            history.op(**index as usize).outcome == Outcome::Info && deed.unexplained.contains(&NOBODY)
+            history.op(**index as usize).outcome == Outcome::Info && deed.unexplained.contains(&NO_WRITER)
         });
         let more: Vec<u32> = more.map(|(index, _)| *index).collect();
         if more.is_empty() {
@@ -135,7 +135,7 @@ fn deeds(history: &History, initial: &Value) -> (BTreeMap<u32, Deed>, BTreeSet<u
     }
 }
 
-const NOBODY: &str = "nobody wrote that to stay";
+const NO_WRITER: &str = "the value is not the final write of any transaction";
 
 fn deed<'a>(op: &Op<'a>, writes: &Writes<'a>, ignored: &dyn Fn(&Value) -> bool) -> Deed {
     let mut deed = Deed::default();
@@ -160,7 +160,7 @@ fn deed<'a>(op: &Op<'a>, writes: &Writes<'a>, ignored: &dyn Fn(&Value) -> bool) 
             }
         }
         match writes.source(op.index, does, key, value) {
-            Source::Nobody => deed.unexplained.push(NOBODY),
+            Source::Nobody => deed.unexplained.push(NO_WRITER),
             Source::One(from) => deed.reads.push((key.clone(), from)),
             Source::Several => deed.unexplained.push("it is ambiguous"),
         }
@@ -197,8 +197,8 @@ fn happened(history: &History, deeds: &BTreeMap<u32, Deed>) -> View {
 }
 
 impl View {
-    /// Only these operations, and what they read from each other or from nobody. Whatever explains the whole
-    /// history explains this, so what explains not even this explains nothing.
+    /// The subhistory of these operations, with their reads from each other and of initial values. If it violates a
+    /// model, so does the whole history.
     pub fn part(&self, operations: &[u32]) -> View {
         let keep: Vec<usize> =
             (0..self.txns.len()).filter(|&t| operations.contains(&self.txns[t].index)).collect();

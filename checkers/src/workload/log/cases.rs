@@ -9,7 +9,7 @@ use super::columns::{Columns, Entry, Kind, Step, by_key};
 use super::orders::Orders;
 use crate::txn::findings::{Finding, Findings};
 
-/// Everything that a history is searched for, with what it is searched in.
+/// The inputs and findings of the search for log anomalies.
 #[derive(Debug)]
 pub struct Search<'a> {
     /// The operations.
@@ -21,7 +21,7 @@ pub struct Search<'a> {
 }
 
 impl Search<'_> {
-    /// Looks for all of it.
+    /// Searches for every kind of anomaly.
     pub fn run(mut self) -> Findings {
         self.offsets();
         self.lost();
@@ -68,7 +68,7 @@ impl Search<'_> {
                 let name = self.name(message);
                 let ops = self.witness(message).into_iter().collect();
                 let text =
-                    format!("Message {name} stands several times in log {key}, at offsets {offsets:?}.");
+                    format!("Message {name} appears several times in log {key}, at offsets {offsets:?}.");
                 self.found.add("duplicate", || Finding::new(ops, text));
             }
         }
@@ -110,7 +110,8 @@ impl Search<'_> {
             if *last <= bound && unread && self.orders.took_effect(sent) {
                 let (sent, reader) = (sent.index, self.index(reader));
                 let text = format!(
-                    "#{sent} sent {} to log {}, and #{reader} polled a later message of it, but nobody ever polled this one.",
+                    "#{sent} sent {} to log {}, and #{reader} polled a later message from that log, but \
+                     nobody ever polled this one.",
                     self.name(message as u32),
                     self.key(key)
                 );
@@ -219,18 +220,18 @@ impl Search<'_> {
             let then = if from.0 == to.0 {
                 "then".to_owned()
             } else {
-                format!("#{}, the same process's next, {did}", to.0)
+                format!("then #{} of the same process {did}", to.0)
             };
             let how = if delta > 1 {
                 let index = orders.index[from.1.message as usize].unwrap_or_default() as usize;
                 let log = &orders.logs[to.1.key as usize].by_index;
                 let between: Vec<String> =
                     log.iter().skip(index + 1).take((delta - 1).min(8) as usize).map(|&m| name(m)).collect();
-                format!("between them stand {} messages, such as {}", delta - 1, between.join(", "))
+                format!("this skips {} messages, such as {}", delta - 1, between.join(", "))
             } else if delta == 0 {
-                "which is the same one again".to_owned()
+                "this is the same message again".to_owned()
             } else {
-                format!("which stands {} before it", -delta)
+                format!("this goes back by {} in the log", -delta)
             };
             let mut finding = Finding::new(
                 vec![from.0, to.0],

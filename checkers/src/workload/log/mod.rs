@@ -42,7 +42,7 @@ pub struct Log {
 
 const CHECK: &str = "log";
 
-/// Messages that are told of each log that was not polled to its end.
+/// Maximum number of unpolled messages to list per log.
 const UNSEEN_MAX: usize = 32;
 
 impl Log {
@@ -95,7 +95,10 @@ impl Check for Log {
             return Verdict::unknown(CHECK, "no message was polled");
         }
         if anomalies.is_empty() && undecided {
-            return Verdict::unknown(CHECK, "time was up before all transactions were compared");
+            return Verdict::unknown(
+                CHECK,
+                "the time limit was reached before all transactions were compared",
+            );
         }
         let types: Vec<String> = counts.keys().cloned().collect();
         let bad: Vec<&String> = types.iter().filter(|kind| !allows(kind)).collect();
@@ -189,7 +192,7 @@ fn reason(columns: &Columns, orders: &Orders, txns: &[Txn], (from, to): (u32, u3
             let before = sent(orders.before(later.key, later.message)?)?;
             let (first, second) = (name(before.message), name(later.message));
             let key = &columns.keys[later.key as usize];
-            Some(tell(format!("{first} stands before {second} in log {key}"), later.key))
+            Some(tell(format!("{first} comes before {second} in log {key}"), later.key))
         }),
         _ => None,
     }
@@ -233,7 +236,7 @@ fn unseen(columns: &Columns, orders: &Orders) -> Option<(Anomaly, u64)> {
     Some((anomaly, count as u64))
 }
 
-/// The errors after which nobody knew what became of a transaction, each once.
+/// The distinct errors of transactions with unknown outcome.
 fn causes(history: &History, columns: &Columns) -> Json {
     let errors = columns
         .txns()

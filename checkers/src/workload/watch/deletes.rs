@@ -1,4 +1,4 @@
-//! Who deleted what: a delete has no value that would name it.
+//! Matches delete events to operations. Unlike a put, a delete has no unique value to identify it.
 //!
 //! A revision whose maker is known has that maker's deletes and no others. Every other delete that somebody was told
 //! of needs a change without an answer that may have made it: one that deletes all that was deleted there, that had begun
@@ -35,7 +35,8 @@ pub(super) fn have_their_makers(
                 Some(maker) if maker.invoked < slice.completed && maker.deletes().any(|k| k == key) => {}
                 Some(maker) => {
                     let text = format!(
-                        "#{} was told that key {key} was deleted at revision {at}, which #{} made without deleting it.",
+                        "#{} was told that key {key} was deleted at revision {at}, which #{} created \
+                         without deleting it.",
                         slice.index, maker.index
                     );
                     found.push(bad("invented", text, vec![slice.index, maker.index]));
@@ -66,7 +67,8 @@ pub(super) fn have_their_makers(
         if !place(i, &choices, &mut of_maker, &mut vec![false; makers.len()]) {
             let keys: Vec<String> = orphan.keys.iter().map(|k| k.to_string()).collect();
             let text = format!(
-                "#{} was told that key {} was deleted at revision {at}, which nobody can have done.",
+                "#{} was told that key {} was deleted at revision {at}, but no operation can have deleted \
+                 it.",
                 orphan.told.1,
                 keys.join(" and ")
             );

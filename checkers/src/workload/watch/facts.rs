@@ -2,7 +2,7 @@
 
 use squall_history::{History, Op, Outcome, Value};
 
-/// Everything that matters here.
+/// The parsed operations of a watch history.
 #[derive(Debug, Default)]
 pub(super) struct Facts<'a> {
     pub changes: Vec<Change<'a>>,
@@ -31,7 +31,7 @@ pub(super) enum Said {
     Nothing,
     /// It did not happen.
     Failed,
-    /// Nothing.
+    /// The outcome is unknown.
     Unknown,
 }
 
@@ -124,7 +124,7 @@ impl<'a> Facts<'a> {
     pub fn of(history: &'a History) -> Result<Self, String> {
         let mut facts = Facts::default();
         for op in history.ops() {
-            let not_so = || format!("#{} is no `{}` as this check knows them", op.index, op.f);
+            let not_so = || format!("#{} is not a well-formed `{}` operation", op.index, op.f);
             match (op.f, op.outcome) {
                 ("change", _) => facts.changes.push(change(&op).ok_or_else(not_so)?),
                 ("watch", Outcome::Ok) => facts.watch(&op).ok_or_else(not_so)?,

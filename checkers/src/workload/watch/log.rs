@@ -10,7 +10,7 @@ use crate::Anomaly;
 /// The log of changes, as far as it is known. Revisions of which nobody knows anything are absent.
 #[derive(Debug, Default)]
 pub(super) struct Log<'f, 'a> {
-    /// What must be told.
+    /// The events that watchers must receive.
     revisions: BTreeMap<i64, BTreeMap<&'a Value, Entry<'a>>>,
     /// What each key held from a revision on, told or not: a delete of nothing is no event, and leaves nothing.
     of_key: BTreeMap<&'a Value, BTreeMap<i64, &'a Value>>,
@@ -20,7 +20,7 @@ pub(super) struct Log<'f, 'a> {
     covered: BTreeMap<i64, i64>,
     /// Changes without an answer that were seen, with their revision.
     placed: Vec<(i64, &'f Change<'a>)>,
-    /// Keys of those that were not: they may have been changed where nobody watched.
+    /// Keys of unobserved changes with unknown outcome, which may have changed at unwatched revisions.
     loose: BTreeSet<&'a Value>,
 }
 
@@ -45,14 +45,14 @@ impl Entry<'_> {
         }
     }
 
-    /// In words.
+    /// Describes the entry and its source.
     pub fn told_by(&self, key: &Value, at: i64) -> String {
         let what = match self.value {
             Value::Nil => format!("deleted key {key}"),
             value => format!("wrote {value} to key {key}"),
         };
         match self.source {
-            Source::Wrote(index) => format!("#{index} {what} there"),
+            Source::Wrote(index) => format!("#{index} {what} at that revision"),
             Source::Told(index) => format!("#{index} was told that revision {at} {what}"),
         }
     }
@@ -67,7 +67,7 @@ pub(super) enum Before<'a> {
 }
 
 impl<'f, 'a> Log<'f, 'a> {
-    /// Puts together what is known; where two say different things, that is found.
+    /// Builds the log, and reports contradictions between its sources.
     pub fn of(facts: &'f Facts<'a>, found: &mut Vec<Anomaly>) -> Self {
         let mut log = Log::default();
         log.cover(facts);
@@ -127,8 +127,7 @@ impl<'f, 'a> Log<'f, 'a> {
         }
     }
 
-    /// A delete whose revision is known must be told of if something was certainly there. (One that was told of
-    /// already is there.)
+    /// Adds the deletes that must produce an event: those with a known revision, of a key that certainly existed.
     fn known_deletes(&mut self) {
         for (at, change) in self.made.clone() {
             for key in change.deletes() {
@@ -146,7 +145,7 @@ impl<'f, 'a> Log<'f, 'a> {
         for (at, change) in acknowledged.chain(self.placed.clone()) {
             let other = *self.made.entry(at).or_insert(change);
             if other.index != change.index {
-                let text = format!("#{} and #{} both made revision {at}.", other.index, change.index);
+                let text = format!("#{} and #{} both created revision {at}.", other.index, change.index);
                 found.push(bad("revision-given-twice", text, vec![other.index, change.index]));
             }
         }
@@ -222,7 +221,7 @@ impl<'f, 'a> Log<'f, 'a> {
 /// Who made which put, and at which revision it was seen.
 struct Puts<'f, 'a> {
     by: BTreeMap<(&'a Value, &'a Value), &'f Change<'a>>,
-    /// Of changes without an answer.
+    /// The observed revisions of changes with unknown outcome.
     seen: BTreeMap<u32, (i64, &'f Change<'a>)>,
 }
 
@@ -254,15 +253,20 @@ impl<'f, 'a> Puts<'f, 'a> {
         }
         match change.said {
             Said::At(its) if its == at => {}
-            Said::At(its) => wrong("wrong-revision", format!("#{by}, which wrote it, was given {its}")),
-            Said::Failed => wrong("invented", format!("#{by}, which was to write it, failed")),
+            Said::At(its) => {
+                wrong("wrong-revision", format!("#{by}, which wrote it, was given revision {its}"))
+            }
+            Said::Failed => wrong("invented", format!("#{by}, which tried to write it, failed")),
             Said::Nothing => {
                 wrong("invented", format!("#{by}, which wrote it, was told that nothing was changed"))
             }
             Said::Unknown => {
                 let (first, _) = *self.seen.entry(by).or_insert((at, change));
                 if first != at {
-                    wrong("contradiction", format!("what #{by} wrote was seen at revision {first} before"));
+                    wrong(
+                        "contradiction",
+                        format!("the write of #{by} was already seen at revision {first}"),
+                    );
                 }
             }
         }

@@ -4,16 +4,16 @@ use std::io::{self, Cursor, Read};
 
 use super::ImportError;
 
-/// What runs and Jepsen's tests keep their histories in, the most exact first.
+/// File names of histories in squall's and Jepsen's stores, most exact first.
 const HISTORIES: [&str; 5] =
     ["history.jsonl.zst", "history.edn", "history.edn.gz", "history.txt", "jepsen.log"];
 
 const ZIP: &[u8] = b"PK\x03\x04";
-/// Where a tar file says that it is one, and how.
+/// The offset and magic bytes of a tar header.
 const TAR: (usize, &[u8]) = (257, b"ustar");
 
-/// An archive is held whole, and so is the history in it.
-const LONGEST: u64 = 1 << 30;
+/// Size limit, because an archive and its history are held in memory.
+const MAX_BYTES: u64 = 1 << 30;
 
 /// The history in an archive, if `start` is how one begins; `input` begins there.
 pub(super) fn history(start: &[u8], input: &mut dyn Read) -> Result<Option<Vec<u8>>, ImportError> {
@@ -27,7 +27,7 @@ pub(super) fn history(start: &[u8], input: &mut dyn Read) -> Result<Option<Vec<u
     history.map(Some).map_err(|e| named(kind, &e).into())
 }
 
-/// An error that says what it is about.
+/// Adds the kind of archive to an error.
 pub(super) fn named(kind: &str, error: &io::Error) -> io::Error {
     io::Error::new(error.kind(), format!("{kind}: {error}"))
 }
@@ -60,9 +60,9 @@ fn file<R: Read>(entry: &tar::Entry<'_, R>) -> String {
 
 fn whole(input: &mut dyn Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    input.take(LONGEST + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > LONGEST {
-        return Err(bad("it holds more than a gibibyte: unpack it first".to_owned()));
+    input.take(MAX_BYTES + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(bad("it holds more than 1 GiB: unpack it first".to_owned()));
     }
     Ok(bytes)
 }
@@ -70,7 +70,7 @@ fn whole(input: &mut dyn Read) -> io::Result<Vec<u8>> {
 /// Which of these files is the history.
 fn choose(names: &[String]) -> io::Result<usize> {
     let base = |name: &str| name.rsplit('/').next().unwrap_or_default().to_owned();
-    // Folders, and what systems put beside people's files.
+    // Ignore folders and the metadata files of operating systems.
     let counts = |name: &str| {
         let base = base(name);
         !base.is_empty() && !base.starts_with('.') && !name.starts_with("__MACOSX/")
@@ -86,7 +86,7 @@ fn choose(names: &[String]) -> io::Result<usize> {
         several => {
             let few: Vec<&str> = several.iter().take(5).map(|&i| &*names[i]).collect();
             let what = format!(
-                "there are {} files in it ({}): unpack the one that is meant",
+                "there are {} files in it ({}): unpack the one that has the history",
                 several.len(),
                 few.join(", ")
             );

@@ -86,11 +86,11 @@ fn edn_that_is_cut_or_garbled() {
         ("{:type :invoke :process 0 :f 3}", "line 1, column 30: expected a keyword as `:f`, found `3}`"),
         (
             "{:type :invoke :process 0 :f :write :time -5}",
-            "line 1, column 43: expected whole nanoseconds from 0 as `:time`, found `-5}`",
+            "line 1, column 43: expected a non-negative whole number of nanoseconds as `:time`, found `-5}`",
         ),
         (
             "{:type :invoke :process 0 :f :write :time 1.5}",
-            "line 1, column 43: expected whole nanoseconds from 0 as `:time`, found `1.5}`",
+            "line 1, column 43: expected a non-negative whole number of nanoseconds as `:time`, found `1.5}`",
         ),
         (
             "{:type :invoke :process 0 :f :write :value [1 2}",
@@ -98,7 +98,7 @@ fn edn_that_is_cut_or_garbled() {
         ),
         (
             "{:type :invoke :process 0 :f :write :value {1 2 1 3}}",
-            "line 1, column 44: expected a map that has every key once, found `{1 2 1 3}}`",
+            "line 1, column 44: expected a map without duplicate keys, found `{1 2 1 3}}`",
         ),
         (
             "{:type :invoke :process 0 :f :write :value {1 2 3}}",
@@ -106,7 +106,7 @@ fn edn_that_is_cut_or_garbled() {
         ),
         (
             "{:type :invoke :process 0 :f :write :value \"a\\q\"}",
-            r#"line 1, column 46: expected an escape that EDN has, found `\\q\"}`"#,
+            r#"line 1, column 46: expected a valid EDN escape, found `\\q\"}`"#,
         ),
         (
             "{:type :invoke :process 0 :f :write :value 12abc}",
@@ -141,7 +141,7 @@ fn json_that_is_cut_or_garbled() {
         ),
         (
             "{\"type\":\"invoke\",\"process\":0.5,\"f\":\"read\"}",
-            r#"line 1, column 28: expected a number below 2^32, or a text, as `process`, found `0.5,\"f\":\"read\"}`"#,
+            r#"line 1, column 28: expected a number below 2^32, or a string, as `process`, found `0.5,\"f\":\"read\"}`"#,
         ),
         (
             "{\"type\":\"invoke\",\"process\":0}",
@@ -149,11 +149,11 @@ fn json_that_is_cut_or_garbled() {
         ),
         (
             "{\"type\":\"invoke\",\"process\":0,\"f\":[]}",
-            "line 1, column 34: expected a text as `f`, found `[]}`",
+            "line 1, column 34: expected a string as `f`, found `[]}`",
         ),
         (
             "{\"type\":\"invoke\",\"process\":0,\"f\":\"a\",\"time\":\"now\"}",
-            r#"line 1, column 45: expected whole nanoseconds from 0 as `time`, found `\"now\"}`"#,
+            r#"line 1, column 45: expected a non-negative whole number of nanoseconds as `time`, found `\"now\"}`"#,
         ),
         (
             "{\"type\":\"invoke\",\"process\":0,\"f\":\"a\",\"value\":[1,]}",
@@ -173,7 +173,7 @@ fn json_that_is_cut_or_garbled() {
         ),
         (
             "{\"f\":\"a\",\"start\":5,\"type\":\"ok\"}",
-            r#"line 1, column 1: expected an `end` of an operation that is ok or failed, found `{\"f\":\"a\",\"start\":5,\"type…`"#,
+            r#"line 1, column 1: expected an `end`, which ok and fail operations must have, found `{\"f\":\"a\",\"start\":5,\"type…`"#,
         ),
         (
             "{\"f\":\"a\",\"start\":1,\"end\":9,\"process\":1}\n{\"f\":\"b\",\"start\":5,\"end\":6,\"process\":1}",
@@ -193,7 +193,7 @@ fn events_that_cannot_be() {
         ),
         (
             &format!("{INVOKE}\n{{:type :ok :f :write :value 1}}"),
-            "line 2, column 1: expected an operation with a process, as before, found `{:type :ok :f :write :va…`",
+            "line 2, column 1: expected an operation with a process, as in earlier operations, found `{:type :ok :f :write :va…`",
         ),
         (
             "INFO  jepsen.util - 0\t:ok\t:read\tnil",
@@ -207,7 +207,10 @@ fn texts_of_transactions() {
     check(&[
         ("w(1,2,0,0)\nr(1,2,0", "line 2: the history is cut short: expected `,`, found its end"),
         ("w(1,2,0,0)\nx(1,2,0,0)", "line 2, column 1: expected `r` or `w`, found `x(1,2,0,0)`"),
-        ("w(1,2,0,0)\nr(1,2,-3,0)", "line 2, column 7: expected a session's number from 0, found `-3,0)`"),
+        (
+            "w(1,2,0,0)\nr(1,2,-3,0)",
+            "line 2, column 7: expected a non-negative session number, found `-3,0)`",
+        ),
         (
             "w(1,2,0,1)\nw(1,3,0,2)\nr(1,2,0,1)",
             "line 3, column 2: expected the transactions of session 0 in increasing order, found `(1,2,0,1)`",
@@ -222,7 +225,7 @@ fn texts_of_transactions() {
         ),
         ("w 1 2\nr 1", "line 2: the history is cut short: expected a space, found its end"),
         ("w 1 2\nr 1 2 3", "line 2, column 7: expected the end of the line, found `3`"),
-        ("w 1 2\n--\nr 1 2", "line 2, column 1: expected a rule of dashes or equals signs, found `--`"),
+        ("w 1 2\n--\nr 1 2", "line 2, column 1: expected a line of dashes or equals signs, found `--`"),
     ]);
 }
 

@@ -8,8 +8,8 @@ use crate::{EventKind, History, Meta, NEVER, Outcome, RawEvent, RawOperation, Va
 const PARTIAL: &str = "partial";
 const REBALANCED: &str = "rebalanced";
 
-/// Keeps what an operation on logs had polled or sent before it failed, or before nobody knew what became of it:
-/// Jepsen's clients give it as the value, and what was polled was polled.
+/// Keeps what a log operation polled or sent before it ended as `fail` or `info`. Jepsen's clients put that in the
+/// value, and those polls did happen.
 pub(super) fn keep_partial(event: &mut RawEvent) {
     if !matches!(event.kind, EventKind::Fail | EventKind::Info) {
         return;
@@ -75,17 +75,17 @@ fn note(meta: &mut Option<Box<Meta>>, name: &str, value: &Value) {
 /// overlap, and only processes order theirs.
 #[derive(Debug, Default)]
 pub(super) struct Alone {
-    /// What to say of the first if invocations follow: then it was the history's beginning that is missing.
+    /// The error to report if an invocation follows, which means that the start of the history is missing.
     first: Option<Box<ImportError>>,
 }
 
 impl Alone {
-    /// Whether an event is one of them.
+    /// Whether an event is a transaction's completion without an invocation.
     pub fn takes(&self, kind: EventKind, value: &Value, history: &History) -> bool {
         kind != EventKind::Invoke && (self.first.is_some() || (history.is_empty() && is_transaction(value)))
     }
 
-    /// Adds one. `error` is what would be wrong with it among others.
+    /// Adds a completion. `error` is reported if the history turns out to have invocations.
     pub fn push(&mut self, event: RawEvent, history: &mut History, error: impl FnOnce() -> ImportError) {
         if self.first.is_none() {
             self.first = Some(Box::new(error()));
@@ -115,13 +115,13 @@ impl Alone {
         self.first.take().map_or(Ok(()), |first| Err(*first))
     }
 
-    /// Lets all overlap; what people should know of it.
+    /// Makes all transactions concurrent. Returns a warning.
     pub fn finish(&self, history: &mut History) -> Option<&'static str> {
         self.first.as_ref()?;
         let outcomes: Vec<Outcome> = history.ops().map(|op| op.outcome).collect();
         let all = outcomes.len() as u32;
         let completed = |i: u32| if outcomes[i as usize] == Outcome::Info { NEVER } else { all + i };
         history.set_ranks(|i| (i, completed(i)), None);
-        Some("transactions have no invocations: nothing is known of real time, so all count as concurrent")
+        Some("transactions have no invocations: their real-time order is unknown, so all count as concurrent")
     }
 }

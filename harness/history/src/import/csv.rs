@@ -9,7 +9,7 @@ use csv::{ByteRecord, Reader, ReaderBuilder, Terminator};
 
 use crate::fields::{Field, field};
 
-/// What stands between cells, if `line` is the header of such a table.
+/// The delimiter, if `line` is the header of a history table.
 pub(super) fn delimiter(line: &[u8]) -> Option<u8> {
     b",;\t|".iter().copied().find(|&delimiter| {
         let cells =
@@ -23,7 +23,7 @@ pub(super) fn delimiter(line: &[u8]) -> Option<u8> {
 /// The rows as JSON lines.
 pub(super) struct Lines<R> {
     rows: Reader<R>,
-    // Names of columns as JSON, and of which a point may stand between thousands.
+    // Column names as JSON, and which columns may use a point as thousands separator.
     names: Vec<String>,
     grouped: Vec<bool>,
     row: ByteRecord,
@@ -81,7 +81,7 @@ impl<R: Read> Lines<R> {
             if self.grouped[i] && has_thousands(cell) {
                 let cell = String::from_utf8_lossy(cell);
                 let what =
-                    format!("line {line}: expected a time without a point between thousands, found `{cell}`");
+                    format!("line {line}: expected a time without a thousands separator, found `{cell}`");
                 return Err(io::Error::new(io::ErrorKind::InvalidData, what));
             }
             if cell.is_empty() {

@@ -4,7 +4,7 @@ use std::io::{self, Cursor, Read};
 
 use super::{ImportError, foreign};
 
-/// How much is looked at.
+/// Number of bytes inspected to detect the encoding.
 const PEEK: u64 = 1 << 12;
 
 /// Bytes that are decoded at a time.
@@ -106,9 +106,7 @@ impl<R: Read> Decoder<R> {
         }
         let mut bytes = [0; 4];
         for c in char::decode_utf16(units) {
-            let c = c.map_err(|e| {
-                bad(&format!("half of a character, {:04x}, stands alone", e.unpaired_surrogate()))
-            })?;
+            let c = c.map_err(|e| bad(&format!("unpaired surrogate {:04x}", e.unpaired_surrogate())))?;
             self.text.extend_from_slice(c.encode_utf8(&mut bytes).as_bytes());
         }
         Ok(())
@@ -116,5 +114,5 @@ impl<R: Read> Decoder<R> {
 }
 
 fn bad(what: &str) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("this is no text in UTF-16: {what}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("invalid UTF-16: {what}"))
 }

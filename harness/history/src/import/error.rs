@@ -10,10 +10,10 @@ use crate::runlog::ReadError;
 /// Why a history cannot be imported. No message names the file: the caller does.
 #[derive(Debug, Error)]
 pub enum ImportError {
-    /// The operating system, or what unpacks gzip or zstd, said no.
+    /// Reading or decompressing failed.
     #[error("cannot read: {0}")]
     Io(#[from] io::Error),
-    /// There is nothing in it.
+    /// The input is empty.
     #[error("empty: expected a history")]
     Empty,
     /// Its beginning is that of no known format.
@@ -27,23 +27,23 @@ pub enum ImportError {
         found: String,
     },
     /// A file of another kind, or packed in a way that is not unpacked here.
-    #[error("this is {kind}, which is not read as it is: {instead}")]
+    #[error("this is {kind}, which squall cannot read directly: {instead}")]
     Foreign {
         /// What it is.
         kind: &'static str,
         /// What to do with it.
         instead: &'static str,
     },
-    /// Something that does not belong there.
+    /// A syntax error.
     #[error("line {line}, column {column}: expected {expected}, found {found}")]
     Syntax {
-        /// From 1.
+        /// The line number, from 1.
         line: u64,
         /// In bytes, from 1.
         column: u64,
-        /// What would have been right.
+        /// What was expected.
         expected: String,
-        /// What stands there.
+        /// What was found.
         found: String,
     },
     /// It ends in the middle of something.
@@ -51,21 +51,21 @@ pub enum ImportError {
     Truncated {
         /// Where the unfinished thing began, from 1.
         line: u64,
-        /// What would have been right.
+        /// What was expected.
         expected: String,
     },
-    /// One operation is too long to be meant.
+    /// An operation exceeds the size limit.
     #[error("line {line}: expected an operation of at most {limit} bytes, found a longer one")]
     TooLong {
         /// Where it began, from 1.
         line: u64,
-        /// Bytes.
+        /// The limit in bytes.
         limit: usize,
     },
     /// An event that cannot be part of the history.
     #[error("line {line}: {source}")]
     Event {
-        /// From 1.
+        /// The line number, from 1.
         line: u64,
         /// What is wrong with it.
         source: BadEvent,

@@ -49,15 +49,15 @@ pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, 
 }
 
 /// How many objects are looked at for the unit of their times.
-const LOOKED_AT: usize = 100;
+const UNIT_SAMPLE_SIZE: usize = 100;
 
 /// Nanoseconds of one unit in times that do not name theirs. Where some have a fraction, all are seconds, as Python gives
 /// them, or milliseconds since 1970, as JavaScript does.
 pub(super) fn unit(window: &Window<'_>) -> u64 {
-    // More seconds than that no clock shows.
-    const TOO_LATE: u64 = 100_000_000_000;
+    // No timestamp in seconds is this large.
+    const MAX_SECONDS: u64 = 100_000_000_000;
     let (mut at, mut list, mut pool, mut largest) = (window.at, false, Pool::default(), None);
-    for _ in 0..LOOKED_AT {
+    for _ in 0..UNIT_SAMPLE_SIZE {
         let mut json = Json::new(&window.bytes, at, &mut pool);
         json.unit = Json::ANY_UNIT;
         if next(&mut json, &mut list, |_| None).is_err() {
@@ -68,12 +68,12 @@ pub(super) fn unit(window: &Window<'_>) -> u64 {
     }
     match largest {
         None => 1,
-        Some(largest) if largest < TOO_LATE => 1_000_000_000,
+        Some(largest) if largest < MAX_SECONDS => 1_000_000_000,
         Some(_) => 1_000_000,
     }
 }
 
-/// What people should know of it.
+/// The warning that the time unit was guessed.
 pub(super) fn unit_warning(unit: u64) -> Option<String> {
     let name = match unit {
         1_000_000_000 => "seconds",
@@ -107,7 +107,8 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     let Some(kind) = kind else {
         if let Some(list) = o.list {
             let what = format!(
-                "events, one a line or in a list (`jq .{list} FILE | squall check -` reads that in it)"
+                "events, one per line or in a list (for the nested list, use `jq .{list} FILE | squall \
+                 check -`)"
             );
             return Stop::bad(at, what);
         }

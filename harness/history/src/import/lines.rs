@@ -22,7 +22,7 @@ pub(super) fn read(window: &mut Window<'_>) -> Result<(History, Skipped), Import
                 window.fill()?;
                 continue;
             }
-            // The last line may have been cut off as it was copied: so may a run.
+            // Tolerate a truncated last line, as for the log of an interrupted run.
             Err(_) if window.rest_is_one_line() => {
                 let rest = &window.bytes[window.at..window.bytes.len() - 1];
                 skipped.bytes = rest.trim_ascii().len() as u64;
@@ -33,14 +33,15 @@ pub(super) fn read(window: &mut Window<'_>) -> Result<(History, Skipped), Import
         let (at, to) = (object.from, object.to);
         let wrong = |source| ImportError::Event { line: window.line(at), source };
         if object.kind.as_deref() == Some("mark") {
-            let time = object.time.ok_or_else(|| Stop::Bad { at, expected: "a mark with a `time`".into() });
+            let time =
+                object.time.ok_or_else(|| Stop::Bad { at, expected: "a watermark with a `time`".into() });
             assembler.mark(time.map_err(|stop| window.error(stop))?).map_err(wrong)?;
         } else {
             let entry = entry(&window.bytes, object, &mut names).map_err(|stop| window.error(stop))?;
             assembler.entry(entry);
         }
         if assembler.is_late() {
-            let expected = "an event later than the mark before it".into();
+            let expected = "an event later than the watermark before it".into();
             return Err(window.error(Stop::Bad { at, expected }));
         }
         window.at = to;
@@ -51,7 +52,7 @@ pub(super) fn read(window: &mut Window<'_>) -> Result<(History, Skipped), Import
     let (history, events) = assembler.finish().map_err(ReadError::from)?;
     skipped.events = events;
     if skipped.bytes > 0 || events > 0 {
-        skipped.reason = "the end of the log, after its last mark, is left out".to_owned();
+        skipped.reason = "the end of the log, after its last watermark, is ignored".to_owned();
     }
     Ok((history, skipped))
 }

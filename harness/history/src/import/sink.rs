@@ -39,7 +39,7 @@ pub(crate) struct Found {
     pub at: usize,
 }
 
-/// What our own exports say of an invocation that Jepsen's form has no place for.
+/// Fields that squall's exports add to an invocation in Jepsen's format.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Origin {
     /// Whose operation it is, where that process had another one open at the time.
@@ -48,7 +48,7 @@ pub(crate) struct Origin {
     pub initial: bool,
 }
 
-/// What is said of processes, or of times, by the first event, and has to be said by all.
+/// Whether events have processes, or times. The first event decides for all.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Given {
     #[default]
@@ -57,7 +57,7 @@ enum Given {
     Never,
 }
 
-/// A history as a reader gives it, with what there is to say about it.
+/// An imported history with its warnings.
 #[derive(Debug)]
 pub(crate) struct Finished {
     pub history: History,
@@ -65,7 +65,7 @@ pub(crate) struct Finished {
     pub unknown: Vec<UnknownField>,
 }
 
-/// Words that were understood though they are written in another way.
+/// Tracks non-standard spellings that were accepted.
 #[derive(Debug, Default)]
 pub(crate) struct Words {
     first: Option<(String, &'static str)>,
@@ -99,16 +99,17 @@ impl Words {
         let clash = history.ops().find(|op| !self.ended_as.is_empty() && written(op));
         clash.map_or(Ok(()), |op| {
             Err(ImportError::Unclear(format!(
-                "an answer such as \"ok\" may say how an operation ended, or be a value: operation {}, `{} {}`, writes \
-                 the same. Name the field of outcomes `type`, and that of answers `output`",
+                "a result such as \"ok\" could be an outcome or a value, because operation {}, `{} {}`, \
+                 writes it as a value. Name the outcome field `type` and the result field `output`",
                 op.index, op.f, op.input
             )))
         })
     }
 
-    /// What people should know of it.
+    /// The warning that a non-standard spelling was accepted.
     pub fn warning(self) -> Option<String> {
-        self.first.map(|(word, kind)| format!("the type `{word}` is read as `{kind}`, and others like it"))
+        self.first
+            .map(|(word, kind)| format!("the type `{word}` is read as `{kind}`, and similar types likewise"))
     }
 }
 
@@ -163,7 +164,7 @@ impl Sink {
     /// The number of a process that has a name. A history names its processes or numbers them.
     pub fn named(&mut self, name: &str, at: usize) -> Result<u32, Stop> {
         if self.numbered {
-            return Stop::bad(at, "a number as process, as before");
+            return Stop::bad(at, "a number as process, as in earlier operations");
         }
         let next = self.names.len() as u32;
         Ok(*self.names.entry(name.to_owned()).or_insert(next))
@@ -176,7 +177,11 @@ impl Sink {
 
     /// A process that has a number.
     pub fn number(&self, number: u32, at: usize) -> Result<u32, Stop> {
-        if self.names.is_empty() { Ok(number) } else { Stop::bad(at, "a name as process, as before") }
+        if self.names.is_empty() {
+            Ok(number)
+        } else {
+            Stop::bad(at, "a name as process, as in earlier operations")
+        }
     }
 
     /// What a process outside the clients did, such as Jepsen's nemesis.
@@ -191,7 +196,7 @@ impl Sink {
         let Found { kind, process, time, f, key, value, meta, origin, at } = found;
         let named = self.process(process, at).map_err(|stop| window.error(stop))?;
         if self.alone.takes(kind, &value, self.builder.history_mut()) {
-            // Of whoever gives no name nothing is known: not even that two are the same.
+            // Operations without a process each get their own, since nothing relates them.
             let process = named.unwrap_or(self.builder.history_mut().len() as u32);
             let time = self.time(time);
             let key = if let Key::Named(key) | Key::Tuple(key) = key { key } else { Value::Nil };
@@ -234,7 +239,7 @@ impl Sink {
         Ok(())
     }
 
-    /// Keeps whose the operation is that was just invoked.
+    /// Records the origin of the operation that was just invoked.
     fn note_origin(&mut self, origin: Origin) {
         let history = self.builder.history_mut();
         let index = history.len() as u32 - 1;
@@ -251,7 +256,11 @@ impl Sink {
             self.numbered = process.is_some() && self.names.is_empty();
         }
         if self.processes != given {
-            let what = if process.is_some() { "no process, as before" } else { "a process, as before" };
+            let what = if process.is_some() {
+                "no process, as in earlier operations"
+            } else {
+                "a process, as in earlier operations"
+            };
             return Stop::bad(at, format!("an operation with {what}"));
         }
         Ok(process)
@@ -270,9 +279,9 @@ impl Sink {
         let exactly: Vec<usize> = same.iter().copied().filter(|&i| fits(&self.open[i].input)).collect();
         match (&same[..], &exactly[..]) {
             ([one], _) | (_, [one]) => Ok(self.open.swap_remove(*one).process),
-            // The history says what is wrong with it.
+            // Nothing matches; the history builder reports the error.
             ([], _) => Ok(self.open.first().map_or(0, |open| open.process)),
-            _ => Stop::bad(at, "a process: several operations are open that this may complete"),
+            _ => Stop::bad(at, "a process: this completion matches several pending operations"),
         }
     }
 
@@ -359,8 +368,8 @@ impl Sink {
                 self.builder.history_mut().join_tuples();
                 self.judge.known = Known::Plain { line: None };
                 self.warnings.push(format!(
-                    "line {first} looks like a [key value] tuple, but the answer on line {} is none: \
-                     values are taken as they stand",
+                    "line {first} looks like a [key value] tuple, but the result on line {} does not: \
+                     values are read as plain values",
                     line()
                 ));
                 Ok(())
@@ -390,21 +399,23 @@ impl Sink {
         warn(self.inexact, "numbers that are not whole, or have more than 64 bits, are kept as text");
         warn(
             self.raced,
-            "events have a time slightly before that of the event before: the order of lines is kept",
+            "events have a time slightly before that of the previous event: the order of lines is kept",
         );
         warn(
             self.went_back,
-            "events have an earlier time than one before them: the order of lines is taken for the order of events",
+            "events have an earlier time than one before them: the order of lines is used as the order of \
+             events",
         );
         match self.times {
             Given::Never => {
-                self.warnings
-                    .push("operations have no times: their order stands in, one nanosecond an event".into());
+                self.warnings.push(
+                    "operations have no times: events are taken in file order, one nanosecond apart".into(),
+                );
                 if self.clock_error > 0 {
                     return Err(ImportError::Option("--clock-error needs operations with times".to_owned()));
                 }
             }
-            _ => warn(self.untimed, "events have no time: that of the event before stands in"),
+            _ => warn(self.untimed, "events have no time: the time of the previous event is used"),
         }
         let mut history = self.builder.finish().expect("events in the order given were checked as they came");
         history.nil_reads_may_be_unknown = nil_reads_may_be_unknown;

@@ -25,7 +25,7 @@ struct Spans {
     // Whether the first operation names its process, numbers it, or says nothing.
     actor: Option<Says>,
     words: Words,
-    // Operations of which an error is all that is known.
+    // Number of operations with an error but no outcome.
     failed_somehow: u64,
 }
 
@@ -98,7 +98,7 @@ impl Spans {
             (Some("fail"), Some(_)) => Outcome::Fail,
             (Some("info"), _) | (None, None) => Outcome::Info,
             (Some("ok" | "fail"), None) => {
-                return Stop::bad(at, "an `end` of an operation that is ok or failed");
+                return Stop::bad(at, "an `end`, which ok and fail operations must have");
             }
             (Some(_), _) => return Stop::bad(at, "a `type` of ok, fail or info"),
         };
@@ -143,9 +143,9 @@ impl Spans {
         };
         match *self.actor.get_or_insert(says) {
             before if before == says => Ok(number),
-            Says::Number => Stop::bad(at, "a number as `process`, as before"),
-            Says::Name => Stop::bad(at, "a text as `process`, as before"),
-            Says::Nothing => Stop::bad(at, "no `process`, as before"),
+            Says::Number => Stop::bad(at, "a number as `process`, as in earlier operations"),
+            Says::Name => Stop::bad(at, "a string as `process`, as in earlier operations"),
+            Says::Nothing => Stop::bad(at, "no `process`, as in earlier operations"),
         }
     }
 

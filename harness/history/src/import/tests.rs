@@ -122,7 +122,8 @@ fn processes_may_have_names() {
         let mixed = [line("invoke", first), line("invoke", second)].join("\n");
         let message = import(&mixed).unwrap_err().to_string();
         assert!(
-            message.starts_with("line 2, column 1: expected a n") && message.contains("as before"),
+            message.starts_with("line 2, column 1: expected a n")
+                && message.contains("as in earlier operations"),
             "{message}"
         );
     }
@@ -144,7 +145,7 @@ fn stamps_that_race_keep_their_order() {
     );
     assert_eq!(
         raced.warnings,
-        ["2 events have a time slightly before that of the event before: the order of lines is kept"]
+        ["2 events have a time slightly before that of the previous event: the order of lines is kept"]
     );
     let other_clock = at([":time 1000", ":time 985", ":time 2000", ":time 2000"]);
     let read_in_order = import(&other_clock).unwrap();
@@ -155,7 +156,7 @@ fn stamps_that_race_keep_their_order() {
     assert_eq!(by_time.to_string(), "line 2: time goes backwards: 985 ns after 1000 ns");
     let missing = import(&at([":time 1000", "", ":time 2000", ":time nil"])).unwrap();
     assert_eq!(missing.history.op(1).start, 1000);
-    assert_eq!(missing.warnings, ["2 events have no time: that of the event before stands in"]);
+    assert_eq!(missing.warnings, ["2 events have no time: the time of the previous event is used"]);
 }
 
 #[test]
@@ -163,7 +164,7 @@ fn the_line_of_an_error_is_right_wherever_the_window_stands() {
     for n in [1, 2, 5, 50, 500] {
         let good = "{\"f\":\"r\",\"start\":5,\"end\":6}\n\n".repeat(n);
         let message = import(&format!("{good}\n  {{\"f\":7}}")).unwrap_err().to_string();
-        let expected = format!("line {}, column 8: expected a text as `f`, found `7}}`", 2 * n + 2);
+        let expected = format!("line {}, column 8: expected a string as `f`, found `7}}`", 2 * n + 2);
         assert_eq!(message, expected);
         let good = "{:type :invoke :process 0 :f :r} {:type :ok\n:process 0 :f :r}\n".repeat(n);
         let message = import(&format!("{good}\n  {{:type 7}}")).unwrap_err().to_string();

@@ -25,7 +25,7 @@ pub(super) fn read(
     read_lines(window, format, options, true)
 }
 
-/// Where `hurry` is set, lines that are written as nearly all are take a shorter way to the same place.
+/// Reads all lines. `hurry` enables a fast path for lines in the common form.
 fn read_lines(
     window: &mut Window<'_>,
     format: Format,
@@ -58,7 +58,7 @@ fn read_lines(
         }
         window.at = end + 1;
     }
-    Ok((sessions.finish(), vec!["transactions have no times: real time orders nothing".to_owned()]))
+    Ok((sessions.finish(), vec!["transactions have no times: there is no real-time order".to_owned()]))
 }
 
 /// `r(key,value,session,transaction)`.
@@ -73,7 +73,7 @@ fn plume_line(line: &mut Cursor<'_>, sessions: &mut Sessions) -> Result<(), Stop
     line.literal(",")?;
     let value = number(line)?;
     line.literal(",")?;
-    let session = line.count("a session's number from 0")?;
+    let session = line.count("a non-negative session number")?;
     line.literal(",")?;
     let transaction = number(line)?;
     line.literal(")")?;
@@ -154,7 +154,7 @@ fn rule(line: &mut Cursor<'_>, byte: u8) -> Result<(), Stop> {
         line.at += 1;
     }
     if line.at - from < 3 {
-        return Stop::bad(from, "a rule of dashes or equals signs");
+        return Stop::bad(from, "a line of dashes or equals signs");
     }
     end_of_line(line)
 }

@@ -86,7 +86,7 @@ pub(crate) fn entry(lines: &[u8], o: Object<'_>, names: &mut Names) -> Result<En
         Some("phase") => return other(lines, &o).map(Entry::Phase),
         Some("fault") => return other(lines, &o).map(|b| Entry::Fault(Box::new(b))),
         Some("note") => return other(lines, &o).map(|b| Entry::Note(Box::new(b))),
-        _ => return Stop::bad(o.from, "a `type` that a run log has"),
+        _ => return Stop::bad(o.from, "a known run log `type`"),
     };
     let (Some(Actor::Number(process)), Some(time), Some(f)) = (o.process, o.time, o.f) else {
         return Stop::bad(o.from, "an operation with `process`, `time` and `f`");
@@ -105,5 +105,5 @@ pub(crate) fn entry(lines: &[u8], o: Object<'_>, names: &mut Names) -> Result<En
 
 fn other<T: DeserializeOwned>(lines: &[u8], o: &Object<'_>) -> Result<T, Stop> {
     let raw = text(&lines[o.from..o.to], o.from)?;
-    serde_json::from_str(raw).or_else(|e| Stop::bad(o.from, format!("an entry that a run log has ({e})")))
+    serde_json::from_str(raw).or_else(|e| Stop::bad(o.from, format!("a valid run log entry ({e})")))
 }

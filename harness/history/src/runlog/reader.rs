@@ -20,22 +20,24 @@ const CHUNK: usize = 1 << 20;
 /// Why a log cannot be read.
 #[derive(Debug, Error)]
 pub enum ReadError {
-    /// The operating system said no.
+    /// Reading failed.
     #[error("cannot read the log: {0}")]
     Io(#[from] io::Error),
-    /// There is nothing in it.
+    /// The input is empty.
     #[error("the log is empty: expected at least one zstd frame of JSON lines")]
     Empty,
-    /// It says that its format is a later one: what is not known of it might be misread.
-    #[error("the log is of a later version of squall (format {found}; this one reads up to {known})")]
+    /// The log has a newer format, which this version might misread.
+    #[error(
+        "the log was written by a later version of squall (format {found}; this one reads up to {known})"
+    )]
     Newer {
-        /// The format that it says to have.
+        /// The log's format version.
         found: u32,
-        /// The latest that is known here.
+        /// The newest supported format version.
         known: u32,
     },
     /// Its first bytes are not those of a log.
-    #[error("this is no run log: expected a zstd frame (bytes 28 b5 2f fd) at its start, found {found}")]
+    #[error("this is not a run log: expected a zstd frame (bytes 28 b5 2f fd) at its start, found {found}")]
     NotALog {
         /// The first bytes, for people.
         found: String,
@@ -180,7 +182,7 @@ impl<R: Read> LogReader<R> {
             0 => Ok(None),
             rest => {
                 let skip = rest.min(MAGIC.len());
-                self.torn_or_damaged(skip, "it is not whole".to_owned()).map(|()| None)
+                self.torn_or_damaged(skip, "it is incomplete".to_owned()).map(|()| None)
             }
         }
     }
@@ -188,7 +190,9 @@ impl<R: Read> LogReader<R> {
     fn no_magic(&mut self) -> Result<Option<usize>, ReadError> {
         if self.frame > 0 {
             self.fill_all()?;
-            return self.torn_or_damaged(1, "it does not begin as a frame".to_owned()).map(|()| None);
+            return self
+                .torn_or_damaged(1, "it does not begin with a frame header".to_owned())
+                .map(|()| None);
         }
         let start = &self.window[..self.window.len().min(8)];
         let found = start.iter().map(|b| format!("{b:02x}")).collect::<Vec<_>>().join(" ");
@@ -205,7 +209,8 @@ impl<R: Read> LogReader<R> {
         }
         self.skipped.bytes = rest.len() as u64;
         self.skipped.reason = format!(
-            "the last {} bytes, from byte {}, are no whole frame ({reason}): the run was cut off while writing",
+            "the last {} bytes, from byte {}, are not a complete frame ({reason}): the run was cut off \
+             while writing",
             rest.len(),
             self.offset
         );
@@ -254,16 +259,16 @@ impl<R: Read> LogReader<R> {
             }
             return match (object.time, object.entries) {
                 (Some(_), Some(n)) if n != entries.len() as u64 => {
-                    Err(format!("its mark counts {n} entries, but it holds {}", entries.len()))
+                    Err(format!("its watermark counts {n} entries, but it holds {}", entries.len()))
                 }
                 (Some(_), Some(_)) if json.cursor.at < lines.len() => {
-                    Err("something follows its mark".to_owned())
+                    Err("something follows its watermark".to_owned())
                 }
                 (Some(watermark), Some(_)) => Ok(Frame { entries, watermark }),
-                _ => Err("its mark lacks `time` or `entries`".to_owned()),
+                _ => Err("its watermark lacks `time` or `entries`".to_owned()),
             };
         }
-        Err("it does not end in a mark".to_owned())
+        Err("it does not end in a watermark".to_owned())
     }
 }
 

@@ -288,7 +288,7 @@ fn what_is_wrong_is_said_with_its_place() {
     assert_eq!(message(b""), "the log is empty: expected at least one zstd frame of JSON lines");
     assert_eq!(
         message(b"{\"type\":\"run\"}"),
-        "this is no run log: expected a zstd frame (bytes 28 b5 2f fd) at its start, found 7b 22 74 79 70 65 22 3a"
+        "this is not a run log: expected a zstd frame (bytes 28 b5 2f fd) at its start, found 7b 22 74 79 70 65 22 3a"
     );
     let frames = [(vec![event(EventKind::Invoke, 0, 5, 1.into())], 6), (Vec::new(), 7)];
     let (mut log, ends) = write(&frames);
@@ -329,11 +329,11 @@ fn a_frame_has_one_mark_at_its_end_that_counts_right() {
             .to_string()
             .split_off("the log is damaged in frame 1, at byte 0: ".len())
     };
-    assert_eq!(reason(&[phase, &mark(2)].concat()), "its mark counts 2 entries, but it holds 1");
-    assert_eq!(reason(&[&mark(0), phase].concat()), "something follows its mark");
-    assert_eq!(reason(phase), "it does not end in a mark");
-    assert_eq!(reason(""), "it does not end in a mark");
-    assert_eq!(reason("{\"type\":\"mark\",\"time\":2}\n"), "its mark lacks `time` or `entries`");
+    assert_eq!(reason(&[phase, &mark(2)].concat()), "its watermark counts 2 entries, but it holds 1");
+    assert_eq!(reason(&[&mark(0), phase].concat()), "something follows its watermark");
+    assert_eq!(reason(phase), "it does not end in a watermark");
+    assert_eq!(reason(""), "it does not end in a watermark");
+    assert_eq!(reason("{\"type\":\"mark\",\"time\":2}\n"), "its watermark lacks `time` or `entries`");
     assert_eq!(reason(&mark(0).replace('}', "} ")), "its line 1: expected the line to end after its object");
     assert_eq!(reason(&phase[..20]), "its line 1 is cut short");
     assert_eq!(read_log(&sound[..]).unwrap().0.len(), 0);

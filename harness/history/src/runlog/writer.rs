@@ -66,7 +66,7 @@ impl<W: Write> LogWriter<W> {
     /// `watermark`: the caller's promise that every event with a time of at most this many nanoseconds has been
     /// pushed. It never falls. After an error the log may end in a torn frame: write nothing more to it.
     pub fn seal(&mut self, watermark: u64) -> io::Result<()> {
-        debug_assert!(watermark >= self.watermark, "a watermark never falls");
+        debug_assert!(watermark >= self.watermark, "a watermark never decreases");
         self.watermark = watermark;
         lines::write_mark(watermark, self.pending, &mut self.lines);
         self.frame.clear();

@@ -100,6 +100,6 @@ for (const svg of document.querySelectorAll("#why figure.plot svg")) {
     button.addEventListener("click", act);
     tools.append(button, " ");
   }
-  tools.append("Ctrl with the wheel zooms, dragging moves; with the keyboard + − 0 and the arrows.");
+  tools.append("Ctrl + scroll to zoom, drag to pan. Keys: + and − zoom, 0 resets, arrows pan.");
   svg.after(tools);
 }

@@ -16,20 +16,20 @@ pub fn compare(first: &str, second: &str, c: &Comparison) -> String {
         section {
             h2 { (counted(c.pairs as u64, "pair")) " of runs" }
             p { a href={ (link("night", first)) "/" } { (inert(first)) } " → " a href={ (link("night", second)) "/" } { (inert(second)) } }
-            p.soft { "Runs are paired by seed: the same load, the same storm. A change is claimed only if chance would give one as large less often than one time in twenty; that takes at least six pairs." }
+            p.soft { "Runs are paired by seed, so both have the same load and faults. A change is reported only if it is statistically significant (a p-value of at most 5 %), which takes at least six pairs." }
             (only("Only in the first", &c.only_first)) (only("Only in the second", &c.only_second))
         }
         @if !c.outcomes.is_empty() { section {
-            h2 { "Went differently" }
+            h2 { "Different outcomes" }
             div.scroll { table {
                 thead { tr { th scope="col" { "Run" } th.right scope="col" { "Seed" } th scope="col" { "First" } th scope="col" { "Second" } } }
                 tbody { @for (name, seed, a, b) in &c.outcomes { tr { td { (inert(name)) } td.num.right { (seed) } td { (chip(*a)) } td { (chip(*b)) } } } }
             } }
         } }
         section {
-            h2 { "Figures" }
+            h2 { "Metrics" }
             div.scroll { table {
-                thead { tr { th scope="col" { "Runs" } th scope="col" { "Figure" } th.right scope="col" { "First" } th.right scope="col" { "Second" } th.right scope="col" { "Pairs" } th.right scope="col" { "By chance" } th scope="col" { "Claim" } } }
+                thead { tr { th scope="col" { "Runs" } th scope="col" { "Metric" } th.right scope="col" { "First" } th.right scope="col" { "Second" } th.right scope="col" { "Pairs" } th.right scope="col" { "p-value" } th scope="col" { "Significant change" } } }
                 tbody { @for d in figures { tr {
                     td { (inert(&d.name)) } td { (figure_name(d.figure)) }
                     td.num.right { (figure_value(d.figure, d.first)) } td.num.right { (figure_value(d.figure, d.second)) }

@@ -21,7 +21,7 @@ pub struct NightLine {
     pub runs: usize,
 }
 
-/// One run. Without an outcome it goes on, or was killed.
+/// One run. It has no outcome if it is still running or was killed.
 #[derive(Clone, Debug, Default)]
 pub struct RunLine {
     /// `campaign/time/run`.
@@ -45,10 +45,10 @@ pub struct RunLine {
 impl RunLine {
     /// How it went, in a word.
     fn word(&self) -> &'static str {
-        self.outcome.map_or("not ended", |o| outcome_mark(o).2)
+        self.outcome.map_or("unfinished", |o| outcome_mark(o).2)
     }
 
-    /// Whether a word, in small letters, is part of what the list shows of it.
+    /// Whether the run's row contains this lowercase word.
     pub fn has(&self, word: &str) -> bool {
         let texts = [&self.path, &self.name, &self.target, &self.workload, &self.reason];
         texts.iter().any(|t| t.to_lowercase().contains(word))
@@ -86,7 +86,7 @@ pub fn list(
 }
 
 fn row(r: &RunLine) -> Markup {
-    let (sign, class, word) = r.outcome.map_or(("…", "maybe", "not ended"), outcome_mark);
+    let (sign, class, word) = r.outcome.map_or(("…", "maybe", "unfinished"), outcome_mark);
     let night = r.path.rsplit_once('/').map_or("", |(night, _)| night);
     html! { tr {
         td { a href=(link("run", &r.path)) { (inert(&r.name)) } br; span.soft { (inert(&r.target)) " " (inert(&r.workload)) @if let Some(seed) = r.seed { ", seed " (seed) } } }
@@ -110,6 +110,6 @@ fn campaigns(nights: &[NightLine]) -> Markup {
             (choice("a", "Compare", 1)) (choice("b", "with", 0)) button type="submit" { "Compare" }
         }
         ul { @for n in offered { li { a href={ (link("night", &n.path)) "/" } { (inert(&n.path)) } " " span.soft { (counted(n.runs as u64, "run")) } } } }
-        @if nights.len() > OFFERED { p.soft { "and " (nights.len() - OFFERED) " older ones; the search finds their runs" } }
+        @if nights.len() > OFFERED { p.soft { "and " (nights.len() - OFFERED) " older ones; use the search to find their runs" } }
     } }
 }

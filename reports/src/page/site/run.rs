@@ -1,4 +1,4 @@
-//! A run: what came of it or, while it goes on, what is seen of it so far; and its files.
+//! The page of a run: its result or live status, and its files.
 
 use maud::{Markup, html};
 use squall_checkers::run::{Counts, reigns, span, windows};
@@ -12,7 +12,7 @@ use crate::page::run::fault_name;
 use crate::text::{at, count, inert, operation, outcome, percent};
 
 const SCRIPT: &str = concat!("(() => {", include_str!("../script/live.js"), "})();");
-/// Operations that are shown of a run that goes on.
+/// Number of recent operations shown while a run is in progress.
 const LAST: usize = 15;
 
 /// A file of a run.
@@ -29,13 +29,13 @@ pub struct File {
 pub struct Now<'a> {
     /// Its log so far, while it goes on.
     pub history: Option<&'a History>,
-    /// What came of it.
+    /// The result, once the run has finished.
     pub result: Option<&'a RunResult>,
     /// Its files.
     pub files: &'a [File],
 }
 
-/// The page of a run; while the run goes on it follows it.
+/// The page of a run, which refreshes while the run is in progress.
 pub fn run(night: &str, name: &str, state: &Now<'_>) -> String {
     let heading = html! { (inert(name)) };
     let main = html! {
@@ -46,7 +46,7 @@ pub fn run(night: &str, name: &str, state: &Now<'_>) -> String {
     page(name, &heading, &main, script)
 }
 
-/// What changes of it while the run goes on.
+/// The part of the page that is refreshed.
 pub fn now(state: &Now<'_>) -> String {
     content(state).into_string()
 }
@@ -77,7 +77,7 @@ fn ended(result: &RunResult, files: &[File]) -> Markup {
         p { (prose(&result.reason, false)) }
         @match report {
             Some(f) => p { a href=(link("files", &f.path)) { "The report" } },
-            None => p.soft { "Its report is not kept." },
+            None => p.soft { "No report is stored for this run." },
         }
         p.soft { (inert(&result.target)) " " (inert(&result.target_version)) ", " (inert(&result.workload)) ", seed " (result.seed) ", "
             (count(o.total())) " operations: " (count(o.ok)) " ok, " (count(o.fail)) " fail, " (count(o.info)) " info" }
@@ -92,15 +92,15 @@ fn going_on(history: &History) -> Markup {
     let leader = reigns.last().and_then(|r| r.node).unwrap_or("not known");
     html! {
         section {
-            h2 { "As it happens" }
+            h2 { "Live status" }
             dl.meta {
                 div { dt { "phase" } dd { (inert(phase)) } }
                 div { dt { "time" } dd { (at(span(history).1)) } }
                 div { dt { "ok" } dd { (count(counts.ok)) @if let Some(share) = counts.ok_share() { " (" (percent(share)) ")" } } }
                 div { dt { "fail" } dd { (count(counts.fail)) } }
-                div { dt { "info or open" } dd { (count(counts.info)) } }
+                div { dt { "info or pending" } dd { (count(counts.info)) } }
                 div { dt { "leader" } dd { (inert(leader)) } }
-                div { dt { "faults now" } dd { @if on.is_empty() { "none" } @else { (on.join(", ")) } } }
+                div { dt { "active faults" } dd { @if on.is_empty() { "none" } @else { (on.join(", ")) } } }
             }
         }
         section {

@@ -7,7 +7,7 @@ pub enum ClientError {
     #[error("cannot connect to {endpoint}: {why}")]
     Connect { endpoint: String, why: String },
     /// The request is not one that can be sent: nothing was sent.
-    #[error("cannot send this: {0}")]
+    #[error("cannot send the request: {0}")]
     Unsendable(String),
     /// The node answered with an error. `code` is one of the interface's words.
     #[error("{code}: {message}")]

@@ -1,4 +1,4 @@
-//! Doing what was asked.
+//! Executes the commands of `ctl`.
 
 use std::io::{Read as _, Write as _};
 use std::time::Duration;
@@ -77,7 +77,7 @@ async fn ask(client: &mut Client, action: &Action) -> Result<Shown, Failure> {
     })
 }
 
-/// Asks the old leader until it follows the new one; whoever waits for that bounds it.
+/// Polls the old leader until it follows the new one. The caller applies a timeout.
 async fn arrived(client: &mut Client, id: &str) -> Result<Shown, Failure> {
     loop {
         let status = client.status().await.map_err(|error| Failure::Client { error, changes: true })?;
@@ -98,7 +98,7 @@ fn transaction(body: &str) -> Result<Value, Failure> {
     serde_json::from_str(&text).map_err(|e| Failure::Input(format!("the transaction is not JSON: {e}")))
 }
 
-/// Each event as it comes, until there were enough.
+/// Prints events as they arrive, up to the requested number.
 async fn watch(
     client: &mut Client,
     options: &Options,
@@ -129,13 +129,13 @@ async fn watch(
 }
 
 fn silent(client: &Client) -> ClientError {
-    ClientError::Broken { endpoint: client.endpoint().to_owned(), why: "no answer in time".into() }
+    ClientError::Broken { endpoint: client.endpoint().to_owned(), why: "the request timed out".into() }
 }
 
 async fn connect(options: &Options, endpoint: &str) -> Result<Client, ClientError> {
     let limit = Duration::from_millis(options.timeout_millis);
     let timed_out =
-        || ClientError::Connect { endpoint: endpoint.to_owned(), why: "no answer in time".into() };
+        || ClientError::Connect { endpoint: endpoint.to_owned(), why: "the request timed out".into() };
     tokio::time::timeout(limit, Client::connect(endpoint)).await.unwrap_or_else(|_| Err(timed_out()))
 }
 

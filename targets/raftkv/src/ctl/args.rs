@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::client::{Consistency, RangeQuery};
 
-/// What there is, and what exit codes mean.
+/// The help text.
 pub const USAGE: &str = "\
 squall raftkv ctl --endpoints HOST:PORT,... [--timeout 5s] [--format json] COMMAND
 
@@ -21,11 +21,11 @@ squall raftkv ctl --endpoints HOST:PORT,... [--timeout 5s] [--format json] COMMA
   compact THROUGH
 
   get and range take --consistency linearizable|lease|local|session [--token N]
-  values are JSON; null stands for absence; --string takes them as plain text
-  status and hash ask every endpoint, members and leader the one that leads, all else the first that answers
+  values are JSON; null means absent; --string takes them as plain text
+  status and hash ask every endpoint; members and leader ask the leader; others use the first that answers
 
   exit codes: 0 done; 1 the answer is no (absent, mismatch, guards failed, lock held, hashes differ);
-  2 not known whether it happened; 254 bad arguments; 255 refused or unreachable, nothing was done";
+  2 outcome unknown; 254 bad arguments; 255 refused or unreachable, nothing was done";
 
 /// Flags of every command.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -115,7 +115,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// Whether an unclear outcome leaves something unclear.
+    /// Whether the action changes state, so that a lost reply leaves its outcome unknown.
     pub fn changes(&self) -> bool {
         !matches!(
             self,
@@ -228,7 +228,7 @@ impl Options {
         let json = match words.flag("--format").as_deref() {
             None | Some("human") => false,
             Some("json") => true,
-            Some(other) => return Err(format!("--format is human or json, not {other:?}")),
+            Some(other) => return Err(format!("--format must be human or json, not {other:?}")),
         };
         let timeout_millis = match words.flag("--timeout") {
             None => 5000,
@@ -236,10 +236,10 @@ impl Options {
         };
         let action = action(&mut words)?;
         if let Some(extra) = words.plain.front() {
-            return Err(format!("{extra:?} is too much; `ctl --help` shows each command"));
+            return Err(format!("unexpected argument {extra:?}; `ctl --help` shows each command"));
         }
         if let Some((name, _)) = words.flags.first() {
-            return Err(format!("{name} does not go with this command"));
+            return Err(format!("{name} cannot be used with this command"));
         }
         Ok((Options { endpoints, json, timeout_millis }, action))
     }
@@ -257,7 +257,7 @@ fn millis(text: &str) -> Result<u64, String> {
 fn action(words: &mut Words) -> Result<Action, String> {
     let name = words.next("a command")?;
     let sub = match name.as_str() {
-        "lease" | "lock" | "members" | "leader" => words.next(&format!("what to do with {name}"))?,
+        "lease" | "lock" | "members" | "leader" => words.next(&format!("the subcommand of {name}"))?,
         _ => String::new(),
     };
     Ok(match (name.as_str(), sub.as_str()) {
@@ -300,7 +300,7 @@ fn action(words: &mut Words) -> Result<Action, String> {
         ("leader", "transfer") => Action::Transfer { id: words.next("ID")? },
         ("compact", _) => Action::Compact { through: words.next_number("THROUGH")? },
         ("lease" | "lock" | "members" | "leader", sub) => {
-            return Err(format!("{name} {sub:?} is unknown; `ctl --help` lists what there is"));
+            return Err(format!("{name} {sub:?} is unknown; `ctl --help` lists the subcommands"));
         }
         _ => return Err(format!("unknown command {name:?}; `ctl --help` lists them")),
     })
@@ -315,7 +315,7 @@ fn consistency(words: &mut Words) -> Result<Consistency, String> {
         (Some("session"), Some(token)) => Ok(Consistency::Session { token }),
         (Some("session"), None) => Err("--consistency session needs --token N".into()),
         (Some(other), None) => Err(format!("unknown consistency {other:?}")),
-        (_, Some(_)) => Err("--token goes with --consistency session".into()),
+        (_, Some(_)) => Err("--token requires --consistency session".into()),
     }
 }
 
@@ -326,7 +326,7 @@ fn range(words: &mut Words) -> Result<RangeQuery, String> {
         return Ok(RangeQuery { start: start.unwrap_or_default(), end, limit });
     };
     if start.is_some() || end.is_some() {
-        return Err("--prefix stands in place of --start and --end".into());
+        return Err("--prefix cannot be used with --start or --end".into());
     }
     Ok(RangeQuery { end: after_prefix(&prefix), start: prefix, limit })
 }
@@ -396,14 +396,14 @@ mod tests {
             ("", "a command is missing"),
             ("put k", "VALUE is missing"),
             ("put k nonsense", "not JSON"),
-            ("get k more", "too much"),
-            ("get k --limit 3", "does not go with"),
+            ("get k more", "unexpected argument"),
+            ("get k --limit 3", "cannot be used with this command"),
             ("get k --frob 3", "unknown argument"),
-            ("get k --token 3", "goes with"),
+            ("get k --token 3", "--token requires"),
             ("get k --token x", "not a number"),
             ("get k --consistency session", "needs --token"),
-            ("range --prefix a --start b", "in place of"),
-            ("lease", "what to do with lease is missing"),
+            ("range --prefix a --start b", "--prefix cannot be used with"),
+            ("lease", "the subcommand of lease is missing"),
             ("lease steal 1", "unknown"),
             ("frobnicate", "unknown command"),
             ("get k --timeout 5", "not a duration"),

@@ -12,7 +12,7 @@ pub enum Failure {
     Client { error: ClientError, changes: bool },
     #[error("{0}")]
     Input(String),
-    #[error("none of the endpoints leads: {0}")]
+    #[error("none of the endpoints is the leader: {0}")]
     NoLeader(String),
 }
 

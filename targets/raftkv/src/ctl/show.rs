@@ -52,7 +52,7 @@ pub fn range(range: Range) -> Shown {
     let mut text: String =
         range.items.iter().map(|i| format!("{} {} {}\n", i.version, i.key, i.value)).collect();
     if range.more {
-        text += "there are more: --limit\n";
+        text += "more keys match; raise --limit\n";
     }
     shown(text, json!(range), true)
 }
@@ -70,7 +70,7 @@ pub fn lease(lease: u64) -> Shown {
 }
 
 pub fn happened(name: &str, yes: bool) -> Shown {
-    shown(if yes { "done" } else { "there was none" }.into(), json!({ name: yes }), yes)
+    shown(if yes { "done" } else { "nothing to revoke or release" }.into(), json!({ name: yes }), yes)
 }
 
 pub fn locked(locked: Locked) -> Shown {
@@ -106,11 +106,11 @@ pub fn leader(status: &Status) -> Shown {
 }
 
 pub fn compacted(complete_after: u64) -> Shown {
-    let text = format!("watches are complete after {complete_after}");
+    let text = format!("watches can resume after {complete_after}");
     shown(text, json!({ "complete_after": complete_after }), true)
 }
 
-/// One line an endpoint; no if one of them did not answer.
+/// One line per endpoint. The answer is no if any endpoint did not reply.
 pub fn statuses(answers: Answers<'_, Status>) -> Shown {
     let yes = answers.iter().all(|(_, answer)| answer.is_ok());
     let (mut text, mut json) = (String::new(), Vec::new());
@@ -132,7 +132,8 @@ pub fn statuses(answers: Answers<'_, Status>) -> Shown {
     shown(text, Value::Array(json), yes)
 }
 
-/// One line an endpoint; no if two that have applied the same differ, or one did not answer.
+/// One line per endpoint. The answer is no if hashes differ at the same applied index, or an endpoint did not
+/// reply.
 pub fn hashes(answers: Answers<'_, Hash>) -> Shown {
     let mut yes = answers.iter().all(|(_, answer)| answer.is_ok());
     let known: Vec<&Hash> = answers.iter().filter_map(|(_, answer)| answer.as_ref().ok()).collect();

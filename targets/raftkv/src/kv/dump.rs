@@ -56,7 +56,7 @@ pub fn read_snapshot(from: &mut impl Read, bug: Option<Bug>) -> io::Result<(Snap
         }
     }
     if from.read(&mut [0])? != 0 {
-        return Err(bad("something follows the end"));
+        return Err(bad("unexpected data after the end"));
     }
     let store = Store::restored(keys, sessions, leases, meta.index, bug);
     Ok((meta, store))

@@ -88,10 +88,10 @@ fn change(command: Command, params: &mut Params) -> Result<Ask, ApiError> {
     let session = match (params.take("session"), params.take("seq")) {
         (None, None) => None,
         (Some(session), Some(seq)) => Some(SessionSeq { session: number(&session)?, seq: number(&seq)? }),
-        _ => return Err(bad("session=N and seq=N go together")),
+        _ => return Err(bad("session=N and seq=N must be given together")),
     };
     if session.is_some_and(|s| s.seq == 0) {
-        return Err(bad("seq begins at 1"));
+        return Err(bad("seq must be at least 1"));
     }
     Ok(Ask::Change { command, session })
 }
@@ -107,7 +107,7 @@ fn range(params: &mut Params) -> Result<Query, ApiError> {
     let (start, end) = (params.take("start").unwrap_or_default(), params.take("end"));
     let limit = params.take("limit").map_or(Ok(1000), |text| number(&text))?;
     if limit > MAX_RANGE as u64 {
-        return Err(bad(format!("limit is at most {MAX_RANGE}")));
+        return Err(bad(format!("limit must be at most {MAX_RANGE}")));
     }
     Ok(Query::Range { start, end, limit })
 }
@@ -173,7 +173,7 @@ fn decode(text: &str) -> Result<String, ApiError> {
         }
         let mut digit = || rest.next().and_then(|b| char::from(b).to_digit(16));
         let (Some(high), Some(low)) = (digit(), digit()) else {
-            return Err(bad("bad % in the path or query"));
+            return Err(bad("invalid percent-encoding in the path or query"));
         };
         bytes.push((high * 16 + low) as u8);
     }
@@ -184,10 +184,10 @@ fn decode_key(text: &str) -> Result<String, ApiError> {
     check_key(decode(text)?)
 }
 
-/// A key from anywhere, if it may be one.
+/// Validates a key.
 pub fn check_key(key: String) -> Result<String, ApiError> {
     if key.is_empty() || key.len() > MAX_KEY_BYTES {
-        return Err(bad(format!("a key has 1 to {MAX_KEY_BYTES} bytes, not {}", key.len())));
+        return Err(bad(format!("a key must have 1 to {MAX_KEY_BYTES} bytes, not {}", key.len())));
     }
     Ok(key)
 }

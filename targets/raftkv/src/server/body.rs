@@ -17,8 +17,7 @@ pub const MAX_VALUE_BYTES: usize = 1 << 20;
 const MAX_STEPS: usize = 1024;
 
 fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8]) -> Result<T, ApiError> {
-    let body = serde_json::from_slice(bytes)
-        .map_err(|e| bad(format!("the body is not what this path takes: {e}")))?;
+    let body = serde_json::from_slice(bytes).map_err(|e| bad(format!("invalid request body: {e}")))?;
     match inexact_number(bytes) {
         Some(number) => Err(bad(format!("{number} does not fit into 64 bits; write it as a string"))),
         None => Ok(body),
@@ -111,7 +110,7 @@ struct TtlBody {
 pub fn ttl_millis(bytes: &[u8]) -> Result<u64, ApiError> {
     match read::<TtlBody>(bytes)?.ttl_ms {
         ttl @ 1..=86_400_000 => Ok(ttl),
-        ttl => Err(bad(format!("ttl_ms is 1 to 86400000, not {ttl}"))),
+        ttl => Err(bad(format!("ttl_ms must be 1 to 86400000, not {ttl}"))),
     }
 }
 
@@ -208,7 +207,7 @@ enum OpBody {
 pub fn txn(bytes: &[u8]) -> Result<Txn, ApiError> {
     let body: TxnBody = read(bytes)?;
     if body.guards.len() + body.then.len() + body.otherwise.len() > MAX_STEPS {
-        return Err(bad(format!("a transaction has at most {MAX_STEPS} guards and steps")));
+        return Err(bad(format!("a transaction must have at most {MAX_STEPS} guards and steps")));
     }
     let ops = |ops: Vec<OpBody>| ops.into_iter().map(op).collect::<Result<Vec<_>, _>>();
     let guards = body.guards.into_iter().map(guard).collect::<Result<_, _>>()?;
@@ -252,5 +251,5 @@ fn optional(value: &Value) -> Result<Option<String>, ApiError> {
 }
 
 fn present(value: &Value, name: &str) -> Result<String, ApiError> {
-    optional(value)?.ok_or_else(|| bad(format!("{name:?} must not be null: null stands for absence")))
+    optional(value)?.ok_or_else(|| bad(format!("{name:?} must not be null: null means absent")))
 }

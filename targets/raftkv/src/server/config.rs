@@ -31,8 +31,7 @@ pub struct Config {
     pub snapshot_entries: u64,
     /// Entries of one message between servers, in bytes; one entry may exceed it.
     pub append_bytes: usize,
-    /// Answer linearizable reads from local state: wrong on purpose.
-    /// Begin as a stranger: an existing cluster will add this node.
+    /// Start as a non-member that an existing cluster will add.
     pub join: bool,
     pub unsafe_reads: bool,
     pub fsync: bool,
@@ -50,18 +49,18 @@ pub const OPTIONS: &str = "\
   --peers N1=HOST:PORT,...  every member, this one included, and where it listens for its peers
   --client-addr HOST:PORT   where to serve HTTP
   --data-dir DIR            where the log lives; created if missing
-  --cluster-id NAME         servers of different clusters do not talk (default: squall)
-  --election-timeout TIME   silence before an election; at most half of it more (default: 300ms)
-  --heartbeat TIME          how often a leader is heard (default: a fifth of the election timeout)
+  --cluster-id NAME         peers with another cluster id are refused (default: squall)
+  --election-timeout TIME   time without a leader before an election, plus up to 50 % jitter (default: 300ms)
+  --heartbeat TIME          interval between heartbeats (default: a fifth of the election timeout)
   --max-drift PERCENT       how far the rates of two monotonic clocks may differ; leases allow for it (default: 5)
   --request-timeout TIME    when to give up on a request (default: 1500ms)
   --max-in-flight N         client requests at once; more are refused as busy (default: 4096)
-  --snapshot-entries N      take a snapshot after so many entries (default: 100000)
-  --append-bytes N          entries of one message between servers; one may exceed it (default: 524288)
-  --join                    begin as a stranger that an existing cluster will add (POST /members)
+  --snapshot-entries N      take a snapshot every N entries (default: 100000)
+  --append-bytes N          bytes of entries per append message; a single entry may exceed it (default: 524288)
+  --join                    start as a non-member, to be added to an existing cluster (POST /members)
   --unsafe-reads            answer linearizable reads from local state: wrong on purpose
   --no-fsync                never flush the log: loses data on power failure
-  --bug NAME                carry a classic mistake (see `bugs`)";
+  --bug NAME                enable a deliberate bug (see `bugs`)";
 
 impl Config {
     /// A configuration with the defaults.
@@ -202,7 +201,7 @@ fn parse_peers(text: &str) -> Result<BTreeMap<NodeId, String>, ConfigError> {
     Ok(peers)
 }
 
-/// A percentage in which a lease still lasts for some time.
+/// Parses a drift percentage, which must be small enough for leases to have a positive duration.
 fn per_mille(text: &str) -> Result<u64, ConfigError> {
     let percent = text.parse::<f64>().ok().filter(|percent| (0.0..=40.0).contains(percent));
     let percent =

@@ -49,8 +49,12 @@ impl From<Refusal> for ApiError {
         match refusal {
             Refusal::NotLeader => ApiError::NotLeader,
             Refusal::Busy => ApiError::Busy,
-            Refusal::ChangePending => ApiError::MemberChange("the last change is not committed yet"),
-            Refusal::ChangeTooBig => ApiError::MemberChange("one voter at a time, and one must be left"),
+            Refusal::ChangePending => {
+                ApiError::MemberChange("the previous membership change is not committed yet")
+            }
+            Refusal::ChangeTooBig => {
+                ApiError::MemberChange("only one voter can change at a time, and at least one must remain")
+            }
             Refusal::NotCaughtUp => ApiError::MemberChange("the learner has not caught up yet"),
         }
     }
@@ -110,8 +114,8 @@ impl ApiError {
             ApiError::TooLarge { limit_bytes } => format!("the limit is {limit_bytes} bytes"),
             ApiError::Busy => "too many requests are waiting; nothing was done".into(),
             ApiError::NoLeader => "this node can reach no leader; nothing was done".into(),
-            ApiError::NotLeader => "the node asked does not lead any more; nothing was done".into(),
-            ApiError::LeaderLost => "the leader lost its office before it could confirm the read".into(),
+            ApiError::NotLeader => "the node is no longer the leader; nothing was done".into(),
+            ApiError::LeaderLost => "leadership was lost before the read could be confirmed".into(),
             ApiError::Superseded => {
                 "another leader's entry took the place of this one; nothing was done".into()
             }
@@ -119,13 +123,14 @@ impl ApiError {
             ApiError::ReadTimeout => "the read could not be confirmed in time".into(),
             ApiError::ForwardBroken => "the connection to the leader broke; it may or may not happen".into(),
             ApiError::Conflict(Refused::WrongType { key }) => {
-                format!("the value of {key:?} is of the wrong type, or a number would leave its range")
+                format!("the value of {key:?} is of the wrong type, or a number would overflow")
             }
-            ApiError::Conflict(Refused::NoLease) => "there is no such lease (any more)".into(),
-            ApiError::Conflict(Refused::NoSession) => "there is no such session (any more)".into(),
+            ApiError::Conflict(Refused::NoLease) => "the lease does not exist or has ended".into(),
+            ApiError::Conflict(Refused::NoSession) => "the session does not exist or has ended".into(),
             ApiError::Conflict(Refused::OldSeq) => "the session has seen a later request".into(),
             ApiError::MemberChange(why) => (*why).into(),
             ApiError::Compacted { complete_after } => {
+                // Clients parse the index out of this message, so its wording is fixed.
                 format!("changes are known after {complete_after} only")
             }
             ApiError::Stopping => "the server is stopping; it may or may not happen".into(),

@@ -42,7 +42,7 @@ pub async fn serve(listener: TcpListener, front: Arc<Front>) {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => drop(tokio::spawn(connection(stream, front.clone()))),
-            // Out of descriptors, most likely: let some go.
+            // Most likely out of file descriptors; wait for some to be closed.
             Err(_) => tokio::time::sleep(Duration::from_millis(50)).await,
         }
     }
@@ -56,7 +56,7 @@ async fn connection(stream: TcpStream, front: Arc<Front>) {
         let front = front.clone();
         async move { Ok::<_, Infallible>(respond(&front, request).await) }
     });
-    // A client that breaks off mid-request is its own affair.
+    // A client that disconnects mid-request is not a server error.
     let _ = hyper::server::conn::http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
 }
 
@@ -84,7 +84,7 @@ async fn handle(front: &Front, request: Request<Incoming>) -> Result<Reply, ApiE
         if e.is::<LengthLimitError>() {
             ApiError::TooLarge { limit_bytes: front.max_body_bytes }
         } else {
-            ApiError::BadRequest(format!("the body broke off: {e}"))
+            ApiError::BadRequest(format!("the request body is incomplete: {e}"))
         }
     })?;
     let query = head.uri.query().unwrap_or("");

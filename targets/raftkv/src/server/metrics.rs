@@ -18,9 +18,9 @@ impl Node {
             ("log_entries", "entries of the log in memory", log.last_index() - log.base_index()),
             ("snapshot_index", "last index that a snapshot covers", self.snapshot_index()),
             ("keys", "keys in the store", store.len() as u64),
-            ("leases", "leases that live", store.leases().len() as u64),
+            ("leases", "active leases", store.leases().len() as u64),
             ("sessions", "client sessions remembered", store.sessions().len() as u64),
-            ("watchers", "watches that wait", self.watchers.len() as u64),
+            ("watchers", "pending watches", self.watchers.len() as u64),
             ("members", "voters", log.membership().voters.len() as u64),
             ("learners", "members without a vote", log.membership().learners.len() as u64),
             (

@@ -257,7 +257,7 @@ fn refusal(config: &Config, hello: &Hello) -> Option<String> {
     }
     // Not only known peers: a new member may speak before the entry that adds it arrives.
     if hello.from == config.id {
-        return Some(format!("there is another node {}", config.id));
+        return Some(format!("duplicate node id {}", config.id));
     }
     None
 }

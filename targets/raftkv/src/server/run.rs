@@ -122,12 +122,12 @@ impl Server {
     pub async fn failed(&mut self) -> StartError {
         match (&mut self.ended).await {
             Ok(End::DiskFailed(why)) => StartError::DiskFailed(why),
-            Ok(End::Stopped) | Err(_) => StartError::DiskFailed("the core ended".into()),
+            Ok(End::Stopped) | Err(_) => StartError::DiskFailed("the Raft core stopped".into()),
         }
     }
 
-    /// Stops: nothing new is taken, a leader hands its office over, what is under way is answered, what was
-    /// handed to the disk is written.
+    /// Shuts down gracefully: refuses new requests, transfers leadership, answers pending requests and completes
+    /// pending writes.
     pub async fn stop(mut self) {
         let _ = self.events.send(Event::Stop);
         let _ = (&mut self.ended).await;

@@ -13,23 +13,23 @@ const MISMATCH: &str = "mismatch";
 /// The names that languages give to the kind which answers what it found.
 const EXCHANGES: [&str; 2] = ["compare-exchange", "compare-and-exchange"];
 
-/// What answers mean.
+/// How the results of compare-and-sets are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reading {
-    /// Whether it took effect. Where some say yes and none says no, no answer is a no.
+    /// A success flag. If some results are true and none is false, a nil result means false.
     Said { nothing_is_no: bool },
-    /// The value that stood there before.
+    /// The previous value.
     Found,
     /// The value that it left, or nothing.
     Left,
 }
 
-/// What became of one.
+/// The effect of one compare-and-set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Became<V> {
     Done,
     Declined,
-    /// Without effect: this stood there.
+    /// No effect; the operation found this value.
     Saw(V),
 }
 
@@ -43,7 +43,7 @@ impl Became<&Value> {
     }
 }
 
-/// How many were no more than a mismatch, and how many count as reads.
+/// Counts of compare-and-sets that became plain mismatches, and that became reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Settled {
     pub declined: u64,
@@ -76,7 +76,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled
     let mut settled = Settled::default();
     for (i, became) in became {
         match became {
-            // As if it had repeated its argument: then nobody has to ask again what the answer means.
+            // Normalize a success to echo its input, so that checkers need not interpret the result.
             Became::Done => history.set_output(i, history.op(i).input.clone()),
             Became::Declined => {
                 settled.declined += 1;
@@ -91,7 +91,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled
     Ok(settled)
 }
 
-/// Those that were answered with anything but their own argument.
+/// The compare-and-sets whose result differs from their input.
 pub(super) fn answered<'a>(history: &'a History, known: &'a Functions) -> impl Iterator<Item = Op<'a>> {
     history.ops().filter(|op| {
         op.outcome == Outcome::Ok
@@ -107,7 +107,7 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     let Some(first) = said.first() else { return Ok(None) };
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
-        let what = "this is neither true nor false, nor a value that it may have found";
+        let what = "this is not true, false or a value that the operation could have found";
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
     };
@@ -127,12 +127,12 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     if !left.contains(&Reading::Left) && shows_other_values(history, known, said.len()) {
         return Ok(says_so.copied());
     }
-    let what = "this may say whether it took effect, or be the value that it found or left. Write true or false as \
-                answers; or, if they are the values found, call the function `compare-exchange`";
+    let what = "this could be a success flag, or the value before or after the operation. Write true or false as \
+         results; or, if they are the values found, call the function `compare-exchange`";
     Err(unclear(&differing, what))
 }
 
-/// What answers may mean by their looks. Those of `said` are not nil.
+/// The interpretations that fit the form of the results. The operations in `said` have non-nil results.
 fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec<Reading>, ImportError> {
     let mut possible = Vec::new();
     let yes = said.iter().any(|op| took_effect(op.output) != Some(false));
@@ -153,13 +153,12 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
         possible.push(Reading::Left);
     }
     match nothing.filter(|_| possible.is_empty() && yes && no) {
-        Some(op) => Err(unclear(&op, "others say whether they took effect. Write true or false")),
+        Some(op) => Err(unclear(&op, "other results say whether they took effect. Write true or false")),
         None => Ok(possible),
     }
 }
 
-/// Whether answers say that something took effect: in words, or by naming the version that it made, of which there are
-/// no two.
+/// Whether the results signal success: as a flag, or as the unique version that the operation created.
 fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
     let mut versions = FxHashSet::default();
     let (mut named, mut zero) = (false, false);
@@ -167,7 +166,7 @@ fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
         let is_version = match op.output {
             Value::Int(_) => !is_value(op.output),
             Value::Str(text) => text.as_str().contains(|c: char| c.is_ascii_digit()) && !is_value(op.output),
-            // More than an answer: only an operation that was done has that much to tell.
+            // A structured result implies that the operation succeeded.
             Value::List(_) | Value::Map(_) => continue,
             Value::Nil | Value::Bool(_) => false,
         };

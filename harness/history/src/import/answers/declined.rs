@@ -1,4 +1,4 @@
-//! Locks, queues and transfers that say no instead of failing.
+//! Lock, queue and transfer operations that return a refusal instead of failing.
 
 use rustc_hash::FxHashSet;
 
@@ -6,11 +6,11 @@ use super::{Functions, took_effect, unclear};
 use crate::import::ImportError;
 use crate::{History, Op, Outcome, Value};
 
-/// What either takes effect or says that it did not. A `write` or an `add` may mean something else by it: whether the
-/// key, or the element, is new.
+/// Functions for which a false result means no effect. For `write` or `add` it may instead tell whether the key or
+/// element is new.
 const ALL_OR_NOTHING: [&str; 5] = ["acquire", "release", "enqueue", "transfer", "insert"];
 
-/// Gives how many had no effect.
+/// Resolves declined operations and returns their number.
 pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, ImportError> {
     let mut declined: Vec<usize> = Vec::new();
     for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
@@ -25,14 +25,14 @@ fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usiz
     if all().all(|op| op.output == op.input) {
         return Ok(Vec::new());
     }
-    // An answer that repeats the question says nothing.
+    // A result that echoes the input carries no information.
     let said = || all().filter(|op| !op.output.is_nil() && op.output != op.input);
     let is_zero = |op: &Op<'_>| matches!(op.output, Value::Int(0));
     let numbers_are_rows = match said().find(is_zero) {
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {
             are_rows(history, known, f).ok_or_else(|| {
-                let what = "this may say that nothing happened, or be a number such as a position or a token. Write \
-                            true or false";
+                let what = "this could mean that the operation had no effect, or be a number such as a position or \
+                     a token. Write true or false";
                 unclear(&zero, what)
             })?
         }
@@ -45,7 +45,7 @@ fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usiz
         let mut silent = all().filter(|op| op.output.is_nil()).peekable();
         match silent.peek() {
             Some(op) if !declined.is_empty() => {
-                return Err(unclear(op, "others say whether they took effect. Write true or false"));
+                return Err(unclear(op, "other results say whether they took effect. Write true or false"));
             }
             // Redis says `OK` or nothing.
             _ => declined.extend(silent.map(|op| op.index as usize)),

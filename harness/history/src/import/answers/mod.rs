@@ -13,7 +13,7 @@ mod tests;
 use super::ImportError;
 use crate::{History, Op, Value, plain_name, usual_name};
 
-/// Gives operations the outcomes that their answers say, and what people should know of it.
+/// Derives the outcomes of operations from their results. Returns warnings.
 pub(super) fn settle(history: &mut History) -> Result<Vec<String>, ImportError> {
     let known = Functions::of(history);
     let found = cas::settle(history, &known)?;
@@ -21,19 +21,20 @@ pub(super) fn settle(history: &mut History) -> Result<Vec<String>, ImportError> 
     let mut warnings = Vec::new();
     if declined > 0 {
         warnings.push(format!(
-            "{declined} operations were answered with `false`, or with what means the same: they count as without effect"
+            "{declined} operations returned `false` or an equivalent: they are treated as having no effect"
         ));
     }
     if found.read > 0 {
         warnings.push(format!(
-            "{} compare-and-sets were answered with another value than they expected: they count as reads of it",
+            "{} compare-and-sets returned a value other than the expected one: they are treated as reads of \
+             that value",
             found.read
         ));
     }
     Ok(warnings)
 }
 
-/// What the functions of a history are called here, by their numbers.
+/// Canonical function names, indexed by function id.
 struct Functions(Vec<String>);
 
 impl Functions {
@@ -71,11 +72,8 @@ fn took_effect(answer: &Value) -> Option<bool> {
     }
 }
 
-/// An answer of which nobody can tell what it means.
+/// The error for an ambiguous result.
 fn unclear(op: &Op<'_>, what: &str) -> ImportError {
     let asked = if op.input.is_nil() { String::new() } else { format!(" {}", op.input) };
-    ImportError::Unclear(format!(
-        "operation {}, `{}{asked}`, was answered {}: {what}",
-        op.index, op.f, op.output
-    ))
+    ImportError::Unclear(format!("operation {}, `{}{asked}`, returned {}: {what}", op.index, op.f, op.output))
 }

@@ -54,9 +54,9 @@ fn clients_say_in_many_words_whether_a_cas_took_effect() {
         assert_eq!(became(&ops), ["done", "mismatch"], "{yes} {no}");
     }
     assert_eq!(became(&[WRITE_3, ("cas", "[3,4]", "null"), ("cas", "[3,5]", "[3,5]")]), ["done", "done"]);
-    assert!(refused(&[WRITE_3, ("cas", "[3,4]", r#""perhaps""#)]).contains("neither true nor false"));
+    assert!(refused(&[WRITE_3, ("cas", "[3,4]", r#""perhaps""#)]).contains("not true, false or a value"));
     let three = [("cas", "[3,4]", "true"), ("cas", "[3,5]", "null"), ("cas", "[3,5]", "false")];
-    assert!(refused(&three).contains("operation 1, `cas [3,5]`, was answered null"));
+    assert!(refused(&three).contains("operation 1, `cas [3,5]`, returned null"));
 }
 
 #[test]
@@ -77,7 +77,7 @@ fn where_0_and_1_are_values_the_history_says_what_they_mean() {
     assert_eq!(became(&[WRITE_0, ("cas", "[0,3]", "1"), ("cas", "[0,1]", "0"), three]), ["done", "mismatch"]);
     let unclear = [WRITE_0, ("write", "1", "null"), ("cas", "[0,1]", "0"), one];
     let error = refused(&unclear);
-    assert!(error.contains("`cas [0,1]`, was answered 0") && error.contains("compare-exchange"), "{error}");
+    assert!(error.contains("`cas [0,1]`, returned 0") && error.contains("compare-exchange"), "{error}");
     // Nobody wrote anything else, so either 0 or 1 was there from the beginning.
     refused(&[("cas", "[0,1]", "0"), one]);
     // The name tells.

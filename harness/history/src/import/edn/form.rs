@@ -11,7 +11,7 @@ use crate::scan::{Cursor, MAX_DEPTH, Stop, text};
 const SPACE: u8 = 1;
 const DELIMITER: u8 = 2;
 
-/// What each byte is between forms. A table, because every byte of a history is asked for.
+/// The lexical class of each byte. A table, because every input byte is looked up.
 static CLASS: [u8; 256] = {
     let mut class = [0; 256];
     let (spaces, brackets) = (b" ,\n\t\r\x0b\x0c", b"()[]{}\";");
@@ -198,7 +198,7 @@ impl<'a, 's> Forms<'a, 's> {
         drop(items);
         let map = Value::map(pairs);
         let repeats = map.as_map().is_some_and(|pairs| pairs.windows(2).any(|w| w[0].0 == w[1].0));
-        if repeats { Stop::bad(at, "a map that has every key once") } else { Ok(map) }
+        if repeats { Stop::bad(at, "a map without duplicate keys") } else { Ok(map) }
     }
 
     fn dispatch(&mut self, like: Option<&Value>) -> Result<Value, Stop> {
@@ -350,7 +350,7 @@ impl<'a, 's> Forms<'a, 's> {
                 }
                 char::from_u32(n).unwrap_or('\u{fffd}')
             }
-            _ => return Stop::bad(at, "an escape that EDN has"),
+            _ => return Stop::bad(at, "a valid EDN escape"),
         })
     }
 

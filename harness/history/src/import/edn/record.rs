@@ -35,7 +35,7 @@ struct Fields<'a> {
     unknown: Vec<&'a str>,
 }
 
-/// What stands under names that other tools use: it counts where the usual one is missing.
+/// Fields under other tools' names, used if the standard field is missing.
 #[derive(Default)]
 struct Others<'a> {
     kind: Option<EventKind>,
@@ -50,14 +50,13 @@ struct Others<'a> {
 /// the others do is `:info`.
 const NEMESIS: &str = "nemesis";
 
-/// Keywords of an operation that nobody here knows. Jepsen's clients add what they like, so they matter only where
-/// a value was looked for in vain.
+/// Unrecognized keywords. Jepsen's clients add their own, so these matter only if an expected value is missing.
 pub(super) struct Unknown {
     pub names: Vec<String>,
     pub matter: bool,
 }
 
-/// Reads the operation under the cursor. `None` for what is no client's: it is noted.
+/// Reads the operation under the cursor. One that is not a client's becomes a note and returns `None`.
 pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<(Found, Unknown)>, Stop> {
     let at = forms.cursor.at;
     if forms.cursor.peek()? == b'#' {
@@ -230,7 +229,7 @@ fn name_or_nil<'a>(forms: &mut Forms<'a, '_>, expected: &'static str) -> Result<
 }
 
 fn time(forms: &mut Forms<'_, '_>) -> Result<Option<u64>, Stop> {
-    const EXPECTED: &str = "whole nanoseconds from 0 as `:time`";
+    const EXPECTED: &str = "a non-negative whole number of nanoseconds as `:time`";
     let at = forms.cursor.at;
     match forms.cursor.peek()? {
         b'n' if forms.token()? == b"nil" => Ok(None),
@@ -243,7 +242,7 @@ fn time(forms: &mut Forms<'_, '_>) -> Result<Option<u64>, Stop> {
 
 /// The value, split if values are known to be tuples, or if this one is tagged as a tuple.
 fn value(forms: &mut Forms<'_, '_>, sink: &Sink, fields: &mut Fields<'_>) -> Result<(), Stop> {
-    // An answer mostly repeats its question, or its beginning.
+    // A completion usually repeats its invocation's value, or a prefix of it.
     let like = match (fields.kind, &fields.process) {
         (Some(EventKind::Invoke) | None, _) | (_, None | Some(Actor::Name(_))) => None,
         (_, Some(Actor::Number(process))) => sink.builder.open_input(*process),

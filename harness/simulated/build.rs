@@ -9,7 +9,7 @@ const ADDRESS: u64 = 0x2000_0000_0000;
 
 fn main() {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    for folder in ["build.rs", "shim", "kernel/src"] {
+    for folder in ["build.rs", "shim", "kernel/src", "../link/src"] {
         println!("cargo::rerun-if-changed={folder}");
     }
     let flat = out.join("shim.bin");
@@ -23,12 +23,20 @@ fn main() {
 
 fn build(out: &Path) -> Vec<u8> {
     let (kernel, shim) = (out.join("libsquall_simulated_kernel.rlib"), out.join("shim.elf"));
-    rustc("kernel/src/lib.rs", &["--crate-name=squall_simulated_kernel", "--crate-type=rlib"], &kernel);
+    let link = out.join("libsquall_link.rlib");
+    rustc("../link/src/lib.rs", &["--crate-name=squall_link", "--crate-type=rlib"], &link);
+    let link = format!("--extern=squall_link={}", link.display());
+    rustc(
+        "kernel/src/lib.rs",
+        &["--crate-name=squall_simulated_kernel", "--crate-type=rlib", &link],
+        &kernel,
+    );
+    let search = format!("-Ldependency={}", out.display());
     let (external, script) =
         (format!("squall_simulated_kernel={}", kernel.display()), absolute("shim/shim.lds"));
     let script = format!("-Clink-arg=-Wl,-T,{}", script.display());
     let mut args = vec!["--crate-name=shim", "--crate-type=bin", "-Clto=fat", "-Crelro-level=off"];
-    args.extend(["--extern", &external, &script]);
+    args.extend(["--extern", &external, &search, &script]);
     args.extend([
         "-Clink-arg=-nostartfiles",
         "-Clink-arg=-nostdlib",

@@ -16,6 +16,7 @@ mod error;
 mod folder;
 mod glob;
 mod limits;
+mod link_model;
 mod links;
 mod node;
 mod program;

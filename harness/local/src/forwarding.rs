@@ -1,6 +1,5 @@
 //! What happens to one packet: read from its sender's wire, judged by its link, delivered to its receiver's
-//! wire at once, later, twice, spoilt, or not at all. What is dropped vanishes without a word, as on a cut
-//! cable: no ICMP tells of it.
+//! wire at once, later, twice, corrupted, or not at all. Packets are dropped silently, without an ICMP message.
 //!
 //! On a clear link a packet passes untouched, super-packets and unfinished checksums included. Where a policy
 //! acts on single packets, super-packets are cut and checksums finished first.
@@ -30,6 +29,8 @@ pub(crate) struct Forwarder {
     wires: Vec<OwnedFd>,
     captures: Vec<Capture>,
     queue: Queue,
+    /// The monotonic clock, which tests replace.
+    clock: fn() -> Nanos,
 }
 
 /// Where a packet goes.
@@ -46,7 +47,7 @@ impl Forwarder {
     /// Over these wires: the nodes' in order, then the clients'; captures in the same order, or none.
     pub fn new(table: Arc<Table>, wire: Wire, wires: Vec<OwnedFd>, captures: Vec<Capture>) -> Self {
         let queue = Queue::new(table.map.links());
-        Forwarder { table, wire, wires, captures, queue }
+        Forwarder { table, wire, wires, captures, queue, clock: sys::monotonic }
     }
 
     /// Gives the wires back, once the captures are written out.
@@ -93,7 +94,7 @@ impl Forwarder {
         if self.queue.due().is_none() {
             return;
         }
-        let now = sys::monotonic();
+        let now = (self.clock)();
         while let Some(mut held) = self.queue.pop(now) {
             // The link may have been cut while the packet was on its way.
             let count = self.offload(&held.frame).packets(&held.frame[HEADROOM..]);
@@ -138,7 +139,7 @@ impl Forwarder {
         if way.inner
             && let bytes @ 1.. = View::of(packet).map_or(0, |view| view.said())
         {
-            let now = sys::monotonic();
+            let now = (self.clock)();
             self.table.sightings.add(way.from, way.to, bytes, now, arrived(now));
         }
     }
@@ -196,10 +197,10 @@ impl Forwarder {
             {
                 link.counters.silenced += count;
                 drop(links);
-                self.capture(way.from, packet, Some("silenced"));
+                self.capture(way.from, packet, Some("dropped: the connection is half-open"));
                 return;
             }
-            let fate = link.memory.judge(&link.policy, sys::monotonic(), packet.len(), resettable);
+            let fate = link.memory.judge(&link.policy, (self.clock)(), packet.len(), resettable);
             match fate {
                 Fate::Cut => link.counters.cut += count,
                 Fate::Reset => link.counters.reset += count,
@@ -218,13 +219,13 @@ impl Forwarder {
             Fate::Cut | Fate::Reset | Fate::Lost | Fate::Overflowed => None,
         });
         if self.captures() {
-            self.capture(way.from, packet, told(&fate).as_deref());
+            self.capture(way.from, packet, capture_comment(&fate).as_deref());
         }
         match fate {
             Fate::Cut | Fate::Lost | Fate::Overflowed => {}
             Fate::Reset => {
                 if let Some(answer) = packet::reset_answer(packet) {
-                    self.write(way.from, &mut framed(&answer), Some("made by the network"));
+                    self.write(way.from, &mut framed(&answer), Some("reset injected by squall"));
                 }
             }
             Fate::Pass(pass) => self.pass(way, pass, policy.corrupt_undetected, frame),
@@ -232,8 +233,12 @@ impl Forwarder {
     }
 
     fn pass(&mut self, way: Way, pass: Pass, undetected: bool, frame: &mut [u8]) {
-        if pass.spoilt.is_some_and(|choice| packet::spoil(&mut frame[HEADROOM..], choice, undetected)) {
+        if pass.flipped_bit.is_some_and(|choice| packet::spoil(&mut frame[HEADROOM..], choice, undetected)) {
             self.table.lock()[way.link].counters.corrupted += 1;
+        }
+        if pass.at.is_none() {
+            // A packet that drew no delay must not overtake those that are already due.
+            self.release();
         }
         for _ in 0..=usize::from(pass.twice) {
             match pass.at {
@@ -275,8 +280,8 @@ impl Forwarder {
     }
 }
 
-/// What becomes of a packet, for people; nothing of one that passes as it is.
-fn told(fate: &Fate) -> Option<String> {
+/// Describes a packet's fate for the capture; `None` if no fault affected it.
+fn capture_comment(fate: &Fate) -> Option<String> {
     let pass = match fate {
         Fate::Cut => return Some("dropped: the link is cut".into()),
         Fate::Reset => return Some("answered by a reset".into()),
@@ -294,8 +299,8 @@ fn told(fate: &Fate) -> Option<String> {
     if pass.twice {
         all.push("delivered twice".into());
     }
-    if pass.spoilt.is_some() {
-        all.push("spoilt".into());
+    if pass.flipped_bit.is_some() {
+        all.push("corrupted".into());
     }
     (!all.is_empty()).then(|| all.join(", "))
 }
@@ -304,3 +309,6 @@ fn told(fate: &Fate) -> Option<String> {
 fn framed(packet: &[u8]) -> Vec<u8> {
     [&[0; HEADROOM][..], packet].concat()
 }
+
+#[cfg(test)]
+mod link_contract;

@@ -39,7 +39,8 @@ impl Link {
         !self.opened.contains(&flow)
     }
 
-    fn set(&mut self, policy: LinkPolicy) {
+    /// Replaces the policy.
+    pub fn set(&mut self, policy: LinkPolicy) {
         if self.policy != policy {
             self.memory.policy_changed();
             // What was opened meanwhile lives on while another policy joins.
@@ -127,7 +128,9 @@ impl Links for LocalLinks {
             let link =
                 link.ok_or_else(|| Error::Invalid(format!("there is no link from {from:?} to {to:?}")))?;
             if let Some(fault) = policy::fault_in(policy) {
-                return Err(Error::Invalid(format!("the policy from {from:?} to {to:?}: {fault}")));
+                return Err(Error::Invalid(format!(
+                    "invalid policy for the link from {from:?} to {to:?}: {fault}"
+                )));
             }
             known.push((link, *policy));
         }

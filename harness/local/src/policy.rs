@@ -1,39 +1,30 @@
-//! What a link does to a packet: a pure decision from policy, time, the link's memory and seeded draws.
+//! Applies the link model to real IP packets.
 //!
-//! Every draw is a function of (seed, link, how many policies it had before, number of the packet under this
-//! policy, purpose), so the same packets are harmed again under the same seed, whatever the draws of other
-//! links and other purposes. Order: cut, reset, loss, rate, delay, corruption, duplication.
-//!
-//! Delays keep the order of packets, as links do; only `reorder` lets some overtake, and those go without
-//! delay, as in netem.
+//! Every random draw is a function of the seed, the link, the number of earlier policies, the packet's number under this
+//! policy and the draw's purpose. So a seed always affects the same packets, whatever other links and faults draw.
 
-use std::time::Duration;
-
-use squall_cluster::{Delay, DelayShape, LinkPolicy, Loss};
+use squall_cluster::LinkPolicy;
+use squall_link::{Draws, Link, Packet, Policy, Purpose};
 
 /// Time as the fabric counts it: nanoseconds of the monotonic clock.
 pub(crate) type Nanos = u64;
 
-/// How much a link of bounded rate keeps waiting: this much time's worth of bytes…
-const QUEUE_TIME: Duration = Duration::from_millis(200);
-/// …but never less than a few packets.
-const QUEUE_LEAST: u64 = 16 * 1500;
-
-/// A link's memory between packets.
+/// A link's state between packets.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Memory {
+    model: Link,
+    draws: PacketDraws,
+}
+
+/// The random numbers of the current packet.
+#[derive(Clone, Copy, Debug)]
+struct PacketDraws {
     /// Cluster's seed and the link's number.
     seed: u64,
     /// Policies applied before this one.
     era: u64,
     /// Packets judged under this policy.
     packets: u64,
-    /// Whether the link is in a burst of losses.
-    losing: bool,
-    /// When the last packet left, those before it included.
-    last: Nanos,
-    /// When the link will have sent everything it has accepted, under a bounded rate.
-    busy_until: Nanos,
 }
 
 /// What becomes of a packet.
@@ -54,134 +45,58 @@ pub(crate) enum Fate {
 /// How a packet is delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Pass {
-    /// When; `None` at once.
+    /// The time of arrival; `None` for immediately.
     pub at: Option<Nanos>,
     /// Whether it overtakes those before it.
     pub overtakes: bool,
     /// Which bit is flipped, as a number to be taken modulo their count.
-    pub spoilt: Option<u64>,
+    pub flipped_bit: Option<u64>,
     /// Whether it arrives twice.
     pub twice: bool,
 }
 
-/// What a draw is for; its place keeps draws of one packet apart.
-#[derive(Clone, Copy)]
-enum For {
-    Loss,
-    Delay,
-    DelayToo,
-    Reorder,
-    Corrupt,
-    Bit,
-    Duplicate,
-}
-
 impl Memory {
-    /// Of the link of this number in a cluster with this seed.
+    /// The initial state of link number `link` in a cluster with this seed.
     pub fn new(seed: u64, link: u64) -> Self {
-        Memory::fresh(mix(seed ^ mix(link.wrapping_add(1))))
+        let seed = mix(seed ^ mix(link.wrapping_add(1)));
+        Memory { model: Link::IDLE, draws: PacketDraws { seed, era: 0, packets: 0 } }
     }
 
-    fn fresh(seed: u64) -> Self {
-        Memory { seed, era: 0, packets: 0, losing: false, last: 0, busy_until: 0 }
-    }
-
-    /// Begins anew under another policy. Packets on their way keep their times, and those sent from now on
-    /// do not wait for them, as when a route changes.
+    /// Resets the state for a new policy. Packets in flight keep their arrival times, and later packets do not wait for
+    /// them, as when a route changes.
     pub fn policy_changed(&mut self) {
-        *self = Memory { era: self.era + 1, ..Memory::fresh(self.seed) };
+        self.model = Link::IDLE;
+        self.draws.era += 1;
+        self.draws.packets = 0;
     }
 
-    /// Judges the next packet: `length` bytes, offered `now`; `resettable` if it is a TCP segment.
+    /// Decides the fate of the next packet. `resettable` says whether it is a TCP segment.
     pub fn judge(&mut self, policy: &LinkPolicy, now: Nanos, length: usize, resettable: bool) -> Fate {
-        if policy.down {
-            return Fate::Cut;
-        }
-        if policy.reset && resettable {
+        // Corrupted packets are always delivered, because the receiver's real kernel verifies the checksum.
+        let policy = Policy { undetected: true, ..policy.into() };
+        if resettable && policy.resets() {
             return Fate::Reset;
         }
-        self.packets += 1;
-        if policy.loss.is_some_and(|loss| self.is_lost(loss)) {
-            return Fate::Lost;
+        let draws = &mut self.draws;
+        draws.packets += 1;
+        match self.model.send(&policy, Packet::new(length as u64), now, draws) {
+            squall_link::Fate::Cut => Fate::Cut,
+            squall_link::Fate::Dropped { .. } => Fate::Lost,
+            squall_link::Fate::Overflowed => Fate::Overflowed,
+            squall_link::Fate::Delivered(delivery) => Fate::Pass(Pass {
+                at: delivery.delayed.then_some(delivery.at),
+                overtakes: delivery.overtakes,
+                flipped_bit: policy.flips_bit(draws).then(|| draws.bits(Purpose::BIT)),
+                twice: delivery.duplicated,
+            }),
         }
-        let Some(sent) = self.send(policy.rate_bytes, now, length) else { return Fate::Overflowed };
-        let delay = policy.delay.map_or(0, |delay| self.delay(delay));
-        let overtakes = delay > 0 && self.chance(policy.reorder, For::Reorder);
-        let mut at = if overtakes { sent } else { sent + delay };
-        if !overtakes {
-            at = at.max(self.last);
-            self.last = at;
-        }
-        Fate::Pass(Pass {
-            at: (at > now).then_some(at),
-            overtakes,
-            spoilt: self.chance(policy.corrupt, For::Corrupt).then(|| self.draw(For::Bit)),
-            twice: self.chance(policy.duplicate, For::Duplicate),
-        })
     }
+}
 
-    /// When the link has sent a packet, or `None` if its queue is full.
-    fn send(&mut self, rate: Option<u64>, now: Nanos, length: usize) -> Option<Nanos> {
-        let Some(rate) = rate else { return Some(now) };
-        let nanos = |bytes: u64| -> Nanos {
-            let nanos = u128::from(bytes) * 1_000_000_000 / u128::from(rate.max(1));
-            Nanos::try_from(nanos).unwrap_or(Nanos::MAX / 4)
-        };
-        let start = self.busy_until.max(now);
-        let room = nanos(QUEUE_LEAST).max(QUEUE_TIME.as_nanos() as Nanos);
-        if start - now > room {
-            return None;
-        }
-        self.busy_until = start.saturating_add(nanos(length as u64));
-        Some(self.busy_until)
-    }
-
-    /// Loss, alone or in bursts (Gilbert 1960, with every packet of a burst lost).
-    fn is_lost(&mut self, loss: Loss) -> bool {
-        if loss.burst <= 1.0 {
-            return self.chance(loss.share, For::Loss);
-        }
-        let draw = self.fraction(For::Loss);
-        self.losing = if self.losing {
-            draw >= 1.0 / loss.burst
-        } else {
-            // Entered so often that the long-run share of lost packets is as asked.
-            draw < loss.share / (loss.burst * (1.0 - loss.share)).max(f64::MIN_POSITIVE)
-        };
-        self.losing
-    }
-
-    fn delay(&self, delay: Delay) -> Nanos {
-        let spread = match delay.shape {
-            DelayShape::Uniform => 2.0 * self.fraction(For::Delay) - 1.0,
-            // Box and Muller; the first draw is kept off zero.
-            DelayShape::Normal => {
-                let radius = (-2.0 * (1.0 - self.fraction(For::Delay)).ln()).sqrt();
-                radius * (std::f64::consts::TAU * self.fraction(For::DelayToo)).cos()
-            }
-            // netem's table: Pareto with shape 3, less its mean of 1.5, times 16/3, cut off at 4.
-            DelayShape::Pareto => {
-                let pareto = (1.0 - self.fraction(For::Delay)).powf(-1.0 / 3.0);
-                ((pareto - 1.5) * 16.0 / 3.0).min(4.0)
-            }
-        };
-        let nanos = delay.mean.as_nanos() as f64 + spread * delay.jitter.as_nanos() as f64;
-        // Casts saturate: never before now.
-        nanos as Nanos
-    }
-
-    fn chance(&self, share: f64, purpose: For) -> bool {
-        share > 0.0 && self.fraction(purpose) < share
-    }
-
-    /// Evenly spread over 0 (included) to 1 (excluded).
-    fn fraction(&self, purpose: For) -> f64 {
-        (self.draw(purpose) >> 11) as f64 / (1_u64 << 53) as f64
-    }
-
-    fn draw(&self, purpose: For) -> u64 {
-        let place = mix(self.era).wrapping_add(self.packets.wrapping_mul(8)).wrapping_add(purpose as u64);
-        mix(self.seed ^ mix(place))
+impl Draws for PacketDraws {
+    fn bits(&mut self, purpose: Purpose) -> u64 {
+        let index = mix(self.era).wrapping_add(self.packets.wrapping_mul(8)).wrapping_add(purpose.number());
+        mix(self.seed ^ mix(index))
     }
 }
 
@@ -215,7 +130,7 @@ pub(crate) fn needs_segments(policy: &LinkPolicy) -> bool {
 /// What is wrong with a policy, if anything is.
 pub(crate) fn fault_in(policy: &LinkPolicy) -> Option<String> {
     let share = |name: &str, share: f64| {
-        (!(0.0..=1.0).contains(&share)).then(|| format!("{name} is a share from 0 to 1, not {share}"))
+        (!(0.0..=1.0).contains(&share)).then(|| format!("{name} must be between 0 and 1, not {share}"))
     };
     let loss = policy.loss.unwrap_or_default();
     share("duplicate", policy.duplicate)
@@ -223,15 +138,23 @@ pub(crate) fn fault_in(policy: &LinkPolicy) -> Option<String> {
         .or_else(|| share("corrupt", policy.corrupt))
         .or_else(|| share("loss", loss.share))
         .or_else(|| {
-            (!loss.burst.is_finite()).then(|| format!("a burst of {} packets makes no sense", loss.burst))
+            (!loss.burst.is_finite())
+                .then(|| format!("burst must be a finite number of packets, not {}", loss.burst))
         })
         .or_else(|| {
-            (policy.rate_bytes == Some(0)).then(|| "a rate of 0 bytes a second is a cut link".to_owned())
+            (policy.rate_bytes == Some(0)).then(|| {
+                "rate must be at least 1 byte per second, not 0; use a partition to drop all packets"
+                    .to_owned()
+            })
         })
 }
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
+    use squall_cluster::{Delay, DelayShape, Loss};
+
     use super::*;
 
     const N: usize = 100_000;
@@ -362,7 +285,11 @@ mod tests {
     fn corruption_and_duplication_have_the_share_asked_for() {
         let policy = LinkPolicy { corrupt: 0.03, duplicate: 0.07, ..LinkPolicy::default() };
         let passes = passes(&policy);
-        near(passes.iter().filter(|(_, pass)| pass.spoilt.is_some()).count() as f64 / N as f64, 0.03, 0.1);
+        near(
+            passes.iter().filter(|(_, pass)| pass.flipped_bit.is_some()).count() as f64 / N as f64,
+            0.03,
+            0.1,
+        );
         near(passes.iter().filter(|(_, pass)| pass.twice).count() as f64 / N as f64, 0.07, 0.1);
     }
 

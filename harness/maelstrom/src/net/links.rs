@@ -1,13 +1,14 @@
-//! What becomes of a message on its way: each directed link has a policy, counters, and a source of chance of its own,
+//! Applies the link model to messages. Each directed link has its own policy, counters and random sequence,
 //! so that what happens to the n-th message of a link depends on the seed alone.
 
 use std::time::{Duration, Instant};
 
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
-use squall_cluster::{Delay, DelayShape, Endpoint, LinkCounters, LinkPolicy, Loss, Random};
+use squall_cluster::{Endpoint, LinkCounters, LinkPolicy, Random};
+use squall_link::{Draws, Packet, Policy, Purpose};
 
-/// Every spread of delays by its name, the usual one first.
+/// The names of the latency distributions, the default first.
 pub const SPREADS: [&str; 3] = ["constant", "uniform", "exponential"];
 
 /// How the delays that every message between servers has are spread around their mean.
@@ -53,9 +54,7 @@ struct Link {
     policy: LinkPolicy,
     counters: LinkCounters,
     random: Random,
-    losing: bool,
-    // When the link has sent what it was given, where it has a rate.
-    free: Option<Instant>,
+    model: squall_link::Link,
 }
 
 /// What a link does to a message.
@@ -69,7 +68,7 @@ pub enum Fate {
     Twice(Duration, Duration),
 }
 
-/// All links, as far as anybody used them.
+/// All links. Each is created when it is first used.
 #[derive(Debug)]
 pub struct LinkTable {
     /// The delay of messages between servers.
@@ -77,6 +76,8 @@ pub struct LinkTable {
     seed: u64,
     links: FxHashMap<(Endpoint, Endpoint), Link>,
     services: Random,
+    /// Time 0 of the link model: when the first message was sent.
+    epoch: Option<Instant>,
 }
 
 impl LinkTable {
@@ -87,6 +88,7 @@ impl LinkTable {
             seed,
             links: FxHashMap::default(),
             services: Random::new(seed ^ 0x5e41_1ce5),
+            epoch: None,
         }
     }
 
@@ -103,23 +105,19 @@ impl LinkTable {
                 policy: LinkPolicy::default(),
                 counters: LinkCounters::default(),
                 random,
-                losing: false,
-                free: None,
+                model: squall_link::Link::IDLE,
             }
         })
     }
 
-    /// Decides what becomes of a message. Services have no links that could be harmed, only distance.
+    /// Decides what becomes of a message. Messages of services have latency, but faults do not affect them.
     pub fn send(&mut self, ends: Option<(Endpoint, Endpoint)>, bytes: usize, now: Instant) -> Fate {
         let latency = self.latency;
         let Some((from, to)) = ends else { return Fate::Once(latency.draw(&mut self.services)) };
         let between_nodes = matches!((from, to), (Endpoint::Node(_), Endpoint::Node(_)));
-        let link = self.link(from, to);
-        let base = if between_nodes { latency.draw(&mut link.random) } else { Duration::ZERO };
-        if link.policy.is_clear() {
-            return Fate::Once(base);
-        }
-        link.harm(base, bytes, now)
+        let latency = if between_nodes { latency } else { Latency::default() };
+        let now = now.saturating_duration_since(*self.epoch.get_or_insert(now));
+        self.link(from, to).send(latency, bytes, now.as_nanos() as u64)
     }
 
     /// Whether a message that arrives now is let through, and counts it.
@@ -138,7 +136,7 @@ impl LinkTable {
     /// Replaces policies. A link that is cut is tried once, for its ends may have nothing to say to each other.
     pub fn apply(&mut self, changes: &[(Endpoint, Endpoint, LinkPolicy)]) {
         for (from, to, policy) in changes {
-            self.link(*from, *to).policy = *policy;
+            self.link(*from, *to).set(*policy);
             if policy.down {
                 self.arrive(Some((*from, *to)), 0);
             }
@@ -148,7 +146,7 @@ impl LinkTable {
     /// Clears every link.
     pub fn heal(&mut self) {
         for link in self.links.values_mut() {
-            link.policy = LinkPolicy::default();
+            link.set(LinkPolicy::default());
         }
     }
 
@@ -164,78 +162,57 @@ impl LinkTable {
 }
 
 impl Link {
-    fn harm(&mut self, base: Duration, bytes: usize, now: Instant) -> Fate {
-        let policy = self.policy;
-        if policy.down {
-            self.counters.cut += 1;
-            return Fate::Lost;
+    fn set(&mut self, policy: LinkPolicy) {
+        if self.policy != policy {
+            self.policy = policy;
+            self.model = squall_link::Link::IDLE;
         }
-        if policy.loss.is_some_and(|loss| self.loses(loss)) {
-            self.counters.lost += 1;
-            return Fate::Lost;
-        }
-        // A message whose bits are not what they were is recognised and thrown away, as by any checksum.
-        if self.random.hits(policy.corrupt) {
-            self.counters.corrupted += 1;
-            return Fate::Lost;
-        }
-        let mut wait = base;
-        if let Some(rate) = policy.rate_bytes.filter(|rate| *rate > 0) {
-            let begins = self.free.map_or(now, |free| free.max(now));
-            let sent = begins + Duration::from_secs_f64(bytes as f64 / rate as f64);
-            self.free = Some(sent);
-            wait += sent - now;
-        }
-        let wait_for = |link: &mut Link| match policy.delay {
-            Some(_) if link.random.hits(policy.reorder) => {
-                link.counters.reordered += 1;
-                wait
-            }
-            Some(delay) => {
-                link.counters.delayed += 1;
-                wait + drawn(delay, &mut link.random)
-            }
-            None => wait,
-        };
-        let first = wait_for(self);
-        if self.random.hits(policy.duplicate) {
-            self.counters.duplicated += 1;
-            return Fate::Twice(first, wait_for(self));
-        }
-        Fate::Once(first)
     }
 
-    /// Gilbert's model: losses come in runs of a mean length, and make up a share of all.
-    fn loses(&mut self, loss: Loss) -> bool {
-        if loss.burst <= 1.0 || loss.share >= 1.0 {
-            return self.random.hits(loss.share);
+    fn send(&mut self, latency: Latency, bytes: usize, now: u64) -> Fate {
+        // The protocol promises well-formed JSON to nodes, so a corrupted message is always dropped.
+        let policy = Policy { undetected: false, ..Policy::from(&self.policy) };
+        let mut draws = LinkDraws { random: &mut self.random, latency };
+        let counters = &mut self.counters;
+        match self.model.send(&policy, Packet::new(bytes as u64), now, &mut draws) {
+            squall_link::Fate::Cut => counters.cut += 1,
+            squall_link::Fate::Dropped { lost, corrupted } => {
+                counters.lost += lost;
+                counters.corrupted += corrupted;
+            }
+            squall_link::Fate::Overflowed => counters.overflowed += 1,
+            squall_link::Fate::Delivered(delivery) => {
+                counters.delayed += u64::from(delivery.delayed);
+                counters.reordered += u64::from(delivery.overtakes);
+                counters.duplicated += u64::from(delivery.duplicated);
+                let wait = Duration::from_nanos(delivery.at - now);
+                return if delivery.duplicated { Fate::Twice(wait, wait) } else { Fate::Once(wait) };
+            }
         }
-        let change =
-            if self.losing { 1.0 / loss.burst } else { loss.share / (loss.burst * (1.0 - loss.share)) };
-        self.losing ^= self.random.hits(change);
-        self.losing
+        Fate::Lost
     }
 }
 
-fn drawn(delay: Delay, random: &mut Random) -> Duration {
-    let (mean, jitter) = (delay.mean.as_secs_f64(), delay.jitter.as_secs_f64());
-    let seconds = match delay.shape {
-        DelayShape::Uniform => mean + jitter * (2.0 * share(random) - 1.0),
-        DelayShape::Normal => {
-            let (a, b) = (1.0 - share(random), share(random));
-            mean + jitter * (-2.0 * a.ln()).sqrt() * (std::f64::consts::TAU * b).cos()
-        }
-        // Of shape 3, moved so that its mean is 0 and stretched to a deviation of 1.
-        DelayShape::Pareto => {
-            let pareto = (1.0 - share(random)).powf(-1.0 / 3.0);
-            mean + jitter * (pareto - 1.5) / 0.75_f64.sqrt()
-        }
-    };
-    Duration::from_secs_f64(seconds.max(0.0))
+/// Supplies the link model from one link's random sequence.
+struct LinkDraws<'a> {
+    random: &'a mut Random,
+    latency: Latency,
+}
+
+impl Draws for LinkDraws<'_> {
+    fn bits(&mut self, _: Purpose) -> u64 {
+        self.random.next()
+    }
+
+    fn latency(&mut self) -> u64 {
+        self.latency.draw(self.random).as_nanos() as u64
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use squall_cluster::{Delay, DelayShape, Loss};
+
     use super::*;
 
     const ENDS: Option<(Endpoint, Endpoint)> = Some((Endpoint::Node(0), Endpoint::Node(1)));

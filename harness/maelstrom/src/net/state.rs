@@ -19,9 +19,9 @@ use super::services::{SERVICES, Service, Services};
 use super::tally::Tally;
 use super::whole;
 
-/// One node is told off so often, then it should be clear.
+/// The maximum number of protocol errors that are logged per node.
 const COMPLAINTS_MAX: u32 = 10;
-/// The slot of the network itself, whose links nobody harms.
+/// The client slot that sends `init`. Faults never affect its links.
 const GREETER: usize = u32::MAX as usize;
 const LINE_CHARS_MAX: usize = 2000;
 
@@ -80,7 +80,7 @@ impl Ord for Flight {
     }
 }
 
-/// What is printed of messages, for people who look for a mistake.
+/// Which messages are printed for debugging.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     /// Each message as it is sent.
@@ -292,7 +292,7 @@ impl State {
         }
     }
 
-    /// Who has a name; nobody any more, or an error if nobody ever had it.
+    /// Looks up a name. Returns `None` for a closed client, and an error for a name that never existed.
     fn find(&self, name: &str) -> Result<Option<Party>, ()> {
         if let Some(party) = self.names.get(name) {
             return Ok(Some(*party));
@@ -331,9 +331,12 @@ impl State {
     }
 
     fn send(&mut self, from: Party, to: Party, kind: &str, line: &[u8]) {
+        self.send_at(from, to, kind, line, Instant::now());
+    }
+
+    fn send_at(&mut self, from: Party, to: Party, kind: &str, line: &[u8], now: Instant) {
         self.tally.sent(kind, is_client(from) || is_client(to));
         self.trace(line, &[]);
-        let now = Instant::now();
         let fate = self.links.send(ends(from, to), line.len(), now);
         let waits = match fate {
             Fate::Lost => {
@@ -344,7 +347,8 @@ impl State {
             Fate::Twice(first, second) => [Some(first), Some(second)],
         };
         for wait in waits.into_iter().flatten() {
-            if wait.is_zero() {
+            // A message without delay must not overtake those that are already due.
+            if wait.is_zero() && self.next_arrival().is_none_or(|due| due > now) {
                 self.arrive(from, to, kind, line, now);
                 continue;
             }
@@ -452,3 +456,6 @@ fn ends(from: Party, to: Party) -> Option<(Endpoint, Endpoint)> {
     };
     Some((end(from)?, end(to)?))
 }
+
+#[cfg(test)]
+mod link_contract;

@@ -217,7 +217,7 @@ impl Kernel {
                 if twice {
                     fits = self.arrive(hearer, head, buffers, program);
                 }
-                if fits && len > 0 && self.links.spoils(link, &mut self.random) {
+                if fits && len > 0 && self.links.flips_bit(link, &mut self.random) {
                     let place = self.files[hearer].end.sent - 1 - self.random.below(len as u64);
                     self.buffers[hearer][place as usize % BUFFER] ^= 1 << self.random.below(8);
                 }
@@ -379,8 +379,8 @@ impl Kernel {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Policy;
     use crate::numbers as nr;
-    use crate::policy::Policy;
     use crate::testing::{World, simulate};
     use std::string::String;
     use std::vec::Vec;

@@ -1,16 +1,12 @@
-//! What directed links do to what is sent over them.
+//! The simulation's directed links: applies the link model and counts its decisions.
+
+use squall_link::{Draws, Fate, Packet, Policy, Purpose};
 
 use crate::Random;
 use crate::address::ENDPOINTS;
-use crate::policy::Policy;
 
 /// What a host-to-host hop takes at least, and by how much it varies.
 const LATENCY: u64 = 100_000;
-/// Bytes of a packet.
-const PACKET: u64 = 1448;
-/// How much a link of bounded rate keeps waiting: 200 ms of it, but never less than a few packets.
-const QUEUE_TIME: u64 = 200_000_000;
-const QUEUE_LEAST: u64 = 16 * PACKET;
 
 /// What a link has done, in packets.
 #[repr(C)]
@@ -30,16 +26,16 @@ pub struct Counters {
     pub duplicated: u64,
     /// Sent without the delay of the others. TCP keeps them back until those are there.
     pub reordered: u64,
-    /// Spoilt: lost if that is detected.
+    /// Corrupted, and dropped if the checksum detects it.
     pub corrupted: u64,
     /// Answered by a reset.
     pub reset: u64,
-    /// Of connections that die without a word.
+    /// Dropped because their connection is half-open.
     pub silenced: u64,
 }
 
 impl Counters {
-    /// As programs get them.
+    /// Encodes the counters as the result of a system call.
     pub fn numbers(&self) -> [u64; 11] {
         let Counters { delivered: [delivered, bytes], cut, lost, delayed, overflowed, .. } = *self;
         let Counters { duplicated, reordered, corrupted, reset, silenced, .. } = *self;
@@ -50,21 +46,18 @@ impl Counters {
 /// One directed link. All zero lets everything pass.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
-struct Way {
+struct LinkState {
     policy: Policy,
     counters: Counters,
     /// Since when it has this policy.
     since: u64,
-    /// Whether it is in a burst of losses.
-    losing: bool,
-    /// When it will have sent all that it has accepted, under a bounded rate.
-    busy: u64,
+    model: squall_link::Link,
 }
 
-/// All links. Between endpoints without an index nothing is ever in the way.
+/// All links. Traffic between endpoints without an index is never affected.
 #[repr(C)]
 #[derive(Debug)]
-pub struct Links([[Way; ENDPOINTS]; ENDPOINTS]);
+pub struct Links([[LinkState; ENDPOINTS]; ENDPOINTS]);
 
 /// A directed link, if its ends have policies.
 pub(crate) type Link = Option<(usize, usize)>;
@@ -91,15 +84,15 @@ impl Links {
             silenced: 0,
         };
         Links(
-            [[Way { policy: Policy::CLEAR, counters, since: 0, losing: false, busy: 0 }; ENDPOINTS];
-                ENDPOINTS],
+            [[LinkState { policy: Policy::CLEAR, counters, since: 0, model: squall_link::Link::IDLE };
+                ENDPOINTS]; ENDPOINTS],
         )
     };
 
     /// Sets a policy.
     pub fn set(&mut self, from: usize, to: usize, policy: Policy, now: u64) {
-        let way = &mut self.0[from][to];
-        *way = Way { policy, counters: way.counters, since: now, losing: false, busy: 0 };
+        let state = &mut self.0[from][to];
+        *state = LinkState { policy, counters: state.counters, since: now, model: squall_link::Link::IDLE };
     }
 
     /// What a link has done.
@@ -110,27 +103,27 @@ impl Links {
     /// Whether what is sent is answered by a reset.
     pub(crate) fn resets(&mut self, link: Link) -> bool {
         let Some((from, to)) = link else { return false };
-        let way = &mut self.0[from][to];
-        let resets = way.policy.reset && !way.policy.down;
-        way.counters.reset += u64::from(resets);
+        let state = &mut self.0[from][to];
+        let resets = state.policy.resets();
+        state.counters.reset += u64::from(resets);
         resets
     }
 
-    /// Whether a bit of what is sent is flipped and nobody notices.
-    pub(crate) fn spoils(&mut self, link: Link, random: &mut Random) -> bool {
+    /// Decides whether a delivered packet has a flipped bit.
+    pub(crate) fn flips_bit(&mut self, link: Link, random: &mut Random) -> bool {
         let Some((from, to)) = link else { return false };
-        let way = &mut self.0[from][to];
-        let spoils = way.policy.undetected && random.happens(way.policy.corrupt);
-        way.counters.corrupted += u64::from(spoils);
-        spoils
+        let state = &mut self.0[from][to];
+        let flips_bit = state.policy.flips_bit(&mut LinkDraws(random));
+        state.counters.corrupted += u64::from(flips_bit);
+        flips_bit
     }
 
-    /// Sends a segment of a connection: how long it takes, or `None` if it does not arrive. Of two, TCP drops the second.
+    /// Sends a TCP segment. Returns how long it takes, or `None` if it is dropped. TCP ignores duplicates.
     pub(crate) fn carry(&mut self, link: Link, bytes: u64, at: Times, random: &mut Random) -> Option<u64> {
-        self.pass(link, bytes, at, random).map(|(takes, _)| takes)
+        self.send(link, Packet::of_stream(bytes), at, random).map(|(takes, _)| takes)
     }
 
-    /// Sends something: how long it takes and whether it arrives twice, or `None` if it does not arrive.
+    /// Sends a datagram. Returns how long it takes and whether it arrives twice, or `None` if it is dropped.
     pub(crate) fn pass(
         &mut self,
         link: Link,
@@ -138,79 +131,64 @@ impl Links {
         at: Times,
         random: &mut Random,
     ) -> Option<(u64, bool)> {
+        self.send(link, Packet::fragmented(bytes), at, random)
+    }
+
+    fn send(&mut self, link: Link, packet: Packet, at: Times, random: &mut Random) -> Option<(u64, bool)> {
         let Some((from, to)) = link else { return Some((LATENCY / 10, false)) };
-        let way = &mut self.0[from][to];
-        if way.policy.down {
-            way.counters.cut += 1;
+        let LinkState { policy, counters, since, model } = &mut self.0[from][to];
+        if policy.half_open && !policy.down && at.made < *since {
+            counters.silenced += 1;
             return None;
         }
-        if way.policy.half_open && at.made < way.since {
-            way.counters.silenced += 1;
-            return None;
+        match model.send(policy, packet, at.now, &mut LinkDraws(random)) {
+            Fate::Cut => counters.cut += 1,
+            Fate::Dropped { lost, corrupted } => {
+                counters.lost += lost;
+                counters.corrupted += corrupted;
+            }
+            Fate::Overflowed => counters.overflowed += 1,
+            Fate::Delivered(delivery) => {
+                counters.reordered += u64::from(delivery.overtakes);
+                counters.delayed += u64::from(delivery.delayed);
+                counters.duplicated += u64::from(delivery.duplicated);
+                counters.delivered[0] += 1;
+                counters.delivered[1] += packet.bytes();
+                return Some((delivery.at - at.now, delivery.duplicated));
+            }
         }
-        if way.loses(bytes.div_ceil(PACKET).max(1), random) {
-            return None;
-        }
-        let Some(waits) = way.queue(bytes, at.now) else {
-            way.counters.overflowed += 1;
-            return None;
-        };
-        let (policy, counters) = (way.policy, &mut way.counters);
-        let delay = policy.delay(random);
-        let overtakes = delay > 0 && random.happens(policy.reorder);
-        let takes = waits + if overtakes { 0 } else { delay };
-        counters.reordered += u64::from(overtakes);
-        counters.delayed += u64::from(takes > 0);
-        let twice = random.happens(policy.duplicate);
-        counters.duplicated += u64::from(twice);
-        counters.delivered[0] += 1;
-        counters.delivered[1] += bytes;
-        Some((LATENCY + random.below(LATENCY) + takes, twice))
+        None
     }
 }
 
-impl Way {
-    /// Whether any of so many packets is lost, or spoilt and dropped for that. The others wait for it.
-    fn loses(&mut self, packets: u64, random: &mut Random) -> bool {
-        let Policy { loss: [begins, goes_on], corrupt, undetected, .. } = self.policy;
-        let mut any = false;
-        for _ in 0..packets {
-            self.losing = random.happens(if self.losing { goes_on } else { begins });
-            let spoilt = !self.losing && !undetected && random.happens(corrupt);
-            self.counters.lost += u64::from(self.losing);
-            self.counters.corrupted += u64::from(spoilt);
-            any |= self.losing || spoilt;
-        }
-        any
+/// Supplies the link model from the simulation's single random sequence.
+struct LinkDraws<'a>(&'a mut Random);
+
+impl Draws for LinkDraws<'_> {
+    fn bits(&mut self, _: Purpose) -> u64 {
+        self.0.draw()
     }
 
-    /// How long it takes to send so many bytes, after those before them. `None` if the queue is full.
-    fn queue(&mut self, bytes: u64, now: u64) -> Option<u64> {
-        let rate = self.policy.rate;
-        if rate == 0 {
-            return Some(0);
-        }
-        let takes = |bytes: u64| bytes.saturating_mul(1_000_000_000) / rate;
-        let begins = self.busy.max(now);
-        if begins - now > takes(QUEUE_LEAST).max(QUEUE_TIME) {
-            return None;
-        }
-        self.busy = begins + takes(bytes);
-        Some(self.busy - now)
+    fn happens(&mut self, per_million: u32, _: Purpose) -> bool {
+        self.0.happens(per_million)
+    }
+
+    fn latency(&mut self) -> u64 {
+        LATENCY + self.0.below(LATENCY)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::policy::Shape;
+    use crate::Shape;
     use std::boxed::Box;
     use std::vec::Vec;
 
     const LINK: Link = Some((0, 1));
     const N: u64 = 20_000;
 
-    /// Links are larger than the stack of a test, and pass through a stack on their way into the box.
+    /// Links are larger than the stack of a test, and pass through a stack on their state into the box.
     fn clear() -> Box<Links> {
         let roomy = std::thread::Builder::new().stack_size(64 << 20);
         roomy.spawn(|| Box::new(Links::CLEAR)).unwrap().join().unwrap()
@@ -285,10 +263,10 @@ mod tests {
         let (mut links, mut random) = (clear(), Random::new(1));
         links.set(0, 1, Policy { half_open: true, ..Policy::CLEAR }, 9);
         assert_eq!(links.carry(LINK, 1, Times { now: 9, made: 8 }, &mut random), None);
-        assert!(!links.resets(LINK) && !links.spoils(LINK, &mut random));
+        assert!(!links.resets(LINK) && !links.flips_bit(LINK, &mut random));
         let harm = Policy { reset: true, corrupt: 1_000_000, undetected: true, ..Policy::CLEAR };
         links.set(0, 1, harm, 9);
-        assert!(links.resets(LINK) && links.spoils(LINK, &mut random));
+        assert!(links.resets(LINK) && links.flips_bit(LINK, &mut random));
         let counters = links.counters(0, 1);
         assert_eq!((counters.reset, counters.corrupted, counters.silenced), (1, 1, 1));
     }

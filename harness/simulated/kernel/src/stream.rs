@@ -204,7 +204,7 @@ impl Kernel {
         }
         match self.carry(link, bytes, to) {
             Some(takes) => {
-                if bytes > 0 && self.links.spoils(link, &mut self.random) {
+                if bytes > 0 && self.links.flips_bit(link, &mut self.random) {
                     let place = self.files[to].end.sent - 1 - self.random.below(bytes);
                     self.buffers[to][place as usize % BUFFER] ^= 1 << self.random.below(8);
                 }

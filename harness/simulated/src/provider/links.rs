@@ -2,11 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
 use async_trait::async_trait;
-use squall_cluster::{Delay, DelayShape, Endpoint, Error, LinkCounters, LinkPolicy, Links};
-use squall_simulated_kernel::{Policy, Shape, address};
+use squall_cluster::{Endpoint, Error, LinkCounters, LinkPolicy, Links};
+use squall_simulated_kernel::{Policy, address};
 
 use crate::within;
 
@@ -22,39 +21,6 @@ fn place(end: Endpoint) -> usize {
     }
 }
 
-/// The simulated kernel's form of a policy.
-fn simulated(policy: &LinkPolicy) -> Policy {
-    let million = |share: f64| (share * 1e6).round() as u32;
-    let delay = policy.delay.unwrap_or(Delay {
-        mean: Duration::ZERO,
-        jitter: Duration::ZERO,
-        shape: DelayShape::Uniform,
-    });
-    let loss = policy.loss.unwrap_or_default();
-    Policy {
-        down: policy.down,
-        reset: policy.reset,
-        half_open: policy.half_open,
-        undetected: policy.corrupt_undetected,
-        shape: match delay.shape {
-            DelayShape::Uniform => Shape::Uniform,
-            DelayShape::Normal => Shape::Normal,
-            DelayShape::Pareto => Shape::Pareto,
-        },
-        delay: [delay.mean, delay.jitter].map(|time| time.as_nanos() as u64),
-        loss: match loss.burst > 1.0 {
-            // Entered so often that the long-run share of lost packets is as asked.
-            true => [loss.share / (loss.burst * (1.0 - loss.share)), 1.0 - 1.0 / loss.burst],
-            false => [loss.share; 2],
-        }
-        .map(million),
-        duplicate: million(policy.duplicate),
-        reorder: million(policy.reorder),
-        corrupt: million(policy.corrupt),
-        rate: policy.rate_bytes.unwrap_or(0),
-    }
-}
-
 impl SimulatedLinks {
     fn policies(&self) -> MutexGuard<'_, BTreeMap<(Endpoint, Endpoint), LinkPolicy>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -66,7 +32,7 @@ impl Links for SimulatedLinks {
     async fn apply(&self, changes: &[(Endpoint, Endpoint, LinkPolicy)]) -> Result<(), Error> {
         let mut policies = self.policies();
         for (from, to, policy) in changes {
-            within::set_link(place(*from), place(*to), &simulated(policy))
+            within::set_link(place(*from), place(*to), &Policy::from(policy))
                 .map_err(|e| Error::io("changing a simulated link", e))?;
             policies.insert((*from, *to), *policy);
         }
@@ -108,14 +74,17 @@ impl Links for SimulatedLinks {
 
 #[cfg(test)]
 mod tests {
-    use squall_cluster::Loss;
+    use std::time::Duration;
+
+    use squall_cluster::{Delay, DelayShape, Loss};
+    use squall_simulated_kernel::Shape;
 
     use super::*;
 
     #[test]
     fn policies_are_those_of_the_simulated_kernel() {
-        assert_eq!(simulated(&LinkPolicy::default()), Policy::CLEAR);
-        assert_eq!(simulated(&LinkPolicy::cut()), Policy { down: true, ..Policy::CLEAR });
+        assert_eq!(Policy::from(&LinkPolicy::default()), Policy::CLEAR);
+        assert_eq!(Policy::from(&LinkPolicy::cut()), Policy { down: true, ..Policy::CLEAR });
         let policy = LinkPolicy {
             delay: Some(Delay {
                 mean: Duration::from_millis(5),
@@ -134,6 +103,6 @@ mod tests {
             duplicate: 250_000,
             ..Policy::CLEAR
         };
-        assert_eq!(simulated(&policy), wanted);
+        assert_eq!(Policy::from(&policy), wanted);
     }
 }

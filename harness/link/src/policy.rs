@@ -1,6 +1,6 @@
-//! What a link is asked to do to what is sent over it.
+//! The faults that are active on a link.
 
-use crate::Random;
+use crate::{Draws, Purpose};
 
 /// How random delays are spread around their mean.
 #[repr(u8)]
@@ -10,27 +10,27 @@ pub enum Shape {
     Uniform,
     /// Normally, with the spread as standard deviation.
     Normal,
-    /// Mostly short, with a long tail, as netem has it.
+    /// Mostly short, with a long tail, as in netem.
     Pareto,
 }
 
-/// A link's policy. All zero lets everything pass. Shares are numbers in a million.
+/// A link's policy. All zero lets everything pass. Probabilities are in parts per million.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Policy {
     /// Nothing passes.
     pub down: bool,
-    /// What is sent is answered by a reset.
+    /// TCP segments are answered with a reset.
     pub reset: bool,
-    /// Connections that were there before the policy die without a word.
+    /// Segments of connections that are older than the policy are silently dropped.
     pub half_open: bool,
-    /// Nobody notices flipped bits.
+    /// Corrupted packets are delivered instead of dropped.
     pub undetected: bool,
-    /// What delays look like.
+    /// The distribution of delays.
     pub shape: Shape,
     /// A mean delay in nanoseconds, and its spread.
     pub delay: [u64; 2],
-    /// Packets that are lost after one that was not, and after one that was.
+    /// The probability of a loss after a delivered packet, and after a lost one.
     pub loss: [u32; 2],
     /// Packets that arrive twice.
     pub duplicate: u32,
@@ -38,7 +38,7 @@ pub struct Policy {
     pub reorder: u32,
     /// Packets in which a bit is flipped.
     pub corrupt: u32,
-    /// Bytes a second; 0 for any number.
+    /// Bytes per second; 0 for no limit.
     pub rate: u64,
 }
 
@@ -57,10 +57,10 @@ impl Policy {
         corrupt: 0,
         rate: 0,
     };
-    /// How many numbers it is handed over as.
+    /// The length of the encoded policy.
     pub const LEN: usize = 9;
 
-    /// As programs hand it over.
+    /// Encodes the policy for a system call to the simulated kernel.
     pub fn numbers(&self) -> [u64; Policy::LEN] {
         let flags = [self.down, self.reset, self.half_open, self.undetected];
         let flags = flags.iter().rev().fold(self.shape as u64, |all, flag| all << 1 | u64::from(*flag));
@@ -69,8 +69,8 @@ impl Policy {
         [flags, self.delay[0], self.delay[1], loss, again, duplicate, reorder, corrupt, self.rate]
     }
 
-    /// As the simulated kernel gets it.
-    pub(crate) fn from_numbers(numbers: [u64; Policy::LEN]) -> Policy {
+    /// Decodes the result of [`Policy::numbers`].
+    pub fn from_numbers(numbers: [u64; Policy::LEN]) -> Policy {
         let [flags, mean, spread, loss, again, duplicate, reorder, corrupt, rate] = numbers;
         let flag = |bit: u64| flags >> bit & 1 == 1;
         Policy {
@@ -92,28 +92,15 @@ impl Policy {
         }
     }
 
-    /// Draws a delay.
-    pub(crate) fn delay(&self, random: &mut Random) -> u64 {
-        let [mean, spread] = self.delay;
-        if mean == 0 && spread == 0 {
-            return 0;
-        }
-        let mut fraction = || (random.draw() >> 11) as f64 / (1_u64 << 53) as f64;
-        let off = match self.shape {
-            Shape::Uniform => 2.0 * fraction() - 1.0,
-            // Twelve even draws add up to nearly a normal one.
-            Shape::Normal => (0..12).map(|_| fraction()).sum::<f64>() - 6.0,
-            // netem's table: Pareto with shape 3, less its mean of 1.5, times 16/3, cut off at 4.
-            Shape::Pareto => ((cube_root((1.0 / (1.0 - fraction())).min(12.0)) - 1.5) * 16.0 / 3.0).min(4.0),
-        };
-        // Casts saturate: never before now.
-        (mean as f64 + off * spread as f64) as u64
+    /// Decides whether a delivered packet arrives with a flipped bit.
+    pub fn flips_bit(&self, draws: &mut impl Draws) -> bool {
+        self.undetected && draws.happens(self.corrupt, Purpose::CORRUPT)
     }
-}
 
-/// By Newton's method, for small numbers from 1.
-fn cube_root(number: f64) -> f64 {
-    (0..12).fold(number, |root, _| root - (root * root * root - number) / (3.0 * root * root))
+    /// Whether TCP segments are answered with a reset. A cut link does not answer.
+    pub fn resets(&self) -> bool {
+        self.reset && !self.down
+    }
 }
 
 #[cfg(test)]
@@ -137,12 +124,5 @@ mod tests {
         };
         assert_eq!(Policy::from_numbers(policy.numbers()), policy);
         assert_eq!(Policy::from_numbers([0; Policy::LEN]), Policy::CLEAR);
-    }
-
-    #[test]
-    fn cube_roots_are_right() {
-        for root in [1.0, 1.5, 2.0, 2.25] {
-            assert!((cube_root(root * root * root) - root).abs() < 1e-9);
-        }
     }
 }

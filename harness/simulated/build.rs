@@ -36,7 +36,7 @@ fn build(out: &Path) -> Vec<u8> {
         (format!("squall_simulated_kernel={}", kernel.display()), absolute("shim/shim.lds"));
     let script = format!("-Clink-arg=-Wl,-T,{}", script.display());
     let mut args = vec!["--crate-name=shim", "--crate-type=bin", "-Clto=fat", "-Crelro-level=off"];
-    args.extend(["--extern", &external, &search, &script]);
+    args.extend(["--cfg=freestanding", "--extern", &external, &search, &script]);
     args.extend([
         "-Clink-arg=-nostartfiles",
         "-Clink-arg=-nostdlib",

@@ -9,11 +9,12 @@ use squall_simulated_kernel::{Action, Delivery, Program as _, numbers as nr};
 
 use crate::entry::{shim_entry, shim_restorer, shim_sigreturn};
 use crate::frame::Frame;
-use crate::linux::{User, ask};
+use crate::linux::{User, syscall};
 use crate::patch::patch;
 use crate::process::end;
 use crate::switch::VECTORS;
-use crate::{SHARED, STATE, with};
+use crate::turn::Turn;
+use crate::{SHARED, STATE};
 
 /// `SA_RESTART`.
 pub const RESTART: u64 = 0x1000_0000;
@@ -45,32 +46,45 @@ const RSP: usize = 15;
 const RIP: usize = 16;
 
 /// Puts the process under the simulation: from here on its system calls come to the shim.
-pub fn prepare(process: usize) {
+///
+/// # Safety
+/// `process` must be the calling process, or two processes would share a signal stack.
+pub unsafe fn prepare(process: usize) {
     const SIGINFO_RESTORER_NODEFER: u64 = 4 | 0x0400_0000 | 0x4000_0000;
     for signal in [ILLEGAL, BUS, ARITHMETIC, MEMORY, CALL] {
         let handler = if signal == CALL { on_call as *const () } else { on_fault as *const () };
         let flags = SIGINFO_RESTORER_NODEFER | ON_STACK;
-        let action = Action { handler: handler as u64, flags, restorer: shim_restorer as *const () as u64, mask: 0 };
-        ask(nr::RT_SIGACTION, &[u64::from(signal), &raw const action as u64, 0, 8]);
+        let action =
+            Action { handler: handler as u64, flags, restorer: shim_restorer as *const () as u64, mask: 0 };
+        // SAFETY: `action` is a kernel `sigaction`, and both handlers have the SA_SIGINFO signature.
+        unsafe { syscall(nr::RT_SIGACTION, &[u64::from(signal), &raw const action as u64, 0, 8]) };
     }
     // rdtsc faults: it would tell the real time.
-    ask(nr::PRCTL, &[26, 2]);
-    ask(nr::PRCTL, &[38, 1]);
-    adopt(process);
+    // SAFETY: PR_SET_TSC takes no pointers.
+    unsafe { syscall(nr::PRCTL, &[26, 2]) };
+    // SAFETY: PR_SET_NO_NEW_PRIVS takes no pointers.
+    unsafe { syscall(nr::PRCTL, &[38, 1]) };
+    // SAFETY: the caller guarantees that `process` is this process.
+    unsafe { adopt(process) };
     // A process that has become another program has a filter already. One more does the same.
     filter();
 }
 
-/// What a process that another one has made does not have from it.
-pub fn adopt(process: usize) {
+/// Sets what a child cannot inherit: its parent-death signal and its own signal stack.
+///
+/// # Safety
+/// `process` must be the calling process, or two processes would share a signal stack.
+pub unsafe fn adopt(process: usize) {
     const PARENT_DEATH_SIGNAL: u64 = 1;
-    ask(nr::PRCTL, &[PARENT_DEATH_SIGNAL, 9]);
+    // SAFETY: PR_SET_PDEATHSIG takes no pointers.
+    unsafe { syscall(nr::PRCTL, &[PARENT_DEATH_SIGNAL, 9]) };
     let stack = trap_stack(process);
-    ask(nr::SIGALTSTACK, &[stack.as_ptr() as u64, 0]);
+    // SAFETY: `stack` is a `stack_t` for memory that is reserved for this process.
+    unsafe { syscall(nr::SIGALTSTACK, &[stack.as_ptr() as u64, 0]) };
 }
 
 fn trap_stack(process: usize) -> [u64; 3] {
-    // SAFETY: only its address is taken.
+    // SAFETY: the index is bounds-checked within the mapping, and no reference is created.
     let stack = unsafe { &raw const (*SHARED).traps[process] };
     [stack as u64, 0, size_of::<squall_simulated_kernel::Stack>() as u64]
 }
@@ -95,17 +109,25 @@ fn filter() {
         Instruction(0x06, 0, 0, 0x0003_0000),
     ];
     let filter = Filter(code.len() as u16, code.as_ptr());
-    if ask(nr::SECCOMP, &[1, 0, &raw const filter as u64]) != 0 {
+    // SAFETY: `filter` and `code` outlive the call, which only reads them.
+    if unsafe { syscall(nr::SECCOMP, &[1, 0, &raw const filter as u64]) } != 0 {
         // Nobody has the turn to say so: the harness sees the exit.
-        ask(nr::EXIT_GROUP, &[99]);
+        // SAFETY: `exit_group` takes no pointers.
+        unsafe { syscall(nr::EXIT_GROUP, &[99]) };
     }
 }
 
 /// A system call from a site that is not patched.
+///
+/// # Safety
+/// Only Linux may call this, as a signal handler with SA_SIGINFO.
 unsafe extern "C" fn on_call(_: u32, _: *const u8, context: *mut u64) {
-    // SAFETY: Linux passes the context.
+    // SAFETY: a `ucontext_t` has 23 registers from its sixth word on, and only this handler uses it.
     let registers = unsafe { &mut *context.add(5).cast::<[u64; 23]>() };
-    match patch(registers[RIP] - 2, registers[RAX]) {
+    // SAFETY: only the program's calls trap, and a program runs only while it has the turn.
+    let turn = &mut unsafe { Turn::assume() };
+    // SAFETY: the two bytes before the instruction pointer are the trapped `syscall`, surrounded by mapped code.
+    match unsafe { patch(turn, registers[RIP] - 2, registers[RAX]) } {
         Some(stub) => registers[RIP] = stub,
         None => {
             registers[RCX] = registers[RIP];
@@ -115,29 +137,38 @@ unsafe extern "C" fn on_call(_: u32, _: *const u8, context: *mut u64) {
 }
 
 /// The processor refused an instruction.
+///
+/// # Safety
+/// Only Linux may call this, as a signal handler with SA_SIGINFO.
 unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) {
-    // SAFETY: Linux passes both.
+    // SAFETY: a `ucontext_t` has 23 registers from its sixth word on, and `si_code` is the third field of `siginfo_t`.
     let (registers, code) = unsafe { (&mut *context.add(5).cast::<[u64; 23]>(), *info.add(2)) };
     let at = registers[RIP];
     if at >> 32 == STATE >> 32 {
-        panic!("a bad address was passed to a system call, or the shim is broken: fault at {at:#x}");
+        panic!(
+            "memory fault at {at:#x} in a system call, probably from a bad address; EFAULT is not simulated"
+        );
     }
-    if signal == MEMORY && code == 128 && read_counter(registers) {
+    // SAFETY: the fault is in the program, which runs only while it has the turn. `user` gets only the program's stack.
+    let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
+    // SAFETY: a general protection fault (code 128) leaves the instruction pointer in mapped code.
+    if signal == MEMORY && code == 128 && unsafe { read_counter(turn, registers) } {
         return;
     }
-    let action = with(|k| k.action(signal));
+    let action = turn.with(|k| k.action(signal));
     if action.handler < 2 {
-        end(signal);
+        end(turn, signal);
     }
-    let blocked = with(|k| k.begin_handler(signal));
-    // SAFETY: the frame that Linux made, and the vector registers that it points to, are copied to the program's stack.
+    let blocked = turn.with(|k| k.begin_handler(signal));
+    // SAFETY: Linux wrote the frame and the vector state to the shim's signal stack. `room` reserves space for both on
+    // the program's stack, so the copies do not overlap.
     unsafe {
         let vectors = *context.add(5 + 23) as *const u8;
         let len = vector_len(vectors);
-        let (area, frame) = room(registers[RSP], action.flags, len);
+        let (area, frame) = room(turn, registers[RSP], action.flags, len);
         core::ptr::copy_nonoverlapping(vectors, area as *mut u8, len as usize);
         core::ptr::copy_nonoverlapping(context.cast::<u8>().sub(8), frame as *mut u8, at::LEN as usize);
-        finish(frame, area, action.restorer, blocked);
+        finish(turn, user, frame, area, action.restorer, blocked);
         registers[RSP] = frame;
         registers[RDI] = u64::from(signal);
         registers[RSI] = frame + at::INFO;
@@ -148,8 +179,11 @@ unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) 
 }
 
 /// Answers `rdtsc` and `rdtscp` with virtual time.
-fn read_counter(registers: &mut [u64; 23]) -> bool {
-    // SAFETY: an instruction that was just tried.
+///
+/// # Safety
+/// Three bytes at the instruction pointer must be readable.
+unsafe fn read_counter(turn: &mut Turn, registers: &mut [u64; 23]) -> bool {
+    // SAFETY: the caller guarantees three readable bytes at the instruction pointer.
     let code = unsafe { (registers[RIP] as *const [u8; 3]).read_unaligned() };
     let len = match code {
         [0x0f, 0x31, _] => 2,
@@ -159,7 +193,7 @@ fn read_counter(registers: &mut [u64; 23]) -> bool {
         }
         _ => return false,
     };
-    let count = with(|k| {
+    let count = turn.with(|k| {
         k.now += 20;
         2 * k.now
     });
@@ -170,6 +204,9 @@ fn read_counter(registers: &mut [u64; 23]) -> bool {
 }
 
 /// How long a saved vector state is.
+///
+/// # Safety
+/// `state` must point to at least 512 readable bytes.
 unsafe fn vector_len(state: *const u8) -> u64 {
     const MAGIC: u32 = 0x4650_5853;
     // SAFETY: the caller's state has at least 512 bytes.
@@ -180,48 +217,79 @@ unsafe fn vector_len(state: *const u8) -> u64 {
 }
 
 /// Where vector registers and a frame go on the program's stack, or on the one for its handlers.
-fn room(stack: u64, flags: u64, len: u64) -> (u64, u64) {
+fn room(turn: &mut Turn, stack: u64, flags: u64, len: u64) -> (u64, u64) {
     const RED_ZONE: u64 = 128;
-    let [start, size] = with(|k| k.me().alternate);
+    let [start, size] = turn.with(|k| k.me().alternate);
     let there = stack > start && stack <= start + size;
     let top = if flags & ON_STACK != 0 && size > 0 && !there { start + size } else { stack - RED_ZONE };
     let area = (top - len) & !63;
     (area, ((area - at::LEN) & !15) - 8)
 }
 
-/// What a frame says of the program rather than of the shim.
-fn finish(frame: u64, area: u64, restorer: u64, blocked: u64) {
-    let [start, len] = with(|k| k.me().alternate);
-    User.put_u64(frame, &[restorer]);
-    User.put_u64(frame + at::STACK, &[start, if len == 0 { 2 } else { 0 }, len]);
-    User.put_u64(frame + at::VECTORS, &[area]);
-    User.put_u64(frame + at::MASK, &[blocked]);
+/// Writes the program's restorer, signal stack, vector area and mask to a signal frame.
+fn finish(turn: &mut Turn, user: &mut User, frame: u64, area: u64, restorer: u64, blocked: u64) {
+    let [start, len] = turn.with(|k| k.me().alternate);
+    user.put_u64(frame, &[restorer]);
+    user.put_u64(frame + at::STACK, &[start, if len == 0 { 2 } else { 0 }, len]);
+    user.put_u64(frame + at::VECTORS, &[area]);
+    user.put_u64(frame + at::MASK, &[blocked]);
 }
 
 /// Lets a program's handler run when its call returns. `again`: the call, which is made once more after that.
-pub fn deliver(frame: &mut Frame, delivery: &Delivery, again: Option<u64>) {
+///
+/// # Safety
+/// `frame` must hold the registers of the running thread's system call.
+pub unsafe fn deliver(
+    turn: &mut Turn,
+    user: &mut User,
+    frame: &mut Frame,
+    delivery: &Delivery,
+    again: Option<u64>,
+) {
     const TKILL: u32 = -6_i32 as u32;
     const CODE_AND_DATA: u64 = 0x002b_0000_0000_0033;
     let f = *frame;
     let len = saved_len();
     // The second mark follows the state.
-    let (area, at) = room(f.rsp, delivery.action.flags, len + 4);
-    // SAFETY: the program's stack, which nobody else uses now.
-    unsafe { save(area, len, &f) };
+    let (area, at) = room(turn, f.rsp, delivery.action.flags, len + 4);
+    // SAFETY: `room` reserved `len + 4` bytes, aligned to 64, on the program's stack.
+    unsafe { save(user, area, len, &f) };
     let (rip, rax) = match again {
         Some(number) => (shim_entry as *const () as u64, number),
         None => (f.rip, f.rax),
     };
     let registers = [
-        f.r8, f.r9, f.r10, 0x202, f.r12, f.r13, f.r14, f.r15, f.rdi, f.rsi, f.rbp, f.rbx, f.rdx, rax, f.rip, f.rsp, rip,
-        0x202, CODE_AND_DATA, 0, 0, 0, 0, 0,
+        f.r8,
+        f.r9,
+        f.r10,
+        0x202,
+        f.r12,
+        f.r13,
+        f.r14,
+        f.r15,
+        f.rdi,
+        f.rsi,
+        f.rbp,
+        f.rbx,
+        f.rdx,
+        rax,
+        f.rip,
+        f.rsp,
+        rip,
+        0x202,
+        CODE_AND_DATA,
+        0,
+        0,
+        0,
+        0,
+        0,
     ];
-    User.put_u64(at + at::CONTEXT, &[7, 0]);
-    User.put_u64(at + at::REGISTERS, &registers);
-    User.put_u64(at + at::REGISTERS + 8 * registers.len() as u64, &[0; 8]);
-    User.put_u64(at + at::INFO, &[0; 16]);
-    User.put_u32(at + at::INFO, &[delivery.signal, 0, TKILL]);
-    finish(at, area, delivery.action.restorer, delivery.blocked);
+    user.put_u64(at + at::CONTEXT, &[7, 0]);
+    user.put_u64(at + at::REGISTERS, &registers);
+    user.put_u64(at + at::REGISTERS + 8 * registers.len() as u64, &[0; 8]);
+    user.put_u64(at + at::INFO, &[0; 16]);
+    user.put_u32(at + at::INFO, &[delivery.signal, 0, TKILL]);
+    finish(turn, user, at, area, delivery.action.restorer, delivery.blocked);
     (frame.rsp, frame.rip, frame.rax) = (at, delivery.action.handler, 0);
     (frame.rdi, frame.rsi, frame.rdx) = (u64::from(delivery.signal), at + at::INFO, at + at::CONTEXT);
 }
@@ -239,35 +307,41 @@ fn saved_len() -> u64 {
 }
 
 /// Saves the program's vector registers as Linux expects them.
-unsafe fn save(area: u64, len: u64, frame: &Frame) {
+///
+/// # Safety
+/// `area` must be aligned to 64 and have `len + 4` unused, writable bytes, where `len` is `saved_len()`.
+unsafe fn save(user: &mut User, area: u64, len: u64, frame: &Frame) {
     const HEADER: u64 = 512;
     const XMM: u64 = 160;
     const MARKS: u64 = 464;
-    User.put_u64(area + HEADER, &[0; 8]);
+    user.put_u64(area + HEADER, &[0; 8]);
     // SAFETY: the caller's area is aligned and long enough.
     unsafe {
         core::arch::asm!("xsave64 [{}]", in(reg) area, in("eax") VECTORS, in("edx") 0);
         // The lower halves are the shim's own by now.
         core::ptr::copy_nonoverlapping(frame.xmm.as_ptr(), (area + XMM) as *mut u128, 16);
     }
-    let present = User.u64(area + HEADER) | 2;
-    User.put_u64(area + HEADER, &[present]);
+    let present = user.u64(area + HEADER) | 2;
+    user.put_u64(area + HEADER, &[present]);
     let parts = __cpuid_count(0xd, 0).eax & VECTORS;
-    User.put_u32(area + MARKS, &[0x4650_5853, len as u32 + 4, parts, 0, len as u32, 0, 0, 0, 0, 0, 0, 0]);
-    User.put_u32(area + len, &[0x4650_5845]);
+    user.put_u32(area + MARKS, &[0x4650_5853, len as u32 + 4, parts, 0, len as u32, 0, 0, 0, 0, 0, 0, 0]);
+    user.put_u32(area + len, &[0x4650_5845]);
 }
 
 /// A program's handler has returned.
-pub fn back(frame: &Frame) -> ! {
+///
+/// # Safety
+/// `frame` must hold the registers of the running thread's `rt_sigreturn`.
+pub unsafe fn back(turn: &mut Turn, user: &mut User, frame: &Frame) -> ! {
     let start = frame.rsp - at::CONTEXT;
-    let blocked = User.u64(start + at::MASK);
-    let process = with(|k| {
+    let blocked = user.u64(start + at::MASK);
+    let process = turn.with(|k| {
         k.returned(blocked);
         k.process()
     });
-    // What is real of it is the shim's.
-    User.put_u64(start + at::MASK, &[0]);
-    User.put_u64(start + at::STACK, &trap_stack(process));
-    // SAFETY: the frame is complete.
+    // The real signal mask and signal stack must remain those of the shim.
+    user.put_u64(start + at::MASK, &[0]);
+    user.put_u64(start + at::STACK, &trap_stack(process));
+    // SAFETY: the stack pointer is at the signal frame of the handler that has just returned.
     unsafe { shim_sigreturn(frame.rsp) }
 }

@@ -9,14 +9,17 @@ const BLANK: u64 = 202;
 /// Descriptors that belong to the simulation.
 const RESERVED: core::ops::RangeInclusive<u64> = 200..=203;
 
-/// Asks Linux. The shim's own addresses pass the filter.
-pub fn ask(number: u64, args: &[u64]) -> i64 {
+/// Makes a real system call. The shim's own addresses pass the filter.
+///
+/// # Safety
+/// Pointer arguments must be valid for the call. The call must not change or unmap memory that the shim is using.
+pub unsafe fn syscall(number: u64, args: &[u64]) -> i64 {
     let mut a = [0; 6];
     for (to, from) in a.iter_mut().zip(args) {
         *to = *from;
     }
     let result;
-    // SAFETY: what the call does to memory is what its caller asked for.
+    // SAFETY: the caller guarantees that the call leaves the shim's memory intact. Linux clobbers only rax, rcx and r11.
     unsafe {
         asm!("syscall", inlateout("rax") number => result, in("rdi") a[0], in("rsi") a[1], in("rdx") a[2],
             in("r10") a[3], in("r8") a[4], in("r9") a[5], lateout("rcx") _, lateout("r11") _, options(nostack));
@@ -24,40 +27,50 @@ pub fn ask(number: u64, args: &[u64]) -> i64 {
     result
 }
 
-/// The calling program. Bad addresses fault, as they would in a call that is answered in the process.
-pub struct User;
+/// Permission to access memory and make system calls on behalf of the calling program. An unmapped address does not give
+/// `EFAULT`: it faults, and the fault handler ends the simulation with an error.
+pub struct User(());
+
+impl User {
+    /// # Safety
+    /// The value may be used only while this thread has the turn. Each address passed to it must belong to the program, and
+    /// must not overlap memory that the shim is using. Each call passed to it must meet the conditions of [`syscall`].
+    pub unsafe fn new() -> User {
+        User(())
+    }
+}
 
 impl Program for User {
     fn read(&mut self, from: u64, into: &mut [u8]) {
-        // SAFETY: the program's own memory, which nobody else uses now.
+        // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
         unsafe { core::ptr::copy_nonoverlapping(from as *const u8, into.as_mut_ptr(), into.len()) }
     }
 
     fn write(&mut self, to: u64, from: &[u8]) {
-        // SAFETY: see `read`.
+        // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
         unsafe { core::ptr::copy_nonoverlapping(from.as_ptr(), to as *mut u8, from.len()) }
     }
 
     fn u32(&mut self, from: u64) -> u32 {
-        // SAFETY: see `read`.
+        // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
         unsafe { (from as *const u32).read_unaligned() }
     }
 
     fn u64(&mut self, from: u64) -> u64 {
-        // SAFETY: see `read`.
+        // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
         unsafe { (from as *const u64).read_unaligned() }
     }
 
     fn put_u32(&mut self, to: u64, values: &[u32]) {
         for (at, value) in (to..).step_by(4).zip(values) {
-            // SAFETY: see `read`.
+            // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
             unsafe { (at as *mut u32).write_unaligned(*value) }
         }
     }
 
     fn put_u64(&mut self, to: u64, values: &[u64]) {
         for (at, value) in (to..).step_by(8).zip(values) {
-            // SAFETY: see `read`.
+            // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
             unsafe { (at as *mut u64).write_unaligned(*value) }
         }
     }
@@ -71,24 +84,32 @@ impl Program for User {
         if RESERVED.contains(&reserved) {
             return squall_simulated_kernel::errno::EBADF;
         }
-        ask(call.number, &call.args)
+        // SAFETY: `User::new` requires valid pointers and a call that leaves the shim's memory intact.
+        unsafe { syscall(call.number, &call.args) }
     }
 
     fn descriptor(&mut self, close_on_exec: bool) -> i64 {
         const DUP: u64 = 0;
         const DUP_CLOEXEC: u64 = 1030;
-        ask(nr::FCNTL, &[BLANK, if close_on_exec { DUP_CLOEXEC } else { DUP }, 0])
+        // SAFETY: F_DUPFD takes no pointers.
+        unsafe { syscall(nr::FCNTL, &[BLANK, if close_on_exec { DUP_CLOEXEC } else { DUP }, 0]) }
     }
 
     fn end(&mut self, process: u32) {
         let process = u64::from(process);
-        let handle = ask(nr::PIDFD_OPEN, &[process, 0]);
-        ask(nr::KILL, &[process, 9]);
+        // SAFETY: `pidfd_open` takes no pointers.
+        let handle = unsafe { syscall(nr::PIDFD_OPEN, &[process, 0]) };
+        // SAFETY: `kill` takes no pointers.
+        unsafe { syscall(nr::KILL, &[process, 9]) };
         if handle >= 0 {
             // The handle is readable once the process is gone, and its files are closed.
-            let wanted = [handle as u32, 1];
-            while ask(nr::POLL, &[wanted.as_ptr() as u64, 1, 10_000]) == squall_simulated_kernel::errno::EINTR {}
-            ask(nr::CLOSE, &[handle as u64]);
+            let mut wanted = [handle as u32, 1];
+            // SAFETY: `wanted` is one writable `pollfd`.
+            while unsafe { syscall(nr::POLL, &[wanted.as_mut_ptr() as u64, 1, 10_000]) }
+                == squall_simulated_kernel::errno::EINTR
+            {}
+            // SAFETY: this function owns the descriptor.
+            unsafe { syscall(nr::CLOSE, &[handle as u64]) };
         }
     }
 }

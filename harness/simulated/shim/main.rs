@@ -1,13 +1,14 @@
-//! The shim lies in every simulated process, from before its first instruction, and answers its system calls with the
+//! The shim is mapped into every simulated process before its first instruction, and answers its system calls with the
 //! simulated kernel in shared memory.
 //!
 //! It runs on the program's only kernel thread, but on stacks of its own. All threads of the program share that kernel
-//! thread and change places here. The FS register belongs to the program, so there is nothing thread-local, and the shim has
+//! thread and are switched here. The FS register belongs to the program, so there is nothing thread-local, and the shim has
 //! no writable data of its own.
 //!
 //! Exactly one thread of all simulated processes has the turn. Only that one touches the shared memory.
 #![no_std]
-#![no_main]
+#![cfg_attr(freestanding, no_main)]
+#![cfg(all(target_arch = "x86_64", target_os = "linux"))]
 
 mod entry;
 mod fault;
@@ -17,45 +18,46 @@ mod patch;
 mod process;
 mod runtime;
 mod switch;
+mod turn;
 
-use squall_simulated_kernel::{Ask, Call, Kernel, Shared, Step, errno, numbers as nr, own};
+use squall_simulated_kernel::{Ask, Call, Program as _, Shared, Step, errno, numbers as nr, own};
 
 use frame::Frame;
 use linux::User;
+use turn::Turn;
 
 /// Where the shared memory lies in every simulated process.
 const STATE: u64 = 0x2000_0010_0000;
 const SHARED: *mut Shared = STATE as *mut Shared;
 
-/// Uses the simulated kernel. Must not be nested, nor be held while another thread gets its turn.
-fn with<R>(f: impl FnOnce(&mut Kernel) -> R) -> R {
-    // SAFETY: the launcher has mapped it there, and whoever runs has the turn.
-    f(unsafe { &mut (*SHARED).kernel })
-}
-
 /// Answers the system call that a program has made.
+///
+/// # Safety
+/// Only `shim_entry` may call this, with the frame that it has saved.
 unsafe extern "C" fn system_call(frame: *mut Frame) {
     // SAFETY: the entry code passes the frame that it has just filled.
     let frame = unsafe { &mut *frame };
-    let call = Call {
-        number: frame.rax,
-        args: [frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8, frame.r9],
-    };
-    if with(|k| k.enter(&call)) {
-        switch::others();
+    // SAFETY: a program runs only while it has the turn. `user` gets only the program's own calls, pointers and stack.
+    let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
+    let call =
+        Call { number: frame.rax, args: [frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8, frame.r9] };
+    if turn.with(|k| k.enter(&call)) {
+        switch::others(turn);
     }
     loop {
-        let result = answer(&call, frame);
+        // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
+        let result = unsafe { answer(turn, user, &call, frame) };
         frame.rax = result as u64;
-        record(&call, result);
+        record(turn, &call, result);
         let mut interrupted = result == errno::EINTR;
-        while let Some(delivery) = with(|k| k.deliver()) {
+        while let Some(delivery) = turn.with(|k| k.deliver()) {
             if delivery.action.handler == 0 {
-                process::end(delivery.signal);
+                process::end(turn, delivery.signal);
             }
             // The first handler runs within the call; the rest come after it.
             let again = interrupted && restarts(call.number) && delivery.action.flags & fault::RESTART != 0;
-            fault::deliver(frame, &delivery, again.then_some(call.number));
+            // SAFETY: `frame` holds this thread's registers, and the program installed the handler.
+            unsafe { fault::deliver(turn, user, frame, &delivery, again.then_some(call.number)) };
             interrupted = false;
         }
         if !interrupted {
@@ -65,75 +67,78 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     }
 }
 
-fn answer(call: &Call, frame: &mut Frame) -> i64 {
-    let mut step = with(|k| k.call(call, &mut User));
+/// # Safety
+/// `call` and `frame` must be the running thread's system call and its registers.
+unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Frame) -> i64 {
+    let mut step = turn.with(|k| k.call(call, user));
     loop {
         match step {
             Step::Done(result) => return result,
             Step::Wait => {
-                switch::others();
-                step = with(|k| k.again(call, &mut User));
+                switch::others(turn);
+                step = turn.with(|k| k.again(call, user));
             }
             Step::Yield => {
-                switch::others();
+                switch::others(turn);
                 return 0;
             }
-            Step::Clone => return switch::clone(frame),
-            Step::Fork(flags) => return process::fork(call, flags, frame),
-            Step::Exec => return process::exec(call),
-            Step::Gone => switch::leave(),
-            Step::Exit(code) => process::exit(code),
+            // SAFETY: the kernel returns this step only for the program's own `clone`.
+            Step::Clone => return unsafe { switch::clone(turn, user, frame) },
+            // SAFETY: the kernel returns this step only for the program's own `fork`, `vfork` or `clone`.
+            Step::Fork(flags) => return unsafe { process::fork(turn, user, call, flags, frame) },
+            // SAFETY: the kernel returns this step only for the program's own `execve`.
+            Step::Exec => return unsafe { process::exec(turn, call) },
+            Step::Gone => switch::leave(turn),
+            Step::Exit(code) => process::exit(turn, code),
             Step::Harness => {
-                pass_message(call);
-                switch::harness();
-                pass_reply(call);
-                return with(|k| k.answer);
+                pass_message(turn, user, call);
+                switch::harness(turn);
+                pass_reply(turn, user, call);
+                return turn.with(|k| k.answer);
             }
             Step::Disk => {
-                with(|k| k.ask = Ask::Touched);
-                switch::harness();
-                step = with(|k| k.at_disk(call, &mut User));
+                turn.with(|k| k.ask = Ask::Touched);
+                switch::harness(turn);
+                step = turn.with(|k| k.at_disk(call, user));
             }
             Step::SignalReturn => {
-                record(call, 0);
-                fault::back(frame)
+                record(turn, call, 0);
+                // SAFETY: the kernel returns this step only for the program's own `rt_sigreturn`.
+                unsafe { fault::back(turn, user, frame) }
             }
             Step::Unknown => unknown(call),
         }
     }
 }
 
-/// Copies what a program asks of the harness to where that reads it.
-fn pass_message(call: &Call) {
-    // SAFETY: this thread has the turn.
-    let message = unsafe { &mut (*SHARED).message };
+/// Copies a program's request for the harness to the shared memory.
+fn pass_message(turn: &mut Turn, user: &mut User, call: &Call) {
+    let message = turn.message();
     message.len = (call.args[1] as usize).min(message.bytes.len());
-    squall_simulated_kernel::Program::read(&mut User, call.args[0], &mut message.bytes[..message.len]);
+    user.read(call.args[0], &mut message.bytes[..message.len]);
 }
 
-/// Copies what the harness says beside a number to where the program wants it.
-fn pass_reply(call: &Call) {
-    // SAFETY: this thread has the turn.
-    let message = unsafe { &(*SHARED).message };
+/// Copies the harness's reply to the program's buffer.
+fn pass_reply(turn: &mut Turn, user: &mut User, call: &Call) {
+    let message = turn.message();
     let [_, _, to, room, ..] = call.args;
     if to != 0 {
         let reply = message.get();
-        squall_simulated_kernel::Program::write(&mut User, to, &reply[..reply.len().min(room as usize)]);
+        user.write(to, &reply[..reply.len().min(room as usize)]);
     }
 }
 
-fn record(call: &Call, result: i64) {
-    let (record, full) = with(|k| k.leave(call, result));
-    let place = with(|k| k.calls) as usize % squall_simulated_kernel::RECORDS;
-    // SAFETY: this thread has the turn.
-    unsafe { (*SHARED).records[place] = record };
+fn record(turn: &mut Turn, call: &Call, result: i64) {
+    let (record, full) = turn.with(|k| k.leave(call, result));
+    let place = turn.with(|k| k.calls) as usize % squall_simulated_kernel::RECORDS;
+    turn.records()[place] = record;
     if full {
-        with(|k| k.ask = Ask::Records);
-        switch::harness();
+        turn.with(|k| k.ask = Ask::Records);
+        switch::harness(turn);
     }
 }
 
-/// Whether Linux makes such a call again after a handler that asks for it.
+/// Whether Linux restarts this call after a handler with `SA_RESTART`.
 fn restarts(number: u64) -> bool {
     matches!(
         number,
@@ -156,5 +161,8 @@ fn restarts(number: u64) -> bool {
 
 fn unknown(call: &Call) -> ! {
     let name = nr::name(call.number).unwrap_or("?");
-    panic!("the system call {name} ({}) is not simulated yet; its arguments: {:x?}", call.number, call.args)
+    panic!(
+        "the system call {name} ({}) is not simulated yet (arguments: {:x?}); use the provider `local`",
+        call.number, call.args
+    )
 }

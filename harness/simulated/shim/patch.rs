@@ -7,8 +7,8 @@
 use squall_simulated_kernel::{Island, numbers as nr};
 
 use crate::entry::shim_entry;
-use crate::linux::ask;
-use crate::with;
+use crate::linux::syscall;
+use crate::turn::Turn;
 
 /// Code space for one site, and for how many there is room on an island.
 const PLACE: u64 = 64;
@@ -24,7 +24,7 @@ impl Writer {
     /// The memory must be writable, and executed by nobody now.
     unsafe fn put(&mut self, bytes: &[u8]) {
         for byte in bytes {
-            // SAFETY: the caller's.
+            // SAFETY: the caller guarantees that this byte is writable and not being executed.
             unsafe { (self.0 as *mut u8).write_volatile(*byte) };
             self.0 += 1;
         }
@@ -33,10 +33,10 @@ impl Writer {
     /// A jump to an address within reach.
     ///
     /// # Safety
-    /// See `put`.
+    /// The next five bytes must be writable and not being executed.
     unsafe fn jump(&mut self, to: u64) {
         let distance = to.wrapping_sub(self.0 + 5) as i32;
-        // SAFETY: the caller's.
+        // SAFETY: the caller guarantees that these five bytes are writable and not being executed.
         unsafe {
             self.put(&[0xe9]);
             self.put(&distance.to_le_bytes());
@@ -45,8 +45,11 @@ impl Writer {
 }
 
 /// How a site can be patched: where the jump goes, and how many bytes after the `syscall` have to move.
-fn plan(site: u64, number: u64) -> Option<(u64, u64)> {
-    // SAFETY: code around an instruction that was just executed. Functions are longer than these few bytes.
+///
+/// # Safety
+/// The bytes from `site - 7` to `site + 5` must be readable.
+unsafe fn plan(site: u64, number: u64) -> Option<(u64, u64)> {
+    // SAFETY: all offsets are from -7 to 5, which the caller guarantees to be readable.
     let byte = |offset: i64| unsafe { (site.wrapping_add_signed(offset) as *const u8).read_volatile() };
     let before = u32::from_le_bytes([byte(-4), byte(-3), byte(-2), byte(-1)]);
     let loads = u64::from(before) == number;
@@ -73,19 +76,19 @@ fn plan(site: u64, number: u64) -> Option<(u64, u64)> {
 }
 
 /// Code space within reach of a site.
-fn place(site: u64) -> Option<u64> {
+fn place(turn: &mut Turn, site: u64) -> Option<u64> {
     for n in 0..8 {
-        let mut island = with(|k| {
+        let mut island = turn.with(|k| {
             let process = k.process();
             k.processes[process].islands[n]
         });
         if island.at == 0 {
-            island = Island { at: land(site)?, used: 0 };
+            island = Island { at: map_island(site)?, used: 0 };
         }
         if island.at.abs_diff(site) < REACH && (island.used + 1) * PLACE <= ISLAND {
             let at = island.at + island.used * PLACE;
             island.used += 1;
-            with(|k| {
+            turn.with(|k| {
                 let process = k.process();
                 k.processes[process].islands[n] = island;
             });
@@ -96,32 +99,38 @@ fn place(site: u64) -> Option<u64> {
 }
 
 /// Maps an island: below the code, or above it where there is no room below.
-fn land(site: u64) -> Option<u64> {
+fn map_island(site: u64) -> Option<u64> {
     const READ_WRITE_EXECUTE: u64 = 7;
     // MAP_PRIVATE, MAP_ANONYMOUS, MAP_FIXED_NOREPLACE.
     const EXACTLY: u64 = 0x10_0022;
     let base = site & !0xf_ffff;
     let from = if site < 0x100_0000 { 0x2_0000 } else { base.saturating_sub(0x2000_0000).max(0x2_0000) };
     (from..).step_by(ISLAND as usize).take(2000).find(|at| {
-        ask(nr::MMAP, &[*at, ISLAND, READ_WRITE_EXECUTE, EXACTLY, u64::MAX, 0]) == *at as i64
+        // SAFETY: MAP_FIXED_NOREPLACE never replaces an existing mapping.
+        unsafe { syscall(nr::MMAP, &[*at, ISLAND, READ_WRITE_EXECUTE, EXACTLY, u64::MAX, 0]) == *at as i64 }
     })
 }
 
 /// Patches the site of a `syscall`. Returns where the call that was just made goes on.
-pub fn patch(site: u64, number: u64) -> Option<u64> {
+///
+/// # Safety
+/// `site` must be a `syscall` instruction of the program, with 7 readable bytes before it and 6 after it.
+pub unsafe fn patch(turn: &mut Turn, site: u64, number: u64) -> Option<u64> {
     const LOAD: usize = 5;
     // Not in memory that is another process's.
-    if with(|k| {
+    if turn.with(|k| {
         let process = k.process();
         k.processes[process].borrows
     }) {
         return None;
     }
-    let (at, moved) = plan(site, number)?;
-    let stub = place(site)?;
+    // SAFETY: the caller guarantees that the bytes around `site` are readable.
+    let (at, moved) = unsafe { plan(site, number) }?;
+    let stub = place(turn, site)?;
     let page = at & !4095;
     let len = ((at + 4) & !4095) - page + 4096;
-    if ask(nr::MPROTECT, &[page, len, 7]) != 0 {
+    // SAFETY: this only adds permissions to the program's code.
+    if unsafe { syscall(nr::MPROTECT, &[page, len, 7]) } != 0 {
         return None;
     }
     let mut code = Writer(stub);
@@ -147,6 +156,7 @@ pub fn patch(site: u64, number: u64) -> Option<u64> {
         }
         Writer(at).jump(stub);
     }
-    ask(nr::MPROTECT, &[page, len, 5]);
+    // SAFETY: the pages hold the program's code, and the shim has finished writing to them.
+    unsafe { syscall(nr::MPROTECT, &[page, len, 5]) };
     Some(stub)
 }

@@ -1,4 +1,6 @@
-//! What the compiler expects to find.
+//! The panic handler and the C functions that the compiler calls. They are exported only in the real shim, because
+//! elsewhere they would collide with those of `std` and libc.
+#![cfg_attr(not(freestanding), allow(dead_code))]
 
 use core::arch::asm;
 use core::fmt::Write as _;
@@ -6,13 +8,15 @@ use core::panic::PanicInfo;
 
 use squall_simulated_kernel::Ask;
 
-use crate::{SHARED, switch, with};
+use crate::switch;
+use crate::turn::Turn;
 
 /// The shim gives up: the harness says why, and ends the simulation.
-#[panic_handler]
+#[cfg_attr(freestanding, panic_handler)]
 fn panic(info: &PanicInfo<'_>) -> ! {
-    // SAFETY: whoever runs has the turn.
-    let message = unsafe { &mut (*SHARED).message };
+    // SAFETY: the running thread has the turn, and the code that panicked never resumes to use its own `Turn`.
+    let turn = &mut unsafe { Turn::assume() };
+    let message = turn.message();
     message.len = 0;
     let _ = match info.message().as_str() {
         Some(text) => message.write_str(text),
@@ -21,15 +25,17 @@ fn panic(info: &PanicInfo<'_>) -> ! {
     if let Some(place) = info.location() {
         let _ = write!(message, " [{}:{}]", place.file(), place.line());
     }
-    with(|k| k.ask = Ask::Trouble);
+    turn.with(|k| k.ask = Ask::Trouble);
     loop {
-        switch::harness();
+        switch::harness(turn);
     }
 }
 
-#[unsafe(no_mangle)]
+/// # Safety
+/// `from` must be readable and `to` writable for `len` bytes. `to` must not start inside `from`.
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memcpy(to: *mut u8, from: *const u8, len: usize) -> *mut u8 {
-    // SAFETY: the caller's.
+    // SAFETY: both ranges are valid for `len` bytes, and the ABI keeps the direction flag clear.
     unsafe {
         asm!("rep movsb", inout("rdi") to => _, inout("rsi") from => _, inout("rcx") len => _,
             options(nostack, preserves_flags));
@@ -37,13 +43,15 @@ unsafe extern "C" fn memcpy(to: *mut u8, from: *const u8, len: usize) -> *mut u8
     to
 }
 
-#[unsafe(no_mangle)]
+/// # Safety
+/// `from` must be readable and `to` writable for `len` bytes.
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memmove(to: *mut u8, from: *const u8, len: usize) -> *mut u8 {
     if (to as usize).wrapping_sub(from as usize) >= len {
-        // SAFETY: the caller's.
+        // SAFETY: both ranges are valid for `len` bytes, and `to` does not start inside `from`.
         return unsafe { memcpy(to, from, len) };
     }
-    // SAFETY: the caller's; backwards, because the end of `from` is overwritten first otherwise.
+    // SAFETY: both ranges are valid for `len` bytes. Copying backwards reads each byte before it is overwritten.
     unsafe {
         asm!("std", "rep movsb", "cld", inout("rdi") to.wrapping_add(len).wrapping_sub(1) => _,
             inout("rsi") from.wrapping_add(len).wrapping_sub(1) => _, inout("rcx") len => _, options(nostack));
@@ -51,9 +59,11 @@ unsafe extern "C" fn memmove(to: *mut u8, from: *const u8, len: usize) -> *mut u
     to
 }
 
-#[unsafe(no_mangle)]
+/// # Safety
+/// `to` must be writable for `len` bytes.
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memset(to: *mut u8, byte: i32, len: usize) -> *mut u8 {
-    // SAFETY: the caller's.
+    // SAFETY: `to` is writable for `len` bytes, and the ABI keeps the direction flag clear.
     unsafe {
         asm!("rep stosb", inout("rdi") to => _, inout("rcx") len => _, in("al") byte as u8,
             options(nostack, preserves_flags));
@@ -61,10 +71,13 @@ unsafe extern "C" fn memset(to: *mut u8, byte: i32, len: usize) -> *mut u8 {
     to
 }
 
-#[unsafe(no_mangle)]
+/// # Safety
+/// `a` and `b` must be readable for `len` bytes.
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memcmp(a: *const u8, b: *const u8, len: usize) -> i32 {
     for at in 0..len {
-        // SAFETY: the caller's. Volatile, or the compiler would make this a call of itself.
+        // SAFETY: both ranges are readable for `len` bytes, and `at < len`.
+        // Volatile, or the compiler would make this a call of itself.
         let (x, y) = unsafe { (a.add(at).read_volatile(), b.add(at).read_volatile()) };
         if x != y {
             return i32::from(x) - i32::from(y);
@@ -73,12 +86,14 @@ unsafe extern "C" fn memcmp(a: *const u8, b: *const u8, len: usize) -> i32 {
     0
 }
 
-#[unsafe(no_mangle)]
+/// # Safety
+/// `a` and `b` must be readable for `len` bytes.
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn bcmp(a: *const u8, b: *const u8, len: usize) -> i32 {
-    // SAFETY: the caller's.
+    // SAFETY: both ranges are readable for `len` bytes.
     unsafe { memcmp(a, b, len) }
 }
 
 /// Named by tables of `core` that the linker script drops.
-#[unsafe(no_mangle)]
+#[cfg_attr(freestanding, unsafe(no_mangle))]
 extern "C" fn rust_eh_personality() {}

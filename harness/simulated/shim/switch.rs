@@ -1,82 +1,75 @@
 //! Whose turn it is: changing threads and processes.
 
 use core::arch::asm;
-use core::sync::atomic::{AtomicU32, Ordering::SeqCst};
 
-use squall_simulated_kernel::{Ask, Program as _, State, numbers as nr};
+use squall_simulated_kernel::{Ask, Program as _, State};
 
+use crate::SHARED;
 use crate::entry::{shim_child, shim_switch};
 use crate::frame::Frame;
-use crate::linux::{User, ask};
-use crate::{SHARED, with};
+use crate::linux::User;
+use crate::turn::Turn;
 
 /// Vector state that threads keep: x87, SSE, AVX and AVX-512.
 pub const VECTORS: u32 = 0xe7;
 
-pub fn turn(process: usize) -> &'static AtomicU32 {
-    // SAFETY: mapped for as long as the process lives, and atomic.
-    unsafe { &(*SHARED).turns[process] }
-}
-
-pub fn give(process: usize) {
-    turn(process).store(1, SeqCst);
-    ask(nr::FUTEX, &[turn(process).as_ptr() as u64, 1, 1]);
-}
-
-pub fn await_turn(process: usize) {
-    while turn(process).load(SeqCst) == 0 {
-        ask(nr::FUTEX, &[turn(process).as_ptr() as u64, 0, 0, 0]);
-    }
-    turn(process).store(0, SeqCst);
-}
-
 /// The running thread has the processor again.
-pub fn resumed() {
-    let top = with(|k| k.resume());
-    // SAFETY: this thread has the turn.
+pub fn resumed(turn: &mut Turn) {
+    let top = turn.with(|k| k.resume());
+    // SAFETY: `turn` excludes all other access to the shared memory.
     unsafe { (*SHARED).stack = top };
 }
 
 /// Others get their turn. Returns when it is this thread's again.
-pub fn others() {
-    match with(|k| k.pick()) {
-        Some(next) => run(next),
+pub fn others(turn: &mut Turn) {
+    match turn.with(|k| k.pick()) {
+        // SAFETY: the scheduler picks only live threads.
+        Some(next) => unsafe { run(turn, next) },
         None => {
-            with(|k| k.ask = Ask::Deadlock);
-            harness();
+            turn.with(|k| k.ask = Ask::Deadlock);
+            harness(turn);
         }
     }
 }
 
 /// Lets a thread run.
-fn run(mut next: usize) {
-    let (me, process) = with(|k| (k.current as usize, k.process()));
+///
+/// # Safety
+/// `next` must be a live thread.
+unsafe fn run(turn: &mut Turn, mut next: usize) {
+    let (me, process) = turn.with(|k| (k.current as usize, k.process()));
     if next == me {
-        return resumed();
+        return resumed(turn);
     }
-    let other = with(|k| k.threads[next].process) as usize;
-    with(|k| k.current = next as u16);
+    let other = turn.with(|k| k.threads[next].process) as usize;
+    turn.with(|k| k.current = next as u16);
     if other != process {
-        with(|k| k.switches[0] += 1);
-        give(other);
-        await_turn(process);
-        next = with(|k| k.current) as usize;
+        turn.with(|k| k.switches[0] += 1);
+        // SAFETY: `process` is the running thread's process.
+        unsafe { turn.pass(process, other, || ()) };
+        next = turn.with(|k| k.current) as usize;
     }
-    change(me, next);
+    // SAFETY: a process has the turn only while the current thread is one of its own.
+    unsafe { change(turn, me, next) };
 }
 
-/// The harness gets the word. Whoever of this process it lets go on goes on.
-pub fn harness() {
-    let (me, process) = with(|k| (k.current as usize, k.process()));
-    give(0);
-    await_turn(process);
-    change(me, with(|k| k.current) as usize);
+/// Passes the turn to the harness, then continues with the thread of this process that is scheduled next.
+pub fn harness(turn: &mut Turn) {
+    let (me, process) = turn.with(|k| (k.current as usize, k.process()));
+    // SAFETY: `process` is the running thread's process.
+    unsafe { turn.pass(process, 0, || ()) };
+    let current = turn.with(|k| k.current) as usize;
+    // SAFETY: a process has the turn only while the current thread is one of its own.
+    unsafe { change(turn, me, current) };
 }
 
 /// Leaves one thread's stack for another's, within the process.
-fn change(me: usize, next: usize) {
+///
+/// # Safety
+/// `me` must be the running thread, and `next` a live thread of the same process.
+unsafe fn change(turn: &mut Turn, me: usize, next: usize) {
     if me != next {
-        let (fs, to) = with(|k| {
+        let (fs, to) = turn.with(|k| {
             k.switches[1] += 1;
             (k.threads[next].fs, k.threads[next].saved)
         });
@@ -84,15 +77,17 @@ fn change(me: usize, next: usize) {
         unsafe {
             let mine = &raw mut (*SHARED).kernel.threads[me];
             save_vectors(me);
-            asm!("rdfsbase {}", out(reg) (*mine).fs);
+            asm!("rdfsbase {}", out(reg)(*mine).fs);
             load_vectors(next);
             asm!("wrfsbase {}", in(reg) fs);
             shim_switch(&raw mut (*mine).saved, to);
         }
     }
-    resumed();
+    resumed(turn);
 }
 
+/// # Safety
+/// The calling thread must have the turn.
 unsafe fn save_vectors(thread: usize) {
     // SAFETY: the area is large enough for these parts, and aligned.
     unsafe {
@@ -101,6 +96,8 @@ unsafe fn save_vectors(thread: usize) {
     }
 }
 
+/// # Safety
+/// The calling thread must have the turn.
 unsafe fn load_vectors(thread: usize) {
     // SAFETY: the area was written by `save_vectors`, or is zero, which is the initial state.
     unsafe {
@@ -112,12 +109,15 @@ unsafe fn load_vectors(thread: usize) {
     }
 }
 
-/// Makes the thread that `clone` asks for. It begins where its maker returns, with its own stack.
-pub fn clone(frame: &Frame) -> i64 {
+/// Makes the thread that `clone` asks for. It starts where its parent's call returns, with its own stack.
+///
+/// # Safety
+/// `frame` must hold the registers of the running thread's system call.
+pub unsafe fn clone(turn: &mut Turn, user: &mut User, frame: &Frame) -> i64 {
     const SET_PARENT_TID: u64 = 0x10_0000;
     const SET_TLS: u64 = 0x8_0000;
     let (flags, stack, parent_id, child_id, tls) = (frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8);
-    let Some(new) = with(|k| k.clone_thread(flags, child_id)) else {
+    let Some(new) = turn.with(|k| k.clone_thread(flags, child_id)) else {
         return squall_simulated_kernel::errno::EAGAIN;
     };
     let mut fs = tls;
@@ -135,28 +135,36 @@ pub fn clone(frame: &Frame) -> i64 {
         save_vectors(new);
         (top as u64, saved as u64)
     };
-    let id = with(|k| {
+    let id = turn.with(|k| {
         let thread = &mut k.threads[new];
         (thread.stack, thread.saved, thread.fs) = (top, saved, fs);
         thread.id
     });
     if flags & SET_PARENT_TID != 0 {
-        User.put_u32(parent_id, &[id]);
+        user.put_u32(parent_id, &[id]);
     }
     i64::from(id)
 }
 
 /// A new thread's first steps.
-pub extern "C" fn begin() {
-    resumed();
-    let (announce, id) = with(|k| (k.me().announce, k.me().id));
+///
+/// # Safety
+/// The thread must be new and have the turn, and no `Turn` may be in use on its stack.
+pub unsafe extern "C" fn begin() {
+    // SAFETY: the caller guarantees the turn. `user` gets only the address that the program passed to `clone`.
+    let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
+    resumed(turn);
+    let (announce, id) = turn.with(|k| (k.me().announce, k.me().id));
     if announce != 0 {
-        User.put_u32(announce, &[id]);
+        user.put_u32(announce, &[id]);
     }
 }
 
 /// The running thread is gone.
-pub fn leave() -> ! {
-    others();
-    unreachable!("a thread that ended got its turn: {:?}", with(|k| k.me().state) == State::Free)
+pub fn leave(turn: &mut Turn) -> ! {
+    others(turn);
+    unreachable!(
+        "internal error: a thread was scheduled after it exited (freed: {})",
+        turn.with(|k| k.me().state) == State::Free
+    )
 }

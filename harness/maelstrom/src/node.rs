@@ -20,7 +20,10 @@ use tokio::sync::{broadcast, watch};
 use crate::guard::Guard;
 use crate::net::Network;
 
-/// See the module. One program speaks for it.
+/// How long to wait for a process to exit after SIGKILL.
+const KILL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// A node that runs one program.
 #[derive(Debug)]
 pub struct ProcessNode {
     name: String,
@@ -47,7 +50,7 @@ impl Process {
         *self.ended.borrow()
     }
 
-    /// Sends a signal to it and its children. Gone already is what a killer wants.
+    /// Sends a signal to the process group. It is not an error if the group has already exited.
     fn signal(&self, signal: Signal) {
         if self.exit().is_none() {
             let _ = killpg(self.pid, signal);
@@ -56,15 +59,24 @@ impl Process {
 
     async fn wait(&self) -> Exit {
         let mut ended = self.ended.clone();
-        // Its thread says how it ended before it lets go.
+        // The watcher thread sends the exit status before it drops the sender.
         let exit = ended.wait_for(Option::is_some).await.ok().and_then(|exit| *exit);
         exit.unwrap_or(Exit::Signal(Signal::SIGKILL as i32))
     }
 
-    async fn kill(&self) -> Exit {
+    async fn kill(&self, node: &str) -> Result<Exit, Error> {
         *self.killed.lock().unwrap_or_else(PoisonError::into_inner) = true;
         self.signal(Signal::SIGKILL);
-        self.wait().await
+        self.wait_after_kill(node, KILL_TIMEOUT).await
+    }
+
+    async fn wait_after_kill(&self, node: &str, timeout: Duration) -> Result<Exit, Error> {
+        tokio::time::timeout(timeout, self.wait()).await.map_err(|_| {
+            let Process { program, pid, .. } = self;
+            Error::Timeout(format!(
+                "`{program}` (pid {pid}) on {node} did not exit within {timeout:?} of SIGKILL"
+            ))
+        })
     }
 }
 
@@ -190,7 +202,7 @@ impl Node for ProcessNode {
 
     async fn kill(&self) -> Result<usize, Error> {
         let Some(process) = self.running() else { return Ok(0) };
-        process.kill().await;
+        process.kill(&self.name).await?;
         Ok(1)
     }
 
@@ -215,7 +227,7 @@ impl Node for ProcessNode {
         process.signal(Signal::SIGTERM);
         match tokio::time::timeout(grace, process.wait()).await {
             Ok(exit) => Ok(exit),
-            Err(_) => Ok(process.kill().await),
+            Err(_) => process.kill(&self.name).await,
         }
     }
 
@@ -260,5 +272,22 @@ impl Node for ProcessNode {
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {
         self.exits.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn waiting_for_a_killed_process_has_a_timeout() {
+        let (_never_exits, ended) = watch::channel(None);
+        let process = Process { program: "node".into(), pid: Pid::this(), ended, killed: Arc::default() };
+        let wait = process.wait_after_kill("n1", Duration::from_millis(10));
+        let result = tokio::time::timeout(Duration::from_secs(10), wait).await.expect("the wait must end");
+        assert!(
+            matches!(&result, Err(Error::Timeout(text)) if text.contains("on n1 did not exit")),
+            "{result:?}"
+        );
     }
 }

@@ -25,6 +25,8 @@ use crate::{Start, within};
 
 /// How much of a command's output is read.
 const OUTPUT_LIMIT: usize = 1 << 20;
+/// How long to wait for a process to exit after SIGKILL, in virtual time.
+const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 pub(super) struct SimulatedNode {
@@ -52,7 +54,7 @@ struct State {
 struct Running {
     id: i32,
     ending: Ending,
-    /// Whether the harness ends it. Of this process alone: the next one may run before anybody looks.
+    /// Whether the harness ended it. Kept per process, because the program may restart before its exit is reported.
     expected: Arc<AtomicBool>,
 }
 
@@ -66,6 +68,13 @@ impl Running {
         exit.ok()
             .flatten()
             .ok_or_else(|| Error::Broken("nobody waits for simulated programs any more".into()))
+    }
+
+    async fn wait_after_kill(&mut self, node: &str, timeout: Duration) -> Result<Exit, Error> {
+        let id = self.id;
+        tokio::time::timeout(timeout, self.ended()).await.map_err(|_| {
+            Error::Timeout(format!("process {id} on {node} did not exit within {timeout:?} of SIGKILL"))
+        })?
     }
 
     fn signal(&self, signal: Signal) {
@@ -178,7 +187,7 @@ impl SimulatedNode {
         sent.map_err(|e| Error::io(format!("sending {signal} to {}", self.name), e))
     }
 
-    /// Tells who listens when a program ends.
+    /// Sends an exit event when the program ends.
     fn watch(&self, program: String, mut running: Running) {
         let (exits, node) = (self.exits.clone(), self.index);
         tokio::spawn(async move {
@@ -245,7 +254,7 @@ impl Node for SimulatedNode {
         let running = self.running(true);
         self.signal(&running, Signal::SIGKILL)?;
         for mut program in running.clone() {
-            program.ended().await?;
+            program.wait_after_kill(&self.name, KILL_TIMEOUT).await?;
         }
         self.lock().paused = false;
         Ok(running.len())
@@ -277,7 +286,7 @@ impl Node for SimulatedNode {
             return exit;
         }
         running.signal(Signal::SIGKILL);
-        running.ended().await
+        running.wait_after_kill(&self.name, KILL_TIMEOUT).await
     }
 
     fn state(&self, program: &str) -> ProgramState {
@@ -343,5 +352,22 @@ impl Node for SimulatedNode {
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {
         self.exits.subscribe()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn waiting_for_a_killed_process_has_a_timeout() {
+        let (_never_exits, ending) = tokio::sync::watch::channel(None);
+        let mut process = Running { id: 7, ending, expected: Arc::default() };
+        let wait = process.wait_after_kill("n1", Duration::from_millis(10));
+        let result = tokio::time::timeout(Duration::from_secs(10), wait).await.expect("the wait must end");
+        assert!(
+            matches!(&result, Err(Error::Timeout(text)) if text.contains("on n1 did not exit")),
+            "{result:?}"
+        );
     }
 }

@@ -82,7 +82,7 @@ impl Check for Answered {
             asked().filter(|op| op.outcome != Outcome::Ok).map(|op| op.index).take(8).collect();
         let found = (share < self.least).then(|| {
             let text = format!(
-                "{ok} of {all} requests succeeded, a share of {share:.4}; {} was asked for.",
+                "{ok} of {all} requests succeeded, a share of {share:.4}; at least {} is required.",
                 self.least
             );
             anomaly("availability-goal", "unavailable", text, missed)

@@ -126,16 +126,19 @@ impl NodeClient {
                 let answer = self.ask(op, json!({ "type": "read" })).await?;
                 match answer.get("value").and_then(whole) {
                     Some(sum) => Ok(sum.into()),
-                    None => Err(Failed::Odd("a whole number as `value`", answer)),
+                    None => Err(Failed::Odd("an integer as `value`", answer)),
                 }
             }
             ("kafka" | "kafka.start", "assign") => self.assign(op).await,
-            ("kafka", "crash") => Err(Failed::Told(Completion::info("crash", "the client was ended"))),
+            ("kafka", "crash") => {
+                Err(Failed::Told(Completion::info("crash", "the workload crashed the client on purpose")))
+            }
             ("kafka", "send") => self.send(op).await,
             ("kafka", "poll") => self.poll(op).await,
-            (on, f) => {
-                Err(Failed::Told(Completion::fail("not sent", format!("nodes do not know `{f}` of `{on}`"))))
-            }
+            (on, f) => Err(Failed::Told(Completion::fail(
+                "not sent",
+                format!("Maelstrom's protocol has no `{f}` for `{on}`"),
+            ))),
         }
     }
 
@@ -163,7 +166,7 @@ impl NodeClient {
         let Some([f, key, message]) = first(op) else { return Ok(Value::Nil) };
         let answer = self.ask(op, json!({ "type": "send", "key": key_text(key), "msg": message })).await?;
         let Some(offset) = answer.get("offset").and_then(whole) else {
-            return Err(Failed::Odd("a whole number as `offset`", answer));
+            return Err(Failed::Odd("an integer as `offset`", answer));
         };
         let sent = Value::list([Value::Int(offset), message.clone()]);
         Ok(Value::list([Value::list([f.clone(), key.clone(), sent])]))
@@ -234,13 +237,13 @@ fn field(mut answer: Map<String, Json>, name: &'static str) -> Answer<Json> {
 fn list(answer: Map<String, Json>, name: &'static str) -> Answer<Value> {
     match answer.get(name) {
         Some(Json::Array(_)) => field(answer, name).map(plain),
-        _ => Err(Failed::Odd("a list of what was read", answer)),
+        _ => Err(Failed::Odd("a list of the values read", answer)),
     }
 }
 
 /// A completed transaction: the steps that were asked for, with what was read.
 fn transaction(op: &Operation, answer: Map<String, Json>) -> Answer<Value> {
-    const EXPECTED: &str = "the steps of the transaction, completed, as `txn`";
+    const EXPECTED: &str = "the completed operations of the transaction as `txn`";
     let asked = op.value.as_list().unwrap_or_default();
     let done = answer.get("txn").cloned().map(plain).unwrap_or_default();
     let same = |(asked, done): (&Value, &Value)| match (asked.as_list(), done.as_list()) {
@@ -284,7 +287,7 @@ impl Client for NodeClient {
             Err(Failed::Told(completion)) => completion,
             Err(Failed::Odd(expected, answer)) => self.malformed(op, &format!("without {expected}"), answer),
             Err(Failed::Extra(name, answer)) => {
-                self.malformed(op, &format!("with `{name}`, which such answers do not have"), answer)
+                self.malformed(op, &format!("with the unknown field `{name}`"), answer)
             }
         }
     }

@@ -28,7 +28,7 @@ pub struct Guard(Mutex<Option<(Child, ChildStdin)>>);
 impl Guard {
     /// Starts it, out of reach of signals that a terminal sends to the harness.
     pub fn start() -> Result<Self, Error> {
-        let broken = |e| Error::io("starting the guard of the nodes", e);
+        let broken = |e| Error::io("starting the cleanup process for the nodes", e);
         let mut child = Command::new("/bin/sh")
             .args(["-c", SCRIPT])
             .stdin(Stdio::piped())
@@ -38,14 +38,16 @@ impl Guard {
             .process_group(0)
             .spawn()
             .map_err(broken)?;
-        let stdin =
-            child.stdin.take().ok_or_else(|| Error::Broken("the guard has no standard input".into()))?;
+        let stdin = child
+            .stdin
+            .take()
+            .ok_or_else(|| Error::Broken("the cleanup process has no standard input".into()))?;
         Ok(Guard(Mutex::new(Some((child, stdin)))))
     }
 
     /// Takes a process group under guard.
     pub fn add(&self, group: u32) -> Result<(), Error> {
-        self.tell('+', group).map_err(|e| Error::io("telling the guard of a node", e))
+        self.tell('+', group).map_err(|e| Error::io("registering a node with the cleanup process", e))
     }
 
     /// A process group that has ended.

@@ -91,7 +91,7 @@ impl ProcessNode {
         clock: Option<Arc<ClockPage>>,
     ) -> Result<Self, Error> {
         let made = std::fs::create_dir_all(run.join("nodes").join(name).join("data"));
-        made.map_err(|e| Error::io(format!("making the folder of {name}"), e))?;
+        made.map_err(|e| Error::io(format!("creating the folder of {name}"), e))?;
         let log_dir = run.join("nodes").join(name);
         let log_dir =
             log_dir.canonicalize().map_err(|e| Error::io(format!("finding the folder of {name}"), e))?;
@@ -176,7 +176,7 @@ impl Node for ProcessNode {
 
     async fn start(&self, program: &Program) -> Result<(), Error> {
         if self.running().is_some() {
-            return Err(Error::Invalid(format!("`{}` runs already on {}", program.name, self.name)));
+            return Err(Error::Invalid(format!("`{}` is already running on {}", program.name, self.name)));
         }
         let clocked = self.clock.as_ref().map(|clock| with_clock(clock, program));
         let mut command = clocked.as_ref().unwrap_or(program).command(&self.data_dir)?;
@@ -185,7 +185,7 @@ impl Node for ProcessNode {
             let named = program.argv[0].to_string_lossy();
             let hint = match e.kind() {
                 std::io::ErrorKind::PermissionDenied => "; is it executable (chmod +x)?",
-                std::io::ErrorKind::NotFound => "; does its first line name an interpreter that is there?",
+                std::io::ErrorKind::NotFound => "; does its first line name an installed interpreter?",
                 _ if e.raw_os_error() == Some(nix::libc::ENOEXEC) => "; does its first line begin with `#!`?",
                 _ => "",
             };

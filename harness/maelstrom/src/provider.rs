@@ -43,15 +43,15 @@ impl Provider for Processes {
             capability,
             available,
             finding: if available {
-                "simulated: no rights are needed".to_owned()
+                "simulated; needs no privileges".to_owned()
             } else {
-                "nodes on a simulated network are ordinary processes of this machine".to_owned()
+                "not supported: Maelstrom nodes are ordinary processes on this machine".to_owned()
             },
             remedies: Vec::new(),
         };
         let clock = match squall_local::clock::supported() {
             Ok(()) => Probe {
-                finding: "nodes can have clocks of their own".to_owned(),
+                finding: "each node can have its own clock".to_owned(),
                 ..probe(Capability::Clock, true)
             },
             Err(error) => Probe { finding: error.to_string(), ..probe(Capability::Clock, false) },
@@ -71,7 +71,9 @@ impl Provider for Processes {
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         if spec.pcap {
-            return Err(Error::Unavailable("there are no packets to capture on a simulated network".into()));
+            return Err(Error::Unavailable(
+                "Maelstrom's network has no packets to capture; remove `pcap`".into(),
+            ));
         }
         let name = |n: usize| self.names.get(n).cloned().unwrap_or_else(|| format!("n{n}"));
         let names: Vec<String> = (0..spec.nodes).map(name).collect();
@@ -80,7 +82,7 @@ impl Provider for Processes {
         // Only where it is asked for: a program with a clock of its own has a supervisor beside it.
         let skewed = spec.needs.contains(&Capability::Clock);
         let clock =
-            || skewed.then(ClockPage::new).transpose().map_err(|e| Error::io("making a node's clock", e));
+            || skewed.then(ClockPage::new).transpose().map_err(|e| Error::io("creating a node's clock", e));
         let nodes = names.iter().enumerate().map(|(index, name)| {
             let clock = clock()?.map(Arc::new);
             ProcessNode::new(name, index, &spec.dir, network.clone(), guard.clone(), clock).map(Arc::new)

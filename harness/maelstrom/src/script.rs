@@ -17,12 +17,12 @@ pub fn command(file: &Path) -> Result<Vec<OsString>, String> {
         let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();
         if line.ends_with(b"\r") {
             let cure = format!("sed -i 's/\\r$//' {}", file.display());
-            return Err(format!("has the line ends of Windows, which hide its interpreter: try {cure}"));
+            return Err(format!("has Windows line endings, which break its `#!` line: try {cure}"));
         }
         let line = String::from_utf8_lossy(line);
         let interpreter = line.split_whitespace().next().unwrap_or_default();
         if !Path::new(interpreter).exists() {
-            return Err(format!("begins with `#!{}`, but there is no {interpreter}", line.trim()));
+            return Err(format!("begins with `#!{}`, but {interpreter} was not found", line.trim()));
         }
     } else if !head.is_empty() && !head.contains(&0) {
         // Whoever starts a text without such a line has a shell run it, as a Java VM does, too.
@@ -30,7 +30,7 @@ pub fn command(file: &Path) -> Result<Vec<OsString>, String> {
         if kind.is_empty() || kind == "sh" {
             return Ok(vec!["/bin/sh".into(), file.into()]);
         }
-        return Err("does not say what runs it: its first line should begin with `#!`".to_owned());
+        return Err("names no interpreter: its first line must begin with `#!`".to_owned());
     }
     Ok(vec![file.into()])
 }
@@ -52,7 +52,7 @@ mod tests {
         assert_eq!(said("node", b"exec java -jar node.jar\n"), Ok(2));
         let wrong = |name: &str, text: &[u8]| said(name, text).unwrap_err();
         assert!(wrong("node.py", b"#!/usr/bin/env python3\r\nimport json\r\n").contains("Windows"));
-        assert!(wrong("node.py", b"#!/no/such/thing -x\n").ends_with("there is no /no/such/thing"));
+        assert!(wrong("node.py", b"#!/no/such/thing -x\n").ends_with("/no/such/thing was not found"));
         assert!(wrong("node.py", b"import json\n").contains("`#!`"));
     }
 }

@@ -57,11 +57,13 @@ impl Maelstrom {
     pub fn build(given: &Json) -> Result<Arc<dyn Target>, Error> {
         let options: Options = options("maelstrom", given)?;
         if options.bin.as_os_str().is_empty() {
-            let text = "`maelstrom` needs the program of a node: `{maelstrom: {bin: ./node.py}}`";
+            let text = "`maelstrom` needs a node program, for example `{maelstrom: {bin: ./node.py}}`";
             return Err(Error::Config(text.to_owned()));
         }
-        if options.availability.is_some_and(|share| !(0.0..=1.0).contains(&share)) {
-            return Err(Error::Config("`availability` of `maelstrom` is between 0 and 1".to_owned()));
+        if let Some(share) = options.availability.filter(|share| !(0.0..=1.0).contains(share)) {
+            return Err(Error::Config(format!(
+                "`availability` of `maelstrom` must be between 0 and 1, not {share}"
+            )));
         }
         Ok(Arc::new(Maelstrom { options }))
     }

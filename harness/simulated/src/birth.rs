@@ -92,7 +92,7 @@ pub(crate) fn exec(child: Pid, thread: usize, state: &mut State, random: [u64; 2
             ptrace::detach(child, None)?;
             Ok(false)
         }
-        other => Err(io::Error::other(format!("the program is gone: {other:?}"))),
+        other => Err(io::Error::other(format!("the program exited unexpectedly: {other:?}"))),
     }
 }
 

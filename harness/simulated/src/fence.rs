@@ -54,7 +54,7 @@ pub(crate) fn is_possible() -> bool {
 /// Puts this process, and all that it will start, behind a fence. Between `fork` and `exec`: it allocates nothing.
 pub(crate) fn confine(fence: RawFd) -> io::Result<()> {
     nix::sys::prctl::set_no_new_privs()?;
-    // SAFETY: a plain system call on a descriptor.
+    // SAFETY: the call takes a descriptor and no pointers.
     match unsafe { libc::syscall(libc::SYS_landlock_restrict_self, fence, 0) } {
         0 => Ok(()),
         _ => Err(io::Error::last_os_error()),

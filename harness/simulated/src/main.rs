@@ -14,10 +14,10 @@ use squall_simulated_kernel::address::HARNESS;
 /// time, and the hash of everything that it did.
 #[derive(Parser)]
 struct Args {
-    /// Decides who runs when, and every random number.
+    /// The seed for thread scheduling and all random numbers.
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Where everything is kept; it must exist.
+    /// The output folder, which must exist.
     #[arg(long, default_value = ".")]
     dir: PathBuf,
     /// The program and its arguments.

@@ -43,7 +43,8 @@ impl State {
     pub fn new() -> io::Result<State> {
         let file = file(c"state")?;
         file.set_len(State::LEN as u64)?;
-        let len = NonZeroUsize::new(State::LEN).ok_or_else(|| io::Error::other("no state"))?;
+        let len =
+            NonZeroUsize::new(State::LEN).ok_or_else(|| io::Error::other("the shared memory has size 0"))?;
         let access = ProtFlags::PROT_READ | ProtFlags::PROT_WRITE;
         // SAFETY: a new mapping of a new file.
         let at = unsafe { mmap(None, len, access, MapFlags::MAP_SHARED, &file, 0)? };
@@ -63,7 +64,7 @@ impl Deref for State {
 
 impl DerefMut for State {
     fn deref_mut(&mut self) -> &mut Shared {
-        // SAFETY: see `deref`.
+        // SAFETY: the mapping is valid and the harness has the turn; `&mut self` excludes other references.
         unsafe { self.at.as_mut() }
     }
 }

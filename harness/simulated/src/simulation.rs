@@ -73,17 +73,17 @@ const LOOK: Duration = Duration::from_millis(100);
 pub fn simulate(simulation: &Simulation, stop: &dyn Fn() -> bool) -> Result<Finished, Failed> {
     let _processor = Processor::take();
     let mut world =
-        World::new(simulation).map_err(|e| Failed::Io("a simulation cannot be made".into(), e))?;
+        World::new(simulation).map_err(|e| Failed::Io("cannot create the simulation".into(), e))?;
     let first = world.start(&simulation.first, 0).map_err(|e| {
         let program = simulation.first.argv.first().map(|p| p.display().to_string()).unwrap_or_default();
         Failed::Io(format!("{program} cannot be started in the simulation"), e)
     })?;
     world.state.kernel.current = first as u16;
     let status = world.live(stop)?;
-    world.keep().map_err(|e| Failed::Io("the calls cannot be kept".into(), e))?;
+    world.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     let kernel = &world.state.kernel;
     let (hash, calls, lasted) = (kernel.hash, kernel.calls, Duration::from_nanos(kernel.now - BEGIN));
-    world.calls.finish().map_err(|e| Failed::Io("the calls cannot be kept".into(), e))?;
+    world.calls.finish().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     Ok(Finished { hash, calls, lasted, status })
 }
 
@@ -178,17 +178,20 @@ impl World {
             self.turn(stop)?;
             let ask = std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing);
             match ask {
-                Ask::Records => self.keep().map_err(|e| Failed::Io("the calls cannot be kept".into(), e))?,
+                Ask::Records => {
+                    self.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?
+                }
                 Ask::Start => self.state.kernel.answer = self.answer(),
                 Ask::Disk => self.state.kernel.answer = self.answer_of_disk(),
                 Ask::Touched => {
                     let answer = self.disks.touched(&self.state.kernel);
-                    self.state.kernel.answer =
-                        answer.map_err(|e| self.broken(format!("{} at its disk: {e}", self.running())))?;
+                    self.state.kernel.answer = answer
+                        .map_err(|e| self.broken(format!("disk access of {} failed: {e}", self.running())))?;
                 }
                 Ask::Forked => self.children.0.push(Pid::from_raw(self.state.kernel.answer as i32)),
                 Ask::Exec => {
-                    self.exec().map_err(|e| self.broken(format!("{} at `execve`: {e}", self.running())))?;
+                    self.exec()
+                        .map_err(|e| self.broken(format!("`execve` of {} failed: {e}", self.running())))?;
                 }
                 Ask::Ended => {
                     self.bury();
@@ -206,7 +209,9 @@ impl World {
                     let why = String::from_utf8_lossy(self.state.message.get()).into_owned();
                     return Err(self.broken(format!("{}: {why}", self.running())));
                 }
-                Ask::Nothing => return Err(self.broken("the harness was called for nothing".to_owned())),
+                Ask::Nothing => {
+                    return Err(self.broken("internal error: the shim sent an empty request".to_owned()));
+                }
             }
         }
     }
@@ -250,7 +255,7 @@ impl World {
         if state == Some('R') && since.elapsed() > COMPUTING {
             let seconds = COMPUTING.as_secs();
             return Err(self.broken(format!(
-                "{} has made no system call for {seconds} s of real time: it waits for another thread without one, which a \
+                "{} has made no system call for {seconds} s of real time: it is probably in a busy loop, which a \
                  simulation cannot interrupt",
                 self.running()
             )));
@@ -343,11 +348,11 @@ impl World {
     }
 }
 
-const DEADLOCK: &str = "every thread waits for another, and no time will change that";
+const DEADLOCK: &str = "deadlock: every thread is blocked and no timer is pending";
 
 /// Read while others run: only whether it changes matters.
 fn calls_so_far(state: &State) -> u64 {
-    // SAFETY: a valid place; volatile because others write it.
+    // SAFETY: the counter is mapped and aligned. The read is volatile because other processes write it.
     unsafe { (&raw const state.kernel.calls).read_volatile() }
 }
 

@@ -13,7 +13,7 @@ const REPLY: usize = 4096;
 
 /// Makes a call. What it reads and writes must live through it.
 unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
-    // SAFETY: the caller's. Linux itself knows none of these numbers and refuses them.
+    // SAFETY: the caller guarantees that pointer arguments are valid. Outside a simulation Linux returns ENOSYS.
     match unsafe { libc::syscall(number as i64, args[0], args[1], args[2], args[3]) } {
         -1 => Err(io::Error::last_os_error()),
         result => Ok(result as u64),
@@ -30,14 +30,14 @@ pub fn start(start: &Start) -> io::Result<i32> {
 /// Sets a directed link's policy.
 pub fn set_link(from: usize, to: usize, policy: &Policy) -> io::Result<()> {
     let numbers = policy.numbers();
-    // SAFETY: a policy's numbers are read.
+    // SAFETY: the call reads `Policy::LEN` numbers, which is the length of `numbers`.
     unsafe { call(own::SET_LINK, [from as u64, to as u64, numbers.as_ptr() as u64, 0]) }.map(drop)
 }
 
 /// What a directed link has done: see [`squall_simulated_kernel::Counters::numbers`].
 pub fn read_link(from: usize, to: usize) -> io::Result<[u64; 11]> {
     let mut numbers = [0; 11];
-    // SAFETY: as many numbers are written.
+    // SAFETY: `numbers` has room for all that this call writes.
     unsafe { call(own::READ_LINK, [from as u64, to as u64, numbers.as_mut_ptr() as u64, 0]) }.map(|_| numbers)
 }
 
@@ -64,7 +64,7 @@ pub fn set_clock(node: usize, change: Change) -> io::Result<()> {
 /// latest one that a program has seen.
 pub fn read_clock(node: usize) -> io::Result<[u64; 4]> {
     let mut numbers = [0; 4];
-    // SAFETY: as many numbers are written.
+    // SAFETY: `numbers` has room for all that this call writes.
     unsafe { call(own::READ_CLOCK, [node as u64, numbers.as_mut_ptr() as u64, 0, 0]) }.map(|_| numbers)
 }
 

@@ -62,10 +62,10 @@ impl<'a> Envelope<'a> {
     pub fn read(line: &'a [u8]) -> Result<(&'a [u8], Self), String> {
         let envelope: Envelope<'a> = serde_json::from_slice(line).map_err(|e| match e.classify() {
             serde_json::error::Category::Data => match unknown_field(&e) {
-                Some(name) => format!("it has the field `{name}` beside `src`, `dest` and `body`"),
-                None => "it is no object with `src`, `dest` and an object as `body`".to_owned(),
+                Some(name) => format!("it has the unknown field `{name}`; expected `src`, `dest` and `body`"),
+                None => "it must be an object with `src`, `dest` and an object as `body`".to_owned(),
             },
-            _ => "it is no JSON; was it meant for standard error?".to_owned(),
+            _ => "it is not JSON; was it meant for standard error?".to_owned(),
         })?;
         let missing = [
             ("src", envelope.src.as_ref().is_none_or(|text| text.0.is_empty())),
@@ -172,11 +172,11 @@ mod tests {
     #[test]
     fn what_is_missing_is_named() {
         let told = |line: &str| Envelope::read(line.as_bytes()).unwrap_err();
-        assert!(told("Starting up").contains("no JSON"));
-        assert!(told("7").contains("no object"));
+        assert!(told("Starting up").contains("not JSON"));
+        assert!(told("7").contains("must be an object"));
         assert!(told(r#"{"src":"n1","dest":"n2","body":3}"#).contains("object as `body`"));
         assert!(told(r#"{"src":"n1","body":{}}"#).contains("`dest` is missing"));
         assert!(told(r#"{"src":"n1","dest":"n2"}"#).contains("`body` is missing"));
-        assert!(told(r#"{"src":"n1","dest":"n2","body":{},"time":3}"#).contains("the field `time`"));
+        assert!(told(r#"{"src":"n1","dest":"n2","body":{},"time":3}"#).contains("the unknown field `time`"));
     }
 }

@@ -53,13 +53,13 @@ fn system(what: &'static str) -> impl Fn(nix::Error) -> Error {
 impl Network {
     /// A network of these nodes, with its thread.
     pub fn start(names: &[String], seed: u64) -> Result<Self, Error> {
-        let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC).map_err(system("making the network"))?;
+        let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC).map_err(system("creating the network"))?;
         let flags = TimerFlags::TFD_CLOEXEC | TimerFlags::TFD_NONBLOCK;
         let timer =
-            TimerFd::new(ClockId::CLOCK_MONOTONIC, flags).map_err(system("making the network's timer"))?;
+            TimerFd::new(ClockId::CLOCK_MONOTONIC, flags).map_err(system("creating the network's timer"))?;
         epoll
             .add(&timer, EpollEvent::new(EpollFlags::EPOLLIN, TIMER))
-            .map_err(system("making the network's timer"))?;
+            .map_err(system("creating the network's timer"))?;
         let inner = Arc::new(Inner { state: Mutex::new(State::new(names, seed)), epoll, timer });
         let thread = std::thread::Builder::new().name("network".to_owned());
         let own = inner.clone();
@@ -119,11 +119,13 @@ impl Network {
     pub fn stage(&self, node: usize) -> Result<(), &'static str> {
         match self.0.lock().peers[node].stage {
             Stage::Serving => Ok(()),
-            Stage::Down => Err("it does not run"),
+            Stage::Down => Err("it is not running"),
             Stage::Greeted { step: 0 } => {
                 Err("it has not answered its `init` message; does it flush standard output after every line?")
             }
-            Stage::Greeted { .. } => Err("it has not answered what it was told after `init`"),
+            Stage::Greeted { .. } => {
+                Err("it has not answered the setup message after `init`, such as `topology`")
+            }
         }
     }
 
@@ -307,7 +309,7 @@ struct Lost {
 impl Drop for Lost {
     fn drop(&mut self) {
         if let Some(line) = &self.line {
-            let why = "answered a client without the number of its request as `in_reply_to`";
+            let why = "answered a client without the request's `msg_id` as `in_reply_to`";
             self.network.0.lock().complain(self.node, why, line);
         }
     }

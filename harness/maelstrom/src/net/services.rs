@@ -137,7 +137,7 @@ fn effect(current: Option<&Json>, request: &Json) -> Effect {
 }
 
 fn unsupported(request: &Json) -> Json {
-    let text = format!("this service does not know requests of type {}", request["type"]);
+    let text = format!("this service does not support requests of type {}", request["type"]);
     json!({ "type": "error", "code": 10, "text": text })
 }
 

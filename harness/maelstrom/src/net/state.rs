@@ -257,7 +257,7 @@ impl State {
                 self.serving.send_modify(|count| *count += 1);
             }
             _ => {
-                let why = format!("was asked `{asked}` and did not answer `{expected}`");
+                let why = format!("did not answer `{asked}` with `{expected}`");
                 self.complain(node, &why, line);
             }
         }
@@ -270,13 +270,16 @@ impl State {
             let envelope = match Envelope::read(line) {
                 Ok((_, envelope)) => envelope,
                 Err(why) => {
-                    self.complain(node, &format!("printed a line that is no message, {why}"), line);
+                    self.complain(node, &format!("printed an invalid message: {why}"), line);
                     continue;
                 }
             };
             // A request may be handed on as it came, for somebody else to answer it.
             if envelope.from() != self.peers[node].name && self.find(envelope.from()).is_err() {
-                let why = format!("sent a message in the name of `{}`, which is nobody", envelope.from());
+                let why = format!(
+                    "sent a message from `{}`, which is not a node, client or service",
+                    envelope.from()
+                );
                 self.complain(node, &why, line);
                 continue;
             }
@@ -285,7 +288,10 @@ impl State {
                 // A client that has given up.
                 Ok(None) => self.tally.sent(envelope.kind(), true),
                 Err(()) => {
-                    let why = format!("sent a message to `{}`, which is nobody", envelope.to());
+                    let why = format!(
+                        "sent a message to `{}`, which is not a node, client or service",
+                        envelope.to()
+                    );
                     self.complain(node, &why, line);
                 }
             }

@@ -135,7 +135,7 @@ impl Check for FinalSum {
         let last: BTreeMap<u32, (u32, i64)> =
             reads.filter_map(|op| Some((op.process, (op.index, op.output.as_int()?)))).collect();
         if last.is_empty() {
-            return Verdict::unknown("final-sum", "nobody read the counter at the end");
+            return Verdict::unknown("final-sum", "no final read of the counter succeeded");
         }
         let wrong = last.iter().filter(|(_, (_, sum))| !sums.has(*sum)).map(|(process, (index, sum))| {
             let node = history.node_of(*process).unwrap_or("its node");

@@ -60,7 +60,7 @@ impl Kafka {
     pub(super) fn build(given: &Json) -> Result<Arc<dyn Workload>, Error> {
         let options: Options = options(ON, given)?;
         if options.key_count == 0 || options.max_writes_per_key == 0 {
-            return Err(Error::Config("`kafka`: key_count and max_writes_per_key are at least 1".into()));
+            return Err(Error::Config("`kafka`: key_count and max_writes_per_key must be at least 1".into()));
         }
         Ok(Arc::new(Kafka { options, ends: Ends::default() }))
     }

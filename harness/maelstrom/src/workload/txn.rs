@@ -62,7 +62,7 @@ impl Txn {
         let options: Options = options(name, given)?;
         let counts = [options.key_count, options.max_txn_length, options.max_writes_per_key];
         if counts.contains(&0) {
-            let text = "key_count, max_txn_length and max_writes_per_key are at least 1";
+            let text = "key_count, max_txn_length and max_writes_per_key must be at least 1";
             return Err(Error::Config(format!("`{name}`: {text}")));
         }
         Ok(Arc::new(Txn { options, form }))
@@ -73,7 +73,9 @@ impl Txn {
             model(name).filter(|model| self.form == Form::Write || model.family == Family::Transactions);
         let model: &'static Model = known.ok_or_else(|| {
             let workload = self.name();
-            Error::Config(format!("`{workload}` cannot be judged by `{name}`; see `squall list models`"))
+            Error::Config(format!(
+                "`{workload}` cannot be checked against the model `{name}`; see `squall list models`"
+            ))
         })?;
         Ok(match self.form {
             Form::Append => Box::new(ListAppend { model, realtime: true }),

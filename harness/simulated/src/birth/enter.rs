@@ -72,7 +72,7 @@ pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 
 pub(super) fn stopped(child: Pid) -> io::Result<()> {
     match wait(child)? {
         WaitStatus::Stopped(_, Signal::SIGTRAP) => Ok(()),
-        other => Err(io::Error::other(format!("the program did not begin: {other:?}"))),
+        other => Err(io::Error::other(format!("the program did not start: {other:?}"))),
     }
 }
 

@@ -69,19 +69,19 @@ impl Disks {
                     kernel.disks |= 1 << node;
                     Answer::Done
                 }
-                Err(e) => refused("its folder cannot be watched", e),
+                Err(e) => refused("cannot track changes to its folder", e),
             };
         }
         let Some(disk) = self.nodes.get_mut(&node) else {
-            return Answer::Refused("it is not watched".into());
+            return Answer::Refused("disk faults are not enabled for it".into());
         };
         match &question.ask {
             Ask::Watch { .. } => Answer::Done,
             Ask::Settle => {
-                disk.settle().map_or_else(|e| refused("removing what was kept", e), |()| Answer::Done)
+                disk.settle().map_or_else(|e| refused("removing the undo data", e), |()| Answer::Done)
             }
             Ask::Lose(loss) => {
-                disk.lose(*loss).map_or_else(|e| refused("undoing what was not durable", e), Answer::Lost)
+                disk.lose(*loss).map_or_else(|e| refused("discarding unsynced writes", e), Answer::Lost)
             }
             Ask::SetFaults(faults) => {
                 disk.rules.set(faults).map_or_else(|e| Answer::Refused(e.to_string()), |()| Answer::Done)

@@ -102,7 +102,7 @@ fn a_file_can_be_flushed_where_it_is_mapped() {
     let mut log = program.create("log");
     program.write(&mut log, "mapped");
     let (size, access) = (std::num::NonZeroUsize::new(6).unwrap(), ProtFlags::PROT_READ);
-    // SAFETY: nothing reads it.
+    // SAFETY: the kernel chooses a free address, and the mapping is never accessed.
     let at = unsafe { mmap(None, size, access, MapFlags::MAP_SHARED, &log, 0) }.unwrap();
     let mapped = Touched { how: Touch::FlushMapped, at: [HERE, at.addr().get() as u64], ..NOTHING };
     assert_eq!(program.tell(mapped, ["", ""]), 0);

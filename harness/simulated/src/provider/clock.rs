@@ -70,7 +70,7 @@ impl Clock for SimulatedClock {
                 self.set(Change::Rate((rate * TRUE_RATE as f64).round() as u64))
             }
             ClockChange::Rate(rate) => {
-                Err(Error::Invalid(format!("a clock's rate is between 0 and {MAX_RATE}, not {rate}")))
+                Err(Error::Invalid(format!("a clock's rate must be between 0 and {MAX_RATE}, not {rate}")))
             }
             ClockChange::Reset => self.set(Change::Reset),
         }
@@ -83,7 +83,7 @@ impl Clock for SimulatedClock {
 
     async fn strobe(&self, delta_nanos: i64, period: Duration) -> Result<(), Error> {
         if period.is_zero() {
-            return Err(Error::Invalid("a strobe needs some time between its jumps".into()));
+            return Err(Error::Invalid("the period of a clock strobe must be greater than 0".into()));
         }
         self.end_strobe()?;
         self.jump(delta_nanos)?;

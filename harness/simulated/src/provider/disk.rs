@@ -54,7 +54,7 @@ impl Disk for SimulatedDisk {
     async fn power_loss(&self, loss: PowerLoss) -> Result<Discarded, Error> {
         match self.ask(Ask::Lose(loss))? {
             Answer::Lost(lost) => Ok(lost),
-            other => Err(Error::Broken(format!("a power loss was answered by {other:?}"))),
+            other => Err(Error::Broken(format!("unexpected reply to a power loss: {other:?}"))),
         }
     }
 

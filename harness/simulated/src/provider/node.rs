@@ -67,7 +67,7 @@ impl Running {
         let exit = self.ending.wait_for(Option::is_some).await.map(|exit| *exit);
         exit.ok()
             .flatten()
-            .ok_or_else(|| Error::Broken("nobody waits for simulated programs any more".into()))
+            .ok_or_else(|| Error::Broken("the thread that waits for simulated programs has exited".into()))
     }
 
     async fn wait_after_kill(&mut self, node: &str, timeout: Duration) -> Result<Exit, Error> {
@@ -112,7 +112,8 @@ impl SimulatedNode {
     ) -> Result<Self, Error> {
         let logs = dir.join("nodes").join(&name);
         let data = logs.join("data");
-        std::fs::create_dir_all(&data).map_err(|e| Error::io(format!("making the folders of {name}"), e))?;
+        std::fs::create_dir_all(&data)
+            .map_err(|e| Error::io(format!("creating the folders of {name}"), e))?;
         let exits = broadcast::channel(1024).0;
         let (state, clock, disk) = (Mutex::default(), None, None);
         Ok(SimulatedNode { name, index, host, data, logs, processes, state, exits, clock, disk })
@@ -168,7 +169,7 @@ impl SimulatedNode {
     /// Starts a program that is known by its name from then on.
     fn launch(&self, program: &Program, pipes: Option<[i32; 2]>) -> Result<(), Error> {
         if let ProgramState::Running { .. } = Node::state(self, &program.name) {
-            return Err(Error::Invalid(format!("{} runs on {} already", program.name, self.name)));
+            return Err(Error::Invalid(format!("{} is already running on {}", program.name, self.name)));
         }
         let log = self.logs.join(format!("{}.log", program.name));
         let running = self.spawn(program, [log.clone(), log], pipes)?;
@@ -244,7 +245,8 @@ impl Node for SimulatedNode {
     }
 
     async fn converse(&self, program: &Program) -> Result<Conversation, Error> {
-        let pipe = || std::io::pipe().map_err(|e| Error::io(format!("a pipe for {}", program.name), e));
+        let pipe =
+            || std::io::pipe().map_err(|e| Error::io(format!("creating a pipe for {}", program.name), e));
         let ((input, stdin), (stdout, output)) = (pipe()?, pipe()?);
         self.launch(program, Some([input.as_raw_fd(), output.as_raw_fd()]))?;
         Ok(Conversation { stdin: stdin.into(), stdout: stdout.into() })

@@ -4,8 +4,8 @@ use std::ffi::OsString;
 
 use crate::args::{Cli, Command};
 use crate::{
-    Exit, Registry, bench, check, commands, conformance, export, maelstrom, museum, run, serve, skeleton,
-    trend, verify,
+    Exit, Registry, bench, check, commands, conformance, exit, export, maelstrom, museum, run, serve,
+    skeleton, trend, verify,
 };
 
 pub(crate) fn dispatch(registry: &Registry, cli: &Cli) -> anyhow::Result<Exit> {
@@ -44,5 +44,5 @@ pub(crate) fn raftkv(registry: &Registry, args: impl IntoIterator<Item = OsStrin
         return museum::museum(registry, args);
     }
     let code = squall_raftkv::cli::run(args);
-    Ok(Exit::from_code(u8::try_from(code).unwrap_or(Exit::Broken.code())))
+    Ok(exit::from_code(u8::try_from(code).unwrap_or(Exit::Broken.code())))
 }

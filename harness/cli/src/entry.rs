@@ -5,16 +5,19 @@
 
 use std::any::Any;
 use std::ffi::OsString;
+use std::io::{self, Write as _};
 use std::panic::{self, AssertUnwindSafe};
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
 use clap::{CommandFactory as _, FromArgMatches as _};
+use squall_campaign::run::simulation;
+use squall_campaign::warnings;
 
 use crate::args::{Cli, Command};
 use crate::maelstrom::with_plain_dashes;
 use crate::output::{print, say};
-use crate::{Exit, Registry, check, dispatch, look, run};
+use crate::{Exit, Registry, check, dispatch, look};
 
 /// Runs the command that this process was started with, and gives its exit code. Call it first thing in
 /// `main`, before anything makes a thread.
@@ -51,8 +54,8 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     if args.get(1).is_some_and(|a| a == "raftkv") {
         return ended(dispatch::raftkv(registry, args.into_iter().skip(2)));
     }
-    if args.get(1).is_some_and(|a| a == run::SIMULATED_ENGINE) {
-        return ended(run::simulated_engine(registry, &args[2..]));
+    if args.get(1).is_some_and(|a| a == simulation::ENGINE) {
+        return ended(simulation::engine(registry, &args[2..]));
     }
     let nemesis = args.iter().any(|a| a.to_string_lossy().starts_with("--nemesis"));
     let typed = if args.get(1).is_some_and(|a| a == "maelstrom") { with_plain_dashes(args) } else { args };
@@ -61,7 +64,7 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
         Err(e) => return refuse(&e),
     };
     look::choose(cli.color, cli.quiet);
-    crate::warnings::listen(cli.verbose);
+    warnings::listen(cli.verbose.then_some(|event| drop(io::stderr().write_all(event))));
     if nemesis && matches!(cli.command, Command::Run(_)) {
         look::note("--nemesis is taken for --faults, as it is called here");
     }

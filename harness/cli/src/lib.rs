@@ -13,32 +13,35 @@ pub mod campaign;
 pub mod check;
 pub mod commands;
 pub mod conformance;
-pub mod declared;
 pub mod export;
 pub mod maelstrom;
 pub mod museum;
 pub mod output;
-pub mod registry;
 pub mod run;
 pub mod schema;
 pub mod skeleton;
 
 mod dispatch;
 mod entry;
-mod exit;
-mod home;
 mod look;
-mod machine;
-mod providers;
 mod serve;
-mod stored;
-mod suggest;
-mod timer;
 mod trend;
 mod verify;
-mod warnings;
-mod yaml;
+
+/// Targets that are described in a YAML file.
+pub mod declared {
+    pub use squall_campaign::declared::load;
+
+    pub use crate::commands::trial;
+}
+
+/// The targets, workloads, faults and checks that a campaign can name.
+pub mod registry {
+    pub use squall_campaign::Registry;
+    pub(crate) use squall_campaign::registry::suits;
+}
+
+use squall_campaign::{exit, home, providers, store, suggest, timer};
 
 pub use entry::main;
-pub use exit::{Exit, Refused};
-pub use registry::Registry;
+pub use squall_campaign::{Exit, Refused, Registry};

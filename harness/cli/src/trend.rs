@@ -7,7 +7,7 @@ use squall_reports::{Comparison, Results, Signature, Trend, compare, terminal};
 
 use crate::args::{DiffArgs, Format, TrendArgs};
 use crate::output::{print, print_json};
-use crate::stored::{StoredCampaign, past, stored_campaign, stored_campaigns};
+use crate::store::{StoredCampaign, past, stored_campaign, stored_campaigns};
 use crate::{Exit, Refused};
 
 #[derive(Serialize)]

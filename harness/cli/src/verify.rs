@@ -78,7 +78,7 @@ pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
 /// The history and the certificate that are meant.
 fn files(args: &VerifyArgs) -> anyhow::Result<(PathBuf, PathBuf)> {
     if args.run.is_dir() {
-        let dir = crate::stored::find_run(&args.run)?;
+        let dir = crate::store::find_run(&args.run)?;
         let certificate = args.certificate.clone().unwrap_or_else(|| dir.join(FILE));
         return Ok((dir.join(LOG_FILE), certificate));
     }

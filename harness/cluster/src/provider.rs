@@ -121,6 +121,18 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Whether the same plan and seed always give the same run. A hunt requires this, and shrinking then runs each seed
+    /// once instead of repeating it.
+    fn is_deterministic(&self) -> bool {
+        false
+    }
+
+    /// Whether its nodes exist only inside squall's simulator. The engine then runs inside the simulator too, and builds
+    /// the provider again there.
+    fn runs_in_simulator(&self) -> bool {
+        false
+    }
+
     /// Makes a cluster, or says why not and leaves nothing behind.
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error>;
 }

@@ -4,6 +4,7 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Instant;
 
+use squall_campaign::memory::{held_bytes, peak_bytes, reset_peak};
 use squall_checkers::{Budget, Certificate, Valid, Verdict};
 use squall_history::import::{Format, Held, ImportError, Imported, Keyed, Options};
 use squall_history::{History, Outcome, SCHEMA_VERSION, Value};
@@ -11,7 +12,6 @@ use squall_history::{History, Outcome, SCHEMA_VERSION, Value};
 use super::answer::{Answer, Unreadable};
 use super::by::By;
 use super::command::initial;
-use super::memory::{held_bytes, peak_bytes, reset_peak};
 use super::read::{self, Bounds};
 use super::{folder, functions, looks};
 use crate::args::CheckArgs;

@@ -4,11 +4,11 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use squall_campaign::memory::held_bytes;
 use squall_checkers::Budget;
 use squall_history::import::{self, FIELDS, Held, ImportError, Imported, Options, UnknownField};
 
 use super::folder::history_in;
-use super::memory::held_bytes;
 use crate::suggest::{hint, nearest};
 
 /// What reading may take.

@@ -13,8 +13,8 @@ use squall_reports::Document;
 use super::unpack::unpack;
 use crate::args::ExportArgs;
 use crate::output::{quietly, say};
-use crate::stored::find_run;
-use crate::{Exit, Refused, stored};
+use crate::store::find_run;
+use crate::{Exit, Refused, store};
 
 /// The forms.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -61,9 +61,9 @@ pub fn export(args: &ExportArgs) -> anyhow::Result<Exit> {
 
 /// What was judged in a run's folder, or in those of a whole campaign.
 fn judged(path: &Path) -> anyhow::Result<Document> {
-    let results = match stored::results(path).filter(|_| path.is_dir()) {
+    let results = match store::results(path).filter(|_| path.is_dir()) {
         Some(one) => vec![one],
-        None => stored::stored_campaign(path)?.results(),
+        None => store::stored_campaign(path)?.results(),
     };
     if results.is_empty() {
         return Err(

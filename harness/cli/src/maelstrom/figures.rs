@@ -5,8 +5,7 @@ use std::path::Path;
 use serde_json::Value as Json;
 
 use crate::output::say;
-use crate::run::MANIFEST;
-use crate::stored::{self, find_run};
+use crate::store::{self, MANIFEST, find_run};
 
 /// Types of messages that are told.
 const TYPES: usize = 8;
@@ -21,7 +20,7 @@ pub(super) fn tell(folder: &Path, seed: u64) {
         let manifest: Option<Json> = serde_json::from_slice(&std::fs::read(dir.join(MANIFEST)).ok()?).ok();
         (manifest?["seed"] == seed).then(|| find_run(dir).ok()).flatten()
     };
-    let results = tests.iter().rev().find_map(|dir| of_seed(dir)).and_then(|run| stored::results(&run));
+    let results = tests.iter().rev().find_map(|dir| of_seed(dir)).and_then(|run| store::results(&run));
     let Some(results) = results.and_then(|results| serde_json::to_value(results).ok()) else { return };
     for line in lines(&results) {
         say(&line);

@@ -3,14 +3,13 @@
 mod args;
 mod demo;
 mod figures;
-mod lin_kv;
 mod nodes;
 mod test;
 
 pub(crate) use args::with_plain_dashes;
 pub use args::{DemoArgs, HowArgs, MaelstromArgs, MaelstromCommand, Suite, TestArgs, UnusedArgs};
-pub(crate) use lin_kv::lin_kv;
 pub(crate) use nodes::beginning;
+pub(crate) use squall_campaign::lin_kv;
 
 use crate::{Exit, Registry, serve};
 

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use serde_json::{Map, Value as Json, json};
+use squall_campaign::campaign::{Campaign, Choice, Rate, Timing};
 
 use super::args::{HowArgs, Suite, TestArgs};
 use super::figures;
 use crate::args::RunArgs;
-use crate::campaign::{Campaign, Cell, Rate, Timing};
 use crate::output::say;
 use crate::run::run_campaign;
 use crate::{Exit, Refused, Registry};
@@ -48,8 +48,8 @@ pub(super) fn campaign(args: &TestArgs) -> Result<Campaign, Refused> {
         ready_limit: Duration::from_secs(20 + u64::from(nodes)),
         op_timeout: (args.workload == Suite::LinKv).then_some(slow),
         provider: json!({ "maelstrom": { "names": names } }).to_string().parse().map_err(Refused)?,
-        targets: vec![Cell { options: target(args), ..Cell::named("maelstrom") }],
-        workloads: vec![if rate == 0.0 { Cell::named("idle") } else { workload(args, &name) }],
+        targets: vec![Choice { options: target(args), ..Choice::named("maelstrom") }],
+        workloads: vec![if rate == 0.0 { Choice::named("idle") } else { workload(args, &name) }],
         faults: vec![faults(&how.nemesis, nodes)?],
         timing: Timing {
             on: how.nemesis_interval,
@@ -138,7 +138,7 @@ fn target(args: &TestArgs) -> Json {
     Json::Object(options)
 }
 
-fn workload(args: &TestArgs, name: &str) -> Cell {
+fn workload(args: &TestArgs, name: &str) -> Choice {
     let (how, mut options) = (&args.how, Map::new());
     let mut set = |name: &str, value: Json| drop(options.insert(name.to_owned(), value));
     match args.workload {
@@ -156,12 +156,12 @@ fn workload(args: &TestArgs, name: &str) -> Cell {
         set("key_count", keys.into());
     }
     let options = if options.is_empty() { Json::Null } else { Json::Object(options) };
-    Cell { options, ..Cell::named(name) }
+    Choice { options, ..Choice::named(name) }
 }
 
 /// The faults of `--nemesis`. Its partitions are between nodes: clients reach their own node all the time.
-fn faults(nemesis: &str, nodes: u32) -> Result<Vec<Cell>, Refused> {
-    let mut faults = Cell::parse_list(nemesis).map_err(|e| Refused(format!("--nemesis: {e}")))?;
+fn faults(nemesis: &str, nodes: u32) -> Result<Vec<Choice>, Refused> {
+    let mut faults = Choice::parse_list(nemesis).map_err(|e| Refused(format!("--nemesis: {e}")))?;
     faults.retain(|fault| fault.name != "none");
     if nodes < 2 && faults.iter().any(|fault| fault.name == "partition") {
         say("a single node cannot be cut off from others: there will be no partition");

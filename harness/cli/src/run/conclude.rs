@@ -4,29 +4,19 @@ use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::path::Path;
 
-use squall_engine::Error;
-use squall_reports::{Document, Past, RunOutcome, RunResult, State};
+use squall_campaign::run::Finished;
+use squall_reports::{Document, RunOutcome, State};
 
-use super::store;
-use crate::Exit;
 use crate::args::{Format, RunArgs};
 use crate::look::{note, verdict};
 use crate::output::{print_json, say};
-use crate::stored::{StoredCampaign, earlier, past};
+use crate::{Exit, exit};
 
-/// Writes `results.json`, `junit.xml` and `index.html` of a campaign, and says what came of it.
-pub(super) fn write_results(
-    folder: &Path,
-    results: Vec<RunResult>,
-    args: &RunArgs,
-    interrupted: bool,
-) -> anyhow::Result<Exit> {
-    let outcomes: Vec<_> = results.iter().map(|r| r.outcome).collect();
-    let harmed: Vec<String> = results.iter().flat_map(|r| r.still_harmed.clone()).collect();
-    let document = squall_reports::document(Some(folder.to_string_lossy().into_owned()), results);
-    store::write(&folder.join("results.json"), &super::one::json(&document)?)?;
-    store::write(&folder.join("junit.xml"), squall_reports::junit(&document).as_bytes())?;
-    let past = write_index(folder, &document)?;
+/// Prints the summary of a campaign and returns its exit code.
+pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) -> anyhow::Result<Exit> {
+    let Finished { folder, document, past, .. } = finished;
+    let outcomes: Vec<_> = document.runs.iter().map(|r| r.outcome).collect();
+    let harmed: Vec<&String> = document.runs.iter().flat_map(|r| &r.still_harmed).collect();
     if document.runs.len() > 1 {
         say(&squall_reports::terminal::tally(&document.runs));
         for run in document.runs.iter().filter(|run| run.outcome != RunOutcome::Pass) {
@@ -48,27 +38,8 @@ pub(super) fn write_results(
         harmed.iter().for_each(|left| say(&format!("NOT UNDONE, and perhaps still harmed: {left}")));
         return Ok(Exit::Broken);
     }
-    let exit = Exit::from_code(squall_reports::exit_code(outcomes, args.allow_unknown));
+    let exit = exit::from_code(squall_reports::exit_code(outcomes, args.allow_unknown));
     Ok(if interrupted { Exit::Interrupted } else { exit })
-}
-
-/// Writes a campaign's page, with what earlier nights say.
-fn write_index(dir: &Path, document: &Document) -> Result<Past, Error> {
-    let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
-    let stored = StoredCampaign::at(&real);
-    let mut all = earlier(&stored);
-    all.push(stored.clone());
-    let told: Vec<_> = all.into_iter().map(|n| (n.time.clone(), n.results())).collect();
-    let past = past(&told);
-    let links: Vec<Option<String>> = document
-        .runs
-        .iter()
-        .map(|r| format!("{}/report.html", r.name))
-        .map(|link| dir.join(&link).is_file().then_some(link))
-        .collect();
-    let page = squall_reports::index(&stored.name, document, &links, &past);
-    store::write(&dir.join("index.html"), page.as_bytes())?;
-    Ok(past)
 }
 
 /// Annotations and the job's summary, where the environment shows GitHub. That neither can be written is no

@@ -4,11 +4,11 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use serde::Serialize;
+use squall_campaign::campaign::{Campaign, RunPlan};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
 use crate::args::Format;
-use crate::campaign::{Campaign, RunPlan};
 use crate::output::{print, print_json};
 
 /// What a run takes beside its warm-up and its main phase, roughly: starting, healing, judging.

@@ -1,13 +1,22 @@
 //! Ctrl-C, SIGTERM and SIGHUP: the first ends the run in order, the second at once.
 
+use squall_campaign::run::{INTERRUPTED, is_interrupted};
 use squall_engine::{Error, Stop};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::task::JoinHandle;
 
+use crate::Exit;
 use crate::output::{hurry, say};
 
-/// What a stop's reason says when a person or a supervisor ended the run.
-pub(crate) const INTERRUPTED: &str = "interrupted";
+/// Runs `work` with a stop that signals raise. The exit is [`Exit::Interrupted`] if one did.
+pub(crate) async fn interruptible(
+    work: impl AsyncFnOnce(&Stop) -> anyhow::Result<Exit>,
+) -> anyhow::Result<Exit> {
+    let stop = Stop::default();
+    let _signals = Signals::watch(stop.clone())?;
+    let exit = work(&stop).await?;
+    Ok(if is_interrupted(&stop) { Exit::Interrupted } else { exit })
+}
 
 /// The signals by which people and supervisors end a command.
 #[derive(Debug)]

@@ -5,7 +5,6 @@
 
 mod campaign;
 mod documents;
-pub(crate) mod forms;
 mod operations;
 mod target;
 mod tidy;

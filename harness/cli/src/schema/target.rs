@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde_json::Value as Json;
+use squall_campaign::forms::{Duration, OneOrMore};
 
-use super::forms::{Duration, OneOrMore};
 use super::tidy::without_null;
 
 /// A system under test: how to start it, check that it is ready, and talk to it. Words in braces are placeholders.

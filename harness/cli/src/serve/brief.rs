@@ -15,7 +15,7 @@ use serde::de::{DeserializeSeed, Error as _, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use squall_reports::{Operations, RunOutcome};
 
-use crate::stored::RESULTS;
+use crate::store::RESULTS;
 
 /// A run in short. Unknown keys, the verdicts above all, are skipped over.
 #[derive(Debug, Deserialize)]

@@ -9,7 +9,7 @@ use squall_reports::{Results, compare as compared};
 
 use super::paths::within;
 use super::routes::Site;
-use crate::stored::{StoredCampaign, StoredRun, earlier, past, stored_campaign, stored_campaigns};
+use crate::store::{StoredCampaign, StoredRun, earlier, past, stored_campaign, stored_campaigns};
 
 /// Runs on a page of the list.
 const PAGE: usize = 1000;

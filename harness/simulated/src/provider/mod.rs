@@ -64,6 +64,14 @@ impl Provider for Simulated {
         (fault == "stale-read").then(|| "simulated disks have no stale reads".to_owned())
     }
 
+    fn is_deterministic(&self) -> bool {
+        true
+    }
+
+    fn runs_in_simulator(&self) -> bool {
+        true
+    }
+
     fn most_nodes(&self) -> Option<usize> {
         Some(address::NODES)
     }

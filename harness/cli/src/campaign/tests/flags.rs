@@ -142,7 +142,8 @@ fn all_is_every_fault_that_can_be_had_a_few_at_a_time() {
     let left: Vec<String> = left.into_iter().filter(|n| !gone.contains(&n.as_str())).collect();
     assert_eq!(names(&plan), left);
     assert_eq!(plan.warnings.len(), gone.len(), "{:?}", plan.warnings);
-    assert!(plan.command().contains("--faults all "), "{}", plan.command());
+    let command = plan.spec(&registry(), "".into()).unwrap().options["reproduce"].to_string();
+    assert!(command.contains("--faults all "), "{command}");
     // What the machine cannot do goes, too, and is named.
     campaign.spell_out(&registry(), None);
     let dropped = campaign.fit_to(&registry(), &[probe(Capability::Links, false)]).unwrap();

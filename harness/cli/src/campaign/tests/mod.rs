@@ -1,7 +1,6 @@
-//! Campaigns, good and bad.
+//! Campaigns with flags, and their documentation.
 
-mod bad;
 mod documented;
+#[path = "../../../../campaign/src/campaign/tests/fake.rs"]
 mod fake;
 mod flags;
-mod matrix;

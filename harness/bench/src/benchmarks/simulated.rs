@@ -1,0 +1,94 @@
+//! What simulations take: a run as a hunt makes it, as many as there are cores, and a single system call.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::sync::Arc;
+use std::thread::available_parallelism;
+use std::time::Instant;
+
+use squall_campaign::Registry;
+use squall_campaign::campaign::{Campaign, Choice};
+use squall_campaign::run::Job;
+use squall_engine::{Error, Stop};
+use squall_reports::RunOutcome;
+use squall_simulated::Simulated;
+use tokio::task::JoinSet;
+
+use super::Row;
+
+/// The name by which this executable only makes system calls.
+pub(super) const CALLS: &str = "simulated-calls";
+/// How many it makes.
+const COUNT: u64 = 5_000_000;
+/// Runs of which the middle counts.
+const RUNS: u64 = 5;
+
+/// Makes system calls that do nothing.
+pub(super) fn calls(count: &str) {
+    let count: u64 = count.parse().unwrap_or(0);
+    for _ in 0..count {
+        std::hint::black_box(std::os::unix::process::parent_id());
+    }
+}
+
+/// All rows.
+pub(super) async fn rows() -> anyhow::Result<Vec<Row>> {
+    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let mut seconds = Vec::new();
+    for seed in 1..=RUNS {
+        let begun = Instant::now();
+        run(seed, dir.path())?.await?;
+        seconds.push(begun.elapsed().as_secs_f64());
+    }
+    seconds.sort_by(f64::total_cmp);
+    let one = Row::new("simulated/run", seconds[seconds.len() / 2], "s").reach(1.0);
+    let note = "10 virtual seconds, five nodes of Raft KV, 200 operations/s, partitions and kills, judged";
+
+    let cores = available_parallelism().map_or(1, usize::from) as u64;
+    let (begun, mut running) = (Instant::now(), JoinSet::new());
+    let mut seeds = 1..=cores * RUNS;
+    for seed in seeds.by_ref().take(cores as usize) {
+        running.spawn(run(seed, dir.path())?);
+    }
+    while let Some(ended) = running.join_next().await {
+        ended??;
+        if let Some(seed) = seeds.next() {
+            running.spawn(run(seed, dir.path())?);
+        }
+    }
+    let minutes = begun.elapsed().as_secs_f64() / 60.0;
+    let many = Row::new("simulated/runs", (cores * RUNS) as f64 / minutes, "runs/min");
+
+    let (few, all) = (make(0, dir.path()).await?, make(COUNT, dir.path()).await?);
+    let call = Row::new("simulated/call", (all - few) / COUNT as f64 * 1e6, "µs").reach(0.3);
+    Ok(vec![
+        Row { note: Some(note.into()), ..one },
+        Row { note: Some(format!("the same on {cores} cores")), ..many },
+        Row { note: Some("getppid, kept in the run's folder".into()), ..call },
+    ])
+}
+
+/// A run of the hunt's campaign with partitions and kills.
+fn run(seed: u64, dir: &Path) -> anyhow::Result<impl Future<Output = anyhow::Result<()>> + use<>> {
+    let faults = vec![["partition", "kill"].map(Choice::named).to_vec()];
+    let provider = squall_simulated::PROVIDER.parse().map_err(squall_campaign::Refused)?;
+    let campaign = Campaign { seed, faults, provider, swarm: false, ..Campaign::to_hunt() };
+    let registry = Registry::default();
+    let plan = campaign.resolve(&registry)?.remove(0);
+    let job = Job::new(&registry, &plan, false, dir.join(seed.to_string()), Arc::new(Simulated))?;
+    Ok(async {
+        let run = job.for_result(Stop::default()).await?;
+        match run.outcome {
+            RunOutcome::Pass => Ok(()),
+            _ => Err(Error::Broken(format!("the run with seed {} failed: {}", run.seed, run.reason)).into()),
+        }
+    })
+}
+
+/// Seconds for a program that makes so many calls.
+async fn make(count: u64, dir: &Path) -> anyhow::Result<f64> {
+    let program = ["/proc/self/exe", "bench", CALLS, &count.to_string()].map(OsString::from).to_vec();
+    let begun = Instant::now();
+    squall_simulated::run(program, dir.to_owned(), 1, || false).await?;
+    Ok(begun.elapsed().as_secs_f64())
+}

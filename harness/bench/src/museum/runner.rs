@@ -1,0 +1,150 @@
+//! A visit: which runs are still to be made, and making them.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use anyhow::Context as _;
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::run::{Job, is_interrupted};
+use squall_campaign::{Refused, Registry};
+use squall_cluster::Provider;
+use squall_engine::{Error, Progress, Stop};
+use squall_local::LocalProvider;
+use tokio::task::JoinSet;
+
+use super::exhibit::Exhibit;
+use super::finding::Finding;
+use super::score::Score;
+use super::{MuseumObserver, MuseumOptions};
+
+/// Executes the runs that are not yet in the store, then scores all findings.
+pub async fn run(
+    registry: &Registry,
+    options: &MuseumOptions,
+    stop: &Stop,
+    observer: &dyn MuseumObserver,
+) -> anyhow::Result<Score> {
+    let exhibits = match options.blind {
+        true => Exhibit::blind(&options.bugs)?,
+        false => Exhibit::load(options.file.as_deref(), &options.bugs)?,
+    };
+    let visits = visits(registry, &exhibits, options)?;
+    if !options.score_only {
+        run_missing(registry, &visits, options, stop, observer).await?;
+    }
+    let told = |visit: &Visit| visit.finding().map(|f| Finding { faults: visit.faults(), ..f });
+    let findings: Vec<Finding> = visits.iter().filter_map(told).collect();
+    let bugs: Vec<&str> = exhibits.iter().map(|e| e.bug.as_str()).collect();
+    Ok(Score::of(&bugs, &findings))
+}
+
+/// One run of one exhibit.
+struct Visit {
+    bug: String,
+    seed: u64,
+    plan: RunPlan,
+    /// The resolved run as text: a finding belongs to exactly this.
+    text: String,
+    dir: PathBuf,
+}
+
+impl Visit {
+    fn finding(&self) -> Option<Finding> {
+        // A run that broke says nothing, so it is made again.
+        Finding::read(&self.dir).filter(|f| f.plan == self.text)
+    }
+
+    /// What is done to the cluster, by chance or by a schedule.
+    fn faults(&self) -> Vec<String> {
+        match self.plan.lanes {
+            Some(lanes) => vec![format!("any of {}, {lanes} at a time", self.plan.faults.len())],
+            None => self.plan.kinds(),
+        }
+    }
+
+    fn is_done(&self) -> bool {
+        self.finding().is_some_and(|f| !f.broken)
+    }
+}
+
+/// Seed by seed over all bugs, so that a visit cut short has seen some of everything.
+fn visits(registry: &Registry, exhibits: &[Exhibit], options: &MuseumOptions) -> anyhow::Result<Vec<Visit>> {
+    let mut visits = Vec::new();
+    let store = if options.blind { options.store.join("blind") } else { options.store.clone() };
+    for seed in options.first_seed..options.first_seed.saturating_add(options.seeds) {
+        for exhibit in exhibits {
+            let plan = exhibit.plan(registry, seed)?;
+            let text = serde_yaml::to_string(&plan).context("the resolved run cannot be written as YAML")?;
+            let dir = Finding::dir(&store, &exhibit.bug, seed);
+            visits.push(Visit { bug: exhibit.bug.clone(), seed, plan, text, dir });
+        }
+    }
+    let mut index = 0..;
+    visits.retain(|_| {
+        let at = index.next().unwrap_or(0);
+        options.shard.is_none_or(|shard| shard.has(at))
+    });
+    Ok(visits)
+}
+
+async fn run_missing(
+    registry: &Registry,
+    visits: &[Visit],
+    options: &MuseumOptions,
+    stop: &Stop,
+    observer: &dyn MuseumObserver,
+) -> anyhow::Result<()> {
+    let missing: Vec<&Visit> = visits.iter().filter(|v| !v.is_done()).collect();
+    if missing.len() < visits.len() {
+        observer.museum_resumed(visits.len() - missing.len(), visits.len(), &options.store);
+    }
+    let provider: Arc<dyn Provider> = Arc::new(LocalProvider::new());
+    let mut running = JoinSet::new();
+    let (count, mut waiting) = (missing.len(), missing.into_iter().enumerate());
+    loop {
+        while running.len() < options.parallel as usize && !stop.is_stopped() {
+            let Some((at, visit)) = waiting.next() else { break };
+            clear(&options.store, &visit.dir)?;
+            observer.run_planned(&visit.plan);
+            let job = Job::new(registry, &visit.plan, true, visit.dir.clone(), provider.clone())?;
+            let Visit { bug, seed, text, dir, .. } = visit;
+            let (bug, seed, text, dir) = (bug.clone(), *seed, text.clone(), dir.clone());
+            let faults = visit.faults();
+            let stop = Stop::following(stop);
+            running.spawn(async move {
+                let result = job.go(stop.clone(), Progress::default()).await;
+                let whole = !is_interrupted(&stop);
+                (at, whole, Finding::of(&bug, seed, text, faults, &dir, &result), dir)
+            });
+        }
+        let Some(ended) = running.join_next().await else { break };
+        let (at, whole, finding, dir) =
+            ended.map_err(|e| Error::Broken(format!("a run's task ended: {e}")))?;
+        if whole {
+            // What never began has no folder.
+            std::fs::create_dir_all(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
+            finding.write(&dir)?;
+        }
+        observer.exhibit_finished((at + 1, count), &finding.told());
+    }
+    Ok(())
+}
+
+/// Makes room for a run: what an interrupted one left there is removed, anything else is not ours to remove.
+fn clear(root: &Path, dir: &Path) -> anyhow::Result<()> {
+    if dir.exists() {
+        let ours = dir.join("run.yaml").exists() || dir.join("finding.json").exists() || is_empty(dir);
+        if !ours || !dir.starts_with(root) {
+            return Err(
+                Refused::new(format!("{} is there and is no run of the museum", dir.display())).into()
+            );
+        }
+        std::fs::remove_dir_all(dir).with_context(|| format!("{} cannot be removed", dir.display()))?;
+    }
+    let parent = dir.parent().unwrap_or(root);
+    std::fs::create_dir_all(parent).with_context(|| format!("{} cannot be made", parent.display()))
+}
+
+fn is_empty(dir: &Path) -> bool {
+    std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_none())
+}

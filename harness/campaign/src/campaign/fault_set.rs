@@ -1,0 +1,30 @@
+//! Sets of faults that act together, and the two words that stand for one: `none` and `all`.
+
+use super::Choice;
+
+/// What stands for no fault.
+pub const NONE: &str = "none";
+/// What stands for all faults.
+pub const ALL: &str = "all";
+/// How many act at a time where the campaign does not say. With all of them at once nobody serves, and nothing is tested.
+pub(crate) const AT_A_TIME: u32 = 4;
+
+/// Whether this set is all that there is.
+pub(crate) fn is_everything(faults: &[Choice]) -> bool {
+    !faults.is_empty() && faults.iter().all(|f| f.of_all)
+}
+
+/// `none` and `all` stand alone; the first means an empty set.
+pub fn set_of_faults(mut choices: Vec<Choice>) -> Result<Vec<Choice>, String> {
+    for word in [NONE, ALL] {
+        if let Some(choice) = choices.iter().find(|c| c.name == word) {
+            if choices.len() > 1 {
+                return Err(format!("`{word}` cannot act together with other faults"));
+            } else if !choice.options.is_null() {
+                return Err(format!("`{word}` has no options"));
+            }
+        }
+    }
+    choices.retain(|c| c.name != NONE);
+    Ok(choices)
+}

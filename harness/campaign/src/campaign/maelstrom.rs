@@ -1,0 +1,27 @@
+//! Campaigns whose nodes speak Maelstrom's protocol over a simulated network.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+use squall_maelstrom::PROVIDER;
+
+use super::{Campaign, ProviderChoice};
+
+impl Campaign {
+    /// Nodes of Maelstrom's kind bring their provider with them.
+    pub fn provide_for_targets(&mut self) {
+        let simulated = self.targets.iter().all(|target| target.name == PROVIDER);
+        if simulated && self.provider == ProviderChoice::default() {
+            self.provider = PROVIDER.parse().expect("it is in the list");
+        }
+    }
+
+    /// Node programs are meant relative to the campaign's own file.
+    pub(crate) fn find_nodes(&mut self, folder: &Path) {
+        for target in self.targets.iter_mut().filter(|target| target.name == PROVIDER) {
+            if let Some(Json::String(bin)) = target.options.get_mut("bin") {
+                *bin = folder.join(&*bin).to_string_lossy().into_owned();
+            }
+        }
+    }
+}

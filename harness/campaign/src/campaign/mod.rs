@@ -1,0 +1,56 @@
+//! Campaigns: what to run, as a person writes it, and as the list of runs that it comes to.
+//!
+//! Text → located tree → [`Campaign`] (defaults, then the file, then environment and flags) → [`RunPlan`]s.
+//! Whatever is wrong is refused here, with its place in the file, before anything starts.
+
+mod all_faults;
+mod anomalies;
+mod attached;
+mod builtin;
+mod capabilities;
+mod decode;
+mod definition;
+mod expect;
+mod fault_set;
+mod limits;
+mod maelstrom;
+mod naming;
+mod overrides;
+mod paths;
+mod plan;
+mod policy;
+mod provider;
+mod reproduce;
+mod resolve;
+mod schedule;
+mod select;
+mod selection_check;
+mod shard;
+mod swarm;
+mod timing;
+mod values;
+
+#[cfg(test)]
+mod tests;
+
+pub use attached::OWN;
+pub(crate) use attached::bearable;
+pub use capabilities::Dropped;
+pub use definition::Campaign;
+pub use expect::{AtLeast, Expect};
+pub use fault_set::{ALL, NONE, set_of_faults};
+pub(crate) use fault_set::{AT_A_TIME, is_everything};
+pub use limits::{MAX_NODES, MAX_REPEAT};
+pub use overrides::{Override, Settings};
+pub use plan::RunPlan;
+pub use policy::{Keep, Liveness};
+pub use provider::ProviderChoice;
+pub use schedule::{After, Named, StepPlan, Trigger};
+pub use select::Select;
+pub use shard::Shard;
+pub use swarm::drawn;
+pub use timing::Timing;
+pub use values::{Choice, Concurrency, Rate};
+
+pub use crate::providers::{FileOption, PROVIDERS, ProviderKind};
+pub use crate::yaml::{Complaint, Place, Source};

@@ -1,0 +1,5 @@
+//! Campaigns, good and bad.
+
+mod bad;
+mod fake;
+mod matrix;

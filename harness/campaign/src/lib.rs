@@ -1,0 +1,26 @@
+//! Campaigns: parses them, resolves them into runs, executes the runs and stores the results.
+//!
+//! This crate parses no flags and prints nothing. Callers follow progress through [`run::RunObserver`] and
+//! [`run::CampaignObserver`]. Programs that extend squall should depend on the crate `squall` instead.
+
+pub mod campaign;
+pub mod declared;
+pub mod exit;
+pub mod forms;
+pub mod home;
+pub mod memory;
+pub mod providers;
+pub mod registry;
+pub mod run;
+pub mod store;
+pub mod suggest;
+pub mod timer;
+pub mod warnings;
+pub mod yaml;
+
+mod lin_kv;
+mod machine;
+
+pub use exit::{Exit, Refused};
+pub use lin_kv::lin_kv;
+pub use registry::Registry;

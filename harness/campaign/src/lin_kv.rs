@@ -1,0 +1,65 @@
+//! The workload `lin-kv`: registers, judged even where there were few operations.
+
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+use squall_checkers::{Check, IncrementalCheck};
+use squall_engine::Error;
+use squall_engine::generator::Generator;
+use squall_engine::protocol::{Setting, Workload, WorkloadKind};
+
+/// The workload as a campaign names it.
+pub fn lin_kv() -> WorkloadKind {
+    WorkloadKind {
+        name: "lin-kv",
+        summary: "a key-value store as Maelstrom tests it: the workload `register` under another name",
+        needs: "read, write, cas",
+        build: Box::new(LinKv::build),
+    }
+}
+
+/// See the module.
+#[derive(Debug)]
+struct LinKv(Arc<dyn Workload>);
+
+impl LinKv {
+    fn build(options: &Json) -> Result<Arc<dyn Workload>, Error> {
+        let kinds = squall_workloads::workloads();
+        let register = kinds.iter().find(|kind| kind.name == "register").expect("it comes built in");
+        Ok(Arc::new(LinKv((register.build)(options)?)))
+    }
+}
+
+impl Workload for LinKv {
+    fn name(&self) -> &str {
+        "lin-kv"
+    }
+
+    fn functions(&self) -> Vec<&'static str> {
+        self.0.functions()
+    }
+
+    fn generator(&self, setting: &Setting) -> Box<dyn Generator> {
+        self.0.generator(setting)
+    }
+
+    fn finish(&self, setting: &Setting) -> Option<Box<dyn Generator>> {
+        self.0.finish(setting)
+    }
+
+    fn consistency(&self, promised: &str) -> String {
+        self.0.consistency(promised)
+    }
+
+    fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
+        self.0.checks(consistency)
+    }
+
+    fn live(&self, consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
+        self.0.live(consistency)
+    }
+
+    fn floors(&self) -> Vec<(&'static str, u64)> {
+        vec![("read", 1)]
+    }
+}

@@ -1,0 +1,17 @@
+//! Ways in which the nodes of a cluster come to be.
+//!
+//! To add one that comes built in, write its [`ProviderKind`] in a file here and one line in [`PROVIDERS`]. A program that
+//! uses this library adds its own with [`crate::Registry::provider`].
+
+mod attach;
+mod kind;
+mod local;
+mod maelstrom;
+mod registry;
+mod simulated;
+mod ssh;
+
+pub(crate) use attach::{ATTACH, cluster_file};
+pub use kind::{FileOption, ProviderKind};
+pub use registry::{PROVIDERS, all};
+pub(crate) use registry::{add, find};

@@ -1,0 +1,42 @@
+//! The list of providers.
+
+use std::sync::{PoisonError, RwLock};
+
+use super::ProviderKind;
+use super::attach::ATTACH;
+use super::local::LOCAL;
+use super::maelstrom::MAELSTROM;
+use super::simulated::SIMULATED;
+use super::ssh::SSH;
+use crate::suggest::hint;
+
+/// Those that come built in; the first is what a campaign has that says nothing.
+pub static PROVIDERS: &[ProviderKind] = &[LOCAL, SSH, ATTACH, MAELSTROM, SIMULATED];
+
+/// Those that were added. They belong to the process, not to one registry: `--provider` and campaign files are read
+/// before a registry is at hand, and a file's path is resolved by what its provider says of itself.
+static ADDED: RwLock<Vec<&'static ProviderKind>> = RwLock::new(Vec::new());
+
+/// Adds a provider for as long as the process lives. One that has its name is replaced.
+pub(crate) fn add(kind: ProviderKind) {
+    let mut added = ADDED.write().unwrap_or_else(PoisonError::into_inner);
+    added.retain(|k| k.name != kind.name);
+    added.push(Box::leak(Box::new(kind)));
+}
+
+/// All of them, those that were added last.
+pub fn all() -> Vec<&'static ProviderKind> {
+    let added = ADDED.read().unwrap_or_else(PoisonError::into_inner);
+    let replaced = |name: &str| added.iter().any(|k| k.name == name);
+    PROVIDERS.iter().filter(|k| !replaced(k.name)).chain(added.iter().copied()).collect()
+}
+
+/// What has this name, or a text that suggests the nearest one.
+pub(crate) fn find(name: &str) -> Result<&'static ProviderKind, String> {
+    let all = all();
+    let found = all.iter().find(|p| p.name == name).copied();
+    found.ok_or_else(|| {
+        let names = all.iter().map(|p| p.name);
+        format!("no provider is named `{name}`; {}", hint(name, names))
+    })
+}

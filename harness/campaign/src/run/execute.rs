@@ -1,0 +1,146 @@
+//! One run from its specification to its stored results.
+
+use std::path::Path;
+use std::time::Duration;
+
+use squall_checkers::Verdict;
+use squall_cluster::Provider;
+use squall_engine::protocol::Workload;
+use squall_engine::run::LOG_FILE;
+use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_history::History;
+use squall_history::runlog::read_log_file;
+use squall_reports::{Facts, RunResult};
+use squall_simulated::Summary;
+
+use super::judge::judge;
+use super::options::JudgeOptions;
+use super::{logs, messages, simulation, watch};
+use crate::store::{self, MESSAGES_PAGE, json, resume};
+
+/// How long judging may take before what is left counts as undecided.
+const JUDGE_LIMIT: Duration = Duration::from_secs(300);
+
+/// Runs, judges, stores. An error means that nothing could be judged at all: a run that broke half-way is
+/// judged as far as its log goes, and says that it broke.
+pub(crate) async fn run(
+    spec: RunSpec,
+    options: &JudgeOptions,
+    provider: &dyn Provider,
+    stop: Stop,
+    progress: Progress,
+) -> Result<RunResult, Error> {
+    let dir = spec.dir.clone();
+    let workload = spec.workload.clone();
+    std::fs::create_dir(&dir).map_err(|e| Error::io(format!("{} cannot be created", dir.display()), e))?;
+    let _warnings = crate::warnings::Kept::of(&dir);
+    resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
+    store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
+    let ended = if provider.runs_in_simulator() {
+        simulation::run(spec, options.stop_on_anomaly, stop).await
+    } else {
+        let watcher =
+            options.stop_on_anomaly.then(|| watch::watcher(workload.live(&spec.consistency), stop.clone()));
+        squall_engine::run(spec, provider, stop, progress.clone(), watcher).await.map(drop)
+    };
+    progress.phase("check");
+    let mut still_harmed = Vec::new();
+    let error = match ended {
+        Ok(()) => None,
+        Err(Error::Harmed { why, left }) if dir.join(LOG_FILE).exists() => {
+            still_harmed = left;
+            Some(why)
+        }
+        // Nothing was started: there is no run to speak of.
+        Err(e @ (Error::Config(_) | Error::Missing(_))) => return Err(e),
+        Err(e) if !dir.join(LOG_FILE).exists() => return Err(e),
+        Err(e) => Some(e.to_string()),
+    };
+    let options = options.clone();
+    let wrong = Wrong { error, still_harmed };
+    let judged = tokio::task::spawn_blocking(move || match options.result_only {
+        true => judge_log(&dir, &*workload, &options, None, wrong).map(JudgedLog::result),
+        false => judge_and_store(&dir, &*workload, &options, None, wrong),
+    });
+    judged.await.map_err(|e| Error::Broken(format!("judging ended: {e}")))?
+}
+
+/// What went wrong beside what was tested.
+#[derive(Debug, Default)]
+pub(crate) struct Wrong {
+    /// Why the run broke, if it did.
+    pub error: Option<String>,
+    /// What could not be undone.
+    pub still_harmed: Vec<String>,
+}
+
+/// What a run's log says, and the verdicts on it.
+struct JudgedLog {
+    history: History,
+    verdicts: Vec<Verdict>,
+    facts: Facts,
+}
+
+impl JudgedLog {
+    fn result(self) -> RunResult {
+        squall_reports::run_result(&self.history, &self.verdicts, &self.facts)
+    }
+}
+
+/// Reads a run's log and judges it.
+fn judge_log(
+    dir: &Path,
+    workload: &dyn Workload,
+    options: &JudgeOptions,
+    consistency: Option<&str>,
+    wrong: Wrong,
+) -> Result<JudgedLog, Error> {
+    let log = dir.join(LOG_FILE);
+    let (history, skipped) =
+        read_log_file(&log).map_err(|e| Error::Config(format!("{}: {e}", log.display())))?;
+    let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
+    let judged = judge(&history, workload, consistency.unwrap_or(stored), options, JUDGE_LIMIT)?;
+    let facts = Facts {
+        expected: options.expected.clone(),
+        liveness_is_warning: options.liveness_is_warning,
+        error: wrong.error.or(judged.broken),
+        still_harmed: wrong.still_harmed,
+        skipped,
+        reproduce: options.reproduce.clone(),
+        hash: Summary::of(dir).map(|simulation| simulation.hash),
+        ..Facts::default()
+    };
+    Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
+}
+
+/// Reads a run's log, judges it, and writes `results.json`, `certificate.json` and `report.html`.
+pub(crate) fn judge_and_store(
+    dir: &Path,
+    workload: &dyn Workload,
+    options: &JudgeOptions,
+    consistency: Option<&str>,
+    wrong: Wrong,
+) -> Result<RunResult, Error> {
+    let JudgedLog { history, verdicts, facts } = judge_log(dir, workload, options, consistency, wrong)?;
+    let report = dir.join("report.html");
+    let talk = messages::talk(dir);
+    let facts = Facts {
+        report: Some(report.to_string_lossy().into_owned()),
+        messages: messages::around(dir, &history, &verdicts, &talk),
+        talk: !talk.is_empty(),
+        logs: history.run.as_deref().map_or_else(Vec::new, |header| logs::lines(dir, header)),
+        ..facts
+    };
+    let results = squall_reports::results(&history, &verdicts, &facts);
+    store::write(&dir.join("results.json"), &json(&results)?)?;
+    if let Some(certificate) = verdicts.iter().find_map(|v| v.certificate.as_ref()) {
+        store::write(&dir.join("certificate.json"), &json(certificate)?)?;
+    }
+    let page = squall_reports::report(&history, &verdicts, &results.run, &facts);
+    store::write(&report, page.as_bytes())?;
+    if facts.talk {
+        let page = squall_reports::messages(&history, &verdicts, &results.run, &facts, &talk);
+        store::write(&dir.join(MESSAGES_PAGE), page.as_bytes())?;
+    }
+    Ok(results.run)
+}

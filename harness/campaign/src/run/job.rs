@@ -1,0 +1,125 @@
+//! One run of a campaign, ready to go: owns everything that it needs.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use squall_cluster::Provider;
+use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_history::{History, RunHeader};
+use squall_reports::{Expected, Facts, RunResult};
+
+use super::execute;
+use super::options::JudgeOptions;
+use super::watch::FOUND;
+use crate::Registry;
+use crate::campaign::{Liveness, RunPlan};
+use crate::store::{self, RESULTS, resume};
+
+/// A run with everything that it needs.
+pub struct Job {
+    /// Its name.
+    pub name: String,
+    spec: RunSpec,
+    options: JudgeOptions,
+    provider: Arc<dyn Provider>,
+}
+
+impl fmt::Debug for Job {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Job").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
+impl Job {
+    /// A run to be kept in `dir`, whose parent is there.
+    pub fn new(
+        registry: &Registry,
+        plan: &RunPlan,
+        stop_on_anomaly: bool,
+        dir: PathBuf,
+        provider: Arc<dyn Provider>,
+    ) -> anyhow::Result<Job> {
+        let reproduce = Some(plan.reproduce(&dir));
+        Ok(Job {
+            name: plan.name.clone(),
+            spec: plan.spec(registry, dir)?,
+            options: JudgeOptions {
+                faults: plan.kinds(),
+                checks: registry.checks().to_vec(),
+                expected: Expected::from(&plan.expect),
+                liveness_is_warning: plan.liveness == Liveness::Warn,
+                reproduce,
+                stop_on_anomaly,
+                plan: serde_yaml::to_string(plan).context("the resolved run cannot be written as YAML")?,
+                result_only: false,
+            },
+            provider,
+        })
+    }
+
+    /// Its faults were drawn: those that had no effect do not make it worthless, unless none had any.
+    pub fn with_any_faults(mut self) -> Job {
+        self.options.faults.clear();
+        self
+    }
+
+    /// Runs it for its result alone: nothing else is made of it, and its folder is removed.
+    pub async fn for_result(self, stop: Stop) -> Result<RunResult, Error> {
+        Ok(self.for_result_and(stop, |_, _| ()).await?.0)
+    }
+
+    /// As [`Job::for_result`], with what a look at the folder gives before that is removed.
+    pub async fn for_result_and<T>(
+        mut self,
+        stop: Stop,
+        look: impl FnOnce(&Path, &RunResult) -> T,
+    ) -> Result<(RunResult, T), Error> {
+        self.options.result_only = true;
+        let dir = self.spec.dir.clone();
+        let result = self.go(stop, Progress::default()).await;
+        let seen = look(&dir, &result);
+        match std::fs::remove_dir_all(&dir) {
+            Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
+            _ => Ok((result, seen)),
+        }
+    }
+
+    /// How long its warm-up and its main phase last.
+    pub fn phases(&self) -> (Duration, Duration) {
+        (self.spec.warm_up, self.spec.time_limit)
+    }
+
+    /// Runs it; whatever goes wrong becomes a result, which the store keeps if it can.
+    pub async fn go(self, stop: Stop, progress: Progress) -> RunResult {
+        let header = RunHeader {
+            name: self.name,
+            target: self.spec.target.name().to_owned(),
+            workload: self.spec.workload.name().to_owned(),
+            seed: self.spec.seed,
+            ..RunHeader::default()
+        };
+        let (expected, dir) = (self.options.expected.clone(), self.spec.dir.clone());
+        let ended = execute::run(self.spec, &self.options, &*self.provider, stop.clone(), progress).await;
+        let ended = ended.unwrap_or_else(|e| broken(header, expected, &e.to_string(), &dir));
+        // A run that was ended from outside says too little to be kept when its campaign goes on.
+        if stop.reason().is_none_or(|why| why == FOUND) {
+            resume::unmark(&dir);
+        }
+        ended
+    }
+}
+
+/// The result of a run of which nothing could be judged.
+fn broken(header: RunHeader, expected: Expected, why: &str, dir: &Path) -> RunResult {
+    let mut history = History::default();
+    history.run = Some(Box::new(header));
+    let facts = Facts { expected, error: Some(why.to_owned()), ..Facts::default() };
+    let results = squall_reports::results(&history, &[], &facts);
+    let kept = store::json(&results).and_then(|bytes| store::write(&dir.join(RESULTS), &bytes));
+    // The store may be what is broken, which the result says already.
+    drop(kept);
+    results.run
+}

@@ -1,0 +1,74 @@
+//! Runs that take place in a simulation. The engine is a simulated program as well: this executable, started once more, which
+//! reads from the run's folder what it is to do.
+
+use std::ffi::OsString;
+use std::path::Path;
+
+use anyhow::Context as _;
+use squall_cluster::Provider;
+use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_simulated::{CLIENTS, FOLDER};
+
+use super::watch;
+use crate::campaign::RunPlan;
+use crate::warnings::{self, Kept};
+use crate::{Exit, Refused, Registry};
+
+/// The command by which this executable is the engine. Not for people.
+pub const ENGINE: &str = "simulated-engine";
+const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
+
+/// Refuses what cannot be simulated, before anything starts. Faults and the number of nodes are refused as with any provider.
+pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), Refused> {
+    if !provider.runs_in_simulator() {
+        return Ok(());
+    }
+    for plan in plans {
+        let (target, workers) = (&plan.target.name, plan.workers as usize);
+        let why = if target == squall_maelstrom::PROVIDER {
+            format!("cannot run the target `{target}`, whose nodes have a simulated network of their own")
+        } else if plan.pcap {
+            "keeps no packet captures: `pcap` must be false".to_owned()
+        } else if workers > CLIENTS {
+            format!("has room for {CLIENTS} processes, but the run {} has {workers}", plan.name)
+        } else {
+            continue;
+        };
+        return Err(Refused::new(format!("the provider `{}` {why}", provider.name())));
+    }
+    Ok(())
+}
+
+/// Simulates the run whose `run.yaml` is in its folder already.
+pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Result<(), Error> {
+    // What cannot work is said with its kind of error, which an exit code could not tell.
+    squall_engine::run::check(&spec)?;
+    let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
+    engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
+    squall_simulated::run(engine, spec.dir, spec.seed, move || stop.is_stopped()).await?;
+    Ok(())
+}
+
+/// The engine's part, within the simulation.
+pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
+    let dir = Path::new(FOLDER);
+    warnings::listen(None);
+    let _warnings = Kept::of(dir);
+    let plan = std::fs::read_to_string(dir.join("run.yaml")).context("the run cannot be read")?;
+    let plan: RunPlan = serde_yaml::from_str(&plan).context("the run cannot be read")?;
+    let mut spec = plan.spec(registry, dir.to_owned())?;
+    // The folder has another name outside.
+    spec.options["reproduce"] = plan.command().into();
+    let provider = plan.provider.make().map_err(Refused::from)?;
+    let stop = Stop::default();
+    let watched = args.iter().any(|arg| arg == STOP_ON_ANOMALY);
+    let watcher = watched.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));
+    // More threads would only take turns.
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .context("the runtime cannot be started")?;
+    runtime.block_on(squall_engine::run(spec, &*provider, stop, Progress::default(), watcher))?;
+    Ok(Exit::Valid)
+}

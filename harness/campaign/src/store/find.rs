@@ -1,0 +1,33 @@
+//! From a path that a person named to a run.
+
+use std::path::{Path, PathBuf};
+
+use squall_engine::run::LOG_FILE;
+
+use crate::Refused;
+
+/// The folder of a run that a person named: the run's own, or that of a campaign with a single run.
+pub fn find_run(path: &Path) -> anyhow::Result<PathBuf> {
+    match &*find_runs(path)? {
+        [only] => Ok(only.clone()),
+        [] => Err(Refused::new(format!("{} holds no {LOG_FILE}: it is no run", path.display())).into()),
+        several => {
+            let names: Vec<_> = several.iter().map(|p| p.display().to_string()).collect();
+            let text = format!("{} holds several runs; name one: {}", path.display(), names.join(", "));
+            Err(Refused::new(text).into())
+        }
+    }
+}
+
+/// The folder itself if it is a run's, else those of all runs directly within it.
+pub fn find_runs(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    if path.join(LOG_FILE).is_file() {
+        return Ok(vec![path.to_owned()]);
+    }
+    let entries =
+        std::fs::read_dir(path).map_err(|e| Refused::new(format!("{} is no run: {e}", path.display())))?;
+    let mut runs: Vec<PathBuf> =
+        entries.filter_map(Result::ok).map(|e| e.path()).filter(|p| p.join(LOG_FILE).is_file()).collect();
+    runs.sort();
+    Ok(runs)
+}

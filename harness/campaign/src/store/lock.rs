@@ -1,0 +1,41 @@
+//! Who is running a campaign: its folder is locked for as long as the process lives, however it ends.
+
+use std::fs::{File, TryLockError};
+use std::path::Path;
+
+use crate::Refused;
+
+/// Held by the process that runs the campaign. The system lets go of it when the process ends.
+#[derive(Debug)]
+pub struct CampaignLock {
+    _folder: Option<File>,
+}
+
+impl CampaignLock {
+    /// Refused if another process runs the campaign. A file system without locks gives none, and nobody is refused.
+    pub fn take(folder: &Path) -> Result<CampaignLock, Refused> {
+        let Ok(file) = File::open(folder) else { return Ok(CampaignLock { _folder: None }) };
+        match file.try_lock() {
+            Ok(()) => Ok(CampaignLock { _folder: Some(file) }),
+            Err(TryLockError::WouldBlock) => Err(Refused(format!(
+                "{} is still running: another squall holds it. End that one first, or let it finish",
+                folder.display()
+            ))),
+            Err(TryLockError::Error(_)) => Ok(CampaignLock { _folder: None }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_campaign_is_run_by_one_at_a_time() {
+        let folder = tempfile::tempdir().unwrap();
+        let first = CampaignLock::take(folder.path()).unwrap();
+        assert!(CampaignLock::take(folder.path()).unwrap_err().0.contains("still running"));
+        drop(first);
+        CampaignLock::take(folder.path()).unwrap();
+    }
+}

@@ -1,0 +1,99 @@
+//! Where the warnings of squall's own parts go: to `squall.log` in the folder of each run that is under way, and with
+//! `-v` to the terminal.
+
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use tracing::Level;
+use tracing_subscriber::fmt::MakeWriter;
+
+/// In a run's folder; there only if there was something to say.
+pub const LOG_FILE: &str = "squall.log";
+
+/// The folders of the runs that are under way.
+static RUNS: Mutex<Vec<PathBuf>> = Mutex::new(Vec::new());
+
+fn runs() -> MutexGuard<'static, Vec<PathBuf>> {
+    RUNS.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Listens to warnings from now on.
+pub fn listen(echo: Option<fn(&[u8])>) {
+    let subscriber = tracing_subscriber::fmt()
+        .with_max_level(Level::WARN)
+        .with_ansi(false)
+        .with_target(false)
+        .with_writer(Sink { echo });
+    // Whoever uses this crate as a library may have a subscriber of their own, which then hears all this.
+    subscriber.try_init().ok();
+}
+
+/// Keeps the warnings of a run, until this is dropped.
+#[derive(Debug)]
+pub(crate) struct Kept(PathBuf);
+
+impl Kept {
+    pub fn of(run: &Path) -> Self {
+        runs().push(run.to_owned());
+        Kept(run.to_owned())
+    }
+}
+
+impl Drop for Kept {
+    fn drop(&mut self) {
+        runs().retain(|run| *run != self.0);
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Sink {
+    echo: Option<fn(&[u8])>,
+}
+
+impl<'a> MakeWriter<'a> for Sink {
+    type Writer = Sink;
+
+    fn make_writer(&'a self) -> Sink {
+        *self
+    }
+}
+
+impl Write for Sink {
+    /// One event. That a warning cannot be written must not end what it warns of.
+    fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        for run in runs().iter() {
+            let log = OpenOptions::new().create(true).append(true).open(run.join(LOG_FILE));
+            log.and_then(|mut log| log.write_all(event)).ok();
+        }
+        if let Some(echo) = self.echo {
+            echo(event);
+        }
+        Ok(event.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_keeps_the_warnings_of_its_time() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join(LOG_FILE);
+        listen(None);
+        let kept = Kept::of(dir.path());
+        tracing::info!("all is well");
+        assert!(!log.exists(), "nothing to say");
+        tracing::warn!("the network is down");
+        drop(kept);
+        tracing::warn!("said later");
+        let text = std::fs::read_to_string(log).unwrap();
+        assert!(text.contains("WARN the network is down") && text.lines().count() == 1, "{text}");
+    }
+}

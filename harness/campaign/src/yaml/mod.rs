@@ -1,0 +1,16 @@
+//! YAML as people write it: a tree in which everything knows its place, and complaints that point at it.
+//!
+//! Campaigns, descriptions of targets and the museum's exhibits are read with it.
+
+mod complaint;
+mod fields;
+mod tree;
+
+pub use complaint::{Complaint, Place, Source};
+pub(crate) use fields::{Fields, duration, flag, list, positive_duration, size, text, whole, word};
+pub(crate) use tree::{Key, Node, Tree};
+
+/// Parses YAML by the rules of campaign files: `on` is a string, and duplicate keys are errors.
+pub fn to_json(source: Source) -> Result<serde_json::Value, Complaint> {
+    Ok(Node::parse(&source.into())?.to_json())
+}

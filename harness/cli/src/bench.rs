@@ -1,0 +1,46 @@
+//! `squall bench`: prints one JSON object per measurement.
+
+use squall_bench::benchmarks::{self, Lister, Mode, NAMES};
+
+use crate::args::{BenchArgs, VersusPeer};
+use crate::output::print_json;
+use crate::suggest::hint;
+use crate::{Exit, Refused, serve};
+
+pub use squall_bench::benchmarks::Row;
+
+/// Runs the named benchmarks, or all of them.
+pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
+    if benchmarks::run_child(&args.names)? {
+        return Ok(Exit::Valid);
+    }
+    if let Some(unknown) = args.names.iter().find(|n| !NAMES.contains(&n.as_str())) {
+        let known = NAMES.join(", ");
+        return Err(Refused::new(format!(
+            "nothing to measure is called `{unknown}`; {} known: {known}",
+            hint(unknown, NAMES)
+        ))
+        .into());
+    }
+    let wanted = match (args.vs, args.soak) {
+        (None, None) => None,
+        (Some(VersusPeer::Porcupine), _) => Some(("--vs porcupine", "checkers")),
+        (Some(VersusPeer::Etcd), _) => Some(("--vs etcd", "raftkv")),
+        (None, Some(_)) => Some(("--soak", "raftkv")),
+    };
+    if let Some((flag, name)) = wanted.filter(|(_, name)| args.names != [*name]) {
+        return Err(Refused::new(format!("{flag} goes with the name {name} alone")).into());
+    }
+    let mode = match (args.vs, args.soak) {
+        (Some(_), _) => Mode::Versus,
+        (None, Some(duration)) => Mode::Soak(duration.into()),
+        (None, None) => Mode::Standard,
+    };
+    let lister: Lister = |store| Box::new(serve::lister(store));
+    for name in NAMES {
+        if args.names.is_empty() || args.names.iter().any(|n| n == name) {
+            benchmarks::run(name, mode, lister, |row| Ok(print_json(&row)?))?;
+        }
+    }
+    Ok(Exit::Valid)
+}

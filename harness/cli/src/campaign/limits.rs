@@ -1,6 +1,0 @@
-//! Bounds of what campaigns, flags and the schema accept.
-
-/// More nodes than this on one machine measure the machine.
-pub(crate) const MAX_NODES: i64 = 99;
-/// More repeats than this are a typing error.
-pub(crate) const MAX_REPEAT: i64 = 100_000;

@@ -1,0 +1,132 @@
+//! A campaign from its file, the environment and flags, in this order.
+
+use std::io::Read;
+use std::path::Path;
+
+use anyhow::Context;
+use squall_campaign::campaign::{Campaign, Choice, Complaint, Expect, set_of_faults};
+
+use crate::args::RunArgs;
+use crate::{Refused, Registry, home, suggest};
+
+/// No campaign is longer: what is, is another file.
+const MAX_BYTES: u64 = 1 << 20;
+
+/// Loads the campaign that `args` describe. Uses `built_in` if they name no file.
+pub(crate) fn load(args: &RunArgs, built_in: fn() -> Campaign) -> anyhow::Result<Campaign> {
+    let mut campaign = match &args.file {
+        None => built_in(),
+        Some(path) => {
+            let (name, text) = read(path)?;
+            let mut campaign = Campaign::parse(&name, &text).map_err(Refused::from)?;
+            campaign.resolve_paths(path);
+            campaign
+        }
+    };
+    apply_flags(&mut campaign, args).map_err(Refused::from)?;
+    campaign.provide_for_targets();
+    campaign.count_nodes(campaign.nodes_said || args.nodes.is_some())?;
+    Ok(campaign)
+}
+
+/// What flags and environment say counts more than what the file says.
+pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(), Complaint> {
+    let flag = |name: &str, text: String| Complaint::new(format!("{name}: {text}"), None);
+    if !args.target.is_empty() {
+        campaign.targets.clone_from(&args.target);
+    }
+    if !args.workload.is_empty() {
+        campaign.workloads.clone_from(&args.workload);
+    }
+    if !args.faults.is_empty() {
+        let sets = args.faults.iter().map(|t| set_of_faults(t.0.clone()));
+        campaign.faults = sets.collect::<Result<_, _>>().map_err(|text| flag("--faults", text))?;
+        campaign.faults_may_drop = false;
+    }
+    let set = |place: &mut u32, given: Option<u32>| *place = given.unwrap_or(*place);
+    set(&mut campaign.nodes, args.nodes);
+    set(&mut campaign.repeat, args.repeat);
+    if let Some(provider) = &args.provider {
+        campaign.provider.clone_from(provider);
+    }
+    campaign.concurrency = args.concurrency.unwrap_or(campaign.concurrency);
+    campaign.rate = args.rate.unwrap_or(campaign.rate);
+    campaign.seed_drawn &= args.seed.is_none();
+    campaign.seed = args.seed.unwrap_or(campaign.seed);
+    campaign.op_timeout = args.op_timeout.or(campaign.op_timeout);
+    campaign.shard = args.shard.or(campaign.shard);
+    campaign.stop_on_anomaly |= args.stop_on_anomaly;
+    campaign.warm_up = args.warm_up.unwrap_or(campaign.warm_up);
+    if let Some(consistency) = &args.consistency {
+        for workload in &mut campaign.workloads {
+            if !workload.options.is_object() {
+                workload.options = serde_json::json!({});
+            }
+            workload.options["consistency"] = consistency.clone().into();
+        }
+    }
+    if let Some(limit) = args.time_limit {
+        campaign.time_limit = limit;
+    }
+    if let Some(store) = &args.store {
+        campaign.store = home::expand(store);
+    }
+    if campaign.time_limit.is_zero() {
+        return Err(flag("--time-limit", "must be longer than zero".to_owned()));
+    }
+    if campaign.op_timeout().is_zero() {
+        return Err(flag("--op-timeout", "must be longer than zero".to_owned()));
+    }
+    let own = campaign.overrides.iter().filter_map(|o| o.set.expect.as_ref());
+    let mut shares = own.chain([&campaign.expect]).filter_map(|e| match e {
+        Expect::Invalid { at_least, .. } => at_least.as_ref(),
+        Expect::Valid | Expect::AllOf { .. } => None,
+    });
+    if let Some(repeat) = args.repeat
+        && let Some(at_least) = shares.find(|s| s.of != repeat)
+    {
+        let text = format!("the file expects an anomaly in {} of {} repeats", at_least.count, at_least.of);
+        return Err(flag("--repeat", text));
+    }
+    Ok(())
+}
+
+/// `squall run etcd`: the name of a target in the place of a file that is not there.
+pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::Result<RunArgs> {
+    let mut args = args.clone();
+    let named = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str);
+    let Some(name) = named.filter(|name| *name != "-" && !name.contains(['/', '.'])) else {
+        return Ok(args);
+    };
+    let targets = registry.targets().iter().map(|kind| kind.name);
+    if !targets.clone().any(|target| target == name) {
+        let hint = suggest::hint(name, targets);
+        let text = format!("`{name}` is neither the file of a campaign nor the name of a target; {hint}");
+        return Err(Refused(text).into());
+    }
+    args.target = vec![Choice::named(name)];
+    args.file = None;
+    Ok(args)
+}
+
+fn read(path: &Path) -> anyhow::Result<(String, String)> {
+    let name = path.display().to_string();
+    let mut bytes = Vec::new();
+    let read = if name == "-" {
+        std::io::stdin().lock().take(MAX_BYTES + 1).read_to_end(&mut bytes)
+    } else {
+        std::fs::File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
+    };
+    // A file that is not there is a bad argument, whatever the system calls it.
+    read.map_err(|e| Refused(format!("cannot read the campaign {name}: {e}")))?;
+    if bytes.len() as u64 > MAX_BYTES {
+        return Err(Refused(format!("{name} is longer than a MiB: it is no campaign")).into());
+    }
+    let name = if name == "-" { "standard input".to_owned() } else { name };
+    let text = String::from_utf8(bytes)
+        .map_err(|e| {
+            Refused(format!("{name} is no campaign: byte {} is not UTF-8", e.utf8_error().valid_up_to()))
+        })
+        .context("reading the campaign")?;
+    Ok((name, text))
+}

@@ -1,0 +1,147 @@
+//! Prints the events of campaigns and searches to standard error.
+
+use std::path::Path;
+use std::time::Duration;
+
+use squall_campaign::campaign::{Campaign, Dropped, RunPlan};
+use squall_campaign::run::{CampaignObserver, Job, RunObserver};
+use squall_engine::Progress;
+use squall_reports::RunResult;
+use squall_reports::text::counted;
+use squall_search::{HuntSummary, SearchObserver, Tally};
+
+use super::display::ProgressDisplay;
+use super::preview::{about, estimate};
+use crate::Exit;
+use crate::look::{clear_progress, is_live, is_quiet, note, show_progress, tell};
+use crate::output::say;
+
+/// The observer that all commands use.
+pub(crate) struct Console;
+
+impl RunObserver for Console {
+    fn run_planned(&self, plan: &RunPlan) {
+        for warning in &plan.warnings {
+            say(&format!("{}: {warning}", plan.name));
+        }
+    }
+
+    fn track(&self, job: &Job, progress: &Progress, (number, total): (usize, usize)) -> Box<dyn Send> {
+        let prefix = if total > 1 { format!("[{number}/{total}] ") } else { String::new() };
+        Box::new(ProgressDisplay::start(progress.clone(), job.phases(), prefix))
+    }
+
+    fn run_finished(&self, result: &RunResult) {
+        tell(result);
+    }
+}
+
+impl CampaignObserver for Console {
+    fn campaign_started(&self, campaign: &Campaign, plans: &[RunPlan], folder: &Path, resumed: bool) {
+        if resumed {
+            note(&format!("going on with {}", folder.display()));
+        }
+        let time = about(estimate(plans, campaign.parallel));
+        note(&format!("seed {}, about {time}, kept in {}", campaign.seed, folder.display()));
+    }
+
+    fn run_started(&self, name: &str, (number, total): (usize, usize), remaining: Option<Duration>) {
+        if total > 1 {
+            let left = remaining.map_or(String::new(), |time| format!(", about {} left", about(time)));
+            note(&format!("[{number}/{total}] {name}{left}"));
+        }
+    }
+
+    fn store_pruned(&self, pruned: usize, size: u64, limit: u64) {
+        if pruned > 0 {
+            note(&format!("the store is full: {pruned} old runs keep their results only"));
+        }
+        if size > limit {
+            say(&format!(
+                "the store holds {size} bytes, more than its limit of {limit}: this campaign is kept"
+            ));
+        }
+    }
+}
+
+impl SearchObserver for Console {
+    fn hunt_started(&self, folder: &Path, tried: usize, dropped: &[Dropped]) {
+        match tried {
+            0 => note(&format!("kept in {}", folder.display())),
+            _ => note(&format!(
+                "kept in {}, which has tried {}",
+                folder.display(),
+                counted(tried as u64, "seed")
+            )),
+        }
+        if !dropped.is_empty() {
+            let names: Vec<&str> = dropped.iter().map(|d| d.fault.as_str()).collect();
+            note(&format!("without the faults that cannot be simulated: {}", names.join(", ")));
+        }
+    }
+
+    fn progress_interval(&self) -> Duration {
+        if is_live() { Duration::from_millis(200) } else { Duration::from_secs(30) }
+    }
+
+    fn hunt_progress(&self, tally: Tally, elapsed: Duration, limit: Duration) {
+        if !is_quiet() {
+            let left = about(limit.saturating_sub(elapsed));
+            show_progress(&format!("{}, {left} left", hunt_status(tally, elapsed)));
+        }
+    }
+
+    fn hunt_paused(&self) {
+        clear_progress();
+    }
+
+    fn seed_diverged(&self, seed: u64) {
+        say(&format!("seed {seed} gave two different runs: this is a defect of the simulation"));
+    }
+
+    fn hunt_finished(&self, summary: &HuntSummary) {
+        let status = hunt_status(summary.tally, Duration::from_secs_f64(summary.seconds));
+        match &summary.run {
+            Some(run) => {
+                note(&format!("{status}; seed {} failed", run.seed));
+                say(&format!("see it again: squall replay {}/{}", summary.store, run.name));
+            }
+            None if summary.exit == Exit::Interrupted => say(&format!("{status}; `--resume` goes on")),
+            None => say(&format!("nothing found: {status}")),
+        }
+    }
+
+    fn baseline_tried(&self, faults: usize, found: u32, times: u32) {
+        say(&format!("as it was, with {faults} faults: {found} of {times}"));
+        if found == 0 {
+            say("the failure did not come again: nothing was shrunk (try --times 10)");
+        }
+    }
+
+    fn candidate_tried(&self, change: &str, found: u32, times: u32, accepted: bool) {
+        say(&format!("{change}: {found} of {times}{}", if accepted { ", taken" } else { "" }));
+    }
+
+    fn shrink_stopped(&self, interrupted: bool) {
+        say(if interrupted { "shrinking was interrupted" } else { "shrinking reached its time limit" });
+    }
+
+    fn shrink_finished(&self, file: &Path, found: u32, times: u32) {
+        say(&format!("{found} of {times}: written to {}", file.display()));
+    }
+
+    fn replay_diverged(&self, difference: &str) {
+        say(difference);
+    }
+}
+
+fn hunt_status(tally: Tally, time: Duration) -> String {
+    let rate = tally.seeds() as f64 / time.as_secs_f64().max(1e-3) * 60.0;
+    let mut text = format!("{} in {}, {rate:.0} a minute", counted(tally.seeds(), "seed"), about(time));
+    for (count, what) in [(tally.unknown, "tested too little"), (tally.broke, "broke")] {
+        if count > 0 {
+            text = format!("{text}, {count} {what}");
+        }
+    }
+    text
+}

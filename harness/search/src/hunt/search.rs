@@ -1,0 +1,246 @@
+//! Trying seeds, as many at a time as there are cores.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::thread::available_parallelism;
+use std::time::Instant;
+
+use serde::Serialize;
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::run::Job;
+use squall_campaign::{Exit, Registry, store};
+use squall_cluster::Provider;
+use squall_engine::{Error, Progress, Stop};
+use squall_reports::{RunOutcome, RunResult};
+use tokio::task::JoinSet;
+
+use super::corpus::Leads;
+use super::coverage::reached;
+use super::plans::Plans;
+use super::record::{Record, SeedLine};
+use crate::stored::injected;
+use crate::{HuntOptions, SearchObserver};
+
+/// So many runs may break before the hunt is given up: what breaks them is no bug of the target.
+const BROKEN_MAX: u64 = 10;
+
+/// Seeds by what came of them.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Tally {
+    pub passed: u64,
+    pub failed: u64,
+    pub unknown: u64,
+    pub broke: u64,
+}
+
+impl Tally {
+    fn add(&mut self, outcome: RunOutcome) {
+        *match outcome {
+            RunOutcome::Pass => &mut self.passed,
+            RunOutcome::Fail => &mut self.failed,
+            RunOutcome::Unknown => &mut self.unknown,
+            RunOutcome::Error => &mut self.broke,
+        } += 1;
+    }
+
+    pub fn seeds(&self) -> u64 {
+        self.passed + self.failed + self.unknown + self.broke
+    }
+
+    /// As `run` has it, but that seeds which tested too little are no matter where others did not.
+    pub fn exit(&self) -> Exit {
+        match self {
+            Tally { failed: 1.., .. } => Exit::Invalid,
+            Tally { broke: 1.., .. } => Exit::Broken,
+            Tally { passed: 1.., .. } => Exit::Valid,
+            _ => Exit::Unknown,
+        }
+    }
+}
+
+/// A seed that failed.
+#[derive(Clone, Debug)]
+pub(super) struct Found {
+    pub run: RunResult,
+    /// Whether it was the same run twice.
+    pub same: bool,
+}
+
+/// A hunt that goes on.
+pub(super) struct Search<'a> {
+    registry: &'a Registry,
+    plans: &'a Plans,
+    provider: Arc<dyn Provider>,
+    pub record: Record,
+    stop: Stop,
+    observer: &'a dyn SearchObserver,
+    pub tally: Tally,
+    pub begun: Instant,
+    leads: Leads,
+    /// Whether it is a lead's turn: every other run follows one, if there is any.
+    follows: bool,
+}
+
+/// What is tried, and the seed of the run that it resembles.
+type Plan = (RunPlan, Option<u64>);
+
+impl<'a> Search<'a> {
+    pub fn new(
+        registry: &'a Registry,
+        plans: &'a Plans,
+        provider: Arc<dyn Provider>,
+        record: Record,
+        stop: Stop,
+        observer: &'a dyn SearchObserver,
+    ) -> Search<'a> {
+        let (tally, begun, leads) = (Tally::default(), Instant::now(), Leads::default());
+        Search { registry, plans, provider, record, stop, observer, tally, begun, leads, follows: false }
+    }
+
+    /// Where a run is kept that is worth it.
+    pub fn folder(&self, run: &RunResult) -> PathBuf {
+        self.record.dir.join(&run.name)
+    }
+
+    /// Where runs take place of which nothing is kept.
+    pub fn scratch(&self) -> PathBuf {
+        self.record.dir.join(".tries")
+    }
+
+    /// Removes what runs that were cut short have left.
+    pub fn clear(&self) -> Result<(), Error> {
+        let dir = self.scratch();
+        match std::fs::remove_dir_all(&dir) {
+            Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
+            _ => Ok(()),
+        }
+    }
+
+    fn job(&self, plan: &RunPlan, within: &Path) -> anyhow::Result<Job> {
+        Job::new(self.registry, plan, false, within.join(&plan.name), self.provider.clone())
+    }
+
+    fn next(&mut self, seeds: &mut impl Iterator<Item = u64>) -> Option<Plan> {
+        self.follows = !self.follows;
+        if self.follows
+            && let Some((plan, like)) = self.leads.next()
+        {
+            return Some((plan, Some(like)));
+        }
+        seeds.next().map(|seed| (self.plans.of(seed), None))
+    }
+
+    /// Tries seeds until one fails, time is up, or there are no more.
+    pub async fn run(&mut self, options: &HuntOptions) -> anyhow::Result<Option<Found>> {
+        self.clear()?;
+        let scratch = self.scratch();
+        std::fs::create_dir(&scratch).map_err(|e| Error::io("a folder for simulations cannot be made", e))?;
+        let tried = self.record.tried.clone();
+        let mut seeds = (options.seed..).filter(|seed| !tried.contains(seed));
+        let mut left = options.seeds.unwrap_or(u64::MAX);
+        let cores = available_parallelism().map_or(1, usize::from);
+        let parallel = options.parallel.map_or(cores, |n| n as usize);
+        let (halt, mut running) = (Stop::following(&self.stop), JoinSet::new());
+        let up = tokio::time::sleep(options.time_limit);
+        tokio::pin!(up);
+        let mut look = tokio::time::interval(self.observer.progress_interval());
+        look.tick().await;
+        let mut found = None;
+        loop {
+            while running.len() < parallel && !halt.is_stopped() && left > 0 {
+                let Some((plan, like)) = self.next(&mut seeds) else { break };
+                left -= 1;
+                let (job, halt) = (self.job(&plan, &scratch)?, halt.clone());
+                // A fault that is moved may meet nodes that are down.
+                let job = if like.is_some() { job.with_any_faults() } else { job };
+                running.spawn(async move {
+                    let look = |dir: &Path, run: &RunResult| (reached(dir, run), injected(dir, &plan, false));
+                    let (run, (places, steps)) = job.for_result_and(halt, look).await?;
+                    Ok::<_, Error>((plan, like, run, places, steps))
+                });
+            }
+            let joined = tokio::select! {
+                joined = running.join_next() => joined,
+                () = &mut up, if !halt.is_stopped() => { halt.stop("time is up"); continue }
+                _ = look.tick() => {
+                    self.observer.hunt_progress(self.tally, self.begun.elapsed(), options.time_limit);
+                    continue
+                }
+            };
+            let Some(joined) = joined else { break };
+            let ended = joined.map_err(|e| Error::Broken(format!("a run's task ended: {e}")))??;
+            let (plan, like, run, places, steps) = ended;
+            if halt.is_stopped() && run.hash.is_none() {
+                // Cut short: it says nothing, and is tried again when the hunt goes on.
+                continue;
+            }
+            if let Ok(schedule) = steps {
+                self.leads.add(&places, RunPlan { schedule, faults: Vec::new(), ..plan.clone() });
+            }
+            let mut line = SeedLine::of(&run, like);
+            match run.outcome {
+                // One at a time: this one fails again when the hunt goes on.
+                RunOutcome::Fail if found.is_some() => continue,
+                RunOutcome::Fail => {
+                    let Some(again) = self.again(&plan, &run).await? else { continue };
+                    if again.run.outcome == RunOutcome::Fail {
+                        found = Some(again);
+                        halt.stop("a seed failed");
+                    } else {
+                        line.outcome = RunOutcome::Error;
+                    }
+                }
+                // One is enough to see why.
+                RunOutcome::Error if self.tally.broke == 0 => drop(self.again(&plan, &run).await?),
+                _ => {}
+            }
+            self.record.add(&line)?;
+            self.tally.add(line.outcome);
+            if self.tally.broke >= BROKEN_MAX {
+                halt.stop("too many runs broke");
+            }
+        }
+        self.observer.hunt_paused();
+        Ok(found)
+    }
+
+    /// The same seed once more, with everything that a run keeps. None if that was cut short.
+    async fn again(&self, plan: &RunPlan, first: &RunResult) -> anyhow::Result<Option<Found>> {
+        self.observer.hunt_paused();
+        // What an interrupted hunt has left of it.
+        store::set_aside(&self.record.dir, &first.name)?;
+        let job = self.job(plan, &self.record.dir)?;
+        let run = job.go(self.stop.clone(), Progress::default()).await;
+        if self.stop.is_stopped() && run.hash.is_none() {
+            return Ok(None);
+        }
+        self.observer.run_finished(&run);
+        let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
+        if !same {
+            self.observer.seed_diverged(first.seed);
+        }
+        Ok(Some(Found { run, same }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_find_outranks_what_broke_and_undecided_seeds_count_only_alone() {
+        let exit = |outcomes: &[RunOutcome]| {
+            let mut tally = Tally::default();
+            outcomes.iter().for_each(|outcome| tally.add(*outcome));
+            assert_eq!(tally.seeds(), outcomes.len() as u64);
+            tally.exit().code()
+        };
+        use RunOutcome::{Error, Fail, Pass, Unknown};
+        assert_eq!(exit(&[Pass, Error, Fail]), 1);
+        assert_eq!(exit(&[Pass, Error, Unknown]), 255);
+        assert_eq!(exit(&[Unknown, Pass]), 0);
+        assert_eq!(exit(&[Unknown]), 2);
+        assert_eq!(exit(&[]), 2);
+    }
+}

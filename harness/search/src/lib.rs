@@ -1,0 +1,16 @@
+//! Searches for failures and reduces them: [`Hunt`], [`shrink()`] and [`replay()`].
+//!
+//! This crate parses no flags and prints nothing. Each search takes options, sends events to a [`SearchObserver`] and
+//! returns a summary.
+
+mod hunt;
+mod observer;
+mod replay;
+mod rerun;
+mod shrink;
+mod stored;
+
+pub use hunt::{Hunt, HuntOptions, HuntSummary, Tally, use_default_workloads};
+pub use observer::SearchObserver;
+pub use replay::{ReplayOptions, ReplaySummary, replay};
+pub use shrink::{ShrinkOptions, ShrinkSummary, shrink};

@@ -1,0 +1,116 @@
+//! Runs one after the other that do a stored run again, each into the store, each judged.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use squall_campaign::campaign::{ProviderChoice, RunPlan};
+use squall_campaign::run::{Job, is_interrupted};
+use squall_campaign::store::{Store, time_name};
+use squall_campaign::{Refused, Registry, home};
+use squall_cluster::Provider;
+use squall_engine::{Progress, Stop};
+use squall_reports::RunResult;
+
+use crate::SearchObserver;
+use crate::stored::{Finding, findings};
+
+/// Carries out variants of a stored run, one after the other.
+pub(crate) struct Rerunner<'a> {
+    registry: &'a Registry,
+    provider: Arc<dyn Provider>,
+    /// Where the runs go.
+    pub dir: PathBuf,
+    stop: Stop,
+    pub observer: &'a dyn SearchObserver,
+    count: u32,
+    result_only: bool,
+}
+
+impl<'a> Rerunner<'a> {
+    /// Stores each run in a new campaign folder below `store/name`.
+    pub fn new(
+        registry: &'a Registry,
+        store: &Path,
+        name: &str,
+        provider: &ProviderChoice,
+        stop: Stop,
+        observer: &'a dyn SearchObserver,
+    ) -> anyhow::Result<Self> {
+        let provider = provider.make().map_err(Refused::from)?;
+        let dir = Store::create(&home::expand(store), name, &time_name())?.dir;
+        Ok(Rerunner { registry, provider, dir, stop, observer, count: 0, result_only: false })
+    }
+
+    /// Runs in `dir` and removes each run's folder afterwards.
+    pub fn for_results(
+        registry: &'a Registry,
+        dir: PathBuf,
+        provider: Arc<dyn Provider>,
+        stop: Stop,
+        observer: &'a dyn SearchObserver,
+    ) -> Self {
+        Rerunner { registry, provider, dir, stop, observer, count: 0, result_only: true }
+    }
+
+    pub fn is_interrupted(&self) -> bool {
+        is_interrupted(&self.stop)
+    }
+
+    pub fn is_deterministic(&self) -> bool {
+        self.provider.is_deterministic()
+    }
+
+    /// The folder of the latest run.
+    pub fn latest(&self) -> PathBuf {
+        self.dir.join(format!("{:03}", self.count))
+    }
+
+    /// One run.
+    pub async fn once(&mut self, plan: &RunPlan, stop_on_anomaly: bool) -> anyhow::Result<RunResult> {
+        self.count += 1;
+        let found = self.provider.found();
+        if let Some(why) = found.and_then(|f| f.only_once).filter(|_| self.count > 1) {
+            return Err(Refused(format!("a second run cannot be had of the running cluster: {why}")).into());
+        }
+        let dir = self.latest();
+        // A simulation is the same again only if everything is, down to the name in the log.
+        let name = match self.is_deterministic() {
+            true => plan.name.clone(),
+            false => format!("{:03}", self.count),
+        };
+        let plan = RunPlan { name, ..plan.clone() };
+        self.observer.run_planned(&plan);
+        let job = Job::new(self.registry, &plan, stop_on_anomaly, dir.clone(), self.provider.clone())?;
+        if self.result_only {
+            return Ok(job.for_result(self.stop.clone()).await?);
+        }
+        let progress = Progress::default();
+        let display = self.observer.track(&job, &progress, (1, 1));
+        let result = job.go(Stop::following(&self.stop), progress).await;
+        drop(display);
+        Ok(result)
+    }
+
+    /// Runs up to `times` times; says how often something of `goal` was found, in how many tries. Ends as
+    /// soon as `enough` were, or could no longer be, if that is said.
+    pub async fn tries(
+        &mut self,
+        plan: &RunPlan,
+        goal: &BTreeSet<Finding>,
+        times: u32,
+        enough: Option<u32>,
+    ) -> anyhow::Result<(u32, u32)> {
+        let (mut found, mut tried) = (0, 0);
+        let decided = |found: u32, tried: u32| {
+            enough.is_some_and(|enough| found >= enough || found + (times - tried) < enough)
+        };
+        while tried < times && !decided(found, tried) && !self.is_interrupted() {
+            // Who watches a simulation takes part in it, and makes another run of it.
+            let result = self.once(plan, !self.is_deterministic()).await?;
+            tried += 1;
+            found += u32::from(!findings(&result).is_disjoint(goal));
+        }
+        Ok((found, tried))
+    }
+}

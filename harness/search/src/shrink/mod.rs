@@ -1,0 +1,210 @@
+//! `squall shrink`: the smallest campaign that still finds what a run found.
+//!
+//! The run's injections become a fixed schedule, and everything is made smaller in turn as long as the same
+//! anomaly still appears: fewer faults, less time, fewer nodes, fewer clients, fewer keys, shorter faults. Real
+//! clusters do not fail alike each time, so each candidate is tried several times, and is taken if it fails at
+//! least half as often as the run itself.
+
+mod campaign_file;
+mod candidates;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use serde::Serialize;
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::{Refused, Registry, store};
+use squall_engine::Stop;
+use squall_history::SCHEMA_VERSION;
+
+use crate::SearchObserver;
+use crate::rerun::Rerunner;
+use crate::stored::{Finding, Stored};
+use candidates::{Candidate, candidates};
+
+/// How to shrink a run.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ShrinkOptions {
+    /// The store for the runs of the candidates.
+    pub store: PathBuf,
+    /// Runs per candidate.
+    pub times: u32,
+    /// The time after which the smallest campaign so far is accepted.
+    pub time_limit: Duration,
+    /// Where to write the campaign; by default `smallest.yaml` in the run's folder.
+    pub output: Option<PathBuf>,
+}
+
+impl ShrinkOptions {
+    /// Options with the default output file.
+    pub fn new(store: PathBuf, times: u32, time_limit: Duration) -> Self {
+        ShrinkOptions { store, times, time_limit, output: None }
+    }
+}
+
+/// The result of shrinking a run.
+#[derive(Debug, Serialize)]
+pub struct ShrinkSummary {
+    schema_version: u32,
+    run: String,
+    /// The campaign that was written; null if the failure did not come again.
+    file: Option<String>,
+    anomalies: Vec<String>,
+    /// In how many of the last tries of what was written the failure came.
+    pub found: u32,
+    times: u32,
+    /// Runs that it took.
+    runs: u32,
+    steps: usize,
+    nodes: u32,
+    workers: u32,
+    time_limit_seconds: f64,
+}
+
+/// Shrinks a run.
+pub async fn shrink(
+    registry: &Registry,
+    run: &Path,
+    options: &ShrinkOptions,
+    stop: &Stop,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<ShrinkSummary> {
+    let stored = Stored::read_failed(run)?;
+    if stored.findings().is_empty() {
+        let text = format!("{} found no anomaly: there is nothing to shrink", stored.dir.display());
+        return Err(Refused::new(text).into());
+    }
+    let runs =
+        Rerunner::new(registry, &options.store, "shrink", &stored.plan.provider, stop.clone(), observer)?;
+    let file = options.output.clone().unwrap_or_else(|| stored.dir.join("smallest.yaml"));
+    let mut shrinking = Shrinking::new(registry, runs, &stored, options.times, options.time_limit);
+    let shrunk = shrinking.run(&stored, &file).await?;
+    Ok(shrinking.summary(&stored, &shrunk, &file))
+}
+
+/// So many times more tries has the run itself in a simulation.
+const FIRST: u32 = 10;
+
+/// A run that was tried, and how often it failed.
+pub(super) struct Tried {
+    plan: RunPlan,
+    pub found: u32,
+    times: u32,
+}
+
+pub(super) struct Shrinking<'a> {
+    registry: &'a Registry,
+    runs: Rerunner<'a>,
+    goal: BTreeSet<Finding>,
+    until: Instant,
+    times: u32,
+    tried: u32,
+}
+
+impl<'a> Shrinking<'a> {
+    pub fn new(
+        registry: &'a Registry,
+        runs: Rerunner<'a>,
+        stored: &Stored,
+        times: u32,
+        limit: Duration,
+    ) -> Shrinking<'a> {
+        let until = Instant::now() + limit;
+        Shrinking { registry, runs, goal: stored.findings(), until, times, tried: 0 }
+    }
+
+    /// Writes the smallest campaign to this file, unless the failure did not come again at all.
+    pub async fn run(&mut self, stored: &Stored, file: &Path) -> anyhow::Result<Tried> {
+        let plan = RunPlan { schedule: stored.steps(false)?, faults: Vec::new(), ..stored.plan.clone() };
+        let first = match self.runs.is_deterministic() {
+            // Faults that are a schedule make another run of it, which may need some seeds to fail again.
+            // The time limit does not end these: until one fails there is nothing to write.
+            true => self.simulate(&plan, FIRST * self.times, None).await?,
+            false => self.attempt(&plan, None).await?,
+        };
+        self.runs.observer.baseline_tried(plan.schedule.len(), first.found, first.times);
+        if first.found == 0 {
+            return Ok(first);
+        }
+        let mut best = self.reduce(first).await?;
+        if !self.runs.is_interrupted() && !self.runs.is_deterministic() {
+            // What is written says how often it fails, not how often something larger did.
+            best = self.attempt(&best.plan, None).await?;
+        }
+        let text = campaign_file::campaign(&best.plan, &self.goal, (best.found, best.times))?;
+        store::write(file, text.as_bytes())?;
+        self.runs.observer.shrink_finished(file, best.found, best.times);
+        Ok(best)
+    }
+
+    /// Makes it smaller until nothing helps or time is up.
+    async fn reduce(&mut self, mut best: Tried) -> anyhow::Result<Tried> {
+        let enough = best.found.div_ceil(2);
+        'again: loop {
+            for Candidate { what, plan } in candidates(&best.plan, self.registry) {
+                if Instant::now() >= self.until || self.runs.is_interrupted() {
+                    self.runs.observer.shrink_stopped(self.runs.is_interrupted());
+                    break 'again;
+                }
+                let tried = self.attempt(&plan, Some(enough)).await?;
+                let taken = tried.found >= enough;
+                let Tried { found, times, .. } = tried;
+                self.runs.observer.candidate_tried(&what, found, times, taken);
+                if taken {
+                    best = tried;
+                    continue 'again;
+                }
+            }
+            break;
+        }
+        Ok(best)
+    }
+
+    async fn attempt(&mut self, plan: &RunPlan, enough: Option<u32>) -> anyhow::Result<Tried> {
+        if self.runs.is_deterministic() {
+            return self.simulate(plan, self.times, Some(self.until)).await;
+        }
+        let (found, times) = self.runs.tries(plan, &self.goal, self.times, enough).await?;
+        self.tried += times;
+        Ok(Tried { plan: plan.clone(), found, times })
+    }
+
+    /// What a simulation does once, it does each time, so each try has a seed of its own, until one fails.
+    async fn simulate(&mut self, plan: &RunPlan, most: u32, until: Option<Instant>) -> anyhow::Result<Tried> {
+        let mut times = 0;
+        while times < most
+            && !self.runs.is_interrupted()
+            && (times == 0 || until.is_none_or(|end| Instant::now() < end))
+        {
+            let seed = plan.seed.wrapping_add(times.into());
+            let plan =
+                campaign_file::as_written(&RunPlan { seed, ..plan.clone() }, &self.goal, self.registry)?;
+            let (found, _) = self.runs.tries(&plan, &self.goal, 1, None).await?;
+            (times, self.tried) = (times + 1, self.tried + 1);
+            if found > 0 {
+                return Ok(Tried { plan, found, times: 1 });
+            }
+        }
+        Ok(Tried { plan: plan.clone(), found: 0, times })
+    }
+
+    fn summary(&self, stored: &Stored, shrunk: &Tried, file: &Path) -> ShrinkSummary {
+        let anomalies: BTreeSet<String> = self.goal.iter().map(|(_, kind)| kind.clone()).collect();
+        let Tried { plan, found, times } = shrunk;
+        ShrinkSummary {
+            schema_version: SCHEMA_VERSION,
+            run: stored.dir.to_string_lossy().into_owned(),
+            file: (*found > 0).then(|| file.to_string_lossy().into_owned()),
+            anomalies: anomalies.into_iter().collect(),
+            found: *found,
+            times: *times,
+            runs: self.tried,
+            steps: plan.schedule.len(),
+            nodes: plan.nodes,
+            workers: plan.workers,
+            time_limit_seconds: plan.time_limit.as_secs_f64(),
+        }
+    }
+}

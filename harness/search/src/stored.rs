@@ -1,0 +1,131 @@
+//! A run of the store as something to do again: how it was resolved, what it found, what was injected.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use serde_json::{Map, Value as Json};
+use squall_campaign::Refused;
+use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+use squall_campaign::store::{find_run, find_runs};
+use squall_checkers::Valid;
+use squall_engine::run::LOG_FILE;
+use squall_history::runlog::read_log_file;
+use squall_history::{FaultPhase, History};
+use squall_nemesis::Origin;
+use squall_reports::{Results, RunResult};
+
+/// A run as the store has it.
+#[derive(Debug)]
+pub(crate) struct Stored {
+    /// Its folder.
+    pub dir: PathBuf,
+    /// What it was.
+    pub plan: RunPlan,
+    /// What came of it.
+    pub result: RunResult,
+}
+
+/// A check and the type of an anomaly that it found: what makes two failures the same.
+pub(crate) type Finding = (String, String);
+
+impl Stored {
+    /// Reads a run's folder.
+    pub fn read(path: &Path) -> anyhow::Result<Stored> {
+        // Its own path: `latest` will point elsewhere once more runs are made.
+        let dir = find_run(path)?;
+        let dir = dir.canonicalize().unwrap_or(dir);
+        let read = |name: &str| {
+            let file = dir.join(name);
+            std::fs::read_to_string(&file)
+                .map_err(|e| Refused::new(format!("{} cannot be read: {e}", file.display())))
+        };
+        let broken = |name: &str, e: String| Refused::new(format!("{}: {e}", dir.join(name).display()));
+        let plan: RunPlan =
+            serde_yaml::from_str(&read("run.yaml")?).map_err(|e| broken("run.yaml", e.to_string()))?;
+        let results: Results = serde_json::from_str(&read("results.json")?)
+            .map_err(|e| broken("results.json", e.to_string()))?;
+        Ok(Stored { plan, result: results.run, dir })
+    }
+
+    /// Reads the run that failed. Of repetitions of one run, such as `replay` makes, any that failed will do.
+    pub fn read_failed(path: &Path) -> anyhow::Result<Stored> {
+        let runs = find_runs(path)?.into_iter().filter_map(|run| Stored::read(&run).ok());
+        let mut failed = runs.filter(|stored| !stored.findings().is_empty());
+        match failed.next() {
+            Some(first) if failed.all(|other| other.result.name == first.result.name) => Ok(first),
+            _ => Stored::read(path),
+        }
+    }
+
+    /// What was injected, as a schedule. `exact`: on the very nodes, whatever their roles will be.
+    pub fn steps(&self, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
+        injected(&self.dir, &self.plan, exact)
+    }
+
+    /// What it found.
+    pub fn findings(&self) -> BTreeSet<Finding> {
+        findings(&self.result)
+    }
+}
+
+/// What was injected into the run in this folder: see [`Stored::steps`].
+pub(crate) fn injected(dir: &Path, plan: &RunPlan, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
+    let log = dir.join(LOG_FILE);
+    let (history, _) = read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
+    let begun = history.faults.iter().filter(|f| f.phase == FaultPhase::Begin);
+    let mut steps = Vec::new();
+    for fault in begun {
+        let Some(choice) = choice_of(fault, plan) else { continue };
+        steps.push(step(choice, fault, exact.then_some(&history))?);
+    }
+    steps.sort_by_key(|step| step.at);
+    Ok(steps)
+}
+
+/// The fault of the plan that was injected. Where the log does not say, the first of its kind.
+fn choice_of<'a>(fault: &squall_history::Fault, plan: &'a RunPlan) -> Option<&'a Choice> {
+    let named = match serde_json::from_value(fault.detail["origin"].clone()) {
+        Ok(Origin::Faults(place)) => plan.faults.get(place),
+        Ok(Origin::Schedule(step, place)) => plan.schedule.get(step).and_then(|step| step.faults.get(place)),
+        Err(_) => None,
+    };
+    let all = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
+    named.into_iter().chain(all).find(|choice| choice.name == fault.kind)
+}
+
+fn step(choice: &Choice, fault: &squall_history::Fault, exact: Option<&History>) -> anyhow::Result<StepPlan> {
+    let nanos = |name: &str| {
+        let missing = || Refused::new(format!("the log does not say `{name}` of a `{}`", fault.kind));
+        fault.detail[name].as_u64().ok_or_else(missing)
+    };
+    let (begin, end) = (nanos("planned_begin_nanos")?, nanos("planned_end_nanos")?);
+    let mut plan: Map<String, Json> = fault.detail["plan"].as_object().cloned().unwrap_or_default();
+    if let Some(header) = exact.and_then(|history| history.run.as_deref()) {
+        let place = |name: &String| header.nodes.iter().position(|node| node.name == *name);
+        let nodes: Vec<usize> = fault.nodes.iter().filter_map(place).collect();
+        plan.insert("exact".into(), nodes.into());
+    }
+    let choice = Choice { at: None, options_at: Vec::new(), ..(*choice).clone() };
+    Ok(StepPlan {
+        at: Some(millis(begin)),
+        every: None,
+        after: None,
+        faults: vec![choice],
+        lasts: millis(end.saturating_sub(begin)).max(Duration::from_millis(1)),
+        times: 1,
+        plan,
+        on: None,
+    })
+}
+
+/// Nobody writes nanoseconds into a file.
+fn millis(nanos: u64) -> Duration {
+    Duration::from_millis(nanos / 1_000_000)
+}
+
+/// What a result says that was found, by checks that found something.
+pub(crate) fn findings(result: &RunResult) -> BTreeSet<Finding> {
+    let failed = result.checks.iter().filter(|(_, check)| check.valid == Valid::No);
+    failed.flat_map(|(name, check)| check.anomalies.iter().map(|a| (name.clone(), a.kind.clone()))).collect()
+}

@@ -10,6 +10,9 @@ mod rerun;
 mod shrink;
 mod stored;
 
+#[cfg(test)]
+mod tests;
+
 pub use hunt::{Hunt, HuntOptions, HuntSummary, Tally, use_default_workloads};
 pub use observer::SearchObserver;
 pub use replay::{ReplayOptions, ReplaySummary, replay};

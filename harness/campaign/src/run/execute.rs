@@ -96,8 +96,17 @@ fn judge_log(
     wrong: Wrong,
 ) -> Result<JudgedLog, Error> {
     let log = dir.join(LOG_FILE);
-    let (history, skipped) =
-        read_log_file(&log).map_err(|e| Error::Config(format!("{}: {e}", log.display())))?;
+    let (history, skipped) = match read_log_file(&log) {
+        Ok(read) => read,
+        Err(e) => {
+            let unreadable = format!("{}: {e}", log.display());
+            // A run that fails early leaves no usable log. Its own error is the cause, so it comes first.
+            let Some(cause) = wrong.error else { return Err(Error::Config(unreadable)) };
+            let why = format!("{cause} (nothing was checked: {unreadable})");
+            let left = wrong.still_harmed;
+            return Err(if left.is_empty() { Error::Broken(why) } else { Error::Harmed { why, left } });
+        }
+    };
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
     let judged = judge(&history, workload, consistency.unwrap_or(stored), options, JUDGE_LIMIT)?;
     let facts = Facts {
@@ -143,4 +152,34 @@ pub(crate) fn judge_and_store(
         store::write(&dir.join(MESSAGES_PAGE), page.as_bytes())?;
     }
     Ok(results.run)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Registry;
+
+    #[test]
+    fn an_empty_log_does_not_hide_why_the_run_failed() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join(LOG_FILE), "").unwrap();
+        let workload = Registry::default().make_workload("register", &serde_json::Value::Null).unwrap();
+        let options = JudgeOptions {
+            faults: Vec::new(),
+            checks: Vec::new(),
+            expected: squall_reports::Expected::Valid,
+            liveness_is_warning: false,
+            reproduce: None,
+            stop_on_anomaly: false,
+            plan: String::new(),
+            result_only: false,
+        };
+        let error = |still_harmed| {
+            let wrong = Wrong { error: Some("the engine crashed".into()), still_harmed };
+            judge_and_store(dir.path(), &*workload, &options, None, wrong).unwrap_err()
+        };
+        let text = error(Vec::new()).to_string();
+        assert!(text.contains("the engine crashed") && text.contains(LOG_FILE), "{text}");
+        assert!(matches!(error(vec!["n1".into()]), Error::Harmed { left, .. } if left == ["n1"]));
+    }
 }

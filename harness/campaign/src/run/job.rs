@@ -103,7 +103,7 @@ impl Job {
         };
         let (expected, dir) = (self.options.expected.clone(), self.spec.dir.clone());
         let ended = execute::run(self.spec, &self.options, &*self.provider, stop.clone(), progress).await;
-        let ended = ended.unwrap_or_else(|e| broken(header, expected, &e.to_string(), &dir));
+        let ended = ended.unwrap_or_else(|e| broken(header, expected, e, &dir));
         // A run that was ended from outside says too little to be kept when its campaign goes on.
         if stop.reason().is_none_or(|why| why == FOUND) {
             resume::unmark(&dir);
@@ -113,10 +113,14 @@ impl Job {
 }
 
 /// The result of a run of which nothing could be judged.
-fn broken(header: RunHeader, expected: Expected, why: &str, dir: &Path) -> RunResult {
+fn broken(header: RunHeader, expected: Expected, error: Error, dir: &Path) -> RunResult {
     let mut history = History::default();
     history.run = Some(Box::new(header));
-    let facts = Facts { expected, error: Some(why.to_owned()), ..Facts::default() };
+    let (why, still_harmed) = match error {
+        Error::Harmed { why, left } => (why, left),
+        other => (other.to_string(), Vec::new()),
+    };
+    let facts = Facts { expected, error: Some(why), still_harmed, ..Facts::default() };
     let results = squall_reports::results(&history, &[], &facts);
     let kept = store::json(&results).and_then(|bytes| store::write(&dir.join(RESULTS), &bytes));
     // The store may be what is broken, which the result says already.

@@ -5,7 +5,7 @@
 //! clusters do not fail alike each time, so each candidate is tried several times, and is taken if it fails at
 //! least half as often as the run itself.
 
-mod campaign_file;
+pub(crate) mod campaign_file;
 mod candidates;
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! Exit codes. They are API, and Jepsen's.
+//! Exit codes. They are stable, and match Jepsen's.
 
 use std::process::ExitCode;
 
@@ -36,8 +36,7 @@ impl Exit {
         }
     }
 
-    /// What stands for several runs or files together: an interruption, then 1 over 255 over 254 over 2 over
-    /// 0. A violation that was proven stays the answer, whatever broke beside it.
+    /// Combines exits by precedence: 130, 1, 255, 254, 2, 0. A proven violation outranks harness errors.
     pub fn worst(all: impl IntoIterator<Item = Exit>) -> Exit {
         let rank = |e: &Exit| match e {
             Exit::Valid => 0,
@@ -88,7 +87,7 @@ impl From<Exit> for ExitCode {
     }
 }
 
-/// What the caller asked for cannot be done as asked: exit code 254. The text says what, and what to do.
+/// An invalid request: exit code 254. The text says what is wrong and how to fix it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Refused(pub String);

@@ -1,5 +1,4 @@
-//! What a run was made on, for its log and its report: what a figure depends on, and nothing that names a person
-//! or a host.
+//! Describes the machine for logs and reports, without user or host names.
 
 use std::sync::OnceLock;
 

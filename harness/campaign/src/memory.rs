@@ -2,7 +2,7 @@
 
 use std::fs;
 
-/// Begins to count anew. Where the kernel does not let us, the count goes on from before.
+/// Resets the peak, if the kernel allows it.
 pub fn reset_peak() {
     // "5" resets the high-water mark of resident memory (proc(5), clear_refs).
     let _ = fs::write("/proc/self/clear_refs", "5");

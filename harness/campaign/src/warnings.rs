@@ -1,5 +1,4 @@
-//! Where the warnings of squall's own parts go: to `squall.log` in the folder of each run that is under way, and with
-//! `-v` to the terminal.
+//! Writes squall's own warnings to `squall.log` in the folder of each active run.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -9,7 +8,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tracing::Level;
 use tracing_subscriber::fmt::MakeWriter;
 
-/// In a run's folder; there only if there was something to say.
+/// The file in a run's folder. Created at the first warning.
 pub const LOG_FILE: &str = "squall.log";
 
 /// The folders of the runs that are under way.
@@ -19,7 +18,7 @@ fn runs() -> MutexGuard<'static, Vec<PathBuf>> {
     RUNS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Listens to warnings from now on.
+/// Starts collecting warnings. Each is also passed to `echo`.
 pub fn listen(echo: Option<fn(&[u8])>) {
     let subscriber = tracing_subscriber::fmt()
         .with_max_level(Level::WARN)
@@ -32,16 +31,16 @@ pub fn listen(echo: Option<fn(&[u8])>) {
 
 /// Keeps the warnings of a run, until this is dropped.
 #[derive(Debug)]
-pub(crate) struct Kept(PathBuf);
+pub(crate) struct RunWarnings(PathBuf);
 
-impl Kept {
+impl RunWarnings {
     pub fn of(run: &Path) -> Self {
         runs().push(run.to_owned());
-        Kept(run.to_owned())
+        RunWarnings(run.to_owned())
     }
 }
 
-impl Drop for Kept {
+impl Drop for RunWarnings {
     fn drop(&mut self) {
         runs().retain(|run| *run != self.0);
     }
@@ -61,7 +60,7 @@ impl<'a> MakeWriter<'a> for Sink {
 }
 
 impl Write for Sink {
-    /// One event. That a warning cannot be written must not end what it warns of.
+    /// Writes one event. Write errors are ignored, so that a warning cannot end a run.
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
         for run in runs().iter() {
             let log = OpenOptions::new().create(true).append(true).open(run.join(LOG_FILE));
@@ -87,7 +86,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let log = dir.path().join(LOG_FILE);
         listen(None);
-        let kept = Kept::of(dir.path());
+        let kept = RunWarnings::of(dir.path());
         tracing::info!("all is well");
         assert!(!log.exists(), "nothing to say");
         tracing::warn!("the network is down");

@@ -15,12 +15,9 @@ pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         return Ok(Exit::Valid);
     }
     if let Some(unknown) = args.names.iter().find(|n| !NAMES.contains(&n.as_str())) {
-        let known = NAMES.join(", ");
-        return Err(Refused::new(format!(
-            "nothing to measure is called `{unknown}`; {} known: {known}",
-            hint(unknown, NAMES)
-        ))
-        .into());
+        return Err(
+            Refused::new(format!("no benchmark is named `{unknown}`; {}", hint(unknown, NAMES))).into()
+        );
     }
     let wanted = match (args.vs, args.soak) {
         (None, None) => None,
@@ -29,7 +26,7 @@ pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         (None, Some(_)) => Some(("--soak", "raftkv")),
     };
     if let Some((flag, name)) = wanted.filter(|(_, name)| args.names != [*name]) {
-        return Err(Refused::new(format!("{flag} goes with the name {name} alone")).into());
+        return Err(Refused::new(format!("{flag} can only be used with `squall bench {name}`")).into());
     }
     let mode = match (args.vs, args.soak) {
         (Some(_), _) => Mode::Versus,

@@ -1,4 +1,4 @@
-//! Which function a command is.
+//! Dispatches commands.
 
 use std::ffi::OsString;
 
@@ -37,7 +37,7 @@ pub(crate) fn dispatch(registry: &Registry, cli: &Cli) -> anyhow::Result<Exit> {
     }
 }
 
-/// Its command line is its own, but for what needs the harness.
+/// Raft KV parses its own arguments, except for `museum`, which needs the harness.
 pub(crate) fn raftkv(registry: &Registry, args: impl IntoIterator<Item = OsString>) -> anyhow::Result<Exit> {
     let mut args = args.into_iter().peekable();
     if args.next_if(|a| a == "museum").is_some() {

@@ -22,13 +22,13 @@ use crate::{Exit, Registry, check, dispatch, look};
 /// Runs the command that this process was started with, and gives its exit code. Call it first thing in
 /// `main`, before anything makes a thread.
 pub fn main(registry: Registry) -> ExitCode {
-    early();
+    run_child_if_asked();
     report_panics();
     let args: Vec<OsString> = std::env::args_os().collect();
     guard(|| command(&registry, args)).into()
 }
 
-/// A panic is a mistake of ours, so the harness broke, whatever was being done.
+/// Turns a panic into the exit code for harness errors.
 fn guard(run: impl FnOnce() -> Exit) -> Exit {
     match panic::catch_unwind(AssertUnwindSafe(run)) {
         Ok(exit) => exit,
@@ -37,25 +37,25 @@ fn guard(run: impl FnOnce() -> Exit) -> Exit {
     }
 }
 
-/// What has to come before everything else.
-fn early() {
+/// Becomes a child program of the harness if this process was started as one. Must run before any thread starts.
+fn run_child_if_asked() {
     // The local provider's keeper takes over here and never returns.
     squall_local::keeper::run_if_asked();
     squall_local::clock::run_if_asked();
     // Parts of measurements, which want a process without threads too.
     squall_local::clock::bench::run_if_asked();
     squall_local::faultfs::bench::run_if_asked();
-    // What this executable is on a host.
+    // The agent on SSH hosts.
     #[cfg(feature = "ssh")]
     squall_cluster::ssh::agent::run_if_asked();
 }
 
 fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     if args.get(1).is_some_and(|a| a == "raftkv") {
-        return ended(dispatch::raftkv(registry, args.into_iter().skip(2)));
+        return exit_of(dispatch::raftkv(registry, args.into_iter().skip(2)));
     }
     if args.get(1).is_some_and(|a| a == simulation::ENGINE) {
-        return ended(simulation::engine(registry, &args[2..]));
+        return exit_of(simulation::engine(registry, &args[2..]));
     }
     let nemesis = args.iter().any(|a| a.to_string_lossy().starts_with("--nemesis"));
     let typed = if args.get(1).is_some_and(|a| a == "maelstrom") { with_plain_dashes(args) } else { args };
@@ -66,9 +66,9 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     look::choose(cli.color, cli.quiet);
     warnings::listen(cli.verbose.then_some(|event| drop(io::stderr().write_all(event))));
     if nemesis && matches!(cli.command, Command::Run(_)) {
-        look::note("--nemesis is taken for --faults, as it is called here");
+        look::note("--nemesis is an alias of --faults");
     }
-    ended(dispatch::dispatch(registry, &cli))
+    exit_of(dispatch::dispatch(registry, &cli))
 }
 
 /// Reads the command line. A variable that is set but empty counts as not set: that is how scripts clear one.
@@ -84,16 +84,16 @@ fn parse(args: Vec<OsString>) -> Result<Cli, clap::Error> {
     Cli::from_arg_matches(&matches).map_err(|e| e.format(&mut command))
 }
 
-/// An error is said once, and becomes the exit code that it means.
-fn ended(result: anyhow::Result<Exit>) -> Exit {
+/// Prints an error and maps it to its exit code.
+fn exit_of(result: anyhow::Result<Exit>) -> Exit {
     result.unwrap_or_else(|e| {
-        say(&format!("squall: {}", told(&e)));
+        say(&format!("squall: {}", describe(&e)));
         Exit::of_error(&e)
     })
 }
 
-/// An error with its causes, without what one of them has said already.
-fn told(error: &anyhow::Error) -> String {
+/// Formats an error and its causes without repeating text.
+fn describe(error: &anyhow::Error) -> String {
     let causes = error.chain().map(ToString::to_string);
     let put = |text: String, cause: String| match text.ends_with(&cause) {
         true => text,
@@ -122,7 +122,7 @@ fn refuse(error: &clap::Error) -> Exit {
     }
 }
 
-/// A panic is a mistake of ours: said as such, once, with its place.
+/// Reports panics as internal errors, with their location.
 fn report_panics() {
     panic::set_hook(Box::new(|info| {
         if lost_reader(info.payload()) {
@@ -152,8 +152,8 @@ mod tests {
     #[test]
     fn a_cause_is_said_once() {
         let full = squall_engine::Error::io("x cannot be written", std::io::Error::other("no room"));
-        assert_eq!(told(&anyhow::Error::from(full)), "x cannot be written: no room");
-        assert_eq!(told(&anyhow::anyhow!("inner").context("outer")), "outer: inner");
+        assert_eq!(describe(&anyhow::Error::from(full)), "x cannot be written: no room");
+        assert_eq!(describe(&anyhow::anyhow!("inner").context("outer")), "outer: inner");
     }
 
     #[test]

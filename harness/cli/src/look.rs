@@ -1,4 +1,4 @@
-//! How text for people looks: colours, a line that is written over, how much is said at all.
+//! Terminal styling: colours, the progress line and `--quiet`.
 //!
 //! A pipe, `NO_COLOR`, `TERM=dumb` and `--color never` get plain lines, without any escape sequence.
 
@@ -11,9 +11,9 @@ use squall_reports::text::{clip, inert_lines};
 use squall_reports::{RunOutcome, RunResult, terminal};
 
 use crate::args::Color;
-use crate::output::{offer, say, say_as_it_is};
+use crate::output::{offer, say, say_raw};
 
-/// Where a terminal does not say how wide it is.
+/// The width if the terminal does not report one.
 const COLUMNS: usize = 80;
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -26,7 +26,7 @@ struct Look {
 
 static LOOK: OnceLock<Look> = OnceLock::new();
 
-/// For the rest of this process.
+/// Sets the style for the rest of this process.
 pub(crate) fn choose(color: Color, quiet: bool) {
     let env = |name| std::env::var_os(name);
     let look = look(color, quiet, stderr().is_terminal(), env("NO_COLOR").as_deref(), env("TERM").as_deref());
@@ -54,7 +54,7 @@ pub(crate) fn is_quiet() -> bool {
     chosen().quiet
 }
 
-/// Says what is good to know while something goes on; nothing with `--quiet`.
+/// Prints a status message, unless `--quiet` is set.
 pub(crate) fn note(text: &str) {
     if !is_quiet() {
         say(text);
@@ -68,9 +68,9 @@ pub(crate) fn columns() -> usize {
     size.map_or(COLUMNS, |(width, _)| usize::from(width.0)).max(20)
 }
 
-/// Says how far something is: on a terminal in one line that is written over, elsewhere in a line of its own.
+/// Shows progress: in place on a terminal, otherwise as a new line.
 pub(crate) fn show_progress(line: &str) {
-    // The width may change meanwhile: a terminal that does not wrap keeps a line that is too long to itself.
+    // Disable wrapping, in case the terminal is resized.
     offer(match is_live() {
         true => format!("\r\x1b[2K\x1b[?7l{}\x1b[?7h", clip(line, columns() - 1)),
         false => format!("{line}\n"),
@@ -84,8 +84,8 @@ pub(crate) fn clear_progress() {
     }
 }
 
-/// Says how a run ended: all of it, or with `--quiet` a line if it passed.
-pub(crate) fn tell(run: &RunResult) {
+/// Prints a run's summary. With `--quiet`, a passed run gets one line.
+pub(crate) fn print_result(run: &RunResult) {
     let text = match is_quiet() && run.outcome == RunOutcome::Pass {
         true => terminal::headline(run),
         false => terminal::summary(run),
@@ -100,7 +100,7 @@ pub(crate) fn verdict(before: &str, run: &RunResult, text: &str) {
         text = folded(&text, columns());
     }
     let painted = if chosen().colour { paint(run.outcome, &text) } else { text };
-    say_as_it_is(&format!("{}{painted}", inert_lines(before)));
+    say_raw(&format!("{}{painted}", inert_lines(before)));
 }
 
 /// Words in lines of this width, each but the first behind `indent` spaces.
@@ -125,7 +125,7 @@ pub(crate) fn wrapped(first: &str, words: &str, indent: usize, columns: usize) -
     out + "\n"
 }
 
-/// Text for a terminal of this width: what does not fit goes on below, further in.
+/// Wraps text to this width and indents continuation lines.
 fn folded(text: &str, columns: usize) -> String {
     let fold = |line: &str| {
         let (margin, words) = line.split_at(line.len() - line.trim_start().len());

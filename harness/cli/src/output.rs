@@ -13,25 +13,24 @@ use std::time::Duration;
 use serde::Serialize;
 use squall_reports::text::inert_lines;
 
-/// Text for people, made inert: control characters, and those that turn or hide the text around them, are
-/// written out. Line breaks stay.
+/// Prints to standard error. Control and bidirectional characters are escaped, except line breaks.
 ///
-/// Waits until it is written. Whoever reads standard error may have stopped reading, and a full pipe blocks for ever:
-/// once the command was told to end (see [`hurry`]), such a reader is given up.
+/// Blocks until the text is written. After an interrupt it waits at most a second, because a full pipe blocks
+/// forever.
 pub fn say(text: &str) {
-    say_as_it_is(&inert_lines(text));
+    say_raw(&inert_lines(text));
 }
 
-/// Says text that is inert but for our own colours, and waits until it is written.
-pub(crate) fn say_as_it_is(text: &str) {
+/// Like [`say`], for text that is already escaped and may contain colours.
+pub(crate) fn say_raw(text: &str) {
     let (done, written) = channel();
     if GIVEN_UP.load(Relaxed) || writer().send((format!("{text}\n"), Some(done))).is_err() {
         return;
     }
     let mut hurried = Duration::ZERO;
-    while written.recv_timeout(LOOK_EVERY) == Err(RecvTimeoutError::Timeout) {
-        if IN_A_HURRY.load(Relaxed) {
-            hurried += LOOK_EVERY;
+    while written.recv_timeout(POLL_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+        if EXITING.load(Relaxed) {
+            hurried += POLL_INTERVAL;
         }
         if hurried >= PATIENCE {
             GIVEN_UP.store(true, Relaxed);
@@ -40,26 +39,25 @@ pub(crate) fn say_as_it_is(text: &str) {
     }
 }
 
-/// Text for a terminal as it is, written when there is time: nobody waits for it, and it is left out while anything
-/// before it is not written yet.
+/// Queues raw text without waiting. Drops it if earlier text is still queued.
 pub(crate) fn offer(text: String) {
     if PENDING.load(Relaxed) == 0 {
         PENDING.fetch_add(1, Relaxed);
-        // Nobody there to read it is no reason to end a run.
+        // A closed standard error must not end the run.
         let _ = writer().send((text, None));
     }
 }
 
-/// From now on nobody waits long for a reader of standard error.
+/// Limits how long later writes wait for a blocked standard error.
 pub(crate) fn hurry() {
-    IN_A_HURRY.store(true, Relaxed);
+    EXITING.store(true, Relaxed);
 }
 
-static IN_A_HURRY: AtomicBool = AtomicBool::new(false);
+static EXITING: AtomicBool = AtomicBool::new(false);
 static GIVEN_UP: AtomicBool = AtomicBool::new(false);
 /// Texts that were offered and are not written yet.
 static PENDING: AtomicUsize = AtomicUsize::new(0);
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// A text, and who waits for it to be written.
@@ -101,7 +99,7 @@ pub fn print_json<T: Serialize>(document: &T) -> io::Result<()> {
     print(&text)
 }
 
-/// Takes a reader that has gone away for success.
+/// Treats a broken pipe as success.
 pub fn quietly(result: io::Result<()>) -> io::Result<()> {
     match result {
         Err(e) if e.kind() == io::ErrorKind::BrokenPipe => Ok(()),

@@ -42,7 +42,7 @@ pub(crate) fn trend(args: &TrendArgs) -> anyhow::Result<Exit> {
         campaigns.into_iter().map(|(name, nights)| fold(name, &nights, args.name.as_deref())).collect();
     let kept: Vec<CampaignTrend> = folded.into_iter().filter(|c| !c.trends.is_empty()).collect();
     if kept.is_empty() {
-        return Err(Refused(format!("{} holds no results of such runs", args.store.display())).into());
+        return Err(Refused(format!("{} has no results that match", args.store.display())).into());
     }
     match args.format {
         Format::Json => print_json(&TrendDocument { schema_version: SCHEMA_VERSION, campaigns: kept })?,

@@ -86,7 +86,7 @@ fn files(args: &VerifyArgs) -> anyhow::Result<(PathBuf, PathBuf)> {
         Some(certificate) => Ok((args.run.clone(), certificate.clone())),
         None => {
             let run = args.run.display();
-            Err(Refused(format!("{run} is no run's folder; name its certificate with --certificate")).into())
+            Err(Refused(format!("{run} is not a run folder; name its certificate with --certificate")).into())
         }
     }
 }
@@ -96,17 +96,17 @@ fn certificate(path: &Path) -> Result<Option<Certificate>, Refused> {
     match fs::read(path) {
         Err(e) if e.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(e) => Err(refuse(e.to_string())),
-        Ok(bytes) => serde_json::from_slice(&bytes)
-            .map(Some)
-            .map_err(|e| refuse(format!("this is no certificate: {e}"))),
+        Ok(bytes) => {
+            serde_json::from_slice(&bytes).map(Some).map_err(|e| refuse(format!("not a certificate: {e}")))
+        }
     }
 }
 
-/// Whether the certificate is good; an error if nobody here can tell.
+/// Verifies the certificate. The outer error means that its kind is unsupported.
 fn accept(history: &History, certificate: &Certificate) -> Result<Result<(), String>, Refused> {
     match certificate.kind.as_str() {
         "linearization" | "nonlinearizable" => Ok(linear::verify::accept(history, certificate)),
         kind if txn::verify::KINDS.contains(&kind) => Ok(txn::verify::verify(history, certificate)),
-        other => Err(Refused(format!("nothing here can verify a certificate of the kind `{other}`"))),
+        other => Err(Refused(format!("unsupported certificate kind `{other}`"))),
     }
 }

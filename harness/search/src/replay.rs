@@ -1,4 +1,4 @@
-//! `squall replay`: a stored run again, with its seed and its schedule.
+//! Replays a stored run with its seed and schedule.
 
 use std::path::{Path, PathBuf};
 
@@ -68,17 +68,17 @@ pub async fn replay(
         plan.schedule = stored.steps(true)?;
         plan.faults = Vec::new();
     }
-    // Once before anything is started, so that what cannot work is said first.
+    // Validate the plan before creating a folder in the store.
     plan.spec(registry, PathBuf::new())?;
     let mut runs = Rerunner::new(registry, &options.store, "replay", &plan.provider, stop.clone(), observer)?;
     let goal = stored.findings();
-    // Of simulated runs: how many were compared, and how many were the same. One that was broken off is no other run.
+    // Simulated runs that were compared, and those that were identical. Interrupted runs are not compared.
     let mut same: Option<(u32, u32)> = None;
     let (mut again, mut results) = (0, Vec::new());
     for _ in 0..options.times {
         let result = runs.once(&plan, false).await?;
         observer.run_finished(&result);
-        // With the very nodes of a schedule it is meant to be another run.
+        // An exact replay has a different schedule, so its system calls are expected to differ.
         if let Some(comparison) = compare(&stored.dir, &runs.latest()).filter(|_| !options.exact) {
             let (compared, alike) = same.get_or_insert((0, 0));
             *compared += 1;
@@ -114,7 +114,7 @@ pub async fn replay(
 struct Comparison {
     /// Whether each system call was the same.
     same: bool,
-    /// It in words.
+    /// The result as a sentence.
     text: String,
 }
 
@@ -124,7 +124,7 @@ fn compare(stored: &Path, again: &Path) -> Option<Comparison> {
     if before == now {
         return Some(Comparison { same: true, text: format!("same run, hash {}", now.hash) });
     }
-    let hashes = format!("another run: its hash is {}, not {}", now.hash, before.hash);
+    let hashes = format!("the replay diverged: its hash is {}, not {}", now.hash, before.hash);
     let text = match calls::difference(stored, again) {
         Ok(Some(difference)) => format!("{hashes}; they differ first in {difference}"),
         Ok(None) => format!("{hashes}; the system calls are the same, but not the bytes sent"),

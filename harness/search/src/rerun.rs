@@ -1,4 +1,4 @@
-//! Runs one after the other that do a stored run again, each into the store, each judged.
+//! Reruns a stored run, or variants of it, one at a time.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -71,10 +71,10 @@ impl<'a> Rerunner<'a> {
         self.count += 1;
         let found = self.provider.found();
         if let Some(why) = found.and_then(|f| f.only_once).filter(|_| self.count > 1) {
-            return Err(Refused(format!("a second run cannot be had of the running cluster: {why}")).into());
+            return Err(Refused(format!("the attached cluster supports only one run: {why}")).into());
         }
         let dir = self.latest();
-        // A simulation is the same again only if everything is, down to the name in the log.
+        // A deterministic run repeats only if every input does, including the name in the log.
         let name = match self.is_deterministic() {
             true => plan.name.clone(),
             false => format!("{:03}", self.count),
@@ -87,13 +87,13 @@ impl<'a> Rerunner<'a> {
         }
         let progress = Progress::default();
         let display = self.observer.track(&job, &progress, (1, 1));
-        let result = job.go(Stop::following(&self.stop), progress).await;
+        let result = job.run(Stop::following(&self.stop), progress).await;
         drop(display);
         Ok(result)
     }
 
-    /// Runs up to `times` times; says how often something of `goal` was found, in how many tries. Ends as
-    /// soon as `enough` were, or could no longer be, if that is said.
+    /// Runs up to `times` times. Returns how many runs found part of `goal`, and the number of runs. Stops early
+    /// once `enough` is reached or out of reach.
     pub async fn tries(
         &mut self,
         plan: &RunPlan,
@@ -106,7 +106,7 @@ impl<'a> Rerunner<'a> {
             enough.is_some_and(|enough| found >= enough || found + (times - tried) < enough)
         };
         while tried < times && !decided(found, tried) && !self.is_interrupted() {
-            // Who watches a simulation takes part in it, and makes another run of it.
+            // A live checker runs inside the simulation and would change the run.
             let result = self.once(plan, !self.is_deterministic()).await?;
             tried += 1;
             found += u32::from(!findings(&result).is_disjoint(goal));

@@ -1,4 +1,4 @@
-//! A run of the store as something to do again: how it was resolved, what it found, what was injected.
+//! Reads a stored run: its plan, its anomalies and its injected faults.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -20,9 +20,9 @@ use squall_reports::{Results, RunResult};
 pub(crate) struct Stored {
     /// Its folder.
     pub dir: PathBuf,
-    /// What it was.
+    /// The resolved plan.
     pub plan: RunPlan,
-    /// What came of it.
+    /// The stored result.
     pub result: RunResult,
 }
 
@@ -32,7 +32,7 @@ pub(crate) type Finding = (String, String);
 impl Stored {
     /// Reads a run's folder.
     pub fn read(path: &Path) -> anyhow::Result<Stored> {
-        // Its own path: `latest` will point elsewhere once more runs are made.
+        // Canonicalize, because new runs will move the `latest` link.
         let dir = find_run(path)?;
         let dir = dir.canonicalize().unwrap_or(dir);
         let read = |name: &str| {
@@ -58,7 +58,7 @@ impl Stored {
         }
     }
 
-    /// What was injected, as a schedule. `exact`: on the very nodes, whatever their roles will be.
+    /// The injected faults as a schedule. With `exact`, steps name the same nodes regardless of their roles.
     pub fn steps(&self, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
         injected(&self.dir, &self.plan, exact)
     }
@@ -96,7 +96,7 @@ fn choice_of<'a>(fault: &squall_history::Fault, plan: &'a RunPlan) -> Option<&'a
 
 fn step(choice: &Choice, fault: &squall_history::Fault, exact: Option<&History>) -> anyhow::Result<StepPlan> {
     let nanos = |name: &str| {
-        let missing = || Refused::new(format!("the log does not say `{name}` of a `{}`", fault.kind));
+        let missing = || Refused::new(format!("the log has no `{name}` for the fault `{}`", fault.kind));
         fault.detail[name].as_u64().ok_or_else(missing)
     };
     let (begin, end) = (nanos("planned_begin_nanos")?, nanos("planned_end_nanos")?);
@@ -119,12 +119,12 @@ fn step(choice: &Choice, fault: &squall_history::Fault, exact: Option<&History>)
     })
 }
 
-/// Nobody writes nanoseconds into a file.
+/// Rounds down to milliseconds, to keep campaign files readable.
 fn millis(nanos: u64) -> Duration {
     Duration::from_millis(nanos / 1_000_000)
 }
 
-/// What a result says that was found, by checks that found something.
+/// The anomalies of the failed checks.
 pub(crate) fn findings(result: &RunResult) -> BTreeSet<Finding> {
     let failed = result.checks.iter().filter(|(_, check)| check.valid == Valid::No);
     failed.flat_map(|(name, check)| check.anomalies.iter().map(|a| (name.clone(), a.kind.clone()))).collect()

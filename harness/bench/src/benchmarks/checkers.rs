@@ -85,14 +85,16 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     let peak = peak_bytes();
     let note = Some(format!("{} operations, {}", history.len(), verdict.algorithm.unwrap_or_default()));
     let peer = match porcupine::judge(input.options.model, &history)? {
-        Some(Answer::Nothing(why)) => Some(format!("no answer: {why} ({}, beside this)", porcupine::VERSION)),
+        Some(Answer::Nothing(why)) => {
+            Some(format!("no answer: {why} ({}, on this machine)", porcupine::VERSION))
+        }
         Some(Answer::Said(answer, seconds)) => {
             if (answer.as_str(), verdict.valid) == ("Ok", Valid::No)
                 || (answer.as_str(), verdict.valid) == ("Illegal", Valid::Yes)
             {
                 bail!("{}: Porcupine says {answer}, squall {:?}", input.name, verdict.valid);
             }
-            Some(format!("{seconds:.3} s: {answer} ({}, beside this)", porcupine::VERSION))
+            Some(format!("{seconds:.3} s: {answer} ({}, on this machine)", porcupine::VERSION))
         }
         None => input.peer.map(str::to_owned),
     };
@@ -104,7 +106,7 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// A file that goes when this does.
+/// A file that is removed on drop.
 struct Scratch(PathBuf);
 
 impl Drop for Scratch {

@@ -47,7 +47,7 @@ pub(super) async fn rows() -> Result<Vec<Row>, Error> {
 }
 
 async fn measure(name: &str, argv: Vec<OsString>, reach: f64) -> Result<Vec<Row>, Error> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let program = Arc::new(start(argv, dir.path()).await?);
     let begun = Instant::now();
     let mut tasks = tokio::task::JoinSet::new();
@@ -55,7 +55,7 @@ async fn measure(name: &str, argv: Vec<OsString>, reach: f64) -> Result<Vec<Row>
         tasks.spawn(act(program.clone(), OPERATIONS / PROCESSES));
     }
     while let Some(done) = tasks.join_next().await {
-        done.map_err(|e| Error::Broken(format!("a process's task ended: {e}")))??;
+        done.map_err(|e| Error::Broken(format!("a process's task panicked: {e}")))??;
     }
     let rate = OPERATIONS as f64 / begun.elapsed().as_secs_f64();
     let mut times = act(program.clone(), ALONE).await?;

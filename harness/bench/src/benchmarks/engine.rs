@@ -88,7 +88,7 @@ pub(super) async fn rows() -> Result<Vec<Row>, Error> {
 }
 
 async fn measure(workers: usize) -> Result<(f64, u64), Error> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let clock = RunClock::start();
     let (recorder, writing) = Recorder::start(clock, workers, &dir.path().join("log"), None)?;
     let nodes = (1..=5)
@@ -115,7 +115,7 @@ async fn measure(workers: usize) -> Result<(f64, u64), Error> {
     let begun = Instant::now();
     let generator = Box::new(Limit::new(OPERATIONS, Box::new(source)));
     let (_, _, driven) = drive(&stage, generator, Worker::all(workers, 5), None).await?;
-    // Until the last byte is on its way to the disk: what is not written was not recorded.
+    // Include the final flush in the measured time.
     let bytes = writing.finish()?;
     Ok((driven.started as f64 / begun.elapsed().as_secs_f64(), bytes))
 }

@@ -1,4 +1,4 @@
-//! How soon a cluster is there, how soon a cut is, and what the network between nodes costs.
+//! Cluster startup time, partition latency and network overhead.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,9 +17,9 @@ use super::Row;
 
 const NODES: usize = 5;
 
-/// Each row is told as soon as it is there: what comes later may fail.
+/// Emits each row immediately, because a later measurement may fail.
 pub(super) async fn rows(mut tell: impl FnMut(Row) -> Result<(), Error>) -> Result<(), Error> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let provider = LocalProvider::new();
     let mut rows = Vec::new();
     let (up, down) = clusters(&provider, &dir.path().join("empty"), NODES, 10).await?;
@@ -138,7 +138,7 @@ async fn network(cluster: &Cluster, rows: &mut Vec<Row>) -> Result<(), Error> {
 const PACKETS: u64 = 100_000;
 const SHARE: f64 = 0.05;
 
-/// How far the shares that are harmed are from those that were asked for, and whether a seed decides which.
+/// Compares measured packet fault rates with the requested ones, and checks that the seed determines them.
 async fn shares(provider: &LocalProvider, dir: &Path, rows: &mut Vec<Row>) -> Result<(), Error> {
     let clear = LinkPolicy::default();
     let lossy = LinkPolicy { loss: Some(Loss { share: SHARE, burst: 1.0 }), ..clear };

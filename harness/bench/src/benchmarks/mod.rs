@@ -62,7 +62,7 @@ pub fn run_child(names: &[String]) -> anyhow::Result<bool> {
     if let [node] = names
         && maelstrom::NODES.contains(&node.as_str())
     {
-        // Whoever ends a node closes its pipes, too.
+        // Stopping a node closes its pipes, so an I/O error is the normal end.
         let _ = maelstrom::play(node);
         return Ok(true);
     }

@@ -55,16 +55,16 @@ impl Porcupine {
     }
 }
 
-/// What it makes of a history.
+/// Porcupine's result.
 #[derive(Debug, PartialEq)]
 pub(super) enum Answer {
-    /// Its word for it, and how many seconds it took.
+    /// The verdict and the time in seconds.
     Said(String, f64),
-    /// It ended without one, and how.
+    /// Porcupine exited without a verdict, for this reason.
     Nothing(String),
 }
 
-/// Asks it about a history. Nothing if it is not there, or has no such model here.
+/// Runs Porcupine. Returns `None` if it was not built or lacks the model.
 pub(super) fn judge(model: ModelName, history: &History) -> anyhow::Result<Option<Answer>> {
     let model = match model {
         ModelName::Register | ModelName::CasRegister => "register",
@@ -81,7 +81,7 @@ pub(super) fn judge(model: ModelName, history: &History) -> anyhow::Result<Optio
 /// What our program around it exits with where it was misused.
 const MISUSED: i32 = 1;
 
-/// Whoever runs out of memory, or is killed for it, has no answer; that says something about it, and not about us.
+/// Running out of memory is a result for Porcupine, not a benchmark error.
 fn answer(done: &Output) -> anyhow::Result<Answer> {
     let said = String::from_utf8_lossy(&done.stdout);
     let cause = String::from_utf8_lossy(&done.stderr);

@@ -26,7 +26,7 @@ pub(super) fn rows(lister: Lister) -> anyhow::Result<Vec<Row>> {
 
 fn page() -> anyhow::Result<Vec<Row>> {
     let input = inputs().into_iter().find(|i| i.operations == OPERATIONS);
-    let history = (input.context("there is an input of a million operations")?.make)();
+    let history = (input.context("no input has a million operations")?.make)();
     let verdict = Verdict::valid("linearizable");
     let facts = Facts::default();
     let begun = Instant::now();
@@ -41,12 +41,12 @@ fn page() -> anyhow::Result<Vec<Row>> {
 }
 
 fn list(lister: Lister) -> anyhow::Result<Vec<Row>> {
-    let store = tempfile::tempdir().context("a folder for a store")?;
+    let store = tempfile::tempdir().context("cannot create a temporary store")?;
     for run in 0..RUNS {
         let night = store.path().join(format!("nightly/202601{:02}T000000Z", 1 + run / 50));
-        put(&night, run).context("a run of the store")?;
+        put(&night, run).context("cannot write a run to the store")?;
     }
-    // Nobody has read it: this process knows nothing of it yet.
+    // The server's cache is empty for the first request.
     let list = lister(store.path().to_owned());
     let mut rows = Vec::new();
     for (name, reach) in [("cold", Some(100.0)), ("again", None)] {
@@ -54,7 +54,7 @@ fn list(lister: Lister) -> anyhow::Result<Vec<Row>> {
         let page = list();
         let row =
             Row::new(format!("reports/serve/{RUNS} runs, {name}"), begun.elapsed().as_secs_f64() * 1e3, "ms");
-        anyhow::ensure!(page.contains(&format!("run-{:04}", RUNS - 1)), "the list is not whole");
+        anyhow::ensure!(page.contains(&format!("run-{:04}", RUNS - 1)), "the list of runs is incomplete");
         rows.push(Row { reach, ..row });
     }
     Ok(rows)

@@ -20,7 +20,7 @@ use super::Row;
 pub(super) const CALLS: &str = "simulated-calls";
 /// How many it makes.
 const COUNT: u64 = 5_000_000;
-/// Runs of which the middle counts.
+/// The number of runs for the median.
 const RUNS: u64 = 5;
 
 /// Makes system calls that do nothing.
@@ -33,7 +33,7 @@ pub(super) fn calls(count: &str) {
 
 /// All rows.
 pub(super) async fn rows() -> anyhow::Result<Vec<Row>> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let mut seconds = Vec::new();
     for seed in 1..=RUNS {
         let begun = Instant::now();

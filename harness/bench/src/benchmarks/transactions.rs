@@ -21,7 +21,7 @@ pub(super) fn rows(
     transactions_max: u64,
     mut each: impl FnMut(Row) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let dir = tempfile::tempdir().context("a temporary folder")?;
+    let dir = tempfile::tempdir().context("cannot create a temporary folder")?;
     let file = dir.path().join("history");
     for row in transaction_rows().iter().filter(|row| row.transactions <= transactions_max) {
         write(row, &file).with_context(|| format!("cannot write the history of `{}`", row.name))?;
@@ -66,7 +66,7 @@ fn judge(row: &TransactionRow, file: &Path) -> anyhow::Result<Json> {
         .arg(file)
         .stderr(Stdio::inherit())
         .output()
-        .context("a process of its own cannot be started")?;
+        .context("cannot start `squall check`")?;
     serde_json::from_slice(&output.stdout).with_context(|| format!("`{}` gave no answer", row.name))
 }
 

@@ -3,7 +3,7 @@
 //! The file is a map: `defaults` are keys of a campaign, `exhibits` a list of maps with `bug`, the target's other options
 //! (`options`), and keys of a campaign, which count more than the defaults.
 //!
-//! The blind visitor's file has no exhibits: its defaults are run with every bug, and with none.
+//! The file for blind mode has no exhibits: its defaults run with every bug, and with none.
 
 use std::path::Path;
 
@@ -16,9 +16,9 @@ use squall_campaign::{Refused, Registry};
 
 /// What comes built in.
 const BUILT_IN: &str = include_str!("../../../../examples/campaigns/museum.yaml");
-/// For who does not know which bug is on.
+/// The generic campaign for blind mode.
 const BLIND: &str = include_str!("../../../../examples/campaigns/museum-blind.yaml");
-/// For who hunts in simulations and does not know it either.
+/// The generic campaign for hunts.
 const HUNT: &str = include_str!("../../../../examples/campaigns/museum-hunt.yaml");
 /// In place of a bug: the correct store.
 pub(super) const NONE: &str = "none";
@@ -120,9 +120,9 @@ impl Exhibit {
 }
 
 fn parsed<T: serde::de::DeserializeOwned>(name: &str, text: &str) -> Result<T, Refused> {
-    // As campaigns are read: `on` is a word there, not a truth.
+    // Parse like a campaign, where `on` is a string and not a boolean.
     let json = yaml::to_json(Source { name: name.to_owned(), text: text.to_owned() })?;
-    serde_json::from_value(json).map_err(|e| Refused::new(format!("{name} is no museum: {e}")))
+    serde_json::from_value(json).map_err(|e| Refused::new(format!("{name} is not a museum file: {e}")))
 }
 
 fn read(name: &str, text: &str) -> Result<Vec<Exhibit>, Refused> {
@@ -145,7 +145,9 @@ fn exhibit(name: &str, defaults: &Map<String, Json>, entry: Entry) -> Result<Exh
     }
     for decided in ["targets", "seed", "repeat", "name", "store"] {
         if own.contains_key(decided) || defaults.contains_key(decided) {
-            return Err(Refused::new(format!("{name}: `{decided}` is the museum's to say (at `{bug}`)")));
+            return Err(Refused::new(format!(
+                "{name}: `{decided}` is set by the museum; remove it (exhibit `{bug}`)"
+            )));
         }
     }
     let mut keys = defaults.clone();
@@ -230,7 +232,7 @@ mod tests {
             ("exhibits: [{bug: stale-read, seed: 4}]", "`seed`"),
             ("defaults: {targets: [etcd]}\nexhibits: [{bug: stale-read}]", "`targets`"),
             ("exhibit: []", "exhibit"),
-            ("- 1", "no museum"),
+            ("- 1", "not a museum"),
         ] {
             let error = read("file", text).unwrap_err().to_string();
             assert!(error.contains(says), "{text}: {error}");

@@ -1,4 +1,4 @@
-//! What came of one run: a small file in its folder.
+//! The result of one museum run, stored in its folder.
 
 use std::path::{Path, PathBuf};
 
@@ -12,12 +12,12 @@ use squall_reports::{Expected, RunOutcome, RunResult};
 
 const FILE: &str = "finding.json";
 
-/// What came of one run.
+/// The result of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Finding {
     /// The bug that the store carried.
     pub bug: String,
-    /// The seed that the visitor chose.
+    /// The run's seed.
     pub seed: u64,
     /// The resolved run: a finding of another plan says nothing about this one.
     pub plan: String,
@@ -35,7 +35,7 @@ pub(super) struct Finding {
     /// What was done to the cluster until then, with the second of the main phase.
     #[serde(default)]
     pub harms: Vec<String>,
-    /// Whether the run broke: it says nothing.
+    /// Whether the harness failed. Such a run does not count.
     pub broken: bool,
     /// Why, in a sentence.
     pub reason: String,
@@ -60,9 +60,9 @@ impl Finding {
     }
 
     /// One line for people.
-    pub(super) fn told(&self) -> String {
+    pub(super) fn summary(&self) -> String {
         let what = match (self.broken, self.found) {
-            (true, _) => format!("broke: {}", self.reason),
+            (true, _) => format!("harness error: {}", self.reason),
             (false, true) => format!("found in {:.1} s: {}", self.seconds, self.reason),
             (false, false) => format!("not found in {:.1} s: {}", self.seconds, self.reason),
         };
@@ -85,7 +85,7 @@ impl Finding {
         let wanted = match &run.expected {
             Expected::Invalid(kinds) => anomalies.iter().any(|a| kinds.contains(a)),
             Expected::AllOf { must, .. } => must.iter().all(|kind| anomalies.contains(kind)),
-            // Who expects nothing in particular has found whatever is wrong.
+            // Without an expectation, any anomaly counts.
             Expected::Valid => true,
         };
         Finding {
@@ -108,7 +108,7 @@ impl Finding {
     }
 }
 
-/// While clients acted.
+/// Seconds from the warm-up until healing.
 fn run_seconds(dir: &Path) -> Option<f64> {
     let (history, _) = read_log_file(&dir.join(LOG_FILE)).ok()?;
     let (from, to) = (history.phase_start("warm-up")?, history.phase_start("heal")?);

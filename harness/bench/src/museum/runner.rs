@@ -1,4 +1,4 @@
-//! A visit: which runs are still to be made, and making them.
+//! Plans the museum's runs and executes the missing ones.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -28,18 +28,18 @@ pub async fn run(
         true => Exhibit::blind(&options.bugs)?,
         false => Exhibit::load(options.file.as_deref(), &options.bugs)?,
     };
-    let visits = visits(registry, &exhibits, options)?;
+    let runs = runs(registry, &exhibits, options)?;
     if !options.score_only {
-        run_missing(registry, &visits, options, stop, observer).await?;
+        run_missing(registry, &runs, options, stop, observer).await?;
     }
-    let told = |visit: &Visit| visit.finding().map(|f| Finding { faults: visit.faults(), ..f });
-    let findings: Vec<Finding> = visits.iter().filter_map(told).collect();
+    let finding = |run: &ExhibitRun| run.finding().map(|f| Finding { faults: run.faults(), ..f });
+    let findings: Vec<Finding> = runs.iter().filter_map(finding).collect();
     let bugs: Vec<&str> = exhibits.iter().map(|e| e.bug.as_str()).collect();
     Ok(Score::of(&bugs, &findings))
 }
 
 /// One run of one exhibit.
-struct Visit {
+struct ExhibitRun {
     bug: String,
     seed: u64,
     plan: RunPlan,
@@ -48,9 +48,9 @@ struct Visit {
     dir: PathBuf,
 }
 
-impl Visit {
+impl ExhibitRun {
     fn finding(&self) -> Option<Finding> {
-        // A run that broke says nothing, so it is made again.
+        // A finding from a different plan is stale.
         Finding::read(&self.dir).filter(|f| f.plan == self.text)
     }
 
@@ -68,76 +68,82 @@ impl Visit {
 }
 
 /// Seed by seed over all bugs, so that a visit cut short has seen some of everything.
-fn visits(registry: &Registry, exhibits: &[Exhibit], options: &MuseumOptions) -> anyhow::Result<Vec<Visit>> {
-    let mut visits = Vec::new();
+fn runs(
+    registry: &Registry,
+    exhibits: &[Exhibit],
+    options: &MuseumOptions,
+) -> anyhow::Result<Vec<ExhibitRun>> {
+    let mut runs = Vec::new();
     let store = if options.blind { options.store.join("blind") } else { options.store.clone() };
     for seed in options.first_seed..options.first_seed.saturating_add(options.seeds) {
         for exhibit in exhibits {
             let plan = exhibit.plan(registry, seed)?;
             let text = serde_yaml::to_string(&plan).context("the resolved run cannot be written as YAML")?;
             let dir = Finding::dir(&store, &exhibit.bug, seed);
-            visits.push(Visit { bug: exhibit.bug.clone(), seed, plan, text, dir });
+            runs.push(ExhibitRun { bug: exhibit.bug.clone(), seed, plan, text, dir });
         }
     }
     let mut index = 0..;
-    visits.retain(|_| {
+    runs.retain(|_| {
         let at = index.next().unwrap_or(0);
         options.shard.is_none_or(|shard| shard.has(at))
     });
-    Ok(visits)
+    Ok(runs)
 }
 
 async fn run_missing(
     registry: &Registry,
-    visits: &[Visit],
+    runs: &[ExhibitRun],
     options: &MuseumOptions,
     stop: &Stop,
     observer: &dyn MuseumObserver,
 ) -> anyhow::Result<()> {
-    let missing: Vec<&Visit> = visits.iter().filter(|v| !v.is_done()).collect();
-    if missing.len() < visits.len() {
-        observer.museum_resumed(visits.len() - missing.len(), visits.len(), &options.store);
+    let missing: Vec<&ExhibitRun> = runs.iter().filter(|v| !v.is_done()).collect();
+    if missing.len() < runs.len() {
+        observer.museum_resumed(runs.len() - missing.len(), runs.len(), &options.store);
     }
     let provider: Arc<dyn Provider> = Arc::new(LocalProvider::new());
     let mut running = JoinSet::new();
     let (count, mut waiting) = (missing.len(), missing.into_iter().enumerate());
     loop {
         while running.len() < options.parallel as usize && !stop.is_stopped() {
-            let Some((at, visit)) = waiting.next() else { break };
-            clear(&options.store, &visit.dir)?;
-            observer.run_planned(&visit.plan);
-            let job = Job::new(registry, &visit.plan, true, visit.dir.clone(), provider.clone())?;
-            let Visit { bug, seed, text, dir, .. } = visit;
+            let Some((at, run)) = waiting.next() else { break };
+            clear(&options.store, &run.dir)?;
+            observer.run_planned(&run.plan);
+            let job = Job::new(registry, &run.plan, true, run.dir.clone(), provider.clone())?;
+            let ExhibitRun { bug, seed, text, dir, .. } = run;
             let (bug, seed, text, dir) = (bug.clone(), *seed, text.clone(), dir.clone());
-            let faults = visit.faults();
+            let faults = run.faults();
             let stop = Stop::following(stop);
             running.spawn(async move {
-                let result = job.go(stop.clone(), Progress::default()).await;
+                let result = job.run(stop.clone(), Progress::default()).await;
                 let whole = !is_interrupted(&stop);
                 (at, whole, Finding::of(&bug, seed, text, faults, &dir, &result), dir)
             });
         }
         let Some(ended) = running.join_next().await else { break };
         let (at, whole, finding, dir) =
-            ended.map_err(|e| Error::Broken(format!("a run's task ended: {e}")))?;
+            ended.map_err(|e| Error::Broken(format!("a run's task panicked: {e}")))?;
         if whole {
-            // What never began has no folder.
+            // A run that failed to start has no folder.
             std::fs::create_dir_all(&dir).with_context(|| format!("{} cannot be made", dir.display()))?;
             finding.write(&dir)?;
         }
-        observer.exhibit_finished((at + 1, count), &finding.told());
+        observer.exhibit_finished((at + 1, count), &finding.summary());
     }
     Ok(())
 }
 
-/// Makes room for a run: what an interrupted one left there is removed, anything else is not ours to remove.
+/// Removes the remains of an earlier run. Refuses to remove anything else.
 fn clear(root: &Path, dir: &Path) -> anyhow::Result<()> {
     if dir.exists() {
         let ours = dir.join("run.yaml").exists() || dir.join("finding.json").exists() || is_empty(dir);
         if !ours || !dir.starts_with(root) {
-            return Err(
-                Refused::new(format!("{} is there and is no run of the museum", dir.display())).into()
-            );
+            return Err(Refused::new(format!(
+                "{} exists and is not a museum run; move it away",
+                dir.display()
+            ))
+            .into());
         }
         std::fs::remove_dir_all(dir).with_context(|| format!("{} cannot be removed", dir.display()))?;
     }

@@ -48,7 +48,7 @@ pub struct Score {
 }
 
 impl Row {
-    /// In nine of ten; in the correct store nothing in any.
+    /// Whether the bug was found in 90% of runs, or the correct store never failed.
     fn reliably(&self) -> bool {
         if self.bug == NONE {
             return self.found == 0;

@@ -1,4 +1,4 @@
-//! `all` as a set of faults: every kind that can be had, a few at a time.
+//! Expands the fault set `all`.
 
 use squall_cluster::Provider;
 
@@ -6,8 +6,8 @@ use super::{ALL, Campaign, Choice};
 use crate::Registry;
 
 impl Campaign {
-    /// Names every fault in the place of `all`, but those that the provider refuses. What machine and target cannot take
-    /// is left out where campaigns are fitted to them.
+    /// Expands `all` into every fault that the provider does not refuse. Faults that the machine or the target does
+    /// not support are dropped later.
     pub fn spell_out(&mut self, registry: &Registry, provider: Option<&dyn Provider>) {
         for set in &mut self.faults {
             let at = match set.as_slice() {

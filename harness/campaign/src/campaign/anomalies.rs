@@ -1,4 +1,4 @@
-//! Names of anomalies in `expect`: a mistake in typing would only come out at the end of a run.
+//! Checks anomaly names in `expect`, so that a typo is reported before the run.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ const OTHERS: &str = "G-nonadjacent G-nonadjacent-process G-nonadjacent-realtime
     stale-token-accepted term-went-back thin-air-read token-given-twice token-went-back torn two-holders \
     two-leaders unexpected unexpected-exit unexpected-key write-skew wrong-echo wrong-revision wrong-sum \
     wrong-total wrong-value-before";
-/// Those of logs.
+/// Anomalies of the log workloads.
 const OF_LOGS: &str = "duplicate inconsistent-offsets int-nonmonotonic-poll int-nonmonotonic-send int-poll-skip \
     no-writer-of-value nonmonotonic-poll nonmonotonic-send poll-skip precommitted-read unseen";
 
@@ -36,7 +36,7 @@ fn named(expect: &Expect) -> Vec<&String> {
 }
 
 impl Campaign {
-    /// Refuses a name that is nearly that of an anomaly. Any other may belong to somebody's own check.
+    /// Rejects near misses of known anomalies. Other names may belong to a custom check.
     pub(super) fn check_expectations(&self) -> Result<(), Complaint> {
         let own = self.overrides.iter().filter_map(|o| Some(("overrides", o.set.expect.as_ref()?)));
         let known = known();
@@ -52,7 +52,7 @@ impl Campaign {
     }
 }
 
-/// What is to be said of a plan that expects something that no check of squall finds.
+/// Warnings for expected anomalies that no built-in check reports.
 pub(super) fn warnings(plan: &RunPlan) -> Vec<String> {
     let known = known();
     let unknown = named(&plan.expect).into_iter().filter(move |name| !known.contains(*name));

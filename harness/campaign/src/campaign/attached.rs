@@ -1,5 +1,4 @@
-//! What differs where a campaign runs against a cluster that runs already: its faults are its owner's, and so is
-//! the number of its nodes.
+//! Campaigns on an attached cluster, whose cluster file defines the faults and the nodes.
 
 use std::sync::Arc;
 
@@ -11,7 +10,7 @@ use super::{Campaign, Choice, Complaint, ProviderChoice, RunPlan};
 use crate::providers::{ATTACH, cluster_file};
 use crate::{Refused, Registry};
 
-/// The name of a fault that is nobody's but the cluster's owner's begins so.
+/// The prefix of custom faults in a cluster file.
 pub const OWN: &str = "own-";
 
 impl ProviderChoice {
@@ -20,7 +19,7 @@ impl ProviderChoice {
         if self.name() == ATTACH.name { cluster_file(self.options()).map(Some) } else { Ok(None) }
     }
 
-    /// The fault that a running cluster's owner has commands for; none if it is squall's own.
+    /// The fault as the cluster file's commands define it, if they do.
     pub(super) fn own_fault(&self, choice: &Choice) -> Result<Option<Arc<dyn Fault>>, Refused> {
         let Some(file) = self.cluster()? else { return Ok(None) };
         let made = squall_nemesis::commanded(&file, &choice.name, &choice.options);
@@ -37,23 +36,22 @@ impl ProviderChoice {
 }
 
 impl Campaign {
-    /// Where the cluster runs already, it has the nodes that it has, unless somebody insists.
-    pub fn count_nodes(&mut self, insists: bool) -> Result<(), Refused> {
-        if let Some(file) = self.provider.cluster()?.filter(|_| !insists) {
+    /// Takes the node count from the attached cluster, unless it was set explicitly.
+    pub fn count_nodes(&mut self, explicit: bool) -> Result<(), Refused> {
+        if let Some(file) = self.provider.cluster()?.filter(|_| !explicit) {
             self.nodes = file.nodes.len() as u32;
         }
         Ok(())
     }
 
-    /// Refuses faults that the provider cannot do although it has the capabilities that they need, and names of
-    /// faults that nobody could know.
+    /// Rejects faults that the provider refuses, and unknown faults in a cluster file.
     pub fn refuse_by(&self, registry: &Registry, provider: &dyn Provider) -> Result<(), Refused> {
         let refuse = |c: Complaint| Refused::from(c.within(self.source.as_ref()));
         for name in self.provider.cluster()?.iter().flat_map(|file| file.faults.keys()) {
             let known = registry.faults().iter().any(|kind| kind.name == name);
             if !known && !name.starts_with(OWN) {
                 return Err(Refused(format!(
-                    "the cluster file's fault `{name}` is none that squall knows; the name of one that is yours alone \
+                    "the cluster file's fault `{name}` is unknown; the name of a custom fault \
                      begins with `{OWN}`"
                 )));
             }
@@ -62,7 +60,7 @@ impl Campaign {
         for choice in self.faults.iter().flatten().chain(scheduled) {
             let own = self.provider.own_fault(choice)?.is_some();
             if let Some(why) = provider.refuses(&choice.name).filter(|_| !own) {
-                let text = format!("the fault `{}` cannot be had here: {why}", choice.name);
+                let text = format!("the fault `{}` is not available here: {why}", choice.name);
                 return Err(refuse(Complaint::new(text, choice.at)));
             }
         }
@@ -70,8 +68,12 @@ impl Campaign {
     }
 }
 
-/// Refuses runs of more nodes than there are, and those that a cluster which runs already cannot bear.
-pub(crate) fn bearable(provider: &dyn Provider, plans: &[RunPlan], parallel: u32) -> Result<(), Refused> {
+/// Rejects plans that exceed the provider's limits on nodes, parallel runs or reuse.
+pub(crate) fn check_capacity(
+    provider: &dyn Provider,
+    plans: &[RunPlan],
+    parallel: u32,
+) -> Result<(), Refused> {
     let more = |most: usize| plans.iter().find(|p| p.nodes as usize > most).map(|p| (p, most));
     if let Some((plan, most)) = provider.most_nodes().and_then(more) {
         let (asked, name) = (plan.nodes, &plan.name);
@@ -85,12 +87,13 @@ pub(crate) fn bearable(provider: &dyn Provider, plans: &[RunPlan], parallel: u32
         )));
     }
     if parallel > 1 {
-        return Err(Refused("runs against one running cluster go in turn: `parallel` must be 1".into()));
+        return Err(Refused("runs cannot share an attached cluster: `parallel` must be 1".into()));
     }
     match &found.only_once {
-        Some(why) if plans.len() > 1 => {
-            Err(Refused(format!("{} runs cannot be had of the running cluster: {why}", plans.len())))
-        }
+        Some(why) if plans.len() > 1 => Err(Refused(format!(
+            "the campaign has {} runs, but the attached cluster supports only one: {why}",
+            plans.len()
+        ))),
         _ => Ok(()),
     }
 }

@@ -1,4 +1,4 @@
-//! The campaign that runs when nobody names a file.
+//! The default campaigns.
 
 use std::time::Duration;
 
@@ -21,8 +21,8 @@ const HUNTED: [&str; 12] = [
 ];
 
 impl Campaign {
-    /// Our own Raft KV, five nodes, a register, partitions and clock skew together, half a minute. Faults
-    /// that cannot be had here are dropped and named.
+    /// Raft KV on five nodes with a register, partitions and clock skew, for 30 seconds. Unavailable faults are
+    /// skipped with a warning.
     pub fn built_in() -> Campaign {
         Campaign {
             name: "built-in".to_owned(),
@@ -34,7 +34,7 @@ impl Campaign {
         }
     }
 
-    /// What a hunt runs: short and calm enough for a second of one core, with other faults for each seed.
+    /// The default for hunts: about one second of CPU time per seed, each with different faults.
     pub fn to_hunt() -> Campaign {
         let second = Duration::from_secs(1);
         Campaign {

@@ -1,5 +1,4 @@
-//! Faults for which the machine lacks the means: refused where a person asked for them, dropped and named in
-//! the built-in campaign.
+//! Faults that need a missing capability: rejected if requested by name, otherwise skipped with a warning.
 
 use std::collections::BTreeMap;
 
@@ -18,15 +17,14 @@ pub struct Dropped {
 }
 
 impl Campaign {
-    /// Fits the campaign to what the provider offers here and now. What is not probed is taken to be there.
-    /// A campaign that is wrong in itself is refused for that first.
+    /// Drops or rejects faults that need a missing capability. Capabilities without a probe count as available.
     pub fn fit_to(&mut self, registry: &Registry, probes: &[Probe]) -> anyhow::Result<Vec<Dropped>> {
         let refuse = |c: Complaint| Refused::from(c.within(self.source.as_ref()));
         self.check_names(registry).map_err(refuse)?;
         let missing: BTreeMap<Capability, &Probe> =
             probes.iter().filter(|p| !p.available).map(|p| (p.capability, p)).collect();
         if let Some(probe) = missing.get(&Capability::Nodes) {
-            anyhow::bail!("{}", lacks("the provider cannot make nodes", probe));
+            anyhow::bail!("{}", describe_missing("the provider cannot make nodes", probe));
         }
         let mut dropped = Vec::new();
         let mut fitted = self.faults.clone();
@@ -38,7 +36,8 @@ impl Campaign {
                     kept.push(choice);
                     continue;
                 };
-                let why = lacks(&format!("the fault `{}` cannot be had here", choice.name), probe);
+                let why =
+                    describe_missing(&format!("the fault `{}` is not available here", choice.name), probe);
                 if !self.faults_may_drop && !choice.of_all {
                     return Err(refuse(Complaint::new(why, choice.at)).into());
                 }
@@ -46,11 +45,12 @@ impl Campaign {
             }
             *set = kept;
         }
-        // A schedule is somebody's own, so nothing of it is dropped.
+        // Scheduled faults were requested explicitly, so they are never dropped.
         for choice in self.schedule.iter().flat_map(|s| &s.faults) {
             let needs = self.provider.make_fault(registry, choice)?.needs();
             if let Some(probe) = needs.iter().find_map(|n| missing.get(n)) {
-                let why = lacks(&format!("the fault `{}` cannot be had here", choice.name), probe);
+                let why =
+                    describe_missing(&format!("the fault `{}` is not available here", choice.name), probe);
                 return Err(refuse(Complaint::new(why, choice.at)).into());
             }
         }
@@ -59,10 +59,10 @@ impl Campaign {
     }
 }
 
-fn lacks(what: &str, probe: &Probe) -> String {
+fn describe_missing(what: &str, probe: &Probe) -> String {
     let mut text = format!("{what}: {}", probe.finding);
     for remedy in &probe.remedies {
-        text.push_str(&format!("\n  to allow it: {remedy}"));
+        text.push_str(&format!("\n  fix: {remedy}"));
     }
     text
 }

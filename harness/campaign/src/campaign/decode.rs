@@ -1,25 +1,28 @@
-//! How some of a campaign's keys are read that are more than a value of a known kind.
+//! Decodes the campaign keys that need extra validation.
 
 use super::{Campaign, Choice, Expect, set_of_faults};
 use crate::yaml::{Complaint, Node, list, text};
 
 /// `at_least: 1 of 5` asks for five repeats: it sets `repeat` if that is not given, and must agree with it otherwise.
-pub(super) fn agree(expect: &Node, repeat: Option<&Node>, campaign: &mut Campaign) -> Result<(), Complaint> {
+pub(super) fn infer_repeat(
+    expect: &Node,
+    repeat: Option<&Node>,
+    campaign: &mut Campaign,
+) -> Result<(), Complaint> {
     let Expect::Invalid { at_least: Some(at_least), .. } = &campaign.expect else {
         return Ok(());
     };
     if repeat.is_none() {
         campaign.repeat = at_least.of;
     }
-    repeats(expect, Some(&campaign.expect), campaign.repeat)
+    check_repeat(expect, Some(&campaign.expect), campaign.repeat)
 }
 
-/// A share must be of as many repeats as there are.
-pub(super) fn repeats(place: &Node, expect: Option<&Expect>, repeat: u32) -> Result<(), Complaint> {
+/// Checks that `at_least` agrees with `repeat`.
+pub(super) fn check_repeat(place: &Node, expect: Option<&Expect>, repeat: u32) -> Result<(), Complaint> {
     match expect {
         Some(Expect::Invalid { at_least: Some(share), .. }) if share.of != repeat => {
-            Err(place
-                .complain(format!("`at_least` speaks of {} repeats, but `repeat` is {repeat}", share.of)))
+            Err(place.complain(format!("`at_least` requires {} repeats, but `repeat` is {repeat}", share.of)))
         }
         _ => Ok(()),
     }
@@ -31,11 +34,11 @@ pub(super) fn name(node: &Node) -> Result<String, Complaint> {
     let fits = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.' | '+' | '=');
     if !name.chars().all(fits) || name.starts_with('.') || name.starts_with('-') || name.len() > 100 {
         return Err(node.complain(
-            "a campaign's name is a folder: at most 100 letters, digits, `-`, `_`, `.`, not beginning with `.` or `-`",
+            "a campaign's name must be at most 100 letters, digits, `-`, `_`, `.`, not beginning with `.` or `-`",
         ));
     }
     if name == "latest" {
-        return Err(node.complain("`latest` is the store's pointer to its newest campaign"));
+        return Err(node.complain("the name `latest` is reserved; choose another"));
     }
     Ok(name)
 }

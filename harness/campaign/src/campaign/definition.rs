@@ -11,7 +11,7 @@ use serde::Serialize;
 use squall_cluster::Provider;
 use squall_engine::units;
 
-use super::decode::{agree, name, repeats, together};
+use super::decode::{check_repeat, infer_repeat, name, together};
 use super::{
     Choice, Concurrency, Expect, Keep, Liveness, MAX_NODES, MAX_REPEAT, Override, ProviderChoice, Rate,
     Select, Settings, Shard, StepPlan, Timing,
@@ -125,13 +125,13 @@ pub struct Campaign {
     /// Whether the file says how many nodes there are.
     #[serde(skip)]
     pub nodes_said: bool,
-    /// Whether nobody chose the seed.
+    /// Whether the seed is random rather than given.
     #[serde(skip)]
     pub seed_drawn: bool,
     /// Which part of the campaign this machine runs.
     #[serde(skip)]
     pub shard: Option<Shard>,
-    /// Faults that cannot be had are dropped and named instead of being refused: in the built-in campaign.
+    /// Whether unavailable faults are skipped with a warning instead of rejected.
     #[serde(skip)]
     pub faults_may_drop: bool,
     /// The text that it was read from, for complaints.
@@ -140,7 +140,7 @@ pub struct Campaign {
 }
 
 impl Default for Campaign {
-    /// What a file that says nothing means: a calm run of the built-in target. The seed is random.
+    /// The defaults: the built-in target without faults, with a random seed.
     fn default() -> Self {
         Campaign {
             name: "campaign".to_owned(),
@@ -183,7 +183,7 @@ impl Default for Campaign {
 }
 
 impl Campaign {
-    /// Reads a campaign's text. `name` is what people call it: its path.
+    /// Parses a campaign. `name`, usually the path, appears in errors.
     pub fn parse(name: &str, text: &str) -> Result<Campaign, Complaint> {
         let source = Arc::new(Source { name: name.to_owned(), text: text.to_owned() });
         let node = Node::parse(&source)?;
@@ -241,12 +241,12 @@ fn read(node: &Node, campaign: &mut Campaign) -> Result<(), Complaint> {
     f.set("parallel", &mut campaign.parallel, |n| Ok(whole(n, 1, 64)? as u32))?;
     if let Some(n) = f.get("expect") {
         campaign.expect = Expect::decode(n)?;
-        agree(n, repeat, campaign)?;
+        infer_repeat(n, repeat, campaign)?;
     }
     if let Some(n) = overrides {
         campaign.overrides = list(n, |n| {
             let o = Override::decode(n)?;
-            repeats(n, o.set.expect.as_ref(), campaign.repeat).map(|()| o)
+            check_repeat(n, o.set.expect.as_ref(), campaign.repeat).map(|()| o)
         })?;
     }
     f.set("liveness", &mut campaign.liveness, |n| {
@@ -258,7 +258,7 @@ fn read(node: &Node, campaign: &mut Campaign) -> Result<(), Complaint> {
     fields.finish()
 }
 
-/// A seed that nobody chose: short enough to be read out over a telephone.
+/// A random seed of 32 bits, so that it is easy to type.
 fn draw_seed() -> u64 {
     // The standard library seeds its hash maps from the operating system.
     RandomState::new().build_hasher().finish() & 0xffff_ffff

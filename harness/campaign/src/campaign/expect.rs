@@ -50,7 +50,7 @@ impl FromStr for AtLeast {
         });
         match parsed {
             Some(a) if a.count >= 1 && a.count <= a.of => Ok(a),
-            _ => Err(format!("`{text}` is no share of repeats; write for example 1 of 5")),
+            _ => Err(format!("`{text}` is not a valid `at_least`; write for example 1 of 5")),
         }
     }
 }
@@ -62,7 +62,7 @@ impl Expect {
             Tree::Text(word) => {
                 let hint = hint(word, ["valid"]);
                 return Err(node.complain(format!(
-                    "`{word}` is no expectation; {hint} Or name anomalies: {{invalid: [G-single]}}"
+                    "`{word}` is not a valid expectation; {hint} Or name anomalies: {{invalid: [G-single]}}"
                 )));
             }
             _ => {}
@@ -77,7 +77,7 @@ impl Expect {
         fields.finish()?;
         match (must, anomalies) {
             (Some(_), _) if at_least.is_some() => {
-                Err(node.complain("`at_least` goes with `invalid` alone: `all_of` holds for every run"))
+                Err(node.complain("`at_least` cannot be used with `all_of`, which applies to every run"))
             }
             (Some(must), may) => Ok(Expect::AllOf { must, may: may.unwrap_or_default() }),
             (None, Some(anomalies)) => Ok(Expect::Invalid { anomalies, at_least }),
@@ -86,7 +86,7 @@ impl Expect {
     }
 }
 
-/// In the reports' words.
+/// Converts to the type that reports use.
 impl From<&Expect> for Expected {
     fn from(expect: &Expect) -> Expected {
         match expect {

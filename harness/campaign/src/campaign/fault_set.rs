@@ -6,10 +6,10 @@ use super::Choice;
 pub const NONE: &str = "none";
 /// What stands for all faults.
 pub const ALL: &str = "all";
-/// How many act at a time where the campaign does not say. With all of them at once nobody serves, and nothing is tested.
-pub(crate) const AT_A_TIME: u32 = 4;
+/// The default number of concurrent faults for `all`. With every fault at once the cluster would serve nothing.
+pub(crate) const DEFAULT_LANES: u32 = 4;
 
-/// Whether this set is all that there is.
+/// Whether this set was expanded from `all`.
 pub(crate) fn is_everything(faults: &[Choice]) -> bool {
     !faults.is_empty() && faults.iter().all(|f| f.of_all)
 }
@@ -19,7 +19,7 @@ pub fn set_of_faults(mut choices: Vec<Choice>) -> Result<Vec<Choice>, String> {
     for word in [NONE, ALL] {
         if let Some(choice) = choices.iter().find(|c| c.name == word) {
             if choices.len() > 1 {
-                return Err(format!("`{word}` cannot act together with other faults"));
+                return Err(format!("`{word}` cannot be combined with other faults"));
             } else if !choice.options.is_null() {
                 return Err(format!("`{word}` has no options"));
             }

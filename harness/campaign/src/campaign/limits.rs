@@ -1,6 +1,6 @@
 //! Bounds of what campaigns, flags and the schema accept.
 
-/// More nodes than this on one machine measure the machine.
+/// The maximum number of nodes. More would overload one machine.
 pub const MAX_NODES: i64 = 99;
 /// More repeats than this are a typing error.
 pub const MAX_REPEAT: i64 = 100_000;

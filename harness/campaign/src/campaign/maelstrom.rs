@@ -8,8 +8,8 @@ use squall_maelstrom::PROVIDER;
 use super::{Campaign, ProviderChoice};
 
 impl Campaign {
-    /// Nodes of Maelstrom's kind bring their provider with them.
-    pub fn provide_for_targets(&mut self) {
+    /// Selects the Maelstrom provider if all targets are Maelstrom nodes and the provider is the default.
+    pub fn select_maelstrom_provider(&mut self) {
         let simulated = self.targets.iter().all(|target| target.name == PROVIDER);
         if simulated && self.provider == ProviderChoice::default() {
             self.provider = PROVIDER.parse().expect("it is in the list");
@@ -17,7 +17,7 @@ impl Campaign {
     }
 
     /// Node programs are meant relative to the campaign's own file.
-    pub(crate) fn find_nodes(&mut self, folder: &Path) {
+    pub(crate) fn resolve_node_programs(&mut self, folder: &Path) {
         for target in self.targets.iter_mut().filter(|target| target.name == PROVIDER) {
             if let Some(Json::String(bin)) = target.options.get_mut("bin") {
                 *bin = folder.join(&*bin).to_string_lossy().into_owned();

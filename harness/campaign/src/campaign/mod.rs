@@ -34,12 +34,12 @@ mod values;
 mod tests;
 
 pub use attached::OWN;
-pub(crate) use attached::bearable;
+pub(crate) use attached::check_capacity;
 pub use capabilities::Dropped;
 pub use definition::Campaign;
 pub use expect::{AtLeast, Expect};
 pub use fault_set::{ALL, NONE, set_of_faults};
-pub(crate) use fault_set::{AT_A_TIME, is_everything};
+pub(crate) use fault_set::{DEFAULT_LANES, is_everything};
 pub use limits::{MAX_NODES, MAX_REPEAT};
 pub use overrides::{Override, Settings};
 pub use plan::RunPlan;

@@ -1,4 +1,4 @@
-//! Names and seeds of runs: functions of what is run, so that a run keeps both from night to night.
+//! Derives names and seeds of runs from their settings, so that both are stable across executions.
 
 use serde_json::Value as Json;
 
@@ -46,7 +46,7 @@ fn options(options: &Json) -> Option<String> {
     };
     let parts: Vec<String> = map.iter().map(|(k, v)| format!("{}={}", safe(k), value(v))).collect();
     let text = parts.join(",");
-    // What was replaced could have been told apart by what replaced it.
+    // Sanitizing can make different options look equal, so add a hash if it changed anything.
     let same = map.iter().all(|(k, v)| safe(k) == *k && value(v) == plain(v));
     Some(if same { text } else { format!("{text}~{:04x}", fnv(&[&options.to_string()]) >> 48) })
 }

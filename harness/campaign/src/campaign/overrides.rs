@@ -10,13 +10,13 @@ use super::{Concurrency, Expect, Liveness, MAX_NODES, Rate, Select, Timing};
 use crate::forms;
 use crate::yaml::{Complaint, Fields, Node, duration, positive_duration, whole, word};
 
-/// What these combinations have in place of the campaign's own settings.
+/// Settings that replace the campaign's for the selected combinations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Override {
     /// Which combinations.
     #[serde(flatten)]
     pub of: Select,
-    /// What they have.
+    /// The replacement settings.
     pub set: Settings,
 }
 
@@ -67,11 +67,10 @@ impl Override {
         let set = fields.get("set").map(Settings::decode).transpose()?;
         fields.finish()?;
         if of == Select::default() {
-            let text = "names no target, workload or faults: what is meant for every run stands in the campaign itself";
+            let text = "an override must name a target, workload or faults; put settings for all runs at the top level";
             return Err(node.complain(text));
         }
-        let set =
-            set.ok_or_else(|| node.complain("expected `set` with what these runs have for themselves"))?;
+        let set = set.ok_or_else(|| node.complain("expected `set` with the settings to override"))?;
         Ok(Override { of, set })
     }
 }
@@ -95,7 +94,7 @@ impl Settings {
         })?;
         fields.finish()?;
         if s == Settings::default() {
-            return Err(node.complain("sets nothing"));
+            return Err(node.complain("`set` must contain at least one setting"));
         }
         Ok(s)
     }

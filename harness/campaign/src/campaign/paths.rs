@@ -6,7 +6,7 @@ use super::Campaign;
 use crate::{declared, home};
 
 impl Campaign {
-    /// Files that a campaign names, such as descriptions of targets, are meant relative to its own file.
+    /// Resolves the campaign's paths, such as target descriptions, relative to its own `file`.
     pub fn resolve_paths(&mut self, file: &Path) {
         let Some(folder) = file.parent().filter(|folder| !folder.as_os_str().is_empty()) else { return };
         let selected = self.exclude.iter_mut().chain(self.overrides.iter_mut().map(|o| &mut o.of));
@@ -17,7 +17,7 @@ impl Campaign {
             let plain = path.strip_prefix("./").unwrap_or(&path);
             *name = folder.join(plain).to_string_lossy().into_owned();
         }
-        self.find_nodes(folder);
+        self.resolve_node_programs(folder);
         self.provider.within(folder);
     }
 }

@@ -17,7 +17,7 @@ use crate::machine::machine;
 /// One run of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunPlan {
-    /// Its name within the campaign, unique and safe as a folder; the same from night to night.
+    /// The run's name: unique in the campaign, stable and safe as a folder name.
     pub name: String,
     /// The name of its combination: repeats share it.
     pub combination: String,
@@ -46,13 +46,13 @@ pub struct RunPlan {
     /// How long an operation may take.
     #[serde(with = "units::duration")]
     pub op_timeout: Duration,
-    /// How nodes come to be.
+    /// Where nodes run.
     pub provider: ProviderChoice,
     /// The system under test.
     pub target: Choice,
     /// What clients do. Its `consistency` stands apart.
     pub workload: Choice,
-    /// What acts together.
+    /// The faults that are injected together.
     pub faults: Vec<Choice>,
     /// How long faults are on and off.
     pub timing: Timing,
@@ -79,8 +79,7 @@ pub struct RunPlan {
 }
 
 impl RunPlan {
-    /// What a campaign's settings make of a combination. What follows from the combination itself, such as its name and
-    /// seed, is left empty.
+    /// Builds a plan from the campaign's settings. The caller fills in the name, seed and consistency model.
     pub(super) fn of(campaign: &Campaign, target: Choice, workload: Choice, faults: Vec<Choice>) -> RunPlan {
         RunPlan {
             name: String::new(),
@@ -111,9 +110,8 @@ impl RunPlan {
         }
     }
 
-    /// Takes over settings that this combination has for itself. How many clients act follows from nodes and
-    /// concurrency together, so it is not set here.
-    pub(super) fn take_over(&mut self, s: Settings) {
+    /// Applies an override. The caller recomputes the number of clients.
+    pub(super) fn apply_settings(&mut self, s: Settings) {
         self.nodes = s.nodes.unwrap_or(self.nodes);
         self.rate = s.rate.unwrap_or(self.rate);
         self.warm_up = s.warm_up.unwrap_or(self.warm_up);
@@ -140,7 +138,7 @@ impl RunPlan {
         kinds
     }
 
-    /// What the engine runs, to be kept in this folder. Everything is made afresh.
+    /// Builds a fresh engine specification for a run stored in `dir`.
     pub fn spec(&self, registry: &Registry, dir: PathBuf) -> anyhow::Result<RunSpec> {
         let target = registry.make_target(&self.target.name, &self.target.options)?;
         let workload = registry.make_workload(&self.workload.name, &self.workload.options)?;

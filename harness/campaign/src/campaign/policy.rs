@@ -1,4 +1,4 @@
-//! What a campaign decides by one word.
+//! The values of `keep` and `liveness`.
 
 use serde::{Deserialize, Serialize};
 

@@ -30,17 +30,17 @@ impl ProviderChoice {
         &self.0.name
     }
 
-    /// What the list says of it.
+    /// The registered kind.
     pub fn kind(&self) -> &'static ProviderKind {
         find(&self.0.name).expect("a choice is only made of a name that is in the list")
     }
 
-    /// Makes it. What is wrong with its options is said at its place in the file.
+    /// Builds the provider. Errors point at its options in the file.
     pub fn make(&self) -> Result<Arc<dyn Provider>, Complaint> {
         (self.kind().build)(&self.0.options).map_err(|e| Complaint::new(e.0, self.place()))
     }
 
-    /// A file that it names is told relative to the folder of the campaign's file.
+    /// Resolves the provider's file relative to `folder`.
     pub(crate) fn within(&mut self, folder: &Path) {
         let Some(file) = &self.kind().file else { return };
         if let (Json::Null, Some(usual)) = (&self.0.options, file.usual) {

@@ -1,5 +1,5 @@
-//! A campaign as the list of its runs. Everything is really made once, so that what cannot work is refused
-//! before anything starts.
+//! Resolves a campaign into runs. Every target, workload and fault is built once, so that errors appear before
+//! anything starts.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -10,7 +10,7 @@ use squall_engine::Error;
 use squall_engine::protocol::{Kind, Target};
 use squall_targets::declared::Declared;
 
-use super::{ALL, AT_A_TIME};
+use super::{ALL, DEFAULT_LANES};
 use super::{Campaign, Choice, Complaint, Override, Place, RunPlan, anomalies, is_everything, naming, swarm};
 use crate::registry::find;
 use crate::{Refused, Registry, declared};
@@ -47,7 +47,7 @@ impl Campaign {
         for combination in &matrix {
             let plan = self.plan(registry, combination, alone)?;
             if !seen.insert(plan.combination.clone()) {
-                let text = format!("the combination {} is there twice", plan.combination);
+                let text = format!("the combination {} appears twice", plan.combination);
                 return Err(Complaint::new(text, combination.target.at));
             }
             for repeat in 0..self.repeat {
@@ -70,7 +70,7 @@ impl Campaign {
             for (at, choice) in set.iter().enumerate() {
                 self.check_fault(registry, choice)?;
                 if set[..at].contains(choice) {
-                    return Err(Complaint::new(format!("`{}` is there twice", choice.name), choice.at));
+                    return Err(Complaint::new(format!("`{}` appears twice", choice.name), choice.at));
                 }
             }
         }
@@ -106,7 +106,7 @@ impl Campaign {
     fn plan(&self, registry: &Registry, of: &Combination<'_>, alone: bool) -> Result<RunPlan, Complaint> {
         let (workload, consistency) = consistency(of.workload);
         let target = target(registry, of.target)?;
-        let (faults, warnings) = self.bearable(registry, &of.faults, &*target)?;
+        let (faults, warnings) = self.supported_faults(registry, &of.faults, &*target)?;
         let made = make("workload", registry.workloads(), &workload)?;
         let consistency = consistency.unwrap_or_else(|| made.consistency(target.promises()));
         let combination = naming::combination(of.target, of.workload, &faults);
@@ -114,7 +114,7 @@ impl Campaign {
             name: combination.clone(),
             combination,
             seed: naming::seed(self.seed, alone, &workload, &faults, 0),
-            lanes: self.lanes.or_else(|| is_everything(&of.faults).then_some(AT_A_TIME)),
+            lanes: self.lanes.or_else(|| is_everything(&of.faults).then_some(DEFAULT_LANES)),
             consistency,
             warnings,
             ..RunPlan::of(self, of.target.clone(), workload, faults)
@@ -125,12 +125,12 @@ impl Campaign {
         let spec = plan.spec(registry, PathBuf::new());
         let checked = spec.and_then(|spec| Ok(squall_engine::run::check(&spec)?));
         let scheduled = self.schedule.iter().flat_map(|s| &s.faults);
-        let guilty = of.faults.iter().chain(scheduled).find_map(|f| f.at).or(of.workload.at);
-        checked.map_err(|e| Complaint::new(format!("{e:#}"), guilty)).map(|()| plan)
+        let error_position = of.faults.iter().chain(scheduled).find_map(|f| f.at).or(of.workload.at);
+        checked.map_err(|e| Complaint::new(format!("{e:#}"), error_position)).map(|()| plan)
     }
 
     /// The faults without those that the target does not support, where the campaign allows to leave them out.
-    fn bearable(
+    fn supported_faults(
         &self,
         registry: &Registry,
         faults: &[Choice],
@@ -149,7 +149,7 @@ impl Campaign {
                 None => kept.push(choice.clone()),
                 Some(why) => {
                     let (fault, target) = (&choice.name, target.name());
-                    let text = format!("the target `{target}` cannot take the fault `{fault}`: {why}");
+                    let text = format!("the target `{target}` does not support the fault `{fault}`: {why}");
                     if !self.faults_may_drop && !choice.of_all {
                         return Err(Complaint::new(text, choice.at));
                     }
@@ -166,7 +166,7 @@ impl Campaign {
         let meant = |o: &&Override| o.of.matches(&plan.target, workload, &plan.faults);
         for o in self.overrides.iter().filter(meant).collect::<Vec<_>>() {
             concurrency = o.set.concurrency.unwrap_or(concurrency);
-            plan.take_over(o.set.clone());
+            plan.apply_settings(o.set.clone());
         }
         plan.workers = concurrency.workers(plan.nodes);
     }
@@ -187,12 +187,12 @@ impl Campaign {
 /// A workload without its `consistency`, and that, if it was said.
 fn consistency(workload: &Choice) -> (Choice, Option<String>) {
     let mut plain = workload.clone();
-    let said = plain.options.as_object_mut().and_then(|o| o.remove("consistency"));
+    let explicit = plain.options.as_object_mut().and_then(|o| o.remove("consistency"));
     if plain.options.as_object().is_some_and(|o| o.is_empty()) {
         plain.options = Json::Null;
     }
-    let said = said.map(|c| c.as_str().map_or_else(|| c.to_string(), str::to_owned));
-    (plain, said)
+    let explicit = explicit.map(|c| c.as_str().map_or_else(|| c.to_string(), str::to_owned));
+    (plain, explicit)
 }
 
 /// Makes a target: one that is described in a file, or one of the registry's.
@@ -207,14 +207,14 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
     Ok(Arc::new(made))
 }
 
-/// Makes what a choice names. What is wrong is said at the name, or at the option that is to blame.
+/// Builds the chosen kind. Errors point at the name or at the offending option.
 fn make<T: ?Sized>(what: &str, kinds: &[Kind<T>], choice: &Choice) -> Result<Arc<T>, Complaint> {
     let kind = find(what, kinds, &choice.name).map_err(|e| Complaint::new(e.0, choice.at))?;
-    (kind.build)(&choice.options).map_err(|e| Complaint::new(e.to_string(), guilty(kind, choice, &e)))
+    (kind.build)(&choice.options).map_err(|e| Complaint::new(e.to_string(), error_position(kind, choice, &e)))
 }
 
-/// The place of the option that is to blame: the first that fails by itself in the same words.
-fn guilty<T: ?Sized>(kind: &Kind<T>, choice: &Choice, error: &Error) -> Option<Place> {
+/// The position of the first option that causes the same error on its own.
+fn error_position<T: ?Sized>(kind: &Kind<T>, choice: &Choice, error: &Error) -> Option<Place> {
     let text = error.to_string();
     let fails = |name: &str| {
         let one = Json::Object([(name.to_owned(), choice.options[name].clone())].into_iter().collect());

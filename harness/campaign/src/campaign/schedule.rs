@@ -96,9 +96,9 @@ impl StepPlan {
         let faults = list(fault, Choice::decode)?;
         let faults = set_of_faults(faults).map_err(|text| fault.complain(text))?;
         if faults.is_empty() {
-            return Err(fault.complain("`none` is no step"));
+            return Err(fault.complain("a step cannot use `none`; name a fault"));
         } else if faults.iter().any(|f| f.name == ALL) {
-            return Err(fault.complain("`all` is no step: a step names its faults"));
+            return Err(fault.complain("a step cannot use `all`; name its faults"));
         }
         let lasts = fields.get("for").map(positive_duration).transpose()?;
         let times = fields.get("times");
@@ -107,21 +107,21 @@ impl StepPlan {
         let plan = fields.get("plan");
         fields.finish()?;
         let Some(lasts) = lasts else {
-            return Err(node.complain("a step says for how long: `for: 3s`"));
+            return Err(node.complain("a step needs a duration, such as `for: 3s`"));
         };
         match (&at, &after) {
-            (Some(_), Some(_)) => return Err(node.complain("a step begins `at` a time or `after` an event")),
+            (Some(_), Some(_)) => return Err(node.complain("a step cannot have both `at` and `after`")),
             (None, None) => {
-                return Err(node.complain("a step says when it begins: `at: 5s`, or `after` an event"));
+                return Err(node.complain("a step needs a start: `at: 5s`, or `after` an event"));
             }
             (Some(_), None) if times.is_some() => {
-                return Err(node.complain("only a step that waits for an event has `times`"));
+                return Err(node.complain("`times` requires `after`; use `every` to repeat a timed step"));
             }
             _ => {}
         }
         let on = on.map(|node| Whom::decode(node, after.as_ref())).transpose()?;
         if let (Some(every), None) = (every, &at) {
-            return Err(every.complain("only a step that begins `at` a time comes back `every` so often"));
+            return Err(every.complain("`every` requires `at`; use `times` to repeat a step with `after`"));
         }
         let every = every.map(positive_duration).transpose()?;
         let times = times.map_or(Ok(1), |n| whole(n, 1, 1000))? as u32;
@@ -161,7 +161,7 @@ impl Whom {
         match &node.tree {
             Tree::Text(name) if name == "writer" && waits_for_a_log => Ok(Whom::Writer),
             Tree::Text(name) if name == "writer" => {
-                Err(node.complain("`on: writer` is for a step that waits for a text in a `log`"))
+                Err(node.complain("`on: writer` requires `after: {log: TEXT}`"))
             }
             _ => Err(node.complain(format!("expected `writer`, found {}", node.kind()))),
         }
@@ -182,14 +182,16 @@ impl After {
                 Some(Trigger::Event(Named::LeaderChange))
             }
             Some(other) => {
-                return Err(other.complain(format!("{} is no event; there is: leader-change", other.kind())));
+                return Err(
+                    other.complain(format!("{} is not an event; expected `leader-change`", other.kind()))
+                );
             }
         };
         let given: Vec<Trigger> =
             [event, ok.map(Trigger::OkOperations), log.map(Trigger::Log)].into_iter().flatten().collect();
         match <[Trigger; 1]>::try_from(given) {
             Ok([event]) => Ok(After { event, delay }),
-            Err(_) => Err(node.complain("a step waits for one of `event`, `ok_operations` and `log`")),
+            Err(_) => Err(node.complain("`after` needs exactly one of `event`, `ok_operations` and `log`")),
         }
     }
 

@@ -26,7 +26,7 @@ impl Select {
         let select = Select::read(&mut fields)?;
         fields.finish()?;
         if select == Select::default() {
-            return Err(node.complain("names no target, workload or faults, so it would mean everything"));
+            return Err(node.complain("an `exclude` entry must name a target, workload or faults"));
         }
         Ok(select)
     }

@@ -1,4 +1,4 @@
-//! Names in `exclude` and `overrides` that nothing has: mistakes in typing, which would select nothing.
+//! Rejects unknown names in `exclude` and `overrides`, which would silently match nothing.
 
 use super::{ALL, Campaign, Choice, NONE, Select};
 use crate::Registry;
@@ -6,7 +6,7 @@ use crate::suggest::hint;
 use crate::yaml::{Complaint, Node, Place, Tree};
 
 impl Campaign {
-    /// Refuses a name that is neither in the campaign nor known at all. One that is known selects what a flag may name.
+    /// Rejects names that are in neither the campaign nor the registry. The caller may still add a registered one.
     pub(super) fn check_selections(&self, registry: &Registry) -> Result<(), Complaint> {
         let excluded = self.exclude.iter().map(|select| ("exclude", select));
         let overridden = self.overrides.iter().map(|o| ("overrides", &o.of));

@@ -23,8 +23,7 @@ impl Shard {
     }
 
     fn read(text: &str, job: impl FnOnce() -> Option<String>) -> Result<Shard, String> {
-        let wrong =
-            || format!("`{text}` is no part of a campaign; write for example 2/5 for the second of five");
+        let wrong = || format!("`{text}` is not a valid shard; write for example 2/5 for the second of five");
         let (part, of) = text.split_once('/').ok_or_else(wrong)?;
         let of: u32 = of.parse().map_err(|_| wrong())?;
         let part: u32 = if part == "job" {
@@ -34,7 +33,7 @@ impl Shard {
             part.parse().map_err(|_| wrong())?
         };
         if part == 0 || part > of {
-            return Err(format!("there is no part {part} of {of}: parts count from 1 to {of}"));
+            return Err(format!("invalid shard {part}/{of}: the first number must be from 1 to {of}"));
         }
         Ok(Shard { part, of })
     }

@@ -27,7 +27,7 @@ pub struct Choice {
     pub of_all: bool,
 }
 
-/// Places are no part of what a choice is.
+/// Equality ignores positions in the file.
 impl PartialEq for Choice {
     fn eq(&self, other: &Choice) -> bool {
         self.name == other.name && self.options == other.options
@@ -166,7 +166,7 @@ impl FromStr for Concurrency {
                 Ok(if per_node { Concurrency::PerNode(n) } else { Concurrency::Total(n) })
             }
             _ => Err(format!(
-                "`{text}` is no number of processes; write for example 10, or 2n for two a node (at most {MAX_PROCESSES})"
+                "invalid concurrency `{text}`; write for example 10, or 2n for two per node (at most {MAX_PROCESSES})"
             )),
         }
     }
@@ -210,7 +210,7 @@ impl FromStr for Rate {
         match text.parse::<f64>() {
             Ok(rate) if rate > 0.0 && rate.is_finite() => Ok(Rate(Some(rate))),
             _ => Err(format!(
-                "`{text}` is no rate; write operations a second, such as 1000, or max for as fast as answers come"
+                "invalid rate `{text}`; write operations per second, such as 1000, or max for no limit"
             )),
         }
     }

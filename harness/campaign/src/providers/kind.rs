@@ -1,4 +1,4 @@
-//! What a provider says of itself.
+//! The registration of a provider.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,14 +8,14 @@ use squall_cluster::Provider;
 
 use crate::Refused;
 
-/// A way in which nodes come to be.
+/// A provider that campaigns can name.
 #[derive(Clone, Copy, Debug)]
 pub struct ProviderKind {
     /// Its name everywhere.
     pub name: &'static str,
     /// What its nodes are, for people.
     pub summary: &'static str,
-    /// How long an operation may take if nobody says.
+    /// The default operation timeout.
     pub op_timeout: Duration,
     /// Its option that is a file, if it has one.
     pub file: Option<FileOption>,

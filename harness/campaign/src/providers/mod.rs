@@ -1,4 +1,4 @@
-//! Ways in which the nodes of a cluster come to be.
+//! Providers create the nodes of a cluster.
 //!
 //! To add one that comes built in, write its [`ProviderKind`] in a file here and one line in [`PROVIDERS`]. A program that
 //! uses this library adds its own with [`crate::Registry::provider`].

@@ -10,11 +10,11 @@ use super::simulated::SIMULATED;
 use super::ssh::SSH;
 use crate::suggest::hint;
 
-/// Those that come built in; the first is what a campaign has that says nothing.
+/// The built-in providers. The first is the default.
 pub static PROVIDERS: &[ProviderKind] = &[LOCAL, SSH, ATTACH, MAELSTROM, SIMULATED];
 
-/// Those that were added. They belong to the process, not to one registry: `--provider` and campaign files are read
-/// before a registry is at hand, and a file's path is resolved by what its provider says of itself.
+/// Added providers. They are global because campaigns are parsed without a registry, and parsing needs each
+/// provider's file option.
 static ADDED: RwLock<Vec<&'static ProviderKind>> = RwLock::new(Vec::new());
 
 /// Adds a provider for as long as the process lives. One that has its name is replaced.
@@ -24,14 +24,14 @@ pub(crate) fn add(kind: ProviderKind) {
     added.push(Box::leak(Box::new(kind)));
 }
 
-/// All of them, those that were added last.
+/// All providers, the built-in ones first.
 pub fn all() -> Vec<&'static ProviderKind> {
     let added = ADDED.read().unwrap_or_else(PoisonError::into_inner);
     let replaced = |name: &str| added.iter().any(|k| k.name == name);
     PROVIDERS.iter().filter(|k| !replaced(k.name)).chain(added.iter().copied()).collect()
 }
 
-/// What has this name, or a text that suggests the nearest one.
+/// Finds a provider. The error suggests a similar name.
 pub(crate) fn find(name: &str) -> Result<&'static ProviderKind, String> {
     let all = all();
     let found = all.iter().find(|p| p.name == name).copied();

@@ -9,7 +9,7 @@ use squall_cluster::Provider;
 use super::{FileOption, ProviderKind};
 use crate::Refused;
 
-/// The inventory of who names none, beside the campaign's file.
+/// The default inventory, relative to the campaign file.
 const INVENTORY: &str = "hosts.yaml";
 
 pub(super) const SSH: ProviderKind = ProviderKind {

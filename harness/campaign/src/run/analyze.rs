@@ -1,4 +1,4 @@
-//! Judging a stored run again: from its log alone.
+//! Checks a stored run again, from its log alone.
 
 use std::path::Path;
 
@@ -7,7 +7,7 @@ use squall_engine::run::LOG_FILE;
 use squall_history::runlog::read_log_file;
 use squall_reports::{Expected, RunResult};
 
-use super::execute::{Wrong, judge_and_store};
+use super::execute::{HarnessFailure, judge_and_store};
 use super::options::JudgeOptions;
 use crate::{Refused, Registry};
 
@@ -17,7 +17,7 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
     let (history, _) = read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
     let Some(header) = history.run.as_deref() else {
         return Err(Refused::new(format!(
-            "{} has lost its header: nothing says what was run",
+            "{} has no header, so its workload is unknown; check it with `squall check`",
             log.display()
         ))
         .into());
@@ -37,5 +37,5 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
         plan: String::new(),
         result_only: false,
     };
-    Ok(judge_and_store(dir, &*workload, &options, consistency, Wrong::default())?)
+    Ok(judge_and_store(dir, &*workload, &options, consistency, HarnessFailure::default())?)
 }

@@ -21,8 +21,8 @@ use crate::store::{self, MESSAGES_PAGE, json, resume};
 /// How long judging may take before what is left counts as undecided.
 const JUDGE_LIMIT: Duration = Duration::from_secs(300);
 
-/// Runs, judges, stores. An error means that nothing could be judged at all: a run that broke half-way is
-/// judged as far as its log goes, and says that it broke.
+/// Executes, checks and stores a run. A run that fails midway is checked as far as its log goes; an error is
+/// returned only if nothing can be checked.
 pub(crate) async fn run(
     spec: RunSpec,
     options: &JudgeOptions,
@@ -33,7 +33,7 @@ pub(crate) async fn run(
     let dir = spec.dir.clone();
     let workload = spec.workload.clone();
     std::fs::create_dir(&dir).map_err(|e| Error::io(format!("{} cannot be created", dir.display()), e))?;
-    let _warnings = crate::warnings::Kept::of(&dir);
+    let _warnings = crate::warnings::RunWarnings::of(&dir);
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
     store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
     let ended = if provider.runs_in_simulator() {
@@ -57,17 +57,17 @@ pub(crate) async fn run(
         Err(e) => Some(e.to_string()),
     };
     let options = options.clone();
-    let wrong = Wrong { error, still_harmed };
+    let failure = HarnessFailure { error, still_harmed };
     let judged = tokio::task::spawn_blocking(move || match options.result_only {
-        true => judge_log(&dir, &*workload, &options, None, wrong).map(JudgedLog::result),
-        false => judge_and_store(&dir, &*workload, &options, None, wrong),
+        true => judge_log(&dir, &*workload, &options, None, failure).map(JudgedLog::result),
+        false => judge_and_store(&dir, &*workload, &options, None, failure),
     });
-    judged.await.map_err(|e| Error::Broken(format!("judging ended: {e}")))?
+    judged.await.map_err(|e| Error::Broken(format!("the checker task panicked: {e}")))?
 }
 
-/// What went wrong beside what was tested.
+/// Failures of the harness, as opposed to the system under test.
 #[derive(Debug, Default)]
-pub(crate) struct Wrong {
+pub(crate) struct HarnessFailure {
     /// Why the run broke, if it did.
     pub error: Option<String>,
     /// What could not be undone.
@@ -93,7 +93,7 @@ fn judge_log(
     workload: &dyn Workload,
     options: &JudgeOptions,
     consistency: Option<&str>,
-    wrong: Wrong,
+    failure: HarnessFailure,
 ) -> Result<JudgedLog, Error> {
     let log = dir.join(LOG_FILE);
     let (history, skipped) = match read_log_file(&log) {
@@ -101,9 +101,9 @@ fn judge_log(
         Err(e) => {
             let unreadable = format!("{}: {e}", log.display());
             // A run that fails early leaves no usable log. Its own error is the cause, so it comes first.
-            let Some(cause) = wrong.error else { return Err(Error::Config(unreadable)) };
+            let Some(cause) = failure.error else { return Err(Error::Config(unreadable)) };
             let why = format!("{cause} (nothing was checked: {unreadable})");
-            let left = wrong.still_harmed;
+            let left = failure.still_harmed;
             return Err(if left.is_empty() { Error::Broken(why) } else { Error::Harmed { why, left } });
         }
     };
@@ -112,8 +112,8 @@ fn judge_log(
     let facts = Facts {
         expected: options.expected.clone(),
         liveness_is_warning: options.liveness_is_warning,
-        error: wrong.error.or(judged.broken),
-        still_harmed: wrong.still_harmed,
+        error: failure.error.or(judged.broken),
+        still_harmed: failure.still_harmed,
         skipped,
         reproduce: options.reproduce.clone(),
         hash: Summary::of(dir).map(|simulation| simulation.hash),
@@ -128,9 +128,9 @@ pub(crate) fn judge_and_store(
     workload: &dyn Workload,
     options: &JudgeOptions,
     consistency: Option<&str>,
-    wrong: Wrong,
+    failure: HarnessFailure,
 ) -> Result<RunResult, Error> {
-    let JudgedLog { history, verdicts, facts } = judge_log(dir, workload, options, consistency, wrong)?;
+    let JudgedLog { history, verdicts, facts } = judge_log(dir, workload, options, consistency, failure)?;
     let report = dir.join("report.html");
     let talk = messages::talk(dir);
     let facts = Facts {
@@ -175,8 +175,8 @@ mod tests {
             result_only: false,
         };
         let error = |still_harmed| {
-            let wrong = Wrong { error: Some("the engine crashed".into()), still_harmed };
-            judge_and_store(dir.path(), &*workload, &options, None, wrong).unwrap_err()
+            let failure = HarnessFailure { error: Some("the engine crashed".into()), still_harmed };
+            judge_and_store(dir.path(), &*workload, &options, None, failure).unwrap_err()
         };
         let text = error(Vec::new()).to_string();
         assert!(text.contains("the engine crashed") && text.contains(LOG_FILE), "{text}");

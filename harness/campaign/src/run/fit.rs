@@ -6,7 +6,7 @@ use squall_cluster::Provider;
 
 use super::simulation;
 use crate::Registry;
-use crate::campaign::{Campaign, Choice, Dropped, RunPlan, bearable};
+use crate::campaign::{Campaign, Choice, Dropped, RunPlan, check_capacity};
 
 /// A campaign that its provider can run.
 #[derive(Debug)]
@@ -14,26 +14,26 @@ use crate::campaign::{Campaign, Choice, Dropped, RunPlan, bearable};
 pub struct Fitted {
     pub provider: Arc<dyn Provider>,
     pub plans: Vec<RunPlan>,
-    /// Faults that cannot be had.
+    /// Faults that were skipped because the provider cannot inject them.
     pub dropped: Vec<Dropped>,
 }
 
 /// Fits a campaign to its provider. What cannot work is refused before anything is started.
 pub async fn fit(registry: &Registry, campaign: &mut Campaign) -> anyhow::Result<Fitted> {
-    // Once before anything is asked of the machine, so that a mistake is said with its place.
+    // Resolve before probing the machine, so that errors in the file come first.
     campaign.resolve(registry)?;
     let provider = campaign.make_provider()?;
     campaign.spell_out(registry, Some(&*provider));
     campaign.refuse_by(registry, &*provider)?;
     let dropped = campaign.fit_to(registry, &provider.probe().await)?;
     let plans = campaign.resolve(registry)?;
-    bearable(&*provider, &plans, campaign.parallel)?;
+    check_capacity(&*provider, &plans, campaign.parallel)?;
     simulation::refuse(&*provider, &plans)?;
     require_a_target(registry, &*provider, &plans).await?;
     Ok(Fitted { provider, plans, dropped })
 }
 
-/// Where no target of the campaign can be had, there is nothing to store: the first that is missing is named.
+/// Fails with the first target's error if no target is installed, before the store is touched.
 async fn require_a_target(
     registry: &Registry,
     provider: &dyn Provider,

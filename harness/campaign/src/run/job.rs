@@ -34,7 +34,7 @@ impl fmt::Debug for Job {
 }
 
 impl Job {
-    /// A run to be kept in `dir`, whose parent is there.
+    /// Creates a job that stores its run in `dir`. The parent of `dir` must exist.
     pub fn new(
         registry: &Registry,
         plan: &RunPlan,
@@ -60,18 +60,18 @@ impl Job {
         })
     }
 
-    /// Its faults were drawn: those that had no effect do not make it worthless, unless none had any.
+    /// Stops requiring that every kind of fault has an effect. For randomly mutated schedules.
     pub fn with_any_faults(mut self) -> Job {
         self.options.faults.clear();
         self
     }
 
-    /// Runs it for its result alone: nothing else is made of it, and its folder is removed.
+    /// Runs without writing a report, then removes the run's folder.
     pub async fn for_result(self, stop: Stop) -> Result<RunResult, Error> {
         Ok(self.for_result_and(stop, |_, _| ()).await?.0)
     }
 
-    /// As [`Job::for_result`], with what a look at the folder gives before that is removed.
+    /// Like [`Job::for_result`], but calls `look` on the folder before removing it.
     pub async fn for_result_and<T>(
         mut self,
         stop: Stop,
@@ -79,7 +79,7 @@ impl Job {
     ) -> Result<(RunResult, T), Error> {
         self.options.result_only = true;
         let dir = self.spec.dir.clone();
-        let result = self.go(stop, Progress::default()).await;
+        let result = self.run(stop, Progress::default()).await;
         let seen = look(&dir, &result);
         match std::fs::remove_dir_all(&dir) {
             Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
@@ -92,8 +92,8 @@ impl Job {
         (self.spec.warm_up, self.spec.time_limit)
     }
 
-    /// Runs it; whatever goes wrong becomes a result, which the store keeps if it can.
-    pub async fn go(self, stop: Stop, progress: Progress) -> RunResult {
+    /// Executes the run. An error becomes a result too, and is stored if possible.
+    pub async fn run(self, stop: Stop, progress: Progress) -> RunResult {
         let header = RunHeader {
             name: self.name,
             target: self.spec.target.name().to_owned(),
@@ -104,7 +104,7 @@ impl Job {
         let (expected, dir) = (self.options.expected.clone(), self.spec.dir.clone());
         let ended = execute::run(self.spec, &self.options, &*self.provider, stop.clone(), progress).await;
         let ended = ended.unwrap_or_else(|e| broken(header, expected, e, &dir));
-        // A run that was ended from outside says too little to be kept when its campaign goes on.
+        // A run that was stopped from outside stays marked, so that resuming repeats it.
         if stop.reason().is_none_or(|why| why == FOUND) {
             resume::unmark(&dir);
         }
@@ -123,7 +123,7 @@ fn broken(header: RunHeader, expected: Expected, error: Error, dir: &Path) -> Ru
     let facts = Facts { expected, error: Some(why), still_harmed, ..Facts::default() };
     let results = squall_reports::results(&history, &[], &facts);
     let kept = store::json(&results).and_then(|bytes| store::write(&dir.join(RESULTS), &bytes));
-    // The store may be what is broken, which the result says already.
+    // The write may fail for the same reason as the run, which the result already reports.
     drop(kept);
     results.run
 }

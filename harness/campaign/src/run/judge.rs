@@ -17,16 +17,16 @@ use squall_maelstrom::{Answered, Messages};
 use super::options::JudgeOptions;
 use crate::timer::Timer;
 
-/// What judging came to.
+/// The results of all checks.
 #[derive(Debug)]
 pub(crate) struct Judged {
     /// One for each check, those of the workload first.
     pub verdicts: Vec<Verdict>,
-    /// A check that broke, and how.
+    /// The error of the first check that panicked.
     pub broken: Option<String>,
 }
 
-/// Judges by this consistency.
+/// Runs all checks for this consistency model.
 pub(crate) fn judge(
     history: &History,
     workload: &dyn Workload,
@@ -63,7 +63,7 @@ pub(crate) fn judge(
         match catch_unwind(AssertUnwindSafe(|| check.check(history, &budget))) {
             Ok(verdict) => judged.verdicts.push(verdict),
             Err(_) => {
-                let why = format!("the check `{}` broke; this is a defect of squall", check.name());
+                let why = format!("the check `{}` panicked; this is a bug in the check", check.name());
                 judged.verdicts.push(Verdict::unknown(check.name(), &why));
                 judged.broken.get_or_insert(why);
             }

@@ -10,7 +10,7 @@ use std::time::SystemTime;
 use squall_history::RunHeader;
 use squall_reports::LogLine;
 
-/// Of a longer log the end is read.
+/// Only this many bytes from the end of each log are read.
 const BYTES_MAX: u64 = 8 << 20;
 
 /// Every line of every `nodes/<name>/*.log` below a run's folder, by time. What cannot be read is left out:

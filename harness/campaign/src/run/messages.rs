@@ -1,5 +1,4 @@
-//! Messages of a run: those around anomalies, for the space-time diagrams of a report, and everything that was said,
-//! for a page of its own.
+//! Reads a run's network messages for the report's space-time diagrams and for the messages page.
 
 use std::fs::File;
 use std::path::Path;
@@ -13,20 +12,20 @@ const AROUND: u64 = 1_000_000_000;
 /// Anomalies whose surroundings are read. A report draws no more.
 const ANOMALIES: usize = 8;
 
-/// Everything that was said, in the order in which it left, where the network could read it.
+/// All messages with their content, in send order. Empty unless the network recorded content.
 pub(super) fn talk(dir: &Path) -> Vec<Message> {
     let spoken = File::open(dir.join(TALK_FILE)).and_then(read_talk).unwrap_or_default();
-    let told = |m: Spoken| Message {
+    let to_message = |m: Spoken| Message {
         sent: m.sent,
         arrived: m.took.map(|took| m.sent + took),
         from: m.from,
         to: m.to,
         what: m.text,
     };
-    spoken.into_iter().map(told).collect()
+    spoken.into_iter().map(to_message).collect()
 }
 
-/// What the network saw around the anomalies; nothing if there are none, or nothing was kept.
+/// The messages around the anomalies. Empty if there are no anomalies or no recorded messages.
 pub(super) fn around(dir: &Path, history: &History, verdicts: &[Verdict], talk: &[Message]) -> Vec<Message> {
     let windows = windows(history, verdicts);
     if windows.is_empty() {
@@ -38,7 +37,7 @@ pub(super) fn around(dir: &Path, history: &History, verdicts: &[Verdict], talk: 
     }
     // A report without messages is better than none.
     let seen = File::open(dir.join(MESSAGES_FILE)).and_then(|file| read_messages(file, within));
-    seen.unwrap_or_default().into_iter().map(told).collect()
+    seen.unwrap_or_default().into_iter().map(to_message).collect()
 }
 
 fn windows(history: &History, verdicts: &[Verdict]) -> Vec<(u64, u64)> {
@@ -54,7 +53,7 @@ fn windows(history: &History, verdicts: &[Verdict]) -> Vec<(u64, u64)> {
     anomalies.filter_map(|a| window(&a.operations)).take(ANOMALIES).collect()
 }
 
-fn told(m: SeenMessage) -> Message {
+fn to_message(m: SeenMessage) -> Message {
     Message {
         sent: m.sent,
         arrived: m.took.map(|took| m.sent + took * 1000),

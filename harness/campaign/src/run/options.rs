@@ -5,7 +5,7 @@ use std::sync::Arc;
 use squall_checkers::Check;
 use squall_reports::Expected;
 
-/// What is asked of a run beside its specification.
+/// The settings for checking and storing a run.
 #[derive(Clone)]
 pub(crate) struct JudgeOptions {
     /// Kinds of fault that it is meant to have.

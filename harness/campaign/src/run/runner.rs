@@ -74,7 +74,7 @@ impl<'a> Runner<'a> {
         let folder = open(&campaign, &plans, resumed)?;
         let _lock = lock.map_or_else(|| CampaignLock::take(&folder), Ok)?;
         observer.campaign_started(&campaign, &plans, &folder, resume);
-        make_room(&campaign, &folder, observer)?;
+        prune_store(&campaign, &folder, observer)?;
         let mut steps = Vec::new();
         for plan in &plans {
             let step = Step::new(registry, plan, &campaign, resume, &folder, provider.clone())?;
@@ -84,21 +84,21 @@ impl<'a> Runner<'a> {
             steps.push(step);
         }
         let mut results = run_all(steps, &campaign, &folder, fail_fast, stop, observer).await?;
-        meet_shares(&plans, &mut results, &folder)?;
+        apply_at_least(&plans, &mut results, &folder)?;
         if campaign.keep == Keep::Failures {
             for result in results.iter_mut().filter(|r| r.outcome == RunOutcome::Pass) {
                 retention::strip_passed(&folder.join(&result.name))?;
                 result.report = None;
             }
         }
-        make_room(&campaign, &folder, observer)?;
+        prune_store(&campaign, &folder, observer)?;
         let document = squall_reports::document(Some(folder.to_string_lossy().into_owned()), results);
         let past = store::write_summary(&folder, &document)?;
         Ok(Finished { folder, document, past })
     }
 }
 
-/// The folder of this campaign: a new one, or that which is gone on with.
+/// Creates the campaign's folder, or validates the one being resumed.
 fn open(
     campaign: &Campaign,
     plans: &[RunPlan],
@@ -114,8 +114,8 @@ fn open(
     Ok(store.dir)
 }
 
-/// Keeps the store within its limit, and says what that took.
-fn make_room(campaign: &Campaign, folder: &Path, observer: &dyn CampaignObserver) -> Result<(), Error> {
+/// Prunes the store to its size limit.
+fn prune_store(campaign: &Campaign, folder: &Path, observer: &dyn CampaignObserver) -> Result<(), Error> {
     let Some(limit) = campaign.store_limit else { return Ok(()) };
     let (stripped, held) = retention::fit(&campaign.store, limit, folder)?;
     observer.store_pruned(stripped, held, limit);
@@ -183,14 +183,14 @@ async fn run_all(
             let display = alone.then(|| observer.track(&job, &progress, position));
             running.spawn(async move {
                 let _permit = permit;
-                let result = job.go(stop, progress).await;
+                let result = job.run(stop, progress).await;
                 drop(display);
                 (index, result)
             });
         }
         let Some(joined) = running.join_next().await else { break };
         ended += 1;
-        let (index, result) = joined.map_err(|e| Error::Broken(format!("a run's task ended: {e}")))?;
+        let (index, result) = joined.map_err(|e| Error::Broken(format!("a run's task panicked: {e}")))?;
         observer.run_finished(&result);
         if campaign.keep == Keep::Failures && result.outcome == RunOutcome::Pass {
             retention::strip_passed(&folder.join(&result.name))?;
@@ -204,9 +204,8 @@ async fn run_all(
     Ok(results.into_iter().flatten().collect())
 }
 
-/// Where an anomaly is expected in some of a combination's repeats only, those without it have done no wrong
-/// as long as enough have it.
-fn meet_shares(plans: &[RunPlan], results: &mut [RunResult], folder: &Path) -> Result<(), Error> {
+/// Applies `at_least`: repeats without the expected anomaly pass if enough other repeats found it.
+fn apply_at_least(plans: &[RunPlan], results: &mut [RunResult], folder: &Path) -> Result<(), Error> {
     let plan_of = |name: &str| plans.iter().find(|p| p.name == name);
     let mut met = std::collections::BTreeMap::<String, u32>::new();
     for result in results.iter().filter(|r| r.outcome == RunOutcome::Pass) {

@@ -11,10 +11,10 @@ use squall_simulated::{CLIENTS, FOLDER};
 
 use super::watch;
 use crate::campaign::RunPlan;
-use crate::warnings::{self, Kept};
+use crate::warnings::{self, RunWarnings};
 use crate::{Exit, Refused, Registry};
 
-/// The command by which this executable is the engine. Not for people.
+/// The hidden command that runs the engine inside the simulator.
 pub const ENGINE: &str = "simulated-engine";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
@@ -28,9 +28,9 @@ pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), R
         let why = if target == squall_maelstrom::PROVIDER {
             format!("cannot run the target `{target}`, whose nodes have a simulated network of their own")
         } else if plan.pcap {
-            "keeps no packet captures: `pcap` must be false".to_owned()
+            "cannot capture packets: `pcap` must be false".to_owned()
         } else if workers > CLIENTS {
-            format!("has room for {CLIENTS} processes, but the run {} has {workers}", plan.name)
+            format!("supports at most {CLIENTS} processes, but the run {} has {workers}", plan.name)
         } else {
             continue;
         };
@@ -41,7 +41,7 @@ pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), R
 
 /// Simulates the run whose `run.yaml` is in its folder already.
 pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Result<(), Error> {
-    // What cannot work is said with its kind of error, which an exit code could not tell.
+    // Validate outside the simulator, where the error keeps its type.
     squall_engine::run::check(&spec)?;
     let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
     engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
@@ -53,7 +53,7 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
 pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
-    let _warnings = Kept::of(dir);
+    let _warnings = RunWarnings::of(dir);
     let plan = std::fs::read_to_string(dir.join("run.yaml")).context("the run cannot be read")?;
     let plan: RunPlan = serde_yaml::from_str(&plan).context("the run cannot be read")?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
@@ -63,12 +63,12 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let stop = Stop::default();
     let watched = args.iter().any(|arg| arg == STOP_ON_ANOMALY);
     let watcher = watched.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));
-    // More threads would only take turns.
+    // The simulator runs one thread at a time, so more would not help.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
         .build()
-        .context("the runtime cannot be started")?;
+        .context("cannot start the async runtime")?;
     runtime.block_on(squall_engine::run(spec, &*provider, stop, Progress::default(), watcher))?;
     Ok(Exit::Valid)
 }

@@ -11,8 +11,8 @@ use squall_engine::recorder::{Flushed, Watcher};
 use squall_history::runlog::Merger;
 use squall_history::{Entry, Event, History};
 
-/// What a stop's reason says.
-pub(super) const FOUND: &str = "an anomaly was found, and the run was to end at the first";
+/// The stop reason when a live check finds an anomaly.
+pub(super) const FOUND: &str = "an anomaly was found and `stop_on_anomaly` is set";
 
 /// A watcher that raises `stop` once what was recorded is invalid.
 pub(crate) fn watcher(live: Option<Box<dyn IncrementalCheck>>, stop: Stop) -> Watcher {
@@ -28,22 +28,22 @@ pub(crate) fn watcher(live: Option<Box<dyn IncrementalCheck>>, stop: Stop) -> Wa
         for entry in flushed.entries {
             match (entry, &mut operations) {
                 (Entry::Op(event), Some((_, merger))) => merger.push(event.clone()),
-                // Where the workload cannot be judged meanwhile.
+                // The workload has no live check.
                 (Entry::Op(_), None) => {}
                 (entry, _) => cluster.push(entry),
             }
         }
-        if cluster.is_guilty() {
+        if cluster.has_anomaly() {
             stop.stop(FOUND);
         }
         if let Some((send, merger)) = &mut operations {
-            // Nobody listens any more once the verdict is there.
+            // The checker thread exits once it has a verdict.
             let _ = send.send(merger.advance(flushed.watermark));
         }
     })
 }
 
-/// What was noted beside operations.
+/// The notes and faults recorded so far.
 #[derive(Debug, Default)]
 struct ClusterNotes {
     history: History,
@@ -62,7 +62,7 @@ impl ClusterNotes {
         }
     }
 
-    fn is_guilty(&mut self) -> bool {
+    fn has_anomaly(&mut self) -> bool {
         if !std::mem::take(&mut self.news) {
             return false;
         }
@@ -74,7 +74,7 @@ impl ClusterNotes {
 
 fn judge(mut live: Box<dyn IncrementalCheck>, batches: &Receiver<Vec<Event>>, stop: &Stop) {
     while let Ok(batch) = batches.recv() {
-        // What has come meanwhile is judged in one go.
+        // Check all queued batches together.
         for event in batch.into_iter().chain(batches.try_iter().flatten()) {
             live.push(event);
         }

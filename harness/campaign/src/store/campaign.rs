@@ -1,4 +1,4 @@
-//! Nights and their runs.
+//! Stored executions of campaigns, and their runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ pub struct StoredRun {
 }
 
 impl StoredCampaign {
-    /// A night by its folder.
+    /// The execution stored in `dir`.
     pub fn at(dir: &Path) -> StoredCampaign {
         let name = |p: Option<&Path>| {
             p.and_then(Path::file_name).map_or_else(String::new, |n| n.to_string_lossy().into_owned())
@@ -90,10 +90,10 @@ fn is_campaign(dir: &Path) -> bool {
     folders(dir).iter().any(|run| is_run(run))
 }
 
-/// Every night of a store, the oldest first.
+/// Every execution in a store, the oldest first.
 pub fn stored_campaigns(root: &Path) -> Result<Vec<StoredCampaign>, Refused> {
     if !root.is_dir() {
-        return Err(Refused(format!("{} is no store: there is no such folder", root.display())));
+        return Err(Refused(format!("{} is not a store: no such folder", root.display())));
     }
     let within = |campaign: &PathBuf| folders(campaign).into_iter().filter(|d| is_campaign(d));
     let mut all: Vec<StoredCampaign> =
@@ -102,17 +102,17 @@ pub fn stored_campaigns(root: &Path) -> Result<Vec<StoredCampaign>, Refused> {
     Ok(all)
 }
 
-/// The night that a person means by a path: its own folder, or the newest of a campaign.
+/// The execution at `path`, or the newest one below it.
 pub fn stored_campaign(path: &Path) -> Result<StoredCampaign, Refused> {
     let real = fs::canonicalize(path)
-        .map_err(|e| Refused(format!("{} is no campaign in a store: {e}", path.display())))?;
+        .map_err(|e| Refused(format!("{} is not a stored campaign: {e}", path.display())))?;
     if is_campaign(&real) {
         return Ok(StoredCampaign::at(&real));
     }
     let newest = folders(&real).into_iter().rfind(|d| is_campaign(d));
     newest.map(|d| StoredCampaign::at(&d)).ok_or_else(|| {
         Refused(format!(
-            "{} is no campaign in a store: it holds no runs. Name a folder such as store/latest or store/nightly",
+            "{} is not a stored campaign: it holds no runs. Name a folder such as store/latest or store/nightly",
             path.display()
         ))
     })

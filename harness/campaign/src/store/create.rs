@@ -1,4 +1,4 @@
-//! The store: where a run's files go, and that nothing there is ever overwritten.
+//! Creates folders and files in the store. Existing runs are never overwritten.
 
 use std::fs;
 use std::io::Write as _;
@@ -43,7 +43,7 @@ fn point_latest(root: &Path, to: &Path) -> Result<(), Error> {
     let link = root.join("latest");
     let fresh = root.join(format!(".latest.{}", std::process::id()));
     if fs::symlink_metadata(&link).is_ok_and(|m| !m.file_type().is_symlink()) {
-        // Somebody's own file or folder of that name is not ours to replace.
+        // Do not replace a user's file or folder of that name.
         return Ok(());
     }
     // Renaming over it is atomic: whoever reads it meanwhile sees the old or the new.
@@ -68,7 +68,7 @@ pub fn write(path: &Path, contents: &[u8]) -> Result<(), Error> {
     })
 }
 
-/// A document of the store as text.
+/// Serializes a document for the store.
 pub fn json(value: &impl serde::Serialize) -> Result<Vec<u8>, Error> {
     let mut bytes = serde_json::to_vec_pretty(value)
         .map_err(|e| Error::Broken(format!("results cannot be written as JSON: {e}")))?;

@@ -1,4 +1,4 @@
-//! Who is running a campaign: its folder is locked for as long as the process lives, however it ends.
+//! Locks a campaign's folder while a process runs it.
 
 use std::fs::{File, TryLockError};
 use std::path::Path;
@@ -12,13 +12,13 @@ pub struct CampaignLock {
 }
 
 impl CampaignLock {
-    /// Refused if another process runs the campaign. A file system without locks gives none, and nobody is refused.
+    /// Fails if another process holds the lock. Succeeds on file systems without locks.
     pub fn take(folder: &Path) -> Result<CampaignLock, Refused> {
         let Ok(file) = File::open(folder) else { return Ok(CampaignLock { _folder: None }) };
         match file.try_lock() {
             Ok(()) => Ok(CampaignLock { _folder: Some(file) }),
             Err(TryLockError::WouldBlock) => Err(Refused(format!(
-                "{} is still running: another squall holds it. End that one first, or let it finish",
+                "{} is still running: another squall process has locked it; stop that process or wait for it",
                 folder.display()
             ))),
             Err(TryLockError::Error(_)) => Ok(CampaignLock { _folder: None }),

@@ -1,8 +1,7 @@
-//! Reading the store: which campaigns and runs it holds, and what came of them.
+//! The store: the folders that hold campaigns, runs and results.
 //!
-//! A night is one campaign at one time: `store/<campaign>/<time>`, with a folder a run. The folders are the truth,
-//! so stores that were copied together, and campaigns that never ended, are read like any other. Nothing is
-//! written here, and links are followed nowhere: `latest` is another name for a night that is there anyway.
+//! Each execution of a campaign is `store/<campaign>/<time>`, with one folder per run. There is no index, so merged
+//! stores and unfinished campaigns are read like any other. Listings skip symbolic links such as `latest`.
 
 mod campaign;
 mod create;
@@ -21,5 +20,5 @@ pub use past::{earlier, past};
 pub use resume::{MANIFEST, set_aside};
 pub(crate) use summary::write_summary;
 
-/// The page with what was said, beside the report.
+/// The file name of a run's messages page.
 pub(crate) const MESSAGES_PAGE: &str = "messages.html";

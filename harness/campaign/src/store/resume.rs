@@ -1,5 +1,4 @@
-//! Going on with a campaign that was interrupted: what it was to run is written down when it begins, and what
-//! has ended is not run again.
+//! Resumes interrupted campaigns. A manifest lists the planned runs, and finished runs are skipped.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -50,7 +49,7 @@ impl CampaignManifest {
         store::write(&folder.join(MANIFEST), &json(self)?)
     }
 
-    /// Refuses to go on with something else.
+    /// Fails if the campaign changed since the manifest was written.
     pub(crate) fn same(&self, folder: &Path, now: &CampaignManifest) -> Result<(), Refused> {
         if self == now {
             return Ok(());
@@ -58,11 +57,11 @@ impl CampaignManifest {
         let missing =
             |a: &CampaignManifest, b: &CampaignManifest| a.runs.iter().find(|r| !b.runs.contains(r)).cloned();
         let what = match (missing(self, now), missing(now, self)) {
-            (Some(old), _) => format!("{} with seed {} is no run of it any more", old.name, old.seed),
+            (Some(old), _) => format!("{} with seed {} was removed", old.name, old.seed),
             (_, Some(new)) => format!("{} with seed {} is new", new.name, new.seed),
-            _ => "its name, seed or order of runs is another".to_owned(),
+            _ => "its name, seed or order of runs differs".to_owned(),
         };
-        let text = format!("{} cannot be resumed, for the campaign was changed: {what}", folder.display());
+        let text = format!("{} cannot be resumed because the campaign was changed: {what}", folder.display());
         Err(Refused(text))
     }
 }
@@ -81,8 +80,7 @@ pub(crate) fn newest(campaign: &Campaign) -> Result<(PathBuf, CampaignManifest),
     found.ok_or_else(|| Refused(format!("{} holds no campaign to resume", parent.display())))
 }
 
-/// Marks a run that begins. The mark is taken away once the run has ended by itself, so that whatever cuts it short,
-/// a kill included, leaves it there; judging what there is later changes nothing about that.
+/// Marks a run as unfinished. Only a normal end removes the mark, so it survives a kill and a later `analyze`.
 pub(crate) fn mark(run: &Path) -> std::io::Result<()> {
     fs::write(run.join(MARK), "")
 }
@@ -101,7 +99,7 @@ pub(crate) fn ended(run: &Path) -> Option<RunResult> {
     results(run).map(|r| r.run).filter(|r| r.outcome != RunOutcome::Error)
 }
 
-/// Makes room for a run to begin afresh; what there was of it is kept below `interrupted/`.
+/// Moves an unfinished run to `interrupted/`, so that it can start again.
 pub fn set_aside(folder: &Path, name: &str) -> Result<(), Error> {
     let run = folder.join(name);
     if !run.exists() {
@@ -129,7 +127,7 @@ mod tests {
         let (old, dir) = (manifest(&[("a", 1), ("b", 2)]), Path::new("store/c/t"));
         assert_eq!(old.same(dir, &old.clone()), Ok(()));
         let told = |new: &CampaignManifest| old.same(dir, new).unwrap_err().0;
-        assert!(told(&manifest(&[("a", 1)])).contains("b with seed 2 is no run of it any more"));
+        assert!(told(&manifest(&[("a", 1)])).contains("b with seed 2 was removed"));
         assert!(told(&manifest(&[("a", 1), ("b", 2), ("d", 3)])).contains("d with seed 3 is new"));
         assert!(told(&manifest(&[("b", 2), ("a", 1)])).contains("order of runs"));
     }

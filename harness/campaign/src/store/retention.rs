@@ -1,4 +1,4 @@
-//! What the store keeps: of passed runs perhaps only their results, and no more bytes than it may.
+//! Prunes the store, for `keep: failures` and `store_limit`.
 //!
 //! A run's results and its plan are never removed, so that trends and comparisons lose nothing. Only files that
 //! squall writes are touched, and of the campaign that is running only what has passed.
@@ -15,7 +15,7 @@ use squall_reports::{Results, RunOutcome};
 use super::{MESSAGES_PAGE, RESULTS, results, stored_campaigns};
 use crate::store;
 
-/// What a run may lose, all of it large or worthless without its log.
+/// The files that pruning removes: large ones, and those that are useless without the log.
 const BULK: [&str; 7] =
     [LOG_FILE, MESSAGES_FILE, TALK_FILE, "report.html", MESSAGES_PAGE, "certificate.json", "nodes"];
 
@@ -38,8 +38,8 @@ pub(crate) fn strip(run: &Path, results: &mut Results) -> Result<u64, Error> {
     Ok(freed)
 }
 
-/// Strips runs of nights before this one until the store holds no more than `limit` bytes: passed runs first, then
-/// the oldest. Gives how many were stripped, and what is held after.
+/// Prunes runs outside `folder` until the store is at most `limit` bytes: passed runs first, then the oldest.
+/// Returns the number of pruned runs and the remaining size.
 pub(crate) fn fit(root: &Path, limit: u64, folder: &Path) -> Result<(usize, u64), Error> {
     let mut held = size(root);
     let mut runs: Vec<(bool, String, PathBuf, Results)> = Vec::new();

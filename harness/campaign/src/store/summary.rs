@@ -15,7 +15,7 @@ pub(crate) fn write_summary(folder: &Path, document: &Document) -> Result<Past, 
     write_index(folder, document)
 }
 
-/// Writes a campaign's page, with what earlier nights say.
+/// Writes the campaign's page, including trends from earlier executions.
 fn write_index(dir: &Path, document: &Document) -> Result<Past, Error> {
     let real = std::fs::canonicalize(dir).unwrap_or_else(|_| dir.to_owned());
     let stored = StoredCampaign::at(&real);

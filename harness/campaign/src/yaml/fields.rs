@@ -1,4 +1,4 @@
-//! Reads a map key by key, and refuses what nobody asked for.
+//! Reads a map key by key and rejects unknown keys.
 
 use std::time::Duration;
 
@@ -54,14 +54,14 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// A text. Numbers and truths are taken as they are written: a campaign may be called 007.
+/// A string. Numbers and booleans keep their spelling, such as `007`.
 pub(crate) fn text(node: &Node) -> Result<String, Complaint> {
     match &node.tree {
         Tree::Text(s) if !s.is_empty() => Ok(s.clone()),
         Tree::Number(_) | Tree::Bool(_) => {
             Ok(node.written.clone().unwrap_or_else(|| node.to_json().to_string()))
         }
-        _ => Err(node.complain(format!("expected a text, found {}", node.kind()))),
+        _ => Err(node.complain(format!("expected a string, found {}", node.kind()))),
     }
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn word<T: Copy>(node: &Node, words: &[(&'static str, T)]) -> Result<
         Some((_, value)) => Ok(*value),
         None => {
             let names = words.iter().map(|(w, _)| *w);
-            Err(node.complain(format!("{} is not known here; {}", node.kind(), hint(written, names))))
+            Err(node.complain(format!("{} is not a valid value; {}", node.kind(), hint(written, names))))
         }
     }
 }

@@ -14,7 +14,7 @@ use super::complaint::{Complaint, Place, Source};
 pub(crate) struct Node {
     pub at: Place,
     pub tree: Tree,
-    /// A number or a truth as it stands in the text: `0022`, `1.10`, `yes`.
+    /// The original spelling of a number or boolean: `0022`, `1.10`, `yes`.
     pub written: Option<String>,
 }
 
@@ -52,7 +52,7 @@ impl Node {
         }
     }
 
-    /// Numbers and truths are what YAML takes them for; a text that somebody meant is in the source only.
+    /// Recovers the spelling of numbers and booleans from the source.
     fn note_written(&mut self, lines: &[&str]) {
         match &mut self.tree {
             Tree::Bool(_) | Tree::Number(_) => self.written = plain_scalar(lines, self.at),
@@ -104,14 +104,14 @@ impl Node {
     }
 }
 
-/// The parser's words, but for two that speak to programmers. Places are left out: they are said by us.
+/// The parser's message without its position. Two messages aimed at programmers are reworded.
 fn explain(error: &serde_yaml::Error) -> String {
     match error {
         serde_yaml::Error::DuplicateMappingKey { key: Some(key), .. } => {
-            format!("the key `{key}` is there twice")
+            format!("the key `{key}` appears twice")
         }
         serde_yaml::Error::MultipleDocuments { .. } => {
-            "a second document begins here; a campaign is a single one".to_owned()
+            "a second document begins here; the file must contain only one".to_owned()
         }
         other => UserMessageFormatter.format_message(other).into_owned(),
     }

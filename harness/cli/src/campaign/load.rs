@@ -9,7 +9,7 @@ use squall_campaign::campaign::{Campaign, Choice, Complaint, Expect, set_of_faul
 use crate::args::RunArgs;
 use crate::{Refused, Registry, home, suggest};
 
-/// No campaign is longer: what is, is another file.
+/// The maximum size of a campaign file.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Loads the campaign that `args` describe. Uses `built_in` if they name no file.
@@ -24,12 +24,12 @@ pub(crate) fn load(args: &RunArgs, built_in: fn() -> Campaign) -> anyhow::Result
         }
     };
     apply_flags(&mut campaign, args).map_err(Refused::from)?;
-    campaign.provide_for_targets();
+    campaign.select_maelstrom_provider();
     campaign.count_nodes(campaign.nodes_said || args.nodes.is_some())?;
     Ok(campaign)
 }
 
-/// What flags and environment say counts more than what the file says.
+/// Overrides the campaign's settings with flags and environment variables.
 pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(), Complaint> {
     let flag = |name: &str, text: String| Complaint::new(format!("{name}: {text}"), None);
     if !args.target.is_empty() {
@@ -91,7 +91,7 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
     Ok(())
 }
 
-/// `squall run etcd`: the name of a target in the place of a file that is not there.
+/// Treats the file argument as a target name if no such file exists, as in `squall run etcd`.
 pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::Result<RunArgs> {
     let mut args = args.clone();
     let named = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str);
@@ -101,7 +101,7 @@ pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::
     let targets = registry.targets().iter().map(|kind| kind.name);
     if !targets.clone().any(|target| target == name) {
         let hint = suggest::hint(name, targets);
-        let text = format!("`{name}` is neither the file of a campaign nor the name of a target; {hint}");
+        let text = format!("`{name}` is neither a campaign file nor a target; {hint}");
         return Err(Refused(text).into());
     }
     args.target = vec![Choice::named(name)];
@@ -117,15 +117,18 @@ fn read(path: &Path) -> anyhow::Result<(String, String)> {
     } else {
         std::fs::File::open(path).and_then(|file| file.take(MAX_BYTES + 1).read_to_end(&mut bytes))
     };
-    // A file that is not there is a bad argument, whatever the system calls it.
+    // Any read error counts as a bad argument.
     read.map_err(|e| Refused(format!("cannot read the campaign {name}: {e}")))?;
     if bytes.len() as u64 > MAX_BYTES {
-        return Err(Refused(format!("{name} is longer than a MiB: it is no campaign")).into());
+        return Err(Refused(format!("{name} is too large: a campaign file must be at most 1 MiB")).into());
     }
     let name = if name == "-" { "standard input".to_owned() } else { name };
     let text = String::from_utf8(bytes)
         .map_err(|e| {
-            Refused(format!("{name} is no campaign: byte {} is not UTF-8", e.utf8_error().valid_up_to()))
+            Refused(format!(
+                "{name} is not a campaign file: byte {} is not UTF-8",
+                e.utf8_error().valid_up_to()
+            ))
         })
         .context("reading the campaign")?;
     Ok((name, text))

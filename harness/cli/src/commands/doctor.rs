@@ -38,7 +38,7 @@ struct Found {
 /// Probes the machine. Exit code 1 if it cannot make nodes, so that no run is possible.
 pub fn doctor(registry: &Registry, args: &DoctorArgs) -> anyhow::Result<Exit> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.context("the runtime cannot be started")?;
+    let runtime = runtime.context("cannot start the async runtime")?;
     let provider = args.provider.clone().unwrap_or_default().make().map_err(Refused::from)?;
     let document = runtime.block_on(examine(registry, &*provider));
     match args.format {
@@ -80,7 +80,7 @@ fn text(document: &Document) -> String {
         let mark = if probe.available { "ok     " } else { "MISSING" };
         let _ = writeln!(out, "  {mark}  {:13} {}", probe.capability.to_string(), probe.finding);
         for remedy in &probe.remedies {
-            let _ = writeln!(out, "                         to allow it: {remedy}");
+            let _ = writeln!(out, "                         fix: {remedy}");
         }
     }
     out.push_str("Targets:\n");
@@ -94,7 +94,7 @@ fn text(document: &Document) -> String {
     }
     let verdict = match document.ready {
         true => "Ready: `squall run` works here.\n",
-        false => "Not ready: there can be no nodes; see above for why.\n",
+        false => "Not ready: nodes cannot be created; see above.\n",
     };
     out.push_str(verdict);
     // Versions come from programs that we did not write.

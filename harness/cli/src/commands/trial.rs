@@ -65,7 +65,7 @@ pub fn trial(registry: &Registry, cell: &Cell, args: &DoctorArgs) -> anyhow::Res
     let run_dir = dir.path().join("run");
     std::fs::create_dir(&run_dir)?;
     let asked = workload.consistency(target.promises());
-    // Whatever it promises, what is asked here is only whether it works.
+    // The trial only checks that the target works, not its consistency.
     let consistency = if workload.checks(&asked).is_ok() { asked } else { "linearizable".to_owned() };
     let needed: Vec<&str> = workload.floors().into_iter().map(|(f, _)| f).collect();
     let spec = RunSpec {
@@ -89,7 +89,7 @@ pub fn trial(registry: &Registry, cell: &Cell, args: &DoctorArgs) -> anyhow::Res
         watchdog: None,
     };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.context("the runtime cannot be started")?;
+    let runtime = runtime.context("cannot start the async runtime")?;
     let begun = Instant::now();
     let ended = runtime.block_on(async {
         let stop = Stop::default();
@@ -144,7 +144,7 @@ fn never_ok(history: &History, f: &str) -> Option<String> {
     }
     let error = tried().find_map(|op| history.meta(op.index as usize)?.error.as_deref())?;
     Some(format!(
-        "not one of {} `{f}` was ok, although the nodes were `ready`; the first error: {error}",
+        "none of {} `{f}` was ok, although the nodes were `ready`; the first error: {error}",
         tried().count()
     ))
 }
@@ -165,7 +165,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
     let all = counts.ok + counts.fail + counts.info;
     if document.problems.is_empty() && counts.ok == 0 {
         let first = error.map_or_else(String::new, |e| format!("; the first error: {e}"));
-        document.problems.push(format!("not one of {all} operations was ok{first}"));
+        document.problems.push(format!("none of {all} operations was ok{first}"));
     }
     if document.problems.is_empty() {
         document.problems.extend(needed.iter().filter_map(|f| never_ok(history, f)));
@@ -173,7 +173,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
     for note in &history.notes {
         match note.kind.as_str() {
             "leader" => document.leaders.push(note.text.clone()),
-            "panic" => document.problems.push(format!("its log has trouble: {}", note.text)),
+            "panic" => document.problems.push(format!("a node logged an error: {}", note.text)),
             "warning" if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
                 document.problems.push(note.text.clone());
             }
@@ -186,8 +186,10 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
 fn text(document: &Document) -> String {
     let mut out = String::new();
     let Document { target, version, workload, seconds, operations: n, .. } = document;
-    let _ =
-        writeln!(out, "{target} {version}: {NODES} nodes, the workload `{workload}`, {seconds:.1} s in all");
+    let _ = writeln!(
+        out,
+        "{target} {version}: {NODES} nodes, the workload `{workload}`, {seconds:.1} s in total"
+    );
     let _ = writeln!(out, "  operations: {} ok, {} fail, {} info", n.ok, n.fail, n.info);
     for leader in &document.leaders {
         let _ = writeln!(out, "  {leader}");

@@ -25,7 +25,7 @@ pub struct MaelstromArgs {
 pub enum MaelstromCommand {
     /// Test a node program
     Test(Box<TestArgs>),
-    /// Test the example nodes that come built in, one workload after the other
+    /// Test the built-in example nodes, one workload at a time
     #[command(visible_alias = "test-all")]
     Demo(Box<DemoArgs>),
     /// Look at the store in a browser, as `squall serve` does
@@ -57,10 +57,10 @@ pub struct TestArgs {
     /// What clients do
     #[arg(short, long, value_name = "NAME", value_enum, default_value = "lin-kv")]
     pub workload: Suite,
-    /// How.
+    /// Flags shared by `test` and `demo`.
     #[command(flatten)]
     pub how: HowArgs,
-    /// Arguments of the program; those that begin with a dash after `--`
+    /// Arguments for the program; put those that start with a dash after `--`
     #[arg(value_name = "ARGS")]
     pub args: Vec<OsString>,
 }
@@ -68,7 +68,7 @@ pub struct TestArgs {
 /// Flags of `maelstrom demo`.
 #[derive(Clone, Debug, Args)]
 pub struct DemoArgs {
-    /// How.
+    /// Flags shared by `test` and `demo`.
     #[command(flatten)]
     pub how: HowArgs,
 }
@@ -82,53 +82,53 @@ pub struct HowArgs {
     /// Names of the nodes
     #[arg(long, value_name = "A,B", value_delimiter = ',', default_value = "n1,n2,n3,n4,n5")]
     pub nodes: Vec<String>,
-    /// The name of a node; once for each, in place of --nodes
+    /// A node name; repeat for each node instead of using --nodes
     #[arg(short, long, value_name = "NAME", conflicts_with = "nodes")]
     pub node: Vec<String>,
-    /// A file with the names of the nodes, one a line
+    /// A file with one node name per line
     #[arg(long, value_name = "FILE", conflicts_with_all = ["nodes", "node"])]
     pub nodes_file: Option<PathBuf>,
-    /// Clients that act at a time: a number, or 2n for two a node
+    /// Concurrent clients: a number, or 2n for two per node
     #[arg(long, value_name = "N|Nn", default_value = "1n")]
     pub concurrency: Concurrency,
-    /// Requests a second, all clients together; 0 for none at all [default: 5; demo: 50]
+    /// Total requests per second; 0 sends none [default: 5; demo: 50]
     #[arg(long, value_name = "N")]
     pub rate: Option<f64>,
-    /// How long clients act, in seconds or with a unit [default: 60; demo: 5]
+    /// Length of the test, in seconds or with a unit [default: 60; demo: 5]
     #[arg(long, value_name = "SECONDS", value_parser = seconds)]
     pub time_limit: Option<Duration>,
-    /// How often the test runs
+    /// Number of times to run the test
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=crate::campaign::MAX_REPEAT))]
     pub test_count: u32,
     /// Faults that act together: partition, or any other that `squall list faults` has, such as kill, pause, delay,
     /// loss, duplicate, reorder, clock
     #[arg(long, value_name = "A,B", default_value = "none")]
     pub nemesis: String,
-    /// Mean seconds for which faults are on, and off
+    /// Mean duration of a fault, and of the pause between faults, in seconds
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     pub nemesis_interval: Duration,
     /// Mean delay of messages between servers, in milliseconds
     #[arg(long, value_name = "MILLIS", default_value_t = 0.0)]
     pub latency: f64,
-    /// How this delay varies
+    /// Distribution of the delay
     #[arg(long, value_name = "TYPE", default_value = SPREADS[0], value_parser = PossibleValuesParser::new(SPREADS))]
     pub latency_dist: String,
-    /// The neighbours that nodes are told, for `broadcast`
+    /// The topology sent to nodes, for `broadcast`
     #[arg(long, value_name = "SHAPE", default_value = TOPOLOGIES[0], value_parser = PossibleValuesParser::new(TOPOLOGIES))]
     pub topology: String,
     /// The share of requests that must succeed: a number from 0 to 1, or total
     #[arg(long, value_name = "SHARE", value_parser = share)]
     pub availability: Option<f64>,
-    /// Models that transactions are judged by
+    /// Consistency models to check transactions against
     #[arg(long, value_name = "A,B", value_delimiter = ',', default_value = "strict-serializable")]
     pub consistency_models: Vec<String>,
     /// Keys that transactions or logs use at a time
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub key_count: Option<u32>,
-    /// Most steps of a transaction
+    /// Maximum operations per transaction
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..))]
     pub max_txn_length: u32,
-    /// Most writes to a key, for transactions and logs
+    /// Maximum writes per key, for transactions and logs
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..))]
     pub max_writes_per_key: u32,
     /// Show what nodes print on standard error
@@ -140,19 +140,19 @@ pub struct HowArgs {
     /// Show messages as they arrive
     #[arg(long)]
     pub log_net_recv: bool,
-    /// End as soon as an anomaly is certain, where the workload can tell while it runs
+    /// Stop at the first anomaly, if the workload can be checked while it runs
     #[arg(long)]
     pub stop_on_anomaly: bool,
-    /// The seed from which every decision follows; a random one, which is printed, if not given
+    /// Seed of all random decisions; if not given, it is random and printed
     #[arg(long, value_name = "N", env = "SQUALL_SEED")]
     pub seed: Option<u64>,
-    /// The folder that keeps runs
+    /// Folder for the results
     #[arg(long, value_name = "DIR", env = "SQUALL_STORE", default_value = "store")]
     pub store: PathBuf,
-    /// What standard output gets
+    /// Output format
     #[arg(long, value_enum, default_value_t, env = "SQUALL_FORMAT")]
     pub format: Format,
-    /// What has no meaning here.
+    /// Flags that are accepted and ignored.
     #[command(flatten)]
     pub unused: UnusedArgs,
 }

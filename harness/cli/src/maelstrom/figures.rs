@@ -7,11 +7,11 @@ use serde_json::Value as Json;
 use crate::output::say;
 use crate::store::{self, MANIFEST, find_run};
 
-/// Types of messages that are told.
+/// The number of message types to list.
 const TYPES: usize = 8;
 
-/// Says them of the newest test below this folder that had this seed: others may end at the same time. Of a test that
-/// ran several times, the reports have them.
+/// Prints the figures of the newest test with this seed, since other tests may end at the same time. Repeated tests
+/// have them only in their reports.
 pub(super) fn tell(folder: &Path, seed: u64) {
     let entries = std::fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let mut tests: Vec<_> = entries.map(|entry| entry.path()).collect();
@@ -35,7 +35,7 @@ fn lines(results: &Json) -> Vec<String> {
         let count = |group: &str| net[group]["msg_count"].as_u64().unwrap_or_default();
         let each = net["servers"]["msgs_per_op"].as_f64().unwrap_or_default();
         lines.push(format!(
-            "messages: {} between servers ({each:.2} an operation), {} of clients",
+            "messages: {} between servers ({each:.2} per operation), {} with clients",
             count("servers"),
             count("clients")
         ));
@@ -49,7 +49,7 @@ fn lines(results: &Json) -> Vec<String> {
         };
         if !types.is_empty() {
             let told: Vec<String> = types.iter().take(TYPES).map(one).collect();
-            lines.push(format!("by type, an operation: {}", told.join(", ")));
+            lines.push(format!("per operation, by type: {}", told.join(", ")));
         }
     }
     if let Some(latencies) = check("set-full").map(|check| &check["stable_latency_seconds"]) {
@@ -57,7 +57,7 @@ fn lines(results: &Json) -> Vec<String> {
         if let (Some(median), Some(most)) = (millis("0.5"), millis("1")) {
             let p99 = millis("0.99").unwrap_or(most);
             lines.push(format!(
-                "until everybody saw a message: median {median} ms, 99 % {p99} ms, most {most} ms"
+                "time until all nodes saw a message: median {median} ms, p99 {p99} ms, max {most} ms"
             ));
         }
     }
@@ -78,9 +78,9 @@ mod tests {
             { "check": "set-full", "stable_latency_seconds": { "0.5": 0.0, "0.99": 0.4, "1": 0.5 } },
         ] });
         let told = lines(&results);
-        assert_eq!(told[0], "messages: 30 between servers (1.50 an operation), 40 of clients");
-        assert_eq!(told[1], "by type, an operation: gossip 1.00, ack 0.50");
-        assert_eq!(told[2], "until everybody saw a message: median 0 ms, 99 % 400 ms, most 500 ms");
+        assert_eq!(told[0], "messages: 30 between servers (1.50 per operation), 40 with clients");
+        assert_eq!(told[1], "per operation, by type: gossip 1.00, ack 0.50");
+        assert_eq!(told[2], "time until all nodes saw a message: median 0 ms, p99 400 ms, max 500 ms");
         assert!(lines(&Json::Null).is_empty());
     }
 }

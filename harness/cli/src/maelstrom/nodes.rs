@@ -33,7 +33,7 @@ macro_rules! begin {
     };
 }
 
-/// What a folder with a node of one's own begins with: the node that broadcasts, and how it is started.
+/// The starter files for a user's node, and how to run it.
 pub(crate) struct Beginning {
     files: &'static [(&'static str, &'static str)],
     /// The program.

@@ -27,7 +27,7 @@ pub(super) fn campaign(args: &TestArgs) -> Result<Campaign, Refused> {
     let how = &args.how;
     let rate = how.rate.unwrap_or(5.0);
     if !rate.is_finite() || rate < 0.0 || !how.latency.is_finite() || how.latency < 0.0 {
-        return Err(Refused::new("--rate and --latency are numbers from 0 on"));
+        return Err(Refused::new("--rate and --latency must be finite and at least 0"));
     }
     let name = word(args.workload);
     let names = names(how)?;
@@ -104,7 +104,7 @@ fn check_names(names: &[String]) -> Result<(), Refused> {
         return Err(Refused::new(format!("--nodes: `{name}` cannot be the name of a node")));
     }
     match names.iter().enumerate().find(|(at, name)| twice((*at, name))) {
-        Some((_, name)) => Err(Refused::new(format!("--nodes: `{name}` is there twice"))),
+        Some((_, name)) => Err(Refused::new(format!("--nodes: `{name}` appears twice"))),
         None => Ok(()),
     }
 }
@@ -164,7 +164,7 @@ fn faults(nemesis: &str, nodes: u32) -> Result<Vec<Choice>, Refused> {
     let mut faults = Choice::parse_list(nemesis).map_err(|e| Refused(format!("--nemesis: {e}")))?;
     faults.retain(|fault| fault.name != "none");
     if nodes < 2 && faults.iter().any(|fault| fault.name == "partition") {
-        say("a single node cannot be cut off from others: there will be no partition");
+        say("there will be no partition: it needs at least two nodes");
         faults.retain(|fault| fault.name != "partition");
     }
     for fault in faults.iter_mut().filter(|fault| fault.name == "partition" && fault.options.is_null()) {

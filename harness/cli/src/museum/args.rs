@@ -13,13 +13,13 @@ use crate::campaign::{MAX_REPEAT, Shard};
 #[derive(Clone, Debug, Parser)]
 #[command(name = "squall raftkv museum", after_help = EXIT_CODES)]
 pub(super) struct MuseumArgs {
-    /// The exhibits (YAML); those that come built in, if not given
+    /// A YAML file of exhibits [default: the built-in ones]
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// One campaign for all: every workload and every fault, not made for any bug. `--bug none` is the correct store
+    /// Use one generic campaign for every bug. `--bug none` tests the correct store
     #[arg(long, conflicts_with = "file")]
     pub blind: bool,
-    /// Hunt in simulations instead, on every core: one campaign for all, until something is found or time is up
+    /// Hunt for each bug in simulations on every core, with one generic campaign
     #[arg(long, conflicts_with_all = ["file", "blind", "seeds", "shard", "score", "parallel"])]
     pub hunt: bool,
     /// Time to hunt for each bug
@@ -31,26 +31,26 @@ pub(super) struct MuseumArgs {
     /// Seeds for each bug
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..=MAX_REPEAT as u64))]
     pub seeds: u64,
-    /// The first of them
+    /// The first seed
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub first_seed: u64,
-    /// Runs at once: more than one fakes elections where the machine is busy
+    /// Concurrent runs; on a busy machine, more than one causes spurious elections
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=64))]
     pub parallel: u32,
-    /// The folder that keeps runs and findings. A run whose finding is there already is not run again
+    /// Folder for the results; runs that already have a result are skipped
     #[arg(long, value_name = "DIR", default_value = "store/museum")]
     pub store: PathBuf,
     /// Run only the M-th of N parts, from 1
     #[arg(long, value_name = "M/N", env = "SQUALL_SHARD")]
     pub shard: Option<Shard>,
-    /// Run nothing: only the score of what is in the store
+    /// Print the score of the stored runs without running anything
     #[arg(long)]
     pub score: bool,
-    /// A table for people or one JSON document, on standard output
+    /// Output format, on standard output
     #[arg(long, value_enum, default_value_t, env = "SQUALL_FORMAT")]
     pub format: Format,
 }
 
 const EXIT_CODES: &str = "\
-Exit codes: 0 each bug was found in 9 of 10 of its seeds, 1 one was not (or something was in the correct store), 254 bad arguments or exhibits, 255 a run
+Exit codes: 0 each bug was found in 9 of 10 of its seeds, 1 one was not (or the correct store failed), 254 bad arguments or exhibits, 255 a run
 broke, 130 interrupted.";

@@ -1,7 +1,7 @@
 //! `squall analyze`.
 
 use crate::args::{AnalyzeArgs, Format};
-use crate::look::tell;
+use crate::look::print_result;
 use crate::output::print_json;
 use crate::store::find_run;
 use crate::{Exit, Registry, exit};
@@ -10,7 +10,7 @@ use crate::{Exit, Registry, exit};
 pub fn analyze(registry: &Registry, args: &AnalyzeArgs) -> anyhow::Result<Exit> {
     let dir = find_run(&args.run)?;
     let result = squall_campaign::run::analyze(registry, &dir, args.consistency.as_deref())?;
-    tell(&result);
+    print_result(&result);
     let exit = exit::from_code(result.outcome.exit_code());
     if args.format == Format::Json {
         let document = squall_reports::document(Some(dir.to_string_lossy().into_owned()), vec![result]);

@@ -28,7 +28,7 @@ pub(crate) fn run_campaign(registry: &Registry, campaign: Campaign, args: &RunAr
     runtime()?.block_on(async {
         let runner = Runner::prepare(registry, campaign, args.resume).await?.fail_fast(args.fail_fast);
         for dropped in runner.dropped() {
-            say(&format!("without the fault `{}`: {}", dropped.fault, dropped.why));
+            say(&format!("skipping the fault `{}`: {}", dropped.fault, dropped.why));
         }
         let stop = Stop::default();
         let _signals = Signals::watch(stop.clone())?;

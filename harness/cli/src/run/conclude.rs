@@ -1,4 +1,4 @@
-//! The end of a campaign: its documents, its page, and what a CI system is told.
+//! Reports a finished campaign to the terminal and to GitHub Actions.
 
 use std::fs::OpenOptions;
 use std::io::Write as _;
@@ -28,23 +28,22 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
         }
         note(&format!("campaign: {}", folder.join("index.html").display()));
     }
-    tell_github(&document, &past.signatures);
+    report_to_github(&document, &past.signatures);
     match args.format {
         Format::Json => print_json(&document)?,
         Format::Human => {}
     }
     if !harmed.is_empty() {
-        // The last word, whatever was found: somebody has to do something about it.
-        harmed.iter().for_each(|left| say(&format!("NOT UNDONE, and perhaps still harmed: {left}")));
+        // Printed last and overrides the verdict, because the cluster needs manual repair.
+        harmed.iter().for_each(|left| say(&format!("NOT UNDONE, may need manual repair: {left}")));
         return Ok(Exit::Broken);
     }
     let exit = exit::from_code(squall_reports::exit_code(outcomes, args.allow_unknown));
     Ok(if interrupted { Exit::Interrupted } else { exit })
 }
 
-/// Annotations and the job's summary, where the environment shows GitHub. That neither can be written is no
-/// reason to lose a verdict.
-fn tell_github(document: &Document, signatures: &[squall_reports::Signature]) {
+/// Writes annotations and the job summary under GitHub Actions. A write error does not change the verdict.
+fn report_to_github(document: &Document, signatures: &[squall_reports::Signature]) {
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true") {
         // Commands are read from standard error as well, and standard output belongs to documents.
         let text = squall_reports::annotations(document);

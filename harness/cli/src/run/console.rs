@@ -13,7 +13,7 @@ use squall_search::{HuntSummary, SearchObserver, Tally};
 use super::display::ProgressDisplay;
 use super::preview::{about, estimate};
 use crate::Exit;
-use crate::look::{clear_progress, is_live, is_quiet, note, show_progress, tell};
+use crate::look::{clear_progress, is_live, is_quiet, note, print_result, show_progress};
 use crate::output::say;
 
 /// The observer that all commands use.
@@ -32,17 +32,17 @@ impl RunObserver for Console {
     }
 
     fn run_finished(&self, result: &RunResult) {
-        tell(result);
+        print_result(result);
     }
 }
 
 impl CampaignObserver for Console {
     fn campaign_started(&self, campaign: &Campaign, plans: &[RunPlan], folder: &Path, resumed: bool) {
         if resumed {
-            note(&format!("going on with {}", folder.display()));
+            note(&format!("resuming {}", folder.display()));
         }
         let time = about(estimate(plans, campaign.parallel));
-        note(&format!("seed {}, about {time}, kept in {}", campaign.seed, folder.display()));
+        note(&format!("seed {}, about {time}, results in {}", campaign.seed, folder.display()));
     }
 
     fn run_started(&self, name: &str, (number, total): (usize, usize), remaining: Option<Duration>) {
@@ -54,12 +54,10 @@ impl CampaignObserver for Console {
 
     fn store_pruned(&self, pruned: usize, size: u64, limit: u64) {
         if pruned > 0 {
-            note(&format!("the store is full: {pruned} old runs keep their results only"));
+            note(&format!("the store is full: removed the logs and reports of {pruned} old runs"));
         }
         if size > limit {
-            say(&format!(
-                "the store holds {size} bytes, more than its limit of {limit}: this campaign is kept"
-            ));
+            say(&format!("the store is still {size} bytes after pruning; raise `store_limit` ({limit})"));
         }
     }
 }
@@ -67,16 +65,12 @@ impl CampaignObserver for Console {
 impl SearchObserver for Console {
     fn hunt_started(&self, folder: &Path, tried: usize, dropped: &[Dropped]) {
         match tried {
-            0 => note(&format!("kept in {}", folder.display())),
-            _ => note(&format!(
-                "kept in {}, which has tried {}",
-                folder.display(),
-                counted(tried as u64, "seed")
-            )),
+            0 => note(&format!("results in {}", folder.display())),
+            _ => note(&format!("resuming {} after {}", folder.display(), counted(tried as u64, "seed"))),
         }
         if !dropped.is_empty() {
             let names: Vec<&str> = dropped.iter().map(|d| d.fault.as_str()).collect();
-            note(&format!("without the faults that cannot be simulated: {}", names.join(", ")));
+            note(&format!("skipping faults that the provider does not support: {}", names.join(", ")));
         }
     }
 
@@ -96,7 +90,7 @@ impl SearchObserver for Console {
     }
 
     fn seed_diverged(&self, seed: u64) {
-        say(&format!("seed {seed} gave two different runs: this is a defect of the simulation"));
+        say(&format!("seed {seed} gave two different runs: this is a bug in the provider"));
     }
 
     fn hunt_finished(&self, summary: &HuntSummary) {
@@ -104,22 +98,22 @@ impl SearchObserver for Console {
         match &summary.run {
             Some(run) => {
                 note(&format!("{status}; seed {} failed", run.seed));
-                say(&format!("see it again: squall replay {}/{}", summary.store, run.name));
+                say(&format!("to reproduce: squall replay {}/{}", summary.store, run.name));
             }
-            None if summary.exit == Exit::Interrupted => say(&format!("{status}; `--resume` goes on")),
+            None if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),
             None => say(&format!("nothing found: {status}")),
         }
     }
 
     fn baseline_tried(&self, faults: usize, found: u32, times: u32) {
-        say(&format!("as it was, with {faults} faults: {found} of {times}"));
+        say(&format!("original run with {faults} faults: failed {found} of {times}"));
         if found == 0 {
-            say("the failure did not come again: nothing was shrunk (try --times 10)");
+            say("the failure did not come again, so nothing was shrunk (try --times 10)");
         }
     }
 
     fn candidate_tried(&self, change: &str, found: u32, times: u32, accepted: bool) {
-        say(&format!("{change}: {found} of {times}{}", if accepted { ", taken" } else { "" }));
+        say(&format!("{change}: failed {found} of {times}{}", if accepted { ", accepted" } else { "" }));
     }
 
     fn shrink_stopped(&self, interrupted: bool) {
@@ -127,7 +121,7 @@ impl SearchObserver for Console {
     }
 
     fn shrink_finished(&self, file: &Path, found: u32, times: u32) {
-        say(&format!("{found} of {times}: written to {}", file.display()));
+        say(&format!("the smallest campaign failed {found} of {times}: written to {}", file.display()));
     }
 
     fn replay_diverged(&self, difference: &str) {
@@ -137,8 +131,8 @@ impl SearchObserver for Console {
 
 fn hunt_status(tally: Tally, time: Duration) -> String {
     let rate = tally.seeds() as f64 / time.as_secs_f64().max(1e-3) * 60.0;
-    let mut text = format!("{} in {}, {rate:.0} a minute", counted(tally.seeds(), "seed"), about(time));
-    for (count, what) in [(tally.unknown, "tested too little"), (tally.broke, "broke")] {
+    let mut text = format!("{} in {}, {rate:.0} per minute", counted(tally.seeds(), "seed"), about(time));
+    for (count, what) in [(tally.unknown, "unknown"), (tally.broke, "with harness errors")] {
         if count > 0 {
             text = format!("{text}, {count} {what}");
         }

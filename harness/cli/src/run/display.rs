@@ -1,5 +1,4 @@
-//! What a person sees while a run goes on: one line that is written over on a terminal, a line now and then
-//! elsewhere.
+//! The progress of a run: a line updated in place on a terminal, periodic lines elsewhere.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
@@ -22,7 +21,7 @@ pub(crate) struct ProgressDisplay {
 }
 
 impl ProgressDisplay {
-    /// Begins. `place` says which run of a campaign it is, if there are several.
+    /// Starts the display. `place` is the run's position in its campaign, such as `[2/5] `.
     pub(crate) fn start(progress: Progress, phases: (Duration, Duration), place: String) -> Self {
         let task = tokio::spawn(async move {
             let begun = Instant::now();
@@ -45,7 +44,7 @@ impl Drop for ProgressDisplay {
     }
 }
 
-/// Rates need the count of the last look.
+/// Keeps the previous sample, to compute rates.
 #[derive(Debug, Default)]
 struct Meter {
     completed: u64,
@@ -98,7 +97,7 @@ impl Meter {
             line.push_str(&format!("  {rate:.0}/s  ok {ok} fail {fail} info {info}"));
         }
         if let Some(deployment) = &watched.deployment {
-            // Faults first: they are why one looks, and the end of the line may be cut.
+            // Faults come before the leader because the line may be truncated.
             for fault in deployment.active().values() {
                 line.push_str(&format!("  [{}]", inert(fault)));
             }

@@ -1,4 +1,4 @@
-//! `squall run --check`: what a campaign comes to, without running it.
+//! `squall run --check`: lists a campaign's runs without executing them.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -11,8 +11,8 @@ use squall_reports::text::{counted, inert_lines};
 use crate::args::Format;
 use crate::output::{print, print_json};
 
-/// What a run takes beside its warm-up and its main phase, roughly: starting, healing, judging.
-const AROUND: Duration = Duration::from_secs(8);
+/// The approximate overhead per run: startup, healing and checking.
+const OVERHEAD: Duration = Duration::from_secs(8);
 
 #[derive(Serialize)]
 struct Document<'a> {
@@ -21,13 +21,13 @@ struct Document<'a> {
     runs: &'a [RunPlan],
 }
 
-/// About how long these runs take, so many at a time.
+/// Estimates the duration of these runs, `parallel` at a time.
 pub(super) fn estimate(plans: &[RunPlan], parallel: u32) -> Duration {
-    let all: Duration = plans.iter().map(|p| p.warm_up + p.time_limit + AROUND).sum();
+    let all: Duration = plans.iter().map(|p| p.warm_up + p.time_limit + OVERHEAD).sum();
     all / parallel.max(1)
 }
 
-/// Such as `40 s` or `2 h 5 min`: nobody plans an evening by seconds.
+/// Formats a rounded duration, such as `40 s` or `2 h 5 min`.
 pub(super) fn about(time: Duration) -> String {
     match time.as_secs() {
         seconds @ 0..100 => format!("{seconds} s"),
@@ -47,11 +47,11 @@ pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) ->
     let runs = counted(plans.len() as u64, "run");
     let _ = writeln!(out, "{}: {runs}, about {}, seed {}", campaign.name, about(time), campaign.seed);
     for plan in plans {
-        let rate = plan.rate.0.map_or("as fast as answers come".to_owned(), |rate| format!("{rate}/s"));
+        let rate = plan.rate.0.map_or("an unlimited rate".to_owned(), |rate| format!("{rate}/s"));
         let _ = writeln!(out, "  {}", plan.name);
         let _ = writeln!(
             out,
-            "    {}, {} at {rate}, {} after {} of warm-up, judged as {}, seed {}",
+            "    {}, {} at {rate}, {} after {} of warm-up, checked as {}, seed {}",
             counted(plan.nodes.into(), "node"),
             counted(plan.workers.into(), "client"),
             about(plan.time_limit),

@@ -45,7 +45,7 @@ pub fn replay(registry: &Registry, args: &ReplayArgs) -> anyhow::Result<Exit> {
         let what = if kinds.is_empty() { "the same verdict".to_owned() } else { kinds.join(", ") };
         say(&format!("{} of {}: {what}", summary.again, summary.times));
         if let Some(same) = summary.same {
-            say(&format!("same run, {same} of {}: each system call alike", summary.compared));
+            say(&format!("same run, {same} of {}: all system calls identical", summary.compared));
         }
         if args.format == Format::Json {
             print_json(&summary)?;

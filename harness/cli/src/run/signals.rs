@@ -1,4 +1,4 @@
-//! Ctrl-C, SIGTERM and SIGHUP: the first ends the run in order, the second at once.
+//! Ctrl-C, SIGTERM and SIGHUP: the first signal stops gracefully, the second exits immediately.
 
 use squall_campaign::run::{INTERRUPTED, is_interrupted};
 use squall_engine::{Error, Stop};
@@ -68,14 +68,14 @@ impl Signals {
         let mut endings = Endings::watch().map_err(|e| Error::io("signals cannot be watched", e))?;
         Ok(Signals(tokio::spawn(async move {
             endings.next().await;
-            // The run ends whether or not anybody can still be told.
+            // Stop before printing, which may block.
             stop.stop(INTERRUPTED);
             hurry();
-            let told = tokio::task::spawn_blocking(|| {
-                say("\ninterrupted: healing and judging what there is (again to end at once)");
+            let notice = tokio::task::spawn_blocking(|| {
+                say("\ninterrupted: removing faults and checking the history (interrupt again to quit)");
             });
             endings.next().await;
-            drop(told);
+            drop(notice);
             // The keeper sees this process go and takes every node down.
             std::process::exit(i32::from(squall_reports::exit::INTERRUPTED));
         })))

@@ -1,4 +1,4 @@
-//! Runs that resemble one that got somewhere new.
+//! Keeps runs that reached new coverage and mutates their schedules.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -6,56 +6,56 @@ use std::time::Duration;
 use squall_campaign::campaign::{RunPlan, StepPlan};
 use squall_engine::seed::{Rng, Seed};
 
-use super::coverage::Reached;
+use super::coverage::Coverage;
 
 /// The stream of random numbers that nothing else draws from.
 const STREAM: u64 = u64::MAX - 1;
-/// So many runs resemble one that got somewhere new, at most.
-const MOST: usize = 12;
-/// Steps are moved by this much at most.
-const FAR: u64 = 1000;
+/// The maximum number of mutations per corpus entry.
+const MAX_MUTATIONS: usize = 12;
+/// The maximum shift of a step, in milliseconds.
+const MAX_SHIFT_MILLIS: u64 = 1000;
 
-/// A run that got somewhere new: its faults are a schedule.
+/// A run that reached new coverage, with its faults as a fixed schedule.
 #[derive(Debug)]
-struct Lead {
+struct Entry {
     plan: RunPlan,
-    /// How many runs are still to resemble it.
+    /// Mutations still to try.
     left: usize,
 }
 
-/// Runs that are worth to be varied.
+/// Runs that are worth mutating.
 #[derive(Debug, Default)]
-pub(super) struct Leads {
-    reached: Reached,
-    leads: Vec<Lead>,
+pub(super) struct Corpus {
+    coverage: Coverage,
+    entries: Vec<Entry>,
 }
 
-impl Leads {
-    /// A run has ended: what it has reached, and its plan with the faults that it had.
-    pub fn add(&mut self, places: &BTreeSet<u64>, plan: RunPlan) {
-        let left = self.reached.add(places).min(MOST);
+impl Corpus {
+    /// Adds a finished run if its coverage has new features.
+    pub fn add(&mut self, features: &BTreeSet<u64>, plan: RunPlan) {
+        let left = self.coverage.add(features).min(MAX_MUTATIONS);
         if left > 0 && !plan.schedule.is_empty() {
-            self.leads.push(Lead { plan, left });
+            self.entries.push(Entry { plan, left });
         }
     }
 
-    /// A run that resembles one of them, the latest first, and that one's seed. None if there is nothing to follow.
+    /// Mutates the newest entry. Returns the plan and the entry's seed, or `None` if the corpus is empty.
     pub fn next(&mut self) -> Option<(RunPlan, u64)> {
-        let lead = self.leads.last_mut()?;
-        lead.left -= 1;
-        let like = lead.plan.seed;
-        // Far from those that are counted up, and short enough for every JSON reader.
-        let seed = Seed(like).fault(STREAM - 1 - lead.left as u64).next() >> 11;
-        let plan = varied(&lead.plan, seed);
-        if lead.left == 0 {
-            self.leads.pop();
+        let entry = self.entries.last_mut()?;
+        entry.left -= 1;
+        let parent = entry.plan.seed;
+        // A random seed avoids the sequential ones; 53 bits fit every JSON reader.
+        let seed = Seed(parent).fault(STREAM - 1 - entry.left as u64).next() >> 11;
+        let plan = mutate(&entry.plan, seed);
+        if entry.left == 0 {
+            self.entries.pop();
         }
-        Some((plan, like))
+        Some((plan, parent))
     }
 }
 
-/// Another seed and, mostly, one fault that is different: elsewhere in time, longer, shorter, gone, or there once more.
-fn varied(plan: &RunPlan, seed: u64) -> RunPlan {
+/// Changes the seed and usually one fault, which is moved, resized, removed or duplicated.
+fn mutate(plan: &RunPlan, seed: u64) -> RunPlan {
     let mut rng = Seed(seed).fault(STREAM);
     let mut schedule = plan.schedule.clone();
     let place = rng.index(schedule.len());
@@ -75,8 +75,8 @@ fn varied(plan: &RunPlan, seed: u64) -> RunPlan {
 }
 
 fn moved(step: &StepPlan, rng: &mut Rng) -> StepPlan {
-    let at = step.at.unwrap_or_default() + Duration::from_millis(rng.below(2 * FAR));
-    StepPlan { at: Some(at.saturating_sub(Duration::from_millis(FAR))), ..step.clone() }
+    let at = step.at.unwrap_or_default() + Duration::from_millis(rng.below(2 * MAX_SHIFT_MILLIS));
+    StepPlan { at: Some(at.saturating_sub(Duration::from_millis(MAX_SHIFT_MILLIS))), ..step.clone() }
 }
 
 #[cfg(test)]
@@ -89,17 +89,17 @@ mod tests {
         "faults: [none]\nschedule: [{at: 3s, fault: kill, for: 1s}, {at: 5s, fault: pause, for: 1s}]\n";
 
     #[test]
-    fn who_gets_somewhere_new_is_followed_for_a_while() {
+    fn runs_with_new_coverage_are_mutated() {
         let plan = Campaign::parse("c", TWO).unwrap().resolve(&Registry::default()).unwrap().remove(0);
-        let mut leads = Leads::default();
-        leads.add(&(0..3).collect(), RunPlan { seed: 7, ..plan.clone() });
-        leads.add(&(1..3).collect(), RunPlan { seed: 8, ..plan.clone() });
-        leads.add(&(0..100).collect(), RunPlan { seed: 9, ..plan.clone() });
-        let followed: Vec<_> = std::iter::from_fn(|| leads.next()).collect();
-        let like: Vec<u64> = followed.iter().map(|(_, like)| *like).collect();
-        assert_eq!(like, [vec![9; MOST], vec![7; 3]].concat());
+        let mut corpus = Corpus::default();
+        corpus.add(&(0..3).collect(), RunPlan { seed: 7, ..plan.clone() });
+        corpus.add(&(1..3).collect(), RunPlan { seed: 8, ..plan.clone() });
+        corpus.add(&(0..100).collect(), RunPlan { seed: 9, ..plan.clone() });
+        let followed: Vec<_> = std::iter::from_fn(|| corpus.next()).collect();
+        let parent: Vec<u64> = followed.iter().map(|(_, parent)| *parent).collect();
+        assert_eq!(parent, [vec![9; MAX_MUTATIONS], vec![7; 3]].concat());
         let seeds: BTreeSet<u64> = followed.iter().map(|(plan, _)| plan.seed).collect();
-        assert_eq!(seeds.len(), like.len(), "each has a seed of its own");
+        assert_eq!(seeds.len(), parent.len(), "each has a seed of its own");
         assert!(followed.iter().any(|(new, _)| new.schedule != plan.schedule));
         assert!(followed.iter().all(|(new, _)| new.name.ends_with(&format!("seed{}", new.seed))));
     }

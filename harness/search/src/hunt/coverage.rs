@@ -1,7 +1,7 @@
-//! What a run has reached. Who gets somewhere new is worth following.
+//! Estimates a run's coverage. Runs with new coverage are worth mutating.
 //!
-//! A target is known here by its logs alone: which lines there are, whatever names and numbers they hold, which follows which,
-//! and about how often. Beside that it counts which faults were there at the same time.
+//! Coverage comes from the target's logs: which lines occur (ignoring words with digits), in which order and
+//! roughly how often. Overlapping faults count too.
 
 use std::collections::hash_map::DefaultHasher;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
@@ -10,30 +10,30 @@ use std::path::{Path, PathBuf};
 
 use squall_reports::{FaultResult, RunResult};
 
-/// So much of each log is read.
-const LOG_MOST: usize = 1 << 20;
+/// The number of bytes used from each log.
+const MAX_LOG_BYTES: usize = 1 << 20;
 
-/// What runs have reached so far.
+/// The coverage of all runs so far.
 #[derive(Debug, Default)]
-pub(super) struct Reached(HashSet<u64>);
+pub(super) struct Coverage(HashSet<u64>);
 
-impl Reached {
-    /// Adds what a run has reached. Says how much of it is new.
+impl Coverage {
+    /// Adds a run's coverage and returns the number of new features.
     pub fn add(&mut self, run: &BTreeSet<u64>) -> usize {
-        run.iter().filter(|place| self.0.insert(**place)).count()
+        run.iter().filter(|feature| self.0.insert(**feature)).count()
     }
 }
 
-/// What a run has reached, by its folder and its result: a number for each place.
-pub(super) fn reached(dir: &Path, run: &RunResult) -> BTreeSet<u64> {
-    let mut places = together(&run.faults);
+/// A run's coverage, as one hash per feature.
+pub(super) fn coverage(dir: &Path, run: &RunResult) -> BTreeSet<u64> {
+    let mut features = fault_overlaps(&run.faults);
     for log in logs(&dir.join("nodes")) {
-        // What cannot be read has reached nothing.
+        // An unreadable log adds no coverage.
         let mut text = std::fs::read(log).unwrap_or_default();
-        text.truncate(LOG_MOST);
-        places.extend(in_log(&String::from_utf8_lossy(&text)));
+        text.truncate(MAX_LOG_BYTES);
+        features.extend(in_log(&String::from_utf8_lossy(&text)));
     }
-    places
+    features
 }
 
 fn logs(nodes: &Path) -> Vec<PathBuf> {
@@ -44,30 +44,30 @@ fn logs(nodes: &Path) -> Vec<PathBuf> {
     logs.filter(|path| path.extension().is_some_and(|name| name == "log")).collect()
 }
 
-fn place(what: impl Hash) -> u64 {
+fn feature(what: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
     what.hash(&mut hasher);
     hasher.finish()
 }
 
-/// Lines and what follows them, each with the power of two up to which it was counted.
+/// Features for lines and pairs of consecutive lines, with counts bucketed by powers of two.
 fn in_log(text: &str) -> BTreeSet<u64> {
     let mut counts: BTreeMap<u64, u32> = BTreeMap::new();
     let mut before = 0;
     for line in text.lines().map(shape) {
         *counts.entry(line).or_default() += 1;
         if line != before {
-            *counts.entry(place((before, line))).or_default() += 1;
+            *counts.entry(feature((before, line))).or_default() += 1;
             before = line;
         }
     }
-    counts.into_iter().map(|(what, count)| place((what, count.ilog2()))).collect()
+    counts.into_iter().map(|(what, count)| feature((what, count.ilog2()))).collect()
 }
 
 /// A line without what differs from run to run: words that have a digit.
 fn shape(line: &str) -> u64 {
     let words = line.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    place(
+    feature(
         words
             .map(|word| if word.contains(|c: char| c.is_ascii_digit()) { "#" } else { word })
             .collect::<Vec<_>>(),
@@ -75,13 +75,13 @@ fn shape(line: &str) -> u64 {
 }
 
 /// Which fault began while which others were there.
-fn together(faults: &[FaultResult]) -> BTreeSet<u64> {
+fn fault_overlaps(faults: &[FaultResult]) -> BTreeSet<u64> {
     let there = |fault: &FaultResult, at: f64| {
         fault.start_seconds < at && fault.end_seconds.is_none_or(|end| end > at)
     };
     let beginning = faults.iter().map(|new| {
         let others = faults.iter().filter(|other| there(other, new.start_seconds));
-        place((&new.kind, others.map(|other| &other.kind).collect::<BTreeSet<_>>()))
+        feature((&new.kind, others.map(|other| &other.kind).collect::<BTreeSet<_>>()))
     });
     beginning.collect()
 }
@@ -92,8 +92,8 @@ mod tests {
 
     #[test]
     fn names_and_numbers_are_no_news_but_lines_orders_and_counts_are() {
-        let mut reached = Reached::default();
-        let mut news = |text: &str| reached.add(&in_log(text));
+        let mut coverage = Coverage::default();
+        let mut news = |text: &str| coverage.add(&in_log(text));
         assert!(news("12:01 n1 became follower term=1\n12:02 n1 voted for=n4\n") > 0);
         assert_eq!(news("13:07 n3 became follower term=9\n13:08 n3 voted for=n2\n"), 0);
         assert!(news("13:08 n3 voted for=n2\n13:09 n3 became follower term=9\n") > 0, "another order");
@@ -111,8 +111,8 @@ mod tests {
             effective: Some(true),
             evidence: BTreeMap::new(),
         };
-        let apart = together(&[fault("kill", 1.0, 2.0), fault("pause", 3.0, 4.0)]);
-        let met = together(&[fault("kill", 1.0, 3.5), fault("pause", 3.0, 4.0)]);
+        let apart = fault_overlaps(&[fault("kill", 1.0, 2.0), fault("pause", 3.0, 4.0)]);
+        let met = fault_overlaps(&[fault("kill", 1.0, 3.5), fault("pause", 3.0, 4.0)]);
         assert_eq!((apart.len(), met.len(), apart.intersection(&met).count()), (2, 2, 1));
     }
 }

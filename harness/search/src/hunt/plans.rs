@@ -4,8 +4,8 @@ use squall_campaign::campaign::{Campaign, Choice, Expect, ProviderChoice, RunPla
 use squall_campaign::registry::suits;
 use squall_campaign::{Refused, Registry};
 
-/// What clients do where nobody says it, as far as the targets can be asked for it: each shows other mistakes.
-/// Locks without a fence are left out: no store can keep a holder that is cut off from being overtaken.
+/// The default workloads, each of which finds different bugs. Unfenced locks are excluded: no store can stop a
+/// partitioned holder from being overtaken.
 const WORKLOADS: [&str; 6] =
     ["register", "append", "{lock: {fenced: true}}", "counter", "watch", "write-skew"];
 
@@ -40,7 +40,7 @@ pub(super) fn deterministic(mut campaign: Campaign) -> Result<Campaign, Refused>
     Ok(Campaign { repeat: 1, ..campaign })
 }
 
-/// What seeds are tried on.
+/// Maps seeds to plans.
 #[derive(Debug)]
 pub(super) struct Plans {
     combinations: Vec<RunPlan>,
@@ -50,7 +50,7 @@ pub(super) struct Plans {
 impl Plans {
     /// The combinations of a campaign, which was resolved without drawing faults.
     pub fn new(combinations: Vec<RunPlan>, swarm: bool) -> Plans {
-        // Whatever is wrong is a find, also what the campaign has been written to show.
+        // A hunt reports every anomaly, even one that the campaign expects.
         let plain = |plan| RunPlan { expect: Expect::Valid, warnings: Vec::new(), ..plan };
         Plans { combinations: combinations.into_iter().map(plain).collect(), swarm }
     }

@@ -1,4 +1,4 @@
-//! What a hunt keeps: what it runs, and a line for each seed.
+//! A hunt's files: the manifest and one line per seed.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File, OpenOptions};
@@ -13,19 +13,19 @@ use squall_campaign::store::{self, Store, json};
 use squall_engine::Error;
 use squall_reports::{RunOutcome, RunResult};
 
-/// Below it in the store is every hunt.
+/// The store's folder for hunts.
 const NAME: &str = "hunt";
-/// What a hunt runs, in its folder.
+/// The file with the first seed's plan.
 const MANIFEST: &str = "hunt.json";
 /// The lines of its seeds.
 const SEEDS: &str = "seeds.jsonl";
 
-/// What came of a seed.
+/// The result of one seed.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct SeedLine {
     pub seed: u64,
     pub run: String,
-    /// The seed of the run that it resembles, which had reached something new.
+    /// The seed of the run that this one was mutated from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub like: Option<u64>,
     pub outcome: RunOutcome,
@@ -69,7 +69,7 @@ impl Record {
         Record::open(dir)
     }
 
-    /// The newest. Refused if its first run would be another one now: `plan` gives that of a seed.
+    /// Opens the newest hunt. Fails if `plan` now gives a different run for its first seed.
     pub fn newest(root: &Path, plan: impl Fn(u64) -> RunPlan) -> anyhow::Result<Record> {
         let parent = root.join(NAME);
         let entries = fs::read_dir(&parent).into_iter().flatten().filter_map(Result::ok);
@@ -82,7 +82,10 @@ impl Record {
         let before: Json = serde_json::from_slice(&text).unwrap_or_default();
         let now = before["seed"].as_u64().map(|seed| serde_json::to_value(plan(seed)).ok());
         if now.flatten() != Some(before) {
-            let text = format!("{} cannot be resumed: it ran something else", dir.display());
+            let text = format!(
+                "{} cannot be resumed: it used a different campaign; pass the same file and flags",
+                dir.display()
+            );
             return Err(Refused(text).into());
         }
         Ok(Record::open(dir)?)

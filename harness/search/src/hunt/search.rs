@@ -14,17 +14,17 @@ use squall_engine::{Error, Progress, Stop};
 use squall_reports::{RunOutcome, RunResult};
 use tokio::task::JoinSet;
 
-use super::corpus::Leads;
-use super::coverage::reached;
+use super::corpus::Corpus;
+use super::coverage::coverage;
 use super::plans::Plans;
 use super::record::{Record, SeedLine};
 use crate::stored::injected;
 use crate::{HuntOptions, SearchObserver};
 
-/// So many runs may break before the hunt is given up: what breaks them is no bug of the target.
+/// The hunt stops after this many harness errors.
 const BROKEN_MAX: u64 = 10;
 
-/// Seeds by what came of them.
+/// The number of seeds per outcome.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 #[non_exhaustive]
 pub struct Tally {
@@ -48,7 +48,7 @@ impl Tally {
         self.passed + self.failed + self.unknown + self.broke
     }
 
-    /// As `run` has it, but that seeds which tested too little are no matter where others did not.
+    /// The exit code. Unknown verdicts matter only if no seed passed.
     pub fn exit(&self) -> Exit {
         match self {
             Tally { failed: 1.., .. } => Exit::Invalid,
@@ -67,7 +67,7 @@ pub(super) struct Found {
     pub same: bool,
 }
 
-/// A hunt that goes on.
+/// The state of a running hunt.
 pub(super) struct Search<'a> {
     registry: &'a Registry,
     plans: &'a Plans,
@@ -77,12 +77,12 @@ pub(super) struct Search<'a> {
     observer: &'a dyn SearchObserver,
     pub tally: Tally,
     pub begun: Instant,
-    leads: Leads,
-    /// Whether it is a lead's turn: every other run follows one, if there is any.
-    follows: bool,
+    corpus: Corpus,
+    /// Alternates between mutating a corpus entry and trying a fresh seed.
+    mutate_next: bool,
 }
 
-/// What is tried, and the seed of the run that it resembles.
+/// A plan, and the seed of the run that it was mutated from.
 type Plan = (RunPlan, Option<u64>);
 
 impl<'a> Search<'a> {
@@ -94,16 +94,16 @@ impl<'a> Search<'a> {
         stop: Stop,
         observer: &'a dyn SearchObserver,
     ) -> Search<'a> {
-        let (tally, begun, leads) = (Tally::default(), Instant::now(), Leads::default());
-        Search { registry, plans, provider, record, stop, observer, tally, begun, leads, follows: false }
+        let (tally, begun, corpus) = (Tally::default(), Instant::now(), Corpus::default());
+        Search { registry, plans, provider, record, stop, observer, tally, begun, corpus, mutate_next: false }
     }
 
-    /// Where a run is kept that is worth it.
+    /// The folder of a run that is kept.
     pub fn folder(&self, run: &RunResult) -> PathBuf {
         self.record.dir.join(&run.name)
     }
 
-    /// Where runs take place of which nothing is kept.
+    /// The folder for runs that are discarded.
     pub fn scratch(&self) -> PathBuf {
         self.record.dir.join(".tries")
     }
@@ -122,9 +122,9 @@ impl<'a> Search<'a> {
     }
 
     fn next(&mut self, seeds: &mut impl Iterator<Item = u64>) -> Option<Plan> {
-        self.follows = !self.follows;
-        if self.follows
-            && let Some((plan, like)) = self.leads.next()
+        self.mutate_next = !self.mutate_next;
+        if self.mutate_next
+            && let Some((plan, like)) = self.corpus.next()
         {
             return Some((plan, Some(like)));
         }
@@ -142,8 +142,8 @@ impl<'a> Search<'a> {
         let cores = available_parallelism().map_or(1, usize::from);
         let parallel = options.parallel.map_or(cores, |n| n as usize);
         let (halt, mut running) = (Stop::following(&self.stop), JoinSet::new());
-        let up = tokio::time::sleep(options.time_limit);
-        tokio::pin!(up);
+        let deadline = tokio::time::sleep(options.time_limit);
+        tokio::pin!(deadline);
         let mut look = tokio::time::interval(self.observer.progress_interval());
         look.tick().await;
         let mut found = None;
@@ -155,44 +155,45 @@ impl<'a> Search<'a> {
                 // A fault that is moved may meet nodes that are down.
                 let job = if like.is_some() { job.with_any_faults() } else { job };
                 running.spawn(async move {
-                    let look = |dir: &Path, run: &RunResult| (reached(dir, run), injected(dir, &plan, false));
-                    let (run, (places, steps)) = job.for_result_and(halt, look).await?;
-                    Ok::<_, Error>((plan, like, run, places, steps))
+                    let look =
+                        |dir: &Path, run: &RunResult| (coverage(dir, run), injected(dir, &plan, false));
+                    let (run, (features, steps)) = job.for_result_and(halt, look).await?;
+                    Ok::<_, Error>((plan, like, run, features, steps))
                 });
             }
             let joined = tokio::select! {
                 joined = running.join_next() => joined,
-                () = &mut up, if !halt.is_stopped() => { halt.stop("time is up"); continue }
+                () = &mut deadline, if !halt.is_stopped() => { halt.stop("time is up"); continue }
                 _ = look.tick() => {
                     self.observer.hunt_progress(self.tally, self.begun.elapsed(), options.time_limit);
                     continue
                 }
             };
             let Some(joined) = joined else { break };
-            let ended = joined.map_err(|e| Error::Broken(format!("a run's task ended: {e}")))??;
-            let (plan, like, run, places, steps) = ended;
+            let ended = joined.map_err(|e| Error::Broken(format!("a run's task panicked: {e}")))??;
+            let (plan, like, run, features, steps) = ended;
             if halt.is_stopped() && run.hash.is_none() {
-                // Cut short: it says nothing, and is tried again when the hunt goes on.
+                // The run was interrupted; a resumed hunt tries it again.
                 continue;
             }
             if let Ok(schedule) = steps {
-                self.leads.add(&places, RunPlan { schedule, faults: Vec::new(), ..plan.clone() });
+                self.corpus.add(&features, RunPlan { schedule, faults: Vec::new(), ..plan.clone() });
             }
             let mut line = SeedLine::of(&run, like);
             match run.outcome {
-                // One at a time: this one fails again when the hunt goes on.
+                // Report only one failure; a resumed hunt finds this one again.
                 RunOutcome::Fail if found.is_some() => continue,
                 RunOutcome::Fail => {
-                    let Some(again) = self.again(&plan, &run).await? else { continue };
-                    if again.run.outcome == RunOutcome::Fail {
-                        found = Some(again);
+                    let Some(rerun) = self.rerun(&plan, &run).await? else { continue };
+                    if rerun.run.outcome == RunOutcome::Fail {
+                        found = Some(rerun);
                         halt.stop("a seed failed");
                     } else {
                         line.outcome = RunOutcome::Error;
                     }
                 }
-                // One is enough to see why.
-                RunOutcome::Error if self.tally.broke == 0 => drop(self.again(&plan, &run).await?),
+                // Keep the files of the first error for diagnosis.
+                RunOutcome::Error if self.tally.broke == 0 => drop(self.rerun(&plan, &run).await?),
                 _ => {}
             }
             self.record.add(&line)?;
@@ -205,13 +206,13 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    /// The same seed once more, with everything that a run keeps. None if that was cut short.
-    async fn again(&self, plan: &RunPlan, first: &RunResult) -> anyhow::Result<Option<Found>> {
+    /// Reruns a seed and keeps all its files. Returns `None` if interrupted.
+    async fn rerun(&self, plan: &RunPlan, first: &RunResult) -> anyhow::Result<Option<Found>> {
         self.observer.hunt_paused();
-        // What an interrupted hunt has left of it.
+        // An interrupted hunt may have left this run's folder.
         store::set_aside(&self.record.dir, &first.name)?;
         let job = self.job(plan, &self.record.dir)?;
-        let run = job.go(self.stop.clone(), Progress::default()).await;
+        let run = job.run(self.stop.clone(), Progress::default()).await;
         if self.stop.is_stopped() && run.hash.is_none() {
             return Ok(None);
         }

@@ -15,7 +15,7 @@ pub struct HuntSummary {
     schema_version: u32,
     /// The hunt's folder.
     pub store: String,
-    /// How many were tried, and what came of them.
+    /// The number of seeds tried.
     pub seeds: u64,
     /// The seeds by outcome.
     #[serde(flatten)]

@@ -1,4 +1,4 @@
-//! A resolved run as a campaign file that a person can send to somebody.
+//! Writes a resolved run as a standalone campaign file.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,7 @@ use squall_engine::units::format_duration;
 
 use crate::stored::Finding;
 
-/// The file. It expects what was found, as often as it was found.
+/// Renders the campaign. It expects the anomalies in `goal`.
 pub(crate) fn campaign(
     plan: &RunPlan,
     goal: &BTreeSet<Finding>,
@@ -19,7 +19,7 @@ pub(crate) fn campaign(
     let anomalies: BTreeSet<&String> = goal.iter().map(|(_, kind)| kind).collect();
     let mut expect = json!({ "invalid": anomalies });
     if found < times {
-        // Not each time: so many tries as it took, and one that fails is enough.
+        // The failure is intermittent, so one failure among the repeats is enough.
         expect["at_least"] = format!("1 of {times}").into();
     }
     let mut workload = plan.workload.clone();
@@ -53,7 +53,7 @@ pub(crate) fn campaign(
     Ok(format!("# The smallest campaign that was found to fail: in {found} of {times} tries.\n{yaml}"))
 }
 
-/// The run that this file will be: the plan with the name and everything else that the file gives it.
+/// The plan as it will be read back from the written file, including its name.
 pub(crate) fn as_written(
     plan: &RunPlan,
     goal: &BTreeSet<Finding>,

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{RunPlan, StepPlan};
 
-/// A smaller run, and in what it is smaller.
+/// A smaller run and a description of the change.
 #[derive(Debug)]
 pub(crate) struct Candidate {
     /// For people.
@@ -21,7 +21,7 @@ const SHORTEST: Duration = Duration::from_millis(500);
 /// Anomalies show within this time after the last fault, or hardly at all.
 const TAIL: Duration = Duration::from_secs(2);
 
-/// All that can be built and that this registry takes.
+/// All candidates that are valid with this registry.
 pub(crate) fn candidates(plan: &RunPlan, registry: &Registry) -> Vec<Candidate> {
     let mut all = Vec::new();
     fewer_faults(plan, &mut all);
@@ -38,7 +38,7 @@ pub(crate) fn candidates(plan: &RunPlan, registry: &Registry) -> Vec<Candidate> 
     all
 }
 
-fn put(all: &mut Vec<Candidate>, what: String, plan: RunPlan) {
+fn push(all: &mut Vec<Candidate>, what: String, plan: RunPlan) {
     all.push(Candidate { what, plan });
 }
 
@@ -52,7 +52,7 @@ fn fewer_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {
             let mut schedule = plan.schedule.clone();
             let kinds: Vec<String> =
                 schedule.drain(gone).flat_map(|step| step.faults).map(|choice| choice.name).collect();
-            put(all, format!("without {}", kinds.join(", ")), RunPlan { schedule, ..plan.clone() });
+            push(all, format!("without {}", kinds.join(", ")), RunPlan { schedule, ..plan.clone() });
         }
         chunk /= 2;
     }
@@ -63,9 +63,9 @@ fn less_time(plan: &RunPlan, all: &mut Vec<Candidate>) {
     let limit = (last + TAIL).min(plan.time_limit);
     if limit < plan.time_limit {
         let what = format!("a main phase of {:.1} s", limit.as_secs_f64());
-        put(all, what, RunPlan { time_limit: limit, ..plan.clone() });
+        push(all, what, RunPlan { time_limit: limit, ..plan.clone() });
     }
-    // The first fault comes at once: what is before it changes nothing, most of the time.
+    // Move the first fault to the start: the time before it rarely matters.
     let first = plan.schedule.iter().filter_map(|s| s.at).min().unwrap_or_default();
     if first > 2 * SHORTEST {
         let earlier = first - SHORTEST;
@@ -73,11 +73,11 @@ fn less_time(plan: &RunPlan, all: &mut Vec<Candidate>) {
         let schedule = plan.schedule.iter().map(moved).collect();
         let time_limit = plan.time_limit.saturating_sub(earlier).max(SHORTEST);
         let what = format!("{:.1} s earlier", earlier.as_secs_f64());
-        put(all, what, RunPlan { schedule, time_limit, ..plan.clone() });
+        push(all, what, RunPlan { schedule, time_limit, ..plan.clone() });
     }
     let warm_up = Duration::from_secs(1);
     if plan.warm_up > warm_up {
-        put(all, "a warm-up of 1 s".into(), RunPlan { warm_up, ..plan.clone() });
+        push(all, "a warm-up of 1 s".into(), RunPlan { warm_up, ..plan.clone() });
     }
 }
 
@@ -87,7 +87,7 @@ fn fewer_nodes(plan: &RunPlan, all: &mut Vec<Candidate>) {
             plan.schedule.iter().map(|s| fitted(s, nodes as usize)).collect();
         if let Some(schedule) = schedule {
             let workers = plan.workers.min((plan.workers * nodes / plan.nodes).max(2));
-            put(all, format!("{nodes} nodes"), RunPlan { nodes, workers, schedule, ..plan.clone() });
+            push(all, format!("{nodes} nodes"), RunPlan { nodes, workers, schedule, ..plan.clone() });
         }
     }
 }
@@ -124,7 +124,7 @@ fn fitted(step: &StepPlan, nodes: usize) -> Option<StepPlan> {
 fn fewer_clients(plan: &RunPlan, all: &mut Vec<Candidate>) {
     let workers = plan.workers / 2;
     if workers >= 2 {
-        put(all, format!("{workers} clients"), RunPlan { workers, ..plan.clone() });
+        push(all, format!("{workers} clients"), RunPlan { workers, ..plan.clone() });
     }
 }
 
@@ -138,7 +138,7 @@ fn fewer_keys(plan: &RunPlan, all: &mut Vec<Candidate>) {
         }
         workload.options["keys"] = keys.into();
         let what = if keys == 1 { "1 key".to_owned() } else { format!("{keys} keys") };
-        put(all, what, RunPlan { workload, ..plan.clone() });
+        push(all, what, RunPlan { workload, ..plan.clone() });
     }
 }
 
@@ -149,7 +149,7 @@ fn shorter_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {
             let mut schedule = plan.schedule.clone();
             schedule[place].lasts = lasts;
             let what = format!("`{}` for {:.1} s", step.faults[0].name, lasts.as_secs_f64());
-            put(all, what, RunPlan { schedule, ..plan.clone() });
+            push(all, what, RunPlan { schedule, ..plan.clone() });
         }
     }
 }

@@ -1,4 +1,4 @@
-//! `squall shrink`: the smallest campaign that still finds what a run found.
+//! Finds the smallest campaign that still shows a run's anomaly.
 //!
 //! The run's injections become a fixed schedule, and everything is made smaller in turn as long as the same
 //! anomaly still appears: fewer faults, less time, fewer nodes, fewer clients, fewer keys, shorter faults. Real
@@ -52,7 +52,7 @@ pub struct ShrinkSummary {
     /// The campaign that was written; null if the failure did not come again.
     file: Option<String>,
     anomalies: Vec<String>,
-    /// In how many of the last tries of what was written the failure came.
+    /// How many of the `times` runs of the final campaign failed.
     pub found: u32,
     times: u32,
     /// Runs that it took.
@@ -84,8 +84,8 @@ pub async fn shrink(
     Ok(shrinking.summary(&stored, &shrunk, &file))
 }
 
-/// So many times more tries has the run itself in a simulation.
-const FIRST: u32 = 10;
+/// With a deterministic provider, the original run gets this many times more seeds than a candidate.
+const BASELINE_FACTOR: u32 = 10;
 
 /// A run that was tried, and how often it failed.
 pub(super) struct Tried {
@@ -119,9 +119,9 @@ impl<'a> Shrinking<'a> {
     pub async fn run(&mut self, stored: &Stored, file: &Path) -> anyhow::Result<Tried> {
         let plan = RunPlan { schedule: stored.steps(false)?, faults: Vec::new(), ..stored.plan.clone() };
         let first = match self.runs.is_deterministic() {
-            // Faults that are a schedule make another run of it, which may need some seeds to fail again.
-            // The time limit does not end these: until one fails there is nothing to write.
-            true => self.simulate(&plan, FIRST * self.times, None).await?,
+            // Fixing the schedule changes the run, so it may take several seeds to fail again. The time limit does
+            // not apply: without a failure there is nothing to write.
+            true => self.try_seeds(&plan, BASELINE_FACTOR * self.times, None).await?,
             false => self.attempt(&plan, None).await?,
         };
         self.runs.observer.baseline_tried(plan.schedule.len(), first.found, first.times);
@@ -130,7 +130,7 @@ impl<'a> Shrinking<'a> {
         }
         let mut best = self.reduce(first).await?;
         if !self.runs.is_interrupted() && !self.runs.is_deterministic() {
-            // What is written says how often it fails, not how often something larger did.
+            // Measure the final campaign's failure rate without stopping early.
             best = self.attempt(&best.plan, None).await?;
         }
         let text = campaign_file::campaign(&best.plan, &self.goal, (best.found, best.times))?;
@@ -164,15 +164,20 @@ impl<'a> Shrinking<'a> {
 
     async fn attempt(&mut self, plan: &RunPlan, enough: Option<u32>) -> anyhow::Result<Tried> {
         if self.runs.is_deterministic() {
-            return self.simulate(plan, self.times, Some(self.until)).await;
+            return self.try_seeds(plan, self.times, Some(self.until)).await;
         }
         let (found, times) = self.runs.tries(plan, &self.goal, self.times, enough).await?;
         self.tried += times;
         Ok(Tried { plan: plan.clone(), found, times })
     }
 
-    /// What a simulation does once, it does each time, so each try has a seed of its own, until one fails.
-    async fn simulate(&mut self, plan: &RunPlan, most: u32, until: Option<Instant>) -> anyhow::Result<Tried> {
+    /// Tries successive seeds until one fails, because repeating a deterministic run shows nothing new.
+    async fn try_seeds(
+        &mut self,
+        plan: &RunPlan,
+        most: u32,
+        until: Option<Instant>,
+    ) -> anyhow::Result<Tried> {
         let mut times = 0;
         while times < most
             && !self.runs.is_interrupted()

@@ -22,7 +22,7 @@ pub(super) fn play(name: &str) -> std::io::Result<()> {
 }
 
 pub(super) fn rows() -> anyhow::Result<Vec<Row>> {
-    let store = tempfile::tempdir().context("a folder for a store")?;
+    let store = tempfile::tempdir().context("cannot create a temporary store")?;
     let mut rows = vec![
         first_answer(store.path(), 5)?.reach(100.0),
         first_answer(store.path(), 50)?,
@@ -71,6 +71,9 @@ fn verdict(store: &Path) -> anyhow::Result<Row> {
     let mut analyze = Command::new(std::env::current_exe().context("finding this executable")?);
     analyze.arg("analyze").arg(store.join("latest")).stdout(Stdio::null()).stderr(Stdio::null());
     let begun = Instant::now();
-    ensure!(analyze.status().context("judging a test again")?.success(), "the verdict is another one");
+    ensure!(
+        analyze.status().context("judging a test again")?.success(),
+        "`squall analyze` gave a different verdict"
+    );
     Ok(Row::new("maelstrom/verdict and report of 20 s of broadcast", begun.elapsed().as_secs_f64(), "s"))
 }

@@ -57,7 +57,7 @@ fn serve(mut handler: impl FnMut(&[String], &Json) -> Said) -> io::Result<()> {
     Ok(())
 }
 
-/// What is new is told to everybody, once: there is nothing here that could lose it.
+/// Forwards each new message to all nodes once; this network loses nothing.
 fn broadcast(seen: &mut BTreeSet<i64>, others: &[String], body: &Json) -> Said {
     match body["type"].as_str() {
         Some("read") => vec![(None, json!({ "type": "read_ok", "messages": seen }))],

@@ -1,4 +1,4 @@
-//! Raft KV by itself: how soon another leads, and what a million keys cost.
+//! Raft KV alone: failover time and the cost of a million keys.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -21,7 +21,7 @@ const WRITERS: usize = 128;
 pub(in crate::benchmarks) async fn rows(
     mut each: impl FnMut(Row) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let running = Running::start("raftkv", &json!(null), 3, &dir.path().join("failover")).await?;
     let measured = failover(&running).await;
     running.cluster.shut_down().await?;
@@ -116,7 +116,7 @@ async fn fill(running: &Running, leader: usize) -> Result<(), Error> {
                 while let Err(why) = talk.write(&format!("key-{n:07}"), &value(writer, n)).await {
                     tries += 1;
                     if tries > 100 {
-                        return Err(Error::Target(format!("key {n} was not taken: {why}")));
+                        return Err(Error::Target(format!("key {n} could not be written: {why}")));
                     }
                     tokio::time::sleep(Duration::from_millis(20)).await;
                 }
@@ -125,7 +125,7 @@ async fn fill(running: &Running, leader: usize) -> Result<(), Error> {
         }));
     }
     for task in tasks {
-        task.await.map_err(|e| Error::Broken(format!("a writer's task ended: {e}")))??;
+        task.await.map_err(|e| Error::Broken(format!("a writer's task panicked: {e}")))??;
     }
     Ok(())
 }
@@ -165,5 +165,5 @@ pub(super) fn resident_bytes(running: &Running, index: usize) -> Result<u64, Err
     let text = std::fs::read_to_string(Path::new(&path)).map_err(|e| Error::io(path, e))?;
     let line = text.lines().find_map(|l| l.strip_prefix("VmRSS:"));
     let kib = line.and_then(|l| l.trim().strip_suffix(" kB")?.parse::<u64>().ok());
-    kib.map(|kib| kib * 1024).ok_or_else(|| Error::Broken("the kernel does not tell VmRSS".into()))
+    kib.map(|kib| kib * 1024).ok_or_else(|| Error::Broken("the process status has no VmRSS".into()))
 }

@@ -88,7 +88,7 @@ impl Running {
     /// The node that leads, once there is one; nodes that do not answer do not.
     pub(super) async fn leader(&self) -> Result<usize, Error> {
         let status = self.target.status();
-        let status = status.ok_or_else(|| Error::Target("no status tells who leads".into()))?;
+        let status = status.ok_or_else(|| Error::Target("the target does not report its leader".into()))?;
         let begun = Instant::now();
         while begun.elapsed() < PATIENCE {
             for index in 0..self.layout.nodes.len() {

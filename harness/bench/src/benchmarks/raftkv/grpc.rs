@@ -25,7 +25,7 @@ impl Grpc {
     pub(super) async fn over(stream: TcpStream, to: SocketAddr) -> Result<Grpc, String> {
         let (send, connection) =
             handshake(TokioExecutor::new(), TokioIo::new(stream)).await.map_err(|e| e.to_string())?;
-        // Its error is the error of the call that meets it.
+        // A connection error surfaces in the next call.
         tokio::spawn(async move { drop(connection.await) });
         Ok(Grpc { send, host: to.to_string() })
     }

@@ -87,7 +87,7 @@ impl Clients {
         });
         let filled = filled.await?;
         match filled.last_error {
-            Some(why) => Err(Error::Target(format!("{} did not take the first writes: {why}", store.name()))),
+            Some(why) => Err(Error::Target(format!("{} rejected the initial writes: {why}", store.name()))),
             None => Ok(clients),
         }
     }
@@ -115,7 +115,7 @@ impl Clients {
         let mut sum = Tally::default();
         for task in tasks {
             let (client, tally) =
-                task.await.map_err(|e| Error::Broken(format!("a client's task ended: {e}")))?;
+                task.await.map_err(|e| Error::Broken(format!("a client's task panicked: {e}")))?;
             self.talks.push(client);
             sum.add(tally);
         }

@@ -17,7 +17,7 @@ const PAUSE: Duration = Duration::from_millis(20);
 
 /// The memory of three nodes over `lasting`: after its first tenth, at the end, and the most.
 pub(in crate::benchmarks) async fn soak(lasting: Duration) -> Result<Vec<Row>, Error> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     // Snapshots come every 20,000 entries, so that many fall into the time.
     let options = json!({"snapshot_entries": 20_000});
     let running = Running::start("raftkv", &options, 3, dir.path()).await?;
@@ -47,7 +47,7 @@ async fn watch(running: &Running, lasting: Duration) -> Result<Vec<Row>, Error> 
     }
     let (mut done, mut failed) = (0, 0);
     for task in tasks {
-        let (ok, errors) = task.await.map_err(|e| Error::Broken(format!("a client's task ended: {e}")))?;
+        let (ok, errors) = task.await.map_err(|e| Error::Broken(format!("a client's task panicked: {e}")))?;
         done += ok;
         failed += errors;
     }

@@ -22,7 +22,7 @@ const WARM_UP: Duration = Duration::from_millis(300);
 pub(in crate::benchmarks) async fn versus(
     mut each: impl FnMut(Row) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let dir = tempfile::tempdir().map_err(|e| Error::io("a temporary folder", e))?;
+    let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     each(flushes(dir.path())?)?;
     for nodes in [3, 5] {
         let ours =

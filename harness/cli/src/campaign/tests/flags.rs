@@ -106,7 +106,7 @@ fn the_built_in_campaign_drops_what_cannot_be_had_and_names_it() {
     let dropped = campaign.fit_to(&registry(), &probes).unwrap();
     assert_eq!(dropped.len(), 1);
     assert_eq!(dropped[0].fault, "clock");
-    assert!(dropped[0].why.contains("this kernel has none\n  to allow it: use another kernel"));
+    assert!(dropped[0].why.contains("this kernel has none\n  fix: use another kernel"));
     assert_eq!(campaign.resolve(&registry()).unwrap()[0].name, "raftkv-register-partition");
 }
 
@@ -126,7 +126,7 @@ fn the_built_in_campaign_drops_what_a_target_cannot_take() {
     campaign.override_by(&args(&["--target", "etcd"])).unwrap();
     let plan = campaign.resolve(&registry()).unwrap().remove(0);
     assert_eq!(plan.name, "etcd-register-partition");
-    assert!(plan.warnings[0].contains("cannot take the fault `clock`"));
+    assert!(plan.warnings[0].contains("does not support the fault `clock`"));
 }
 
 #[test]

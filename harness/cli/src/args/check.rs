@@ -20,7 +20,7 @@ fn version_order() -> impl TypedValueParser<Value = VersionOrder> {
 #[derive(Clone, Debug, Args)]
 pub struct CheckArgs {
     /// Histories: Jepsen's EDN or logs, JSON lines, CSV, run logs, text formats, also compressed with gzip or zstd.
-    /// `-` is standard input; the folder of a run, or of a test in Jepsen's store, stands for its history
+    /// `-` is standard input; for the folder of a run or of a Jepsen test, the history in it is read
     #[arg(value_name = "FILE", required = true)]
     pub files: Vec<PathBuf>,
     /// The data type or workload of the history; see `squall list models`. Often not needed with --consistency
@@ -36,8 +36,8 @@ pub struct CheckArgs {
     /// The value before the first operation, as JSON: 0, null, '"a"'
     #[arg(long, value_name = "VALUE")]
     pub initial: Option<String>,
-    /// For reads and writes: what says in which order the writes of a key took effect. `values`: keys only grow.
-    /// `commits`: the field commit_ts of each transaction
+    /// For reads and writes: how to order the writes of a key. `values`: a key's values only increase.
+    /// `commits`: by the field commit_ts of each transaction
     #[arg(long, value_name = "BY", requires = "consistency", value_parser = version_order())]
     pub version_order: Option<VersionOrder>,
     /// For bank: the sum of all balances [default: the sum in the first read]
@@ -55,10 +55,10 @@ pub struct CheckArgs {
     /// Largest difference between the clocks of the machines that recorded the history
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "0s")]
     pub clock_error: Duration,
-    /// Time for one file, including reading; whatever is undecided then is unknown
+    /// Time limit per file, including reading; whatever is undecided then is unknown
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     pub time_limit: Option<Duration>,
-    /// Memory for the history and the search together. By default, the search may use 2GiB in addition to the history
+    /// Memory limit for the history and the search. By default, the search may use 2GiB in addition to the history
     #[arg(long, value_name = "SIZE", value_parser = parse_size)]
     pub memory_limit: Option<u64>,
     /// Write a proof of the verdict for `squall verify`; only with a single history
@@ -92,9 +92,9 @@ pub enum KeyedArg {
     /// Infer it from the history, and refuse a file where this is not possible
     #[default]
     Auto,
-    /// They are
+    /// Values are [key value] tuples
     Yes,
-    /// They are not
+    /// Values are plain values
     No,
 }
 

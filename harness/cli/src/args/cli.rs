@@ -1,4 +1,4 @@
-//! Commands and their flags, but for `run`, which has a file of its own.
+//! Commands and their flags, except those in the other files of this module.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -16,10 +16,10 @@ use super::{
 #[derive(Clone, Debug, Parser)]
 #[command(name = "squall", version, propagate_version = true, after_help = EXIT_CODES)]
 pub struct Cli {
-    /// Print warnings of squall's own parts as they come
+    /// Print squall's internal warnings as they occur
     #[arg(short, long, global = true)]
     pub verbose: bool,
-    /// Print no progress, and of what passed only its verdict
+    /// Print no progress, and only the verdict for results that pass
     #[arg(short, long, global = true, conflicts_with = "verbose")]
     pub quiet: bool,
     /// Whether to colour verdicts; `auto` does so on a terminal, unless NO_COLOR is set or TERM is dumb
@@ -47,11 +47,11 @@ pub enum Command {
     Analyze(AnalyzeArgs),
     /// Show the results in a browser
     Serve(ServeArgs),
-    /// Show runs over time: verdicts, performance, and new, known and gone anomalies
+    /// Show runs over time: verdicts, performance, and anomalies that are new, known or gone
     Trend(TrendArgs),
     /// Compare two campaigns, paired by seed, and show significant changes
     Diff(DiffArgs),
-    /// Go through the seeds of simulated runs on every core until one shows a bug
+    /// Run simulations with successive seeds on all cores until one finds a bug
     Hunt(HuntArgs),
     /// Repeat a stored run with the same seed and schedule
     Replay(ReplayArgs),
@@ -76,7 +76,7 @@ pub enum Command {
     Doctor(DoctorArgs),
     /// Create a folder with a target, a client and a campaign to start from
     NewTarget(NewTargetArgs),
-    /// Test a client program and report its mistakes
+    /// Test a client program against the client protocol
     CheckClient(CheckClientArgs),
     /// Print a JSON Schema (draft-07) of what squall reads and writes
     Schema(SchemaArgs),
@@ -86,15 +86,15 @@ pub enum Command {
     Man,
 }
 
-/// When text for people has colours.
+/// When to colour the output.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Color {
-    /// On a terminal that has some
+    /// Use colours if the terminal supports them
     #[default]
     Auto,
-    /// Also where it is written to a file
+    /// Always use colours, even in a file or pipe
     Always,
-    /// Nowhere: plain lines only
+    /// Never use colours; print plain lines only
     Never,
 }
 

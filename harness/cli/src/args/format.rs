@@ -2,10 +2,10 @@
 
 use clap::ValueEnum;
 
-/// What standard output gets.
+/// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub enum Format {
-    /// Text for people, on standard error
+    /// Human-readable text, on standard error
     #[default]
     Human,
     /// One JSON document, on standard output

@@ -15,13 +15,13 @@ pub struct HuntArgs {
     /// The campaign file (YAML) that each seed runs, `-` for standard input; or the name of a target
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
-    /// System under test, by name or with options. Repeat for several, which take turns
+    /// System under test, by name or with options. Repeat for several, used in rotation
     #[arg(short, long, value_name = "NAME")]
     pub target: Vec<Choice>,
-    /// What clients do, by name or with options. Repeat for several, which take turns
+    /// Workload, by name or with options. Repeat for several, used in rotation
     #[arg(short, long, value_name = "NAME")]
     pub workload: Vec<Choice>,
-    /// Faults to inject together, such as partition,kill. Repeat for alternatives, which take turns
+    /// Faults to inject together, such as partition,kill. Repeat for alternatives, used in rotation
     #[arg(short, long, value_name = "A,B")]
     pub faults: Vec<Together>,
     /// Number of nodes
@@ -30,19 +30,19 @@ pub struct HuntArgs {
     /// Time after which the hunt ends if nothing was found
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10min")]
     pub time_limit: Duration,
-    /// The first seed; the others follow it
+    /// The first seed; later seeds count up from it
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
     /// Number of seeds after which the hunt ends if nothing was found
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub seeds: Option<u64>,
-    /// Simulations at the same time [default: one for each core]
+    /// Number of parallel simulations [default: one per core]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub parallel: Option<u32>,
-    /// Continue the newest hunt; seeds that were tried are left out
+    /// Continue the newest hunt; seeds already tried are skipped
     #[arg(long)]
     pub resume: bool,
-    /// Leave what was found as it is, instead of reducing it to the smallest campaign
+    /// Do not shrink a failing run to the smallest campaign
     #[arg(long)]
     pub no_shrink: bool,
     /// Folder for the results
@@ -54,7 +54,7 @@ pub struct HuntArgs {
 }
 
 impl HuntArgs {
-    /// What `run` would be told of each run.
+    /// The equivalent flags of `run`.
     pub(crate) fn of_runs(&self) -> RunArgs {
         RunArgs {
             file: self.file.clone(),

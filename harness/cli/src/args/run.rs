@@ -1,4 +1,4 @@
-//! Flags of `run`. Each overrides its key of the campaign file; `SQUALL_*` stands between the two.
+//! Flags of `run`. Each overrides its key of the campaign file; `SQUALL_*` overrides only the file.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -18,7 +18,7 @@ pub struct RunArgs {
     /// System under test, by name or with options: etcd, '{etcd: {version: system}}'. Repeat for several
     #[arg(short, long, value_name = "NAME", env = "SQUALL_TARGET", value_delimiter = ';')]
     pub target: Vec<Choice>,
-    /// What clients do, by name or with options. Repeat for several
+    /// Workload, by name or with options. Repeat for several
     #[arg(short, long, value_name = "NAME", env = "SQUALL_WORKLOAD", value_delimiter = ';')]
     pub workload: Vec<Choice>,
     /// Faults to inject together, such as partition,kill. Repeat for alternatives; `all` selects every supported fault
@@ -30,7 +30,7 @@ pub struct RunArgs {
     /// Number of nodes
     #[arg(short, long, value_name = "N", env = "SQUALL_NODES", value_parser = clap::value_parser!(u32).range(1..=MAX_NODES))]
     pub nodes: Option<u32>,
-    /// Number of concurrent client processes; 2n means two for each node
+    /// Number of concurrent client processes; 2n means two per node
     #[arg(long, value_name = "N|Nn", env = "SQUALL_CONCURRENCY")]
     pub concurrency: Option<Concurrency>,
     /// Operations per second of all processes together; `max` for no limit
@@ -57,7 +57,7 @@ pub struct RunArgs {
     /// Folder for the results
     #[arg(long, value_name = "DIR", env = "SQUALL_STORE")]
     pub store: Option<PathBuf>,
-    /// Run only part M of N, counted from 1
+    /// Run only shard M of N, counted from 1
     #[arg(long, value_name = "M/N", env = "SQUALL_SHARD")]
     pub shard: Option<Shard>,
     /// Show the runs, settings and time needed, and run nothing
@@ -69,7 +69,7 @@ pub struct RunArgs {
     /// End a run as soon as a check finds an anomaly
     #[arg(long, env = "SQUALL_STOP_ON_ANOMALY")]
     pub stop_on_anomaly: bool,
-    /// End the campaign after the first run that fails or breaks
+    /// End the campaign after the first run that fails or ends with an error
     #[arg(long, env = "SQUALL_FAIL_FAST")]
     pub fail_fast: bool,
     /// Count unknown verdicts as passed

@@ -1,4 +1,4 @@
-//! What is said about one file: one JSON document on a line, or a few lines for people. The JSON is API.
+//! The result for one file, as one line of JSON or as text. The JSON is a public API.
 
 use std::fmt::Write;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use squall_checkers::{Anomaly, Valid};
 use squall_reports::text::{count, counted, seconds};
 
-use super::map;
+use super::model_map;
 
 /// A verdict on one file.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -22,11 +22,11 @@ pub struct Answer {
     pub model: &'static str,
     /// What it was judged by.
     pub consistency: &'static str,
-    /// What the file turned out to be.
+    /// The detected file format.
     pub format: &'static str,
     /// Operations in the history.
     pub operations: u64,
-    /// What decided.
+    /// The algorithm that reached the verdict.
     pub algorithm: Option<String>,
     /// Seconds that reading took.
     pub parse_seconds: f64,
@@ -34,11 +34,11 @@ pub struct Answer {
     pub check_seconds: f64,
     /// The most memory that the process held while it worked on this file.
     pub peak_bytes: u64,
-    /// Things worth saying that change nothing.
+    /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
     /// What is wrong; empty unless invalid.
     pub anomalies: Vec<Anomaly>,
-    /// Why: always if unknown.
+    /// The reason for the verdict. Always set if it is unknown.
     pub reason: Option<String>,
     /// The checker's own figures.
     #[serde(flatten)]
@@ -56,18 +56,18 @@ pub struct Unreadable {
     pub error: String,
 }
 
-/// Anomalies that people are told at once; the rest is counted.
+/// How many anomalies the text explains. The rest are only counted.
 const EXPLAINED: usize = 5;
 
 impl Answer {
-    /// For people.
+    /// Renders the result as text.
     pub fn text(&self) -> String {
         let by = format!("{} {}", self.consistency, self.model);
         let what = counted(self.operations, "operation");
-        let map = map::told(&self.details);
+        let map = model_map::render(&self.details);
         let mut out = match self.valid {
             Valid::Yes if !map.is_empty() => {
-                format!("{}: the map of consistency models for {what}", self.file)
+                format!("{}: results by consistency model for {what}", self.file)
             }
             Valid::No if !map.is_empty() => format!("{}: INVALID: {what} violate every model", self.file),
             Valid::Yes => format!("{}: valid: {by} is not violated in {what}", self.file),
@@ -91,10 +91,10 @@ impl Answer {
         for warning in &self.warnings {
             let _ = write!(out, "\n  warning: {warning}");
         }
-        let algorithm = self.algorithm.as_deref().unwrap_or("one algorithm");
+        let algorithm = self.algorithm.as_deref().unwrap_or("an unnamed algorithm");
         let _ = write!(
             out,
-            "\n  read in {}, judged in {} by {algorithm}, {} MB at most",
+            "\n  read in {}, checked in {} by {algorithm}, peak memory {} MB",
             seconds(self.parse_seconds),
             seconds(self.check_seconds),
             count(self.peak_bytes / 1_000_000)

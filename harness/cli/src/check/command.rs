@@ -6,8 +6,8 @@ use anyhow::Context;
 use squall_checkers::Certificate;
 use squall_history::Value;
 
-use super::by::By;
-use super::one::one;
+use super::checker::By;
+use super::file::check_file;
 use crate::args::{CheckArgs, Format};
 use crate::output::{print_json, say};
 use crate::{Exit, Refused};
@@ -15,12 +15,12 @@ use crate::{Exit, Refused};
 /// Judges every file.
 pub fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     if args.certificate.is_some() && args.files.len() > 1 {
-        return Err(Refused::new("--certificate: name a single history").into());
+        return Err(Refused::new("--certificate requires a single history").into());
     }
     let by = by(args)?;
     let mut exits = Vec::new();
     for file in &args.files {
-        match one(file, by.as_ref(), args) {
+        match check_file(file, by.as_ref(), args) {
             Ok((answer, certificate)) => {
                 if let Some(path) = &args.certificate {
                     keep(path, certificate.as_ref())?;
@@ -43,7 +43,7 @@ pub fn check(args: &CheckArgs) -> anyhow::Result<Exit> {
     Ok(Exit::worst(exits))
 }
 
-/// What the files are judged by. If nothing is named, each says itself what it is.
+/// The checker that the flags select, or `None` to infer it from each file.
 pub(super) fn by(args: &CheckArgs) -> Result<Option<By>, Refused> {
     let initial = initial(args)?;
     let by = match (&args.check, &args.model, &args.consistency) {

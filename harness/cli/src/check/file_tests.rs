@@ -7,8 +7,8 @@ use clap::Parser;
 use squall_checkers::Valid;
 use squall_history::Value;
 
-use super::by::By;
-use super::one::one;
+use super::checker::By;
+use super::file::check_file;
 use super::{Answer, Unreadable};
 use crate::args::{CheckArgs, Cli, Command};
 
@@ -29,7 +29,7 @@ fn judge(text: &str, words: &[&str]) -> Result<Answer, Unreadable> {
         None => By::find(args.model.as_deref(), args.consistency.as_deref(), Value::Nil).unwrap(),
     };
     let by = by.with_setting(args.total_amount, args.negative_balances).unwrap();
-    one(&path, Some(&by), &args).map(|(answer, _)| answer)
+    check_file(&path, Some(&by), &args).map(|(answer, _)| answer)
 }
 
 fn valid(text: &str, words: &[&str]) -> Valid {
@@ -180,7 +180,7 @@ fn a_test_in_a_jepsen_store_says_what_it_is() {
     let history =
         ops(&[("txn", "[[:append 1 1]]", "[[:append 1 1]]"), ("txn", "[[:r 1 nil]]", "[[:r 1 []]]")]);
     fs::write(latest.join("history.edn"), history).unwrap();
-    let judged = |path: &Path| one(path, None, &args(&[])).unwrap().0;
+    let judged = |path: &Path| check_file(path, None, &args(&[])).unwrap().0;
     let answer = judged(store.path());
     assert_eq!((answer.model, answer.valid), ("list-append", Valid::No));
     let reads = ops(&[("txn", "[[:w 0 1]]", "[[:w 0 1]]"), ("txn", "[[:r 0 nil]]", "[[:r 0 1]]")]);

@@ -4,14 +4,14 @@
 //! few (for people). A file that cannot be read as a history is never given a verdict.
 
 mod answer;
-mod by;
+mod checker;
 mod command;
+mod file;
 mod folder;
 pub(crate) mod functions;
-mod looks;
-mod map;
-mod one;
-mod peers;
+mod infer;
+mod model_map;
+mod option_hints;
 mod read;
 mod workload;
 
@@ -25,7 +25,7 @@ mod recorded_tests;
 mod tests;
 
 pub use answer::{Answer, Unreadable};
-pub use by::{By, MODELS, ModelEntry, Specification};
+pub use checker::{By, MODELS, ModelEntry, Specification};
 pub use command::check;
-pub(crate) use peers::hint as peer_hint;
+pub(crate) use option_hints::hint as peer_hint;
 pub use workload::{Setting, WORKLOADS, WorkloadEntry};

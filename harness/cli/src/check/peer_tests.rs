@@ -6,7 +6,7 @@ use clap::Parser;
 use squall_checkers::Valid::{self, No, Unknown, Yes};
 
 use super::command::by;
-use super::one::one;
+use super::file::check_file;
 use crate::args::{CheckArgs, Cli, Command};
 
 fn judged(text: &str, words: &str) -> Valid {
@@ -22,7 +22,7 @@ fn judged(text: &str, words: &str) -> Valid {
             other => panic!("{other:?}"),
         };
     let by = by(&args).unwrap().unwrap();
-    match one(&path, Some(&by), &args) {
+    match check_file(&path, Some(&by), &args) {
         Ok((answer, _)) => answer.valid,
         Err(unreadable) => panic!("{words}: {}\n{text}", unreadable.error),
     }

@@ -1,4 +1,4 @@
-//! Reads a history to be judged: within its time, and not at all if something in it was not understood.
+//! Reads a history within the time and memory limits, and refuses unknown fields.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -11,36 +11,36 @@ use squall_history::import::{self, FIELDS, Held, ImportError, Imported, Options,
 use super::folder::history_in;
 use crate::suggest::{hint, nearest};
 
-/// What reading may take.
+/// Limits on reading.
 #[derive(Clone, Copy)]
 pub(super) struct Bounds<'a> {
-    /// For time.
+    /// Signals the time limit.
     pub budget: &'a Budget,
     /// Resident memory that may not be passed, if any.
     pub memory: Option<u64>,
 }
 
-/// A stream that ends with an error when time is up, or memory.
+/// A reader that fails when the time or memory limit is reached.
 struct Limited<'a, R> {
     input: R,
     bounds: Bounds<'a>,
-    // Bytes of the whole, if that is known, and those read.
+    // The total size, if known, and the bytes read so far.
     size: Option<u64>,
     read: u64,
     looked: u64,
     before: u64,
 }
 
-/// Memory is looked at whenever so many bytes were read.
-const LOOK: u64 = 1 << 22;
+/// The number of bytes between memory checks.
+const MEMORY_CHECK_BYTES: u64 = 1 << 22;
 
 impl<'a, R: Read> Limited<'a, R> {
     fn new(input: R, bounds: Bounds<'a>, size: Option<u64>) -> Self {
         Limited { input, bounds, size, read: 0, looked: 0, before: held_bytes() }
     }
 
-    fn look(&mut self) -> io::Result<()> {
-        let Some(limit) = self.bounds.memory.filter(|_| self.read >= self.looked + LOOK) else {
+    fn check_memory(&mut self) -> io::Result<()> {
+        let Some(limit) = self.bounds.memory.filter(|_| self.read >= self.looked + MEMORY_CHECK_BYTES) else {
             return Ok(());
         };
         self.looked = self.read;
@@ -48,7 +48,7 @@ impl<'a, R: Read> Limited<'a, R> {
         if held <= limit {
             return Ok(());
         }
-        // What the rest would take if it is like the beginning.
+        // Extrapolate the memory needed from the part read so far.
         let grown = held.saturating_sub(self.before) as f64;
         let whole = self.size.map(|size| grown * size as f64 / self.read as f64 + self.before as f64);
         let need =
@@ -63,14 +63,15 @@ impl<R: Read> Read for Limited<'_, R> {
         if self.bounds.budget.is_stopped() {
             return Err(io::ErrorKind::TimedOut.into());
         }
-        self.look()?;
+        self.check_memory()?;
         let read = self.input.read(out)?;
         self.read += read as u64;
         Ok(read)
     }
 }
 
-/// Reads a file, a folder's history, or standard input as `-`. `columns`: whether those will do.
+/// Reads a file, a folder's history, or standard input as `-`. `columns`: whether the caller accepts a columnar
+/// history.
 pub(super) fn read(
     path: &Path,
     options: &Options,
@@ -83,7 +84,7 @@ pub(super) fn read(
     let file = history_in(path);
     let size = file.metadata().ok().map(|found| found.len());
     let open = || File::open(&file).map(|input| Limited::new(input, bounds, size)).map_err(ImportError::Io);
-    // What cannot be begun again is read once.
+    // A stream that cannot be rewound is read only once.
     if columns
         && file.is_file()
         && let Some(imported) = import::read_columns(open()?, options)?
@@ -93,14 +94,14 @@ pub(super) fn read(
     import::read_held(open()?, options)
 }
 
-/// What to say of the first field that may hold what was looked for elsewhere.
+/// The error for the first unknown field that could hold data the check needs.
 pub(super) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Option<String> {
     let matters =
         |f: &&UnknownField| !ignored.contains(&f.name) && (f.matters || nearest(&f.name, FIELDS).is_some());
     let UnknownField { name, line, .. } = unknown.iter().find(matters)?;
     Some(format!(
-        "line {line}: the field `{name}` is not known, so what the history says may be misread; {}; --ignore-field \
-         {name} leaves it out",
+        "line {line}: unknown field `{name}`, so the history could be misread; {}; pass \
+         --ignore-field {name} to ignore it",
         hint(name, FIELDS)
     ))
 }
@@ -108,5 +109,5 @@ pub(super) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Op
 /// A warning about fields that were left out.
 pub(super) fn left_out(unknown: &[UnknownField]) -> Option<String> {
     let names: Vec<&str> = unknown.iter().map(|f| f.name.as_str()).collect();
-    (!names.is_empty()).then(|| format!("fields that are not known are left out: {}", names.join(", ")))
+    (!names.is_empty()).then(|| format!("ignored unknown fields: {}", names.join(", ")))
 }

@@ -6,7 +6,7 @@ use clap::Parser;
 use squall_checkers::Valid::{self, No, Yes};
 
 use super::command::by;
-use super::one::one;
+use super::file::check_file;
 use crate::args::{CheckArgs, Cli, Command};
 
 fn judged(text: &str, words: &str) -> Result<Valid, String> {
@@ -18,7 +18,7 @@ fn judged(text: &str, words: &str) -> Result<Valid, String> {
         Command::Check(args) => args,
         other => panic!("{other:?}"),
     };
-    one(&path, by(&args).unwrap().as_ref(), &args)
+    check_file(&path, by(&args).unwrap().as_ref(), &args)
         .map(|(answer, _)| answer.valid)
         .map_err(|unreadable| unreadable.error)
 }

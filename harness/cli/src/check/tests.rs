@@ -7,8 +7,8 @@ use clap::Parser;
 use squall_checkers::Valid;
 use squall_history::Value;
 
-use super::by::By;
-use super::one::one;
+use super::checker::By;
+use super::file::check_file;
 use crate::args::{CheckArgs, Cli, Command};
 
 const GOOD: &str = "{:process 0, :type :invoke, :f :write, :value 1}
@@ -31,7 +31,7 @@ fn judge(text: &str, words: &[&str]) -> Result<super::Answer, super::Unreadable>
     let args = args(&[&["x"], words].concat());
     let initial = args.initial.as_deref().map_or(Value::Nil, |t| serde_json::from_str(t).unwrap());
     let by = By::find(args.model.as_deref(), args.consistency.as_deref(), initial).unwrap();
-    one(&path, Some(&by), &args).map(|(answer, _)| answer)
+    check_file(&path, Some(&by), &args).map(|(answer, _)| answer)
 }
 
 #[test]
@@ -100,8 +100,10 @@ fn a_folder_of_a_run_stands_for_its_log() {
     fs::write(dir.path().join("history.jsonl.zst"), GOOD).unwrap();
     let args = args(&["x", "--model", "register"]);
     let by = By::find(Some("register"), None, Value::Nil).unwrap();
-    assert_eq!(one(dir.path(), Some(&by), &args).unwrap().0.operations, 2);
-    assert!(one(Path::new("/nowhere/at/all"), Some(&by), &args).unwrap_err().error.contains("cannot read"));
+    assert_eq!(check_file(dir.path(), Some(&by), &args).unwrap().0.operations, 2);
+    assert!(
+        check_file(Path::new("/nowhere/at/all"), Some(&by), &args).unwrap_err().error.contains("cannot read")
+    );
 }
 
 /// Labelled histories of other projects, where they are at hand.
@@ -121,7 +123,8 @@ fn labelled_histories_get_their_verdicts() {
         let Ok(by) = By::find(Some(model), consistency, initial) else { continue };
         // The two wide histories belong to the checkers' own tests.
         let args = args(&["x", "--model", model, "--time-limit", "20s"]);
-        let (answer, _) = one(&corpora.join(file), Some(&by), &args).unwrap_or_else(|e| panic!("{e:?}"));
+        let (answer, _) =
+            check_file(&corpora.join(file), Some(&by), &args).unwrap_or_else(|e| panic!("{e:?}"));
         let expected = if verdict == "valid" { Valid::Yes } else { Valid::No };
         assert_eq!(answer.valid, expected, "{file}: {:?}", answer.reason);
         judged += 1;
@@ -143,7 +146,8 @@ fn labelled_transactions_get_their_strongest_level() {
         for level in levels {
             let by = By::find(Some("rw-register"), Some(level), Value::Nil).unwrap();
             let (answer, _) =
-                one(&corpora.join(columns[0]), Some(&by), &args(&["x", "--model", "rw-register"])).unwrap();
+                check_file(&corpora.join(columns[0]), Some(&by), &args(&["x", "--model", "rw-register"]))
+                    .unwrap();
             if answer.valid == Valid::Yes {
                 strongest = level.trim_start_matches("strong-session-");
             }
@@ -165,7 +169,8 @@ fn labelled_transactions_stand_where_they_belong_on_the_map() {
         let columns: Vec<&str> = row.split('\t').collect();
         let (file, model) = (columns[0], columns[2]);
         let words = args(&["x", "--consistency", "strongest", "--time-limit", "60s"]);
-        let (answer, _) = one(&corpora.join(file), Some(&by), &words).unwrap_or_else(|e| panic!("{e:?}"));
+        let (answer, _) =
+            check_file(&corpora.join(file), Some(&by), &words).unwrap_or_else(|e| panic!("{e:?}"));
         let stands = |name: &str| answer.details["models"][name].as_str().unwrap().to_owned();
         if let Some(strongest) = model.strip_prefix("strongest of ") {
             let expected = strongest.rsplit(' ').next().unwrap();
@@ -192,7 +197,7 @@ fn labelled_transactions_stand_where_they_belong_on_the_map() {
             }
         }
         let text = answer.text();
-        assert!(text.contains("VIOLATED, the weakest"), "{text}");
+        assert!(text.contains("weakest VIOLATED"), "{text}");
         judged += 1;
     }
     assert!(judged >= 11, "only {judged}");

@@ -1,4 +1,4 @@
-//! From the command line to an exit code.
+//! The `check-client` command.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -41,10 +41,10 @@ pub fn check_client_for(registry: &Registry, args: &CheckClientArgs) -> anyhow::
     let known = operations(registry);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let examined = runtime.context("the runtime cannot be started")?.block_on(async {
-        let mut endings = Endings::watch().context("signals cannot be watched")?;
+        let mut endings = Endings::watch().context("cannot install signal handlers")?;
         tokio::select! {
             document = examine(args, &known) => document.map(Some),
-            // What was made goes with its owner.
+            // Dropping the check cleans up what it created.
             () = endings.next() => Ok(None),
         }
     })?;
@@ -60,13 +60,13 @@ async fn examine(args: &CheckClientArgs, known: &BTreeSet<String>) -> anyhow::Re
     if let Some(server) = args.server
         && let Err(e) = TcpStream::connect(server).await
     {
-        return Err(Refused(format!("no server answers at {server}, which --server names: {e}")).into());
+        return Err(Refused(format!("cannot connect to --server {server}: {e}")).into());
     }
     let spec = Spec {
         name: "client".into(),
         argv: args.command.clone(),
         env: BTreeMap::new(),
-        cwd: std::env::current_dir().context("the current folder cannot be told")?,
+        cwd: std::env::current_dir().context("cannot determine the current directory")?,
     };
     let (place, listener) = Place::make(&spec).await?;
     let tried = try_out(args, known, &spec, &place, listener).await;
@@ -96,7 +96,8 @@ async fn try_out(
     let finding = |name, result, text: String| Finding { name, result, text };
     let outside = place.outside.iter().map(|why| {
         let text = format!(
-            "this machine can make no nodes, so the client ran beside them, with all files and variables of yours: {why}"
+            "this machine cannot create nodes, so the client ran without isolation, with access to \
+             your files and environment: {why}"
         );
         finding("place", Mark::Skipped, text)
     });
@@ -117,7 +118,7 @@ async fn try_out(
     findings.push(match program.supports.iter().find(|name| !known.contains(*name)) {
         Some(name) => finding("hello", Mark::Fail, unknown(name, known)),
         None => {
-            let said = format!("it says hello and supports: {}", program.supports.join(", "));
+            let said = format!("the client sent its hello and supports: {}", program.supports.join(", "));
             finding("hello", Mark::Pass, said)
         }
     });
@@ -141,11 +142,11 @@ async fn try_out(
     })
 }
 
-/// What is said of an operation that no workload asks for.
+/// The message for an operation that no workload uses.
 fn unknown(name: &str, known: &BTreeSet<String>) -> String {
     let meant = nearest(name, known.iter().map(String::as_str));
     let meant = meant.map_or_else(String::new, |meant| format!("; did you mean `{meant}`?"));
-    format!("its `supports` has `{name}`, and no workload has such an operation{meant}")
+    format!("`supports` lists `{name}`, but no workload has such an operation{meant}")
 }
 
 fn text(document: &Document) -> String {
@@ -159,10 +160,10 @@ fn text(document: &Document) -> String {
         let _ = writeln!(out, "{mark}  {:9} {}", finding.name, finding.text);
     }
     out.push_str(if document.valid {
-        "No mistake was found."
+        "No problems found."
     } else {
-        "The client makes mistakes: see above."
+        "The client failed some checks: see above."
     });
-    // Much of this was said by a program that we did not write.
+    // Much of this text comes from the client program and is untrusted.
     inert_lines(&out) + "\n"
 }

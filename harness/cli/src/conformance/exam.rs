@@ -1,4 +1,4 @@
-//! The exam: each question to the client, and what its answer means.
+//! The checks that `check-client` runs against a client program.
 
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,14 +12,14 @@ use squall_targets::external::{ExternalClient, Hello, Host, Open, Program, Spec,
 
 use super::server::{Mode, Server};
 
-/// How long a client is given for what needs no answer from anybody else.
-const SOON: Duration = Duration::from_secs(3);
-/// How long it is watched where the server keeps silent.
+/// The timeout for replies that do not depend on a server.
+const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long to watch the client while the server does not reply.
 const SILENCE: Duration = Duration::from_secs(6);
 /// Operations in a row.
 const MANY: usize = 200;
 
-/// What came of one question.
+/// The result of one check.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Finding {
     pub name: &'static str,
@@ -51,7 +51,7 @@ pub(super) struct Exam<'a> {
     pub bind: IpAddr,
     /// Whether a real system stands behind the server.
     pub real: bool,
-    /// How many requests a change takes; the last one makes it.
+    /// How many requests a write needs. The last one makes it take effect.
     pub requests: usize,
     pub findings: Vec<Finding>,
 }
@@ -71,7 +71,7 @@ impl Exam<'_> {
     /// The program that serves a new process.
     async fn next_program(&self) -> Result<Arc<Program>, String> {
         let Some(own) = &self.per_process else { return Ok(self.program.clone()) };
-        // A host runs one program of a name.
+        // Program names must be unique per host.
         let spec = Spec { name: format!("{}-{}", own.spec.name, self.programs().len()), ..own.spec.clone() };
         let program = Program::start(own.host, &spec, "the client", own.hello).await;
         let program = Arc::new(program.map_err(|e| e.to_string())?);
@@ -90,14 +90,14 @@ impl Exam<'_> {
 
     async fn open(&self) -> Result<ExternalClient, String> {
         let (place, program) = (self.place(false), self.next_program().await?);
-        match tokio::time::timeout(SOON, ExternalClient::open(program, &place, false)).await {
+        match tokio::time::timeout(REPLY_TIMEOUT, ExternalClient::open(program, &place, false)).await {
             Ok(Ok(client)) => Ok(client),
             Ok(Err(e)) => Err(e.to_string()),
-            Err(_) => Err(format!("no answer to `open` within {} s", SOON.as_secs())),
+            Err(_) => Err(format!("no answer to `open` within {} s", REPLY_TIMEOUT.as_secs())),
         }
     }
 
-    /// Everything, in order. A client that broke the protocol is asked no more.
+    /// Runs all checks in order. Stops once the client violates the protocol.
     pub async fn sit(&mut self) {
         match self.open().await {
             Ok(client) => {
@@ -108,14 +108,15 @@ impl Exam<'_> {
             }
             Err(why) if self.real => self.found("open", Mark::Fail, why),
             Err(why) => {
-                let text = format!("{why}; if opening needs an answer, name a running server with --server");
+                let text =
+                    format!("{why}; if `open` needs a reply from a server, pass a running one with --server");
                 self.found("open", Mark::Skipped, text);
                 self.apart().await;
             }
         }
         match self.programs().iter().find_map(|program| program.trouble()) {
             Some(Trouble::Broke(text) | Trouble::Died(text)) => self.found("protocol", Mark::Fail, text),
-            None => self.found("protocol", Mark::Pass, "every answer had its question"),
+            None => self.found("protocol", Mark::Pass, "every reply matched a request"),
         }
     }
 
@@ -136,7 +137,7 @@ impl Exam<'_> {
     /// Many operations of several processes at once: every one must be answered, under its own number.
     async fn many(&mut self) {
         let Some(op) = self.change().filter(|_| self.real) else {
-            let text = "needs a running server (--server) and a client that says what it supports";
+            let text = "needs a running server (--server) and `supports` in the client's hello";
             return self.found("numbers", Mark::Skipped, text);
         };
         let mut tasks = tokio::task::JoinSet::new();
@@ -145,14 +146,15 @@ impl Exam<'_> {
                 return self.found(
                     "numbers",
                     Mark::Fail,
-                    "a second process could not be opened beside the first",
+                    "a second process could not be opened while the first was open",
                 );
             };
             let op = op.clone();
             tasks.spawn(async move {
                 let mut answered = 0;
                 for _ in 0..MANY / 4 {
-                    answered += usize::from(tokio::time::timeout(SOON, client.invoke(&op)).await.is_ok());
+                    answered +=
+                        usize::from(tokio::time::timeout(REPLY_TIMEOUT, client.invoke(&op)).await.is_ok());
                 }
                 answered
             });
@@ -168,7 +170,7 @@ impl Exam<'_> {
         if self.real {
             for _ in 0..2 {
                 self.server.behave(Mode::Pass, 0);
-                let _ = tokio::time::timeout(SOON, client.invoke(op)).await;
+                let _ = tokio::time::timeout(REPLY_TIMEOUT, client.invoke(op)).await;
             }
             self.requests = self.server.seen().max(1);
         }
@@ -177,7 +179,8 @@ impl Exam<'_> {
     /// The server takes a request and keeps silent. Others must not have to wait for it.
     async fn silence(&mut self, mut client: ExternalClient) {
         let Some(op) = self.change() else {
-            let text = "the client's hello names nothing known to ask in `supports`: write, set.add, …";
+            let text = "`supports` in the client's hello lists no operation that this check can use: write, \
+             set.add, …";
             return self.found("silence", Mark::Skipped, text);
         };
         self.count(&mut client, &op).await;
@@ -185,7 +188,7 @@ impl Exam<'_> {
         let asked = tokio::spawn(async move { tokio::time::timeout(SILENCE, client.invoke(&op)).await });
         // The others are asked only once this one waits.
         let begun = tokio::time::Instant::now();
-        while !self.server.has_held() && !asked.is_finished() && begun.elapsed() < SOON {
+        while !self.server.has_held() && !asked.is_finished() && begun.elapsed() < REPLY_TIMEOUT {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
         self.apart().await;
@@ -193,16 +196,18 @@ impl Exam<'_> {
         let arrived = self.server.has_held();
         let (mark, text) = match answer.map(|a| a.outcome) {
             _ if !arrived => (Mark::Skipped, "the request did not arrive".to_owned()),
-            None => (Mark::Pass, "a request without an answer stays unanswered".to_owned()),
-            Some(Outcome::Info) => (Mark::Pass, "a request without an answer is `info`".to_owned()),
+            None => (Mark::Pass, "the client keeps waiting when the server does not reply".to_owned()),
+            Some(Outcome::Info) => {
+                (Mark::Pass, "the client returns `info` when the server does not reply".to_owned())
+            }
             Some(Outcome::Fail) => (
                 Mark::Fail,
-                "the server took a request and never answered, and the client said `fail`; it may have \
-                 happened: say `info`"
+                "the server received a request and never replied, but the client returned `fail`; the \
+                 operation may have taken effect, so return `info`"
                     .to_owned(),
             ),
             Some(Outcome::Ok(value)) => {
-                (Mark::Fail, format!("the server never answered, and the client said `ok` with {value}"))
+                (Mark::Fail, format!("the server never replied, but the client returned `ok` with {value}"))
             }
         };
         self.found("silence", mark, text);
@@ -211,21 +216,23 @@ impl Exam<'_> {
     /// One process waits; another, whose node refuses connections, must be answered all the same.
     async fn apart(&mut self) {
         if self.per_process.is_some() {
-            return self.found("apart", Mark::Skipped, "target.yaml gives each process a program of its own");
+            return self.found("apart", Mark::Skipped, "target.yaml starts one client program per process");
         }
         let place = self.place(true);
-        let refused = tokio::time::timeout(SOON, ExternalClient::open(self.program.clone(), &place, false));
+        let refused =
+            tokio::time::timeout(REPLY_TIMEOUT, ExternalClient::open(self.program.clone(), &place, false));
         let answered = match self.real {
             true => refused.await.is_ok(),
             false => tokio::join!(self.open(), refused).1.is_ok(),
         };
-        let seconds = SOON.as_secs();
+        let seconds = REPLY_TIMEOUT.as_secs();
         match answered {
-            true => self.found("apart", Mark::Pass, "a process that waits does not hold up another"),
+            true => self.found("apart", Mark::Pass, "a waiting process does not block another"),
             false => {
                 let text = format!(
-                    "while one process waited for its server, another was not answered within {seconds} s: \
-                     each process must go on by itself, unless the target.yaml of this folder says `per_process`"
+                    "while one process waited for its server, another got no reply within {seconds} \
+                     s: processes must not block each other, unless target.yaml in this folder sets \
+                     `per_process`"
                 );
                 self.found("apart", Mark::Fail, text);
             }
@@ -237,7 +244,7 @@ impl Exam<'_> {
         self.server.behave(Mode::Pass, 0);
         let opened = self.open().await;
         let (Some(op), Ok(mut client)) = (self.change(), opened) else {
-            return self.found("hang-up", Mark::Skipped, "no process could be opened for it");
+            return self.found("hang-up", Mark::Skipped, "no process could be opened for this check");
         };
         self.count(&mut client, &op).await;
         self.server.behave(Mode::HangUp, self.requests - 1);
@@ -249,22 +256,30 @@ impl Exam<'_> {
             _ if !self.server.has_held() => (Mark::Skipped, "the request did not arrive".to_owned()),
             _ if again => (
                 Mark::Fail,
-                "the server hung up after a request, and the same request came again: a client never retries"
+                "the server closed the connection after a request, and the client sent it again: a \
+                 client must never retry"
                     .to_owned(),
             ),
             Ok(Outcome::Fail) => (
                 Mark::Fail,
-                "the server hung up after a request, and the client said `fail`; it may have happened: say `info`"
+                "the server closed the connection after a request, but the client returned `fail`; \
+                 the operation may have taken effect, so return `info`"
                     .to_owned(),
             ),
-            Ok(Outcome::Ok(value)) => {
-                (Mark::Fail, format!("the server hung up, and the client said `ok` with {value}"))
-            }
+            Ok(Outcome::Ok(value)) => (
+                Mark::Fail,
+                format!("the server closed the connection, but the client returned `ok` with {value}"),
+            ),
             Err(_) => (
                 Mark::Fail,
-                format!("the server hung up, and the client did not notice within {} s", SILENCE.as_secs()),
+                format!(
+                    "the server closed the connection, and the client did not notice within {} s",
+                    SILENCE.as_secs()
+                ),
             ),
-            Ok(Outcome::Info) => (Mark::Pass, "a broken connection is `info`, and nothing is sent again".to_owned()),
+            Ok(Outcome::Info) => {
+                (Mark::Pass, "the client returns `info` on a broken connection and does not retry".to_owned())
+            }
         };
         self.found("hang-up", mark, text);
     }

@@ -11,13 +11,13 @@ use squall_targets::external::{Host, Spec};
 use tempfile::TempDir;
 use tokio::net::TcpListener;
 
-/// See the module.
+/// The environment in which the client runs.
 #[derive(Debug)]
 pub(super) struct Place {
     pub host: Host,
     /// The address that processes bind.
     pub bind: IpAddr,
-    /// Why it is this machine itself, if it is.
+    /// Why the client runs without isolation, if it does.
     pub outside: Option<String>,
     cluster: Option<Cluster>,
     /// Has the client's log.
@@ -27,7 +27,7 @@ pub(super) struct Place {
 impl Place {
     /// Makes the place, and a listener that the client can connect to.
     pub async fn make(spec: &Spec) -> anyhow::Result<(Place, TcpListener)> {
-        let dir = tempfile::tempdir().context("no temporary folder can be made")?;
+        let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
         match inside(dir.path().join("run"), spec).await {
             Ok((cluster, host, bind, listener)) => {
                 let place = Place { host, bind, outside: None, cluster: Some(cluster), _dir: dir };
@@ -35,8 +35,9 @@ impl Place {
             }
             Err(why) => {
                 let bind = Ipv4Addr::LOCALHOST;
-                let listener =
-                    TcpListener::bind((bind, 0)).await.context("no server can be started on the loopback")?;
+                let listener = TcpListener::bind((bind, 0))
+                    .await
+                    .context("cannot start a server on the loopback interface")?;
                 let host = Host::Machine(dir.path().to_owned());
                 let place = Place {
                     host,
@@ -53,7 +54,7 @@ impl Place {
     /// Takes the cluster down.
     pub async fn leave(self) -> anyhow::Result<()> {
         match self.cluster {
-            Some(cluster) => cluster.shut_down().await.context("the client's host cannot be taken down"),
+            Some(cluster) => cluster.shut_down().await.context("cannot shut down the client host"),
             None => Ok(()),
         }
     }

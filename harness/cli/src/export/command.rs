@@ -16,18 +16,18 @@ use crate::output::{quietly, say};
 use crate::store::find_run;
 use crate::{Exit, Refused, store};
 
-/// The forms.
+/// The output formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum To {
-    /// JSON lines, one event a line: what `check` reads
+    /// JSON lines, one event per line, as read by `check`
     Jsonl,
-    /// Jepsen's EDN, one event a line
+    /// Jepsen's EDN, one event per line
     Edn,
-    /// One row an operation, for spreadsheets and data frames
+    /// One row per operation, for spreadsheets and data frames
     Csv,
     /// Spans of operations and faults for ui.perfetto.dev
     Perfetto,
-    /// JUnit XML of stored verdicts: a suite a run, a case a check; of a run or of a whole campaign
+    /// JUnit XML of the stored verdicts of a run or campaign: one suite per run, one case per check
     Junit,
 }
 
@@ -59,27 +59,29 @@ pub fn export(args: &ExportArgs) -> anyhow::Result<Exit> {
     Ok(Exit::Valid)
 }
 
-/// What was judged in a run's folder, or in those of a whole campaign.
+/// Loads the results of a run, or of all runs of a campaign.
 fn judged(path: &Path) -> anyhow::Result<Document> {
     let results = match store::results(path).filter(|_| path.is_dir()) {
         Some(one) => vec![one],
         None => store::stored_campaign(path)?.results(),
     };
     if results.is_empty() {
-        return Err(
-            Refused(format!("{} holds no results; `squall analyze` makes them", path.display())).into()
-        );
+        return Err(Refused(format!(
+            "{} has no results; run `squall analyze` to create them",
+            path.display()
+        ))
+        .into());
     }
     let store = Some(path.to_string_lossy().into_owned());
     Ok(squall_reports::document(store, results.into_iter().map(|r| r.run).collect()))
 }
 
-/// Writes the whole file or none: nobody's file is overwritten, and no half of one is left.
+/// Writes a new file. Never overwrites an existing one, and leaves no partial file.
 fn to_file(write: impl Fn(&mut dyn Write) -> io::Result<()>, path: &Path) -> anyhow::Result<()> {
     let failed = |e: io::Error| Refused(format!("cannot write {}: {e}", path.display()));
     let mut file = File::create_new(path).map_err(failed)?;
     if let Err(e) = write(&mut file).and_then(|()| file.sync_all()) {
-        // It is ours, and not whole.
+        // Remove the partial file, which this call created.
         let _ = fs::remove_file(path);
         return Err(anyhow::Error::new(e).context(format!("cannot write {}", path.display())));
     }
@@ -93,7 +95,7 @@ fn write(history: &History, to: To, out: &mut dyn Write) -> io::Result<()> {
         To::Edn => forms::edn(history, &mut out)?,
         To::Csv => forms::csv(history, &mut out)?,
         To::Perfetto => forms::perfetto(history, &mut out)?,
-        // Of verdicts, which a history alone has not.
+        // JUnit needs verdicts, which a history does not contain.
         To::Junit => return Err(io::Error::other("JUnit is made from results")),
     }
     out.flush()

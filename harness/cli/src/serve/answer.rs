@@ -1,4 +1,4 @@
-//! Answers and their headers.
+//! HTTP responses and their headers.
 
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use super::body::FileBody;
 
 pub(super) type Answer = Response<Either<Full<Bytes>, FileBody>>;
 
-/// Pages ask for nothing but themselves.
+/// The Content-Security-Policy: pages load nothing from other origins.
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:; \
     connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
@@ -38,17 +38,17 @@ pub(super) fn page(text: String) -> Answer {
     with(StatusCode::OK, "text/html; charset=utf-8", Either::Left(Full::new(text.into())))
 }
 
-/// A sentence.
+/// A plain-text response.
 pub(super) fn plain(status: StatusCode, text: &'static str) -> Answer {
     with(status, "text/plain; charset=utf-8", Either::Left(Full::new(Bytes::from_static(text.as_bytes()))))
 }
 
 pub(super) fn not_found() -> Answer {
-    plain(StatusCode::NOT_FOUND, "there is no such thing in the store\n")
+    plain(StatusCode::NOT_FOUND, "not found in the store\n")
 }
 
-/// How a file of the store is served, by its path there. Only what squall writes itself is a page; anything else that
-/// could be one is shown as text, and what nobody reads as it is becomes a download.
+/// Chooses how to serve a file by its path in the store. Only squall's own pages are served as HTML. Other markup
+/// is served as text, and binary files as downloads.
 pub(super) fn kind_of(path: &Path) -> (&'static str, bool) {
     let parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
     let name = parts.last().map_or("", |name| name);

@@ -14,20 +14,23 @@ use crate::output::{print, say};
 use crate::run::Endings;
 use crate::{Exit, Refused};
 
-/// How long a browser may take to say what it wants.
+/// The timeout for reading request headers.
 const HEADER_LIMIT: std::time::Duration = std::time::Duration::from_secs(30);
 
 /// Serves the store until it is interrupted.
 pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
     let address = args.listen;
     if !address.ip().is_loopback() {
-        let text = format!("{address} is no loopback address: the store is shown on this machine only");
+        let text =
+            format!("{address} is not a loopback address: the store can only be served to this machine");
         return Err(Refused(text).into());
     }
     let root = std::fs::canonicalize(&args.store)
-        .map_err(|e| Refused(format!("{} is no store: {e}", args.store.display())))?;
+        .map_err(|e| Refused(format!("cannot open the store {}: {e}", args.store.display())))?;
     if !root.is_dir() {
-        return Err(Refused(format!("{} is no store: it is no folder", args.store.display())).into());
+        return Err(
+            Refused(format!("cannot open the store {}: not a directory", args.store.display())).into()
+        );
     }
     let site = Arc::new(Site::new(root));
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
@@ -35,9 +38,9 @@ pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
         let listener = TcpListener::bind(address)
             .await
             .map_err(|e| Refused(format!("cannot listen on {address}: {e}")))?;
-        let bound = listener.local_addr().context("the address that was bound")?;
+        let bound = listener.local_addr().context("cannot read the listening address")?;
         print(&format!("http://{bound}/\n"))?;
-        say("showing the store; Ctrl-C ends it");
+        say("serving the store; press Ctrl-C to stop");
         let mut endings = Endings::watch()?;
         tokio::select! {
             () = accept(listener, site) => {}
@@ -45,7 +48,7 @@ pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
         }
         Ok(Exit::Valid)
     });
-    // A file that is slow to read holds nobody up.
+    // A slow file must not block other requests.
     runtime.shutdown_background();
     served
 }
@@ -66,7 +69,7 @@ async fn accept(listener: TcpListener, site: Arc<Site>) {
             let service = service_fn(move |request| answer(site.clone(), request));
             let mut http = http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(HEADER_LIMIT);
-            // A browser that goes away is no news.
+            // Browsers often disconnect early; that is not worth reporting.
             let _ = http.serve_connection(TokioIo::new(stream), service).await;
         });
     }

@@ -1,4 +1,4 @@
-//! Which answer a request gets.
+//! Routes HTTP requests.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use super::body::FileBody;
 use super::brief::Briefs;
 use super::{pages, paths};
 
-/// What every answer is made from.
+/// State shared by all requests.
 pub(super) struct Site {
     /// The store, canonical.
     pub root: PathBuf,
@@ -27,35 +27,35 @@ impl Site {
     }
 }
 
-/// Answers a request. Hyper leaves out the body where it was only asked for the head.
+/// Handles a request. Hyper omits the body for HEAD.
 pub(super) async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Result<Answer, Infallible> {
     if !matches!(*request.method(), Method::GET | Method::HEAD) {
-        return Ok(plain(StatusCode::METHOD_NOT_ALLOWED, "the store is only shown here\n"));
+        return Ok(plain(StatusCode::METHOD_NOT_ALLOWED, "method not allowed: the store is read-only\n"));
     }
     let host = request.headers().get(header::HOST).and_then(|h| h.to_str().ok()).unwrap_or_default();
     if !paths::is_loopback(host) {
-        return Ok(plain(StatusCode::FORBIDDEN, "this store is shown on its own machine only\n"));
+        return Ok(plain(StatusCode::FORBIDDEN, "this store is only served to localhost\n"));
     }
     let Some(path) = paths::decode(request.uri().path()) else {
-        return Ok(plain(StatusCode::BAD_REQUEST, "this path makes no sense\n"));
+        return Ok(plain(StatusCode::BAD_REQUEST, "invalid path\n"));
     };
     let path = path.trim_start_matches('/').to_owned();
     if let Some(file) = path.strip_prefix("files/") {
         return Ok(send(&site, file).await);
     }
     let query = request.uri().query().unwrap_or_default().to_owned();
-    let made = tokio::task::spawn_blocking(move || made(&site, &path, &query)).await;
-    Ok(match made {
+    let render = tokio::task::spawn_blocking(move || render(&site, &path, &query)).await;
+    Ok(match render {
         Ok(Some(text)) => page(text),
         Ok(None) => not_found(),
         Err(_) => {
-            plain(StatusCode::INTERNAL_SERVER_ERROR, "this page could not be made: a defect of squall\n")
+            plain(StatusCode::INTERNAL_SERVER_ERROR, "cannot render this page: this is a bug in squall\n")
         }
     })
 }
 
 /// A page by its path.
-fn made(site: &Site, path: &str, query: &str) -> Option<String> {
+fn render(site: &Site, path: &str, query: &str) -> Option<String> {
     let value = |name| paths::value(query, name);
     let (head, rest) = path.split_once('/').unwrap_or((path, ""));
     match (head, rest.trim_end_matches('/')) {

@@ -19,11 +19,13 @@ pub fn new_target(args: &NewTargetArgs) -> anyhow::Result<Exit> {
     let name = &args.name;
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(fits) || name.len() > 60 {
-        let text = format!("`{name}` is no name for a target: letters, digits, `-` and `_`, a letter first");
+        let text = format!(
+            "invalid target name `{name}`: use letters, digits, `-` and `_`, and start with a letter"
+        );
         return Err(Refused::new(text).into());
     }
     if let Err(e) = std::fs::create_dir(name) {
-        return Err(Refused::new(format!("the folder {name} cannot be made: {e}")).into());
+        return Err(Refused::new(format!("cannot create the folder {name}: {e}")).into());
     }
     if args.maelstrom {
         return new_node(name, args.language);
@@ -34,13 +36,13 @@ pub fn new_target(args: &NewTargetArgs) -> anyhow::Result<Exit> {
             .with_context(|| format!("writing {}", path.display()))?;
     }
     say(&format!(
-        "{name}/ has a target, a client and a campaign; a stand-in serves until yours does. Next:\n  \
-         squall doctor {name}/target.yaml\n  squall run {name}/campaign.yaml"
+        "{name}/ has a target, a client and a campaign, with an example server to replace with yours. \
+         Next:\n  squall doctor {name}/target.yaml\n  squall run {name}/campaign.yaml"
     ));
     Ok(Exit::Valid)
 }
 
-/// A broadcast node and a campaign that harms it.
+/// A broadcast node and a campaign with network faults.
 fn new_node(name: &str, language: Language) -> anyhow::Result<Exit> {
     let folder = std::path::Path::new(name);
     let node = beginning(language);

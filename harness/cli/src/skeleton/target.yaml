@@ -1,13 +1,13 @@
-# How to start NAME, whether it serves, and which program speaks to it. Try it: squall doctor NAME/target.yaml
+# How to start NAME, how to check that it is ready, and its client. Try it: squall doctor NAME/target.yaml
 # Placeholders in braces: {name} {id} {index} {address} {data} {run} {count} {first.name} {first.address} {dir}, and
-# {port.X} {option.X} and each list by its name. A word in double braces stands for itself.
+# {port.X} {option.X} and each list by its name. Double the braces to write them literally.
 name: NAME
 # package: NAME-server                   # the Debian package to name when something is missing
-# requires: [NAME, NAMEctl]              # programs that are looked for before anything starts
+# requires: [NAME, NAMEctl]              # programs that must be installed
 # root: ./NAME-1.0                       # an unpacked root directory, {root}
-# version: [NAME, --version]             # the first line of what it says
+# version: [NAME, --version]             # the first line of its output is the version
 # options: {sync: "yes"}                 # {option.sync}; a campaign changes it: targets: [{./target.yaml: {sync: "no"}}]
-ports: {client: 7777}                    # clients are told the one called `client`
+ports: {client: 7777}                    # clients connect to the port named `client`
 lists:
   peers: {each: "{name}={address}:{port.client}", join: ",", of: others}     # of: all | others
 
@@ -17,12 +17,12 @@ promises: linearizable
 # Without `cas`, use the workload {register: {cas: 0}}.
 supports: [read, write, cas]
 
-# unprivileged: true                     # for programs that refuse to run as root, or give it up
-# shared: {token: {command: [NAMEctl, keygen]}}      # made on the first node: {shared.token}
+# unprivileged: true                     # for programs that refuse to run as root, or drop privileges
+# shared: {token: {command: [NAMEctl, keygen]}}      # generated on the first node: {shared.token}
 # setup:                                 # done once on each node, before the first start
 #   - {on: first, command: "mkdir -p db"}            # on: all | first | rest | [n1, n3]
-# start: one-by-one                      # each once the one before it serves; or together
-programs:                                # a list is a command with its arguments, a text is a line for the shell
+# start: one-by-one                      # wait for each node to be ready; or together
+programs:                                # a list is a command with its arguments, a string is run by the shell
   - name: NAME
     command: [python3, "{dir}/server.py", "{address}", "{port.client}"]
     # env: {LEVEL: info}
@@ -30,9 +30,9 @@ programs:                                # a list is a command with its argument
 # bootstrap: {on: first, after: {port: client}, command: [NAMEctl, init]}    # done once, when all were started
 
 ready: {port: client}                    # or {http: /health, port: client, contains: ok}, or {command: […]}
-# healed: {command: [NAMEctl, status], contains: in sync}      # asked beside `ready` after the faults
+# healed: {command: [NAMEctl, status], contains: in sync}      # checked in addition to `ready` after the faults
 # leader: {command: "NAMEctl -h {address} role", contains: leader}
-# logs: [db/NAME.log]                    # files that it writes itself; what it prints is kept anyway
-trouble: ["panic: ", "Traceback"]        # texts in logs that mean trouble
+# logs: [db/NAME.log]                    # its own log files; stdout and stderr are always kept
+trouble: ["panic: ", "Traceback"]        # log messages that indicate a failure
 
 client: {command: [python3, client.py]}  # runs in this folder, in the cluster's network

@@ -1,14 +1,15 @@
-//! The map of consistency models for people: the strongest that hold, the weakest that do not, and what follows.
+//! Renders `--consistency strongest`: the strongest models that hold, the weakest that are violated, and those
+//! implied.
 
 use std::fmt::Write;
 
 use serde_json::{Map, Value as Json};
 
-/// Columns of a line of names.
-const WIDE: usize = 110;
+/// The line width for lists of names.
+const LINE_WIDTH: usize = 110;
 
 /// The map as lines, each with a line feed before it; nothing where a verdict has no map.
-pub(super) fn told(details: &Map<String, Json>) -> String {
+pub(super) fn render(details: &Map<String, Json>) -> String {
     let Some(models) = details.get("models").and_then(Json::as_object) else { return String::new() };
     let names = |key: &str| -> Vec<&str> {
         details.get(key).and_then(Json::as_array).into_iter().flatten().filter_map(Json::as_str).collect()
@@ -19,9 +20,9 @@ pub(super) fn told(details: &Map<String, Json>) -> String {
         of.filter(|name| !shown.contains(name)).collect()
     };
     let mut out = String::new();
-    group("not violated, the strongest", &strongest, &mut out);
-    group("and so neither", &others("holds", &strongest), &mut out);
-    group("VIOLATED, the weakest", &weakest, &mut out);
+    group("strongest not violated", &strongest, &mut out);
+    group("also not violated", &others("holds", &strongest), &mut out);
+    group("weakest VIOLATED", &weakest, &mut out);
     for name in &weakest {
         let Some(found) = details.get("violations").and_then(|v| v.get(name)) else { continue };
         let text = |key: &str| found[key].as_str().unwrap_or_default();
@@ -30,7 +31,7 @@ pub(super) fn told(details: &Map<String, Json>) -> String {
             let _ = write!(out, "\n      {line}");
         });
     }
-    group("and so", &others("violated", &weakest), &mut out);
+    group("also violated", &others("violated", &weakest), &mut out);
     let mut reasons: Vec<(&str, Vec<&str>)> = Vec::new();
     for name in others("undecided", &[]) {
         let why = details.get("undecided").and_then(|u| u[name].as_str()).unwrap_or("no reason is known");
@@ -54,7 +55,7 @@ fn group(heading: &str, names: &[&str], out: &mut String) {
     let mut line = format!("\n  {heading}: ");
     for (i, name) in names.iter().enumerate() {
         let end = if i + 1 < names.len() { ", " } else { "" };
-        if line.len() + name.len() > WIDE {
+        if line.len() + name.len() > LINE_WIDTH {
             out.push_str(line.trim_end());
             line = "\n    ".to_owned();
         }

@@ -1,4 +1,4 @@
-//! Flags of the commands that judge nothing.
+//! Flags of the utility commands, such as `list`, `doctor` and `export`.
 
 use std::ffi::OsString;
 use std::net::SocketAddr;
@@ -17,7 +17,7 @@ pub struct ListArgs {
     /// What to list
     #[arg(value_enum)]
     pub what: Listed,
-    /// Only this one, with its options, their defaults and an example
+    /// Show only this entry, with its options, their defaults and an example
     #[arg(value_name = "NAME")]
     pub name: Option<String>,
     /// Output format, on standard output
@@ -30,7 +30,7 @@ pub struct ListArgs {
 pub enum Listed {
     /// Systems under test
     Targets,
-    /// What clients do
+    /// Operations that clients perform
     Workloads,
     /// Faults to inject
     Faults,
@@ -66,7 +66,7 @@ pub struct NewTargetArgs {
     pub language: Language,
 }
 
-/// Languages that a node can begin in.
+/// Languages of the node templates.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 #[allow(missing_docs, reason = "named as they are")]
 pub enum Language {
@@ -82,7 +82,7 @@ pub struct CheckClientArgs {
     /// The client and its arguments
     #[arg(value_name = "COMMAND", required = true, trailing_var_arg = true, allow_hyphen_values = true)]
     pub command: Vec<OsString>,
-    /// A running server, for clients that need an answer to connect
+    /// A running server, for clients that cannot connect without a reply from it
     #[arg(long, value_name = "ADDRESS:PORT")]
     pub server: Option<SocketAddr>,
     /// Output format, on standard output
@@ -130,7 +130,7 @@ pub struct ExportArgs {
     #[arg(value_name = "RUN")]
     pub run: PathBuf,
     /// The output format
-    #[arg(long, value_enum, value_name = "FORM")]
+    #[arg(long, value_enum, value_name = "FORMAT")]
     pub to: To,
     /// Output file, which must not exist yet [default: standard output]
     #[arg(short, long, value_name = "FILE")]

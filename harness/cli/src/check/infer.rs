@@ -1,17 +1,17 @@
-//! What a history is a history of, told by its operations: for Jepsen's stores, and for hints.
+//! Infers the model of a history from its operations.
 
 use squall_history::{History, Outcome, Value};
 
-/// The models and checks that such operations belong to, the likeliest first. `hint` is what somebody called the
-/// workload; it chooses among them.
+/// The most likely model or check for these operations. `hint`, the recorded workload name, chooses among the
+/// candidates.
 pub(super) fn model(history: &History, hint: Option<&str>) -> Option<&'static str> {
     let candidates = candidates(history);
-    let meant = hint.and_then(|hint| candidates.iter().find(|name| **name == usual(hint)));
+    let meant = hint.and_then(|hint| candidates.iter().find(|name| **name == canonical_name(hint)));
     meant.or(candidates.first()).copied()
 }
 
-/// The name here of what Jepsen's tests call a workload.
-fn usual(name: &str) -> &str {
+/// Translates a Jepsen workload name to squall's.
+fn canonical_name(name: &str) -> &str {
     match name {
         "append" | "txn-append" | "txn-list-append" => "list-append",
         "wr" | "txn-wr" | "txn-rw-register" => "rw-register",
@@ -25,7 +25,7 @@ fn candidates(history: &History) -> &'static [&'static str] {
     let functions: Vec<&str> = history.functions().iter().map(|f| &**f).collect();
     let only = |names: &[&str]| functions.iter().all(|f| names.contains(f));
     let has = |name: &str| functions.contains(&name);
-    // What micro-operations are called, of a few operations.
+    // The names of the micro-operations in a sample of the history.
     let micros: Vec<&str> = history
         .ops()
         .take(1000)

@@ -1,4 +1,4 @@
-//! Flags of the commands that do a stored run again.
+//! Flags of the commands that repeat a stored run.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -35,7 +35,7 @@ pub struct ShrinkArgs {
     /// The folder of a run that found an anomaly
     #[arg(value_name = "RUN", default_value = "store/latest")]
     pub run: PathBuf,
-    /// Runs of each candidate
+    /// Number of runs per candidate campaign
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=100))]
     pub times: u32,
     /// Time after which the smallest campaign found so far is accepted

@@ -1,4 +1,4 @@
-//! What a history is judged by: a model and a consistency, by their names.
+//! Selects and runs the checker for `--model`, `--consistency` and `--check`.
 
 use squall_checkers::consistency::{self, Consistency, Family};
 use squall_checkers::linear::{self, Options};
@@ -21,11 +21,11 @@ use crate::suggest::hint;
 pub struct ModelEntry {
     /// Its name.
     pub name: &'static str,
-    /// One line for people.
+    /// A one-line description.
     pub summary: &'static str,
     /// How it is judged.
     pub specification: Specification,
-    /// The consistency that is meant if none is named.
+    /// The default consistency model.
     pub consistency: &'static str,
 }
 
@@ -42,7 +42,7 @@ pub enum Specification {
 pub const MODELS: &[ModelEntry] = &[
     ModelEntry {
         name: "list-append",
-        summary: "transactions of [\"append\", k, v] and [\"r\", k, [v …]], checked by their cycles",
+        summary: "transactions of [\"append\", k, v] and [\"r\", k, [v …]], checked for dependency cycles",
         specification: Specification::ListAppend,
         consistency: "strict-serializable",
     },
@@ -57,19 +57,19 @@ pub const MODELS: &[ModelEntry] = &[
 /// The only consistency of a sequential specification.
 const LINEARIZABLE: &str = "linearizable";
 
-/// Stands where a model has its consistency: a workload's check is one thing.
+/// Reported as the consistency of a workload's check, which has no consistency model.
 const WORKLOAD: &str = "workload";
 
-/// A consistency, and a check.
+/// The name of both a consistency model and a workload's check.
 const SEQUENTIAL: &str = "sequential";
 
 /// Asks for the map of consistency models instead of one of them.
 const STRONGEST: &str = "strongest";
 
-/// Named as the model where the history says what it is made of.
+/// The model name that is reported when the data type is inferred from the history.
 const ANY: &str = "transactions";
 
-/// Specifications whose operations are reads, writes and cas, and so have a place on the map.
+/// The models that `--consistency strongest` supports.
 const MAPPED: [&str; 5] = ["register", "cas-register", "list-append", "rw-register", ANY];
 
 /// What a history is judged by.
@@ -77,7 +77,7 @@ const MAPPED: [&str; 5] = ["register", "cas-register", "list-append", "rw-regist
 pub enum By {
     /// A sequential specification.
     Linear(Options),
-    /// Transactions, by a consistency model; the value of every object before the first.
+    /// Transactions, with the consistency model and the initial value of every object.
     Transactions(&'static ModelEntry, &'static Consistency, Value),
     /// Any reads, writes, appends and transactions of them, by a consistency model; without one, by all: the
     /// strongest that hold and the weakest that do not.
@@ -91,19 +91,23 @@ impl By {
     pub fn find(model: Option<&str>, consistency: Option<&str>, initial: Value) -> Result<By, Refused> {
         match (model, consistency) {
             (None, None) => Err(Refused(format!(
-                "name a --model (`squall list models` has all), or ask for the map with --consistency {STRONGEST}"
+                "pass --model (see `squall list models`), or check all consistency models with \
+                 --consistency {STRONGEST}"
             ))),
             (None | Some(ANY), Some(STRONGEST)) => Ok(By::Any(None, initial)),
             (Some(model), Some(STRONGEST)) if MAPPED.contains(&model) => Ok(By::Any(None, initial)),
             (Some(model), Some(STRONGEST)) => Err(Refused(format!(
-                "--consistency {STRONGEST}: only reads, writes, appends and transactions of them have a place on \
-                 the map of models, not `{model}`"
+                "--consistency {STRONGEST} supports only reads, writes, appends and transactions of \
+                 them, not `{model}`"
             ))),
             (None | Some(ANY), Some(wanted)) => match consistency::model(wanted) {
                 Some(found) => Ok(By::Any(Some(found), initial)),
                 None => {
                     let names = consistency::MODELS.iter().map(|m| m.name).chain([STRONGEST]);
-                    Err(Refused(format!("--consistency: there is no `{wanted}`; {}", hint(wanted, names))))
+                    Err(Refused(format!(
+                        "--consistency: unknown consistency model `{wanted}`; {}",
+                        hint(wanted, names)
+                    )))
                 }
             },
             (Some(model), _) => By::of_model(model, consistency, initial),
@@ -121,7 +125,7 @@ impl By {
         }
     }
 
-    /// Tells the check of a workload what only the recorder of the history knows.
+    /// Sets the options of the `bank` check.
     pub fn with_setting(self, total_amount: Option<i64>, negative_balances: bool) -> Result<By, Refused> {
         match self {
             By::Workload(entry, setting) if entry.name == "bank" => {
@@ -134,7 +138,7 @@ impl By {
         }
     }
 
-    /// A workload's check, where `--model` names one. Sets may be held to more than Jepsen holds them to.
+    /// Selects a workload's check through `--model`. Only `set-full` accepts a consistency model.
     fn of_workload(
         entry: &'static WorkloadEntry,
         consistency: Option<&str>,
@@ -142,10 +146,16 @@ impl By {
     ) -> Result<By, Refused> {
         let linearizable = consistency == Some(LINEARIZABLE) && entry.name == "set-full";
         if let Some(other) = consistency.filter(|_| !linearizable) {
-            return Err(Refused(format!("--consistency {other}: the check `{}` is of one kind", entry.name)));
+            return Err(Refused(format!(
+                "--consistency {other}: the check `{}` does not support this consistency model",
+                entry.name
+            )));
         }
         if !initial.is_nil() {
-            return Err(Refused(format!("--initial: the check `{}` does not need it", entry.name)));
+            return Err(Refused(format!(
+                "--initial: the check `{}` does not take an initial value",
+                entry.name
+            )));
         }
         Ok(By::Workload(entry, Setting { linearizable, ..Setting::default() }))
     }
@@ -155,12 +165,12 @@ impl By {
             return match consistency {
                 None | Some(LINEARIZABLE) => Ok(By::Linear(Options { initial, ..Options::new(name) })),
                 Some(other) => Err(Refused(format!(
-                    "--consistency {other}: the model `{model}` is judged by `{LINEARIZABLE}` only"
+                    "--consistency {other}: the model `{model}` supports only `{LINEARIZABLE}`"
                 ))),
             };
         }
         let Some(entry) = MODELS.iter().find(|m| m.name == model) else {
-            // `--model causal` can only mean whatever the history is made of, judged by that.
+            // Treat `--model causal` as `--consistency causal`.
             if consistency.is_none() && (consistency::model(model).is_some() || model == STRONGEST) {
                 return By::find(None, Some(model), initial);
             }
@@ -185,7 +195,7 @@ impl By {
             None => {
                 let hint = hint(wanted, names);
                 Err(Refused(format!(
-                    "--consistency: the model `{model}` is not judged by `{wanted}`; {hint}"
+                    "--consistency: the model `{model}` does not support `{wanted}`; {hint}"
                 )))
             }
         }
@@ -238,7 +248,7 @@ impl By {
         }
     }
 
-    /// Whether histories in columns are judged as they are.
+    /// Whether the checker accepts a columnar history without conversion.
     pub fn takes_columns(&self) -> bool {
         !matches!(self, By::Linear(_) | By::Workload(..))
     }
@@ -279,7 +289,7 @@ impl By {
         KnownVersions { model, reading, order }.check(history, budget)
     }
 
-    /// Judges.
+    /// Checks a history.
     pub fn judge(&self, history: &History, format: Format, budget: &Budget) -> Verdict {
         let realtime = has_real_time(format);
         let reading = |initial: &Value| Reading { initial: initial.clone(), realtime };
@@ -304,7 +314,7 @@ impl By {
 }
 
 impl Specification {
-    /// What it can be judged by.
+    /// The supported consistency models.
     fn consistencies(self) -> impl Iterator<Item = &'static str> + Clone {
         let judged = move |m: &&Consistency| match self {
             Specification::ListAppend => m.family == Family::Transactions,
@@ -314,7 +324,7 @@ impl Specification {
     }
 }
 
-/// Whether the order of events in such a history says what was before what in time.
+/// Whether this format records events in real-time order.
 fn has_real_time(format: Format) -> bool {
     match format {
         Format::AwditText | Format::PlumeText => false,

@@ -1,4 +1,4 @@
-//! One file: read, judged, answered.
+//! Reads and checks one file.
 
 use std::io::ErrorKind;
 use std::path::Path;
@@ -10,18 +10,18 @@ use squall_history::import::{Format, Held, ImportError, Imported, Keyed, Options
 use squall_history::{History, Outcome, SCHEMA_VERSION, Value};
 
 use super::answer::{Answer, Unreadable};
-use super::by::By;
+use super::checker::By;
 use super::command::initial;
 use super::read::{self, Bounds};
-use super::{folder, functions, looks};
+use super::{folder, functions, infer};
 use crate::args::CheckArgs;
 use crate::timer::Timer;
 
 /// An answer, with its proof if there is any.
 pub(crate) type Judged = Result<(Answer, Option<Certificate>), Unreadable>;
 
-/// Judges one file; without a model, by what its operations show that it is.
-pub(crate) fn one(path: &Path, by: Option<&By>, args: &CheckArgs) -> Judged {
+/// Checks one file. Without a model, infers one from the operations.
+pub(crate) fn check_file(path: &Path, by: Option<&By>, args: &CheckArgs) -> Judged {
     let keyed = args.keyed.into();
     match judge(path, by, args, keyed) {
         Err(Problem::Ambiguous(error)) => either_way(path, by, args, error),
@@ -41,9 +41,11 @@ fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, error: String) -> 
         (Ok(plain), Ok(tuples)) if plain.0.valid == tuples.0.valid => {
             (plain, "values may be [key value] tuples or not: the verdict is the same both ways")
         }
-        (Ok(plain), Err(_)) => (plain, "values are no [key value] tuples: as such they cannot be judged"),
+        (Ok(plain), Err(_)) => {
+            (plain, "values are not read as [key value] tuples, because they cannot be checked that way")
+        }
         (Err(_), Ok(tuples)) => {
-            (tuples, "values are [key value] tuples: as plain values they cannot be judged")
+            (tuples, "values are read as [key value] tuples, because they cannot be checked as plain values")
         }
         _ => return Err(refuse()),
     };
@@ -53,7 +55,7 @@ fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, error: String) -> 
 
 /// Why there is no verdict.
 enum Problem {
-    /// Whether values are tuples.
+    /// It is unclear whether values are `[key value]` tuples.
     Ambiguous(String),
     Refused(String),
 }
@@ -97,19 +99,21 @@ fn judge(
         return Err(Problem::Refused(error));
     }
     if history.is_empty() {
-        return Err(Problem::Refused("no operations: there is nothing to judge".to_owned()));
+        return Err(Problem::Refused("no operations: there is nothing to check".to_owned()));
     }
     warnings.extend(read::left_out(&unknown_fields));
     let operations = history.len() as u64;
     let read = (begun, Instant::now());
-    let told;
+    let inferred;
     let by = match by {
         Some(by) => by,
         None => {
-            told = by_itself(path, &mut history, args, &mut warnings)?;
-            warnings
-                .push(format!("judged as `{}`, as its operations are; --model names another", told.model()));
-            &told
+            inferred = infer_checker(path, &mut history, args, &mut warnings)?;
+            warnings.push(format!(
+                "inferred the model `{}` from the operations; pass --model to override it",
+                inferred.model()
+            ));
+            &inferred
         }
     };
     if let Some(limit) = args.memory_limit {
@@ -117,7 +121,7 @@ fn judge(
     }
     if let Held::General(history) = &mut history {
         warnings.extend(functions::settle(history, by.functions()));
-        if let Some(why) = strange(history, by) {
+        if let Some(why) = unsupported_operation(history, by) {
             return Err(Problem::Refused(why));
         }
     }
@@ -132,29 +136,29 @@ fn judge(
         }
     };
     if verdict.valid == Valid::No && args.initial.is_none() {
-        warnings.extend(history.as_ref().and_then(|history| unwritten(history, by)));
+        warnings.extend(history.as_ref().and_then(|history| initial_value_hint(history, by)));
     }
-    // What is no history of the model has no verdict.
+    // A history that does not fit the model gets no verdict.
     if verdict.misfit {
         return Err(Problem::Refused(verdict.reason.unwrap_or_default()));
     }
     Ok(answer(path, Some(by), verdict, Read { format: Some(format), operations, warnings, read }))
 }
 
-/// What to say of a function that the check of a workload would pass over.
-fn strange(history: &History, by: &By) -> Option<String> {
+/// The error for operations that a workload's check would silently skip.
+fn unsupported_operation(history: &History, by: &By) -> Option<String> {
     let By::Workload(entry, _) = by else { return None };
     let mut answers = history.ops().filter(|op| op.outcome == Outcome::Ok).peekable();
     if entry.name == "unique-ids" && answers.peek().is_some() && answers.all(|op| op.output.is_nil()) {
-        return Some("no operation has an identifier as its answer".to_owned());
+        return Some("no operation returned an identifier".to_owned());
     }
     let known = entry.functions;
     let f = functions::stranger(history, known).filter(|_| !known.is_empty())?;
-    Some(format!("the check `{}` knows {}, not the operation `{f}`", entry.name, known.join(", ")))
+    Some(format!("the check `{}` supports {}, not the operation `{f}`", entry.name, known.join(", ")))
 }
 
-/// A value that registers held without anybody having written it is probably the one that they began with.
-fn unwritten(history: &History, by: &By) -> Option<String> {
+/// Suggests `--initial` if the first read returned a value that was never written.
+fn initial_value_hint(history: &History, by: &By) -> Option<String> {
     let is_register = by.functions().contains(&"write") && !matches!(by, By::Workload(..));
     let written = |value: &Value| {
         history.ops().any(|op| match op.f {
@@ -166,15 +170,15 @@ fn unwritten(history: &History, by: &By) -> Option<String> {
     let read =
         history.ops().find(|op| op.f == "read" && op.outcome == Outcome::Ok).filter(|_| is_register)?;
     let value = read.output;
-    // Whoever reads after a write has ended does not see the beginning any more.
+    // A read that starts after a completed write says nothing about the initial value.
     let late = history.ops().any(|op| matches!(op.f, "write" | "cas") && op.completed < read.invoked);
     (!late && !value.is_nil() && !written(value)).then(|| {
         format!("the first read found {value}, which nobody wrote: if it was there from the beginning, pass --initial '{value}'")
     })
 }
 
-/// What a history is judged by if nobody says it.
-fn by_itself(
+/// Infers the checker from the history's operations.
+fn infer_checker(
     path: &Path,
     history: &mut Held,
     args: &CheckArgs,
@@ -184,15 +188,15 @@ fn by_itself(
 
     let hint = folder::workload(path);
     let model = match history {
-        Held::General(history) => looks::model(history, hint.as_deref()).or_else(|| {
+        Held::General(history) => infer::model(history, hint.as_deref()).or_else(|| {
             warnings.extend(functions::settle(history, &[functions::REGISTER, functions::LOCK].concat()));
-            looks::model(history, hint.as_deref())
+            infer::model(history, hint.as_deref())
         }),
         Held::Columns(accesses) if accesses.has_lists() => Some("list-append"),
         Held::Columns(_) => Some("rw-register"),
     };
     let Some(model) = model else {
-        let unknown = "name a --model (`squall list models` has all): its operations are of no workload that is known here";
+        let unknown = "cannot infer the model from the operations: pass --model (see `squall list models`)";
         return Err(Problem::Refused(unknown.to_owned()));
     };
     let by = By::find(Some(model), None, initial(args).map_err(refused)?).map_err(refused)?;
@@ -200,7 +204,7 @@ fn by_itself(
     Ok(if args.certificate.is_some() { by.with_certificate() } else { by })
 }
 
-/// What reading showed.
+/// Metadata from reading a history.
 struct Read {
     format: Option<Format>,
     operations: u64,
@@ -219,7 +223,7 @@ fn answer(path: &Path, by: Option<&By>, verdict: Verdict, read: Read) -> (Answer
     let mut warnings = read.warnings;
     warnings.extend(verdict.warnings);
     let mut details = verdict.details;
-    // These have places of their own in an answer.
+    // `Answer` has its own fields for these.
     for taken in ["model", "consistency", "operations", "file", "format", "schema_version"] {
         details.remove(taken);
     }

@@ -1,35 +1,31 @@
-//! Options of elle-cli and of Knossos' command line, for whoever types them here: what stands for each.
+//! Hints for users who pass options of elle-cli or Knossos.
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 /// Long and short form, and what to do instead.
 const OPTIONS: [(&str, &str, &str); 15] = [
-    (
-        "--algorithm",
-        "",
-        "there is no choice to make: the fastest algorithm that decides such a history is taken",
-    ),
-    ("--anomalies", "-a", "all anomalies that --consistency rules out are looked for, and named"),
+    ("--algorithm", "", "omit this option: squall picks the fastest algorithm that can decide the history"),
+    ("--anomalies", "-a", "squall looks for and reports all anomalies that --consistency forbids"),
     (
         "--consistency-models",
         "-c",
-        "this is --consistency here, with one model; `strongest` tells of all at once",
+        "use --consistency with one model, or with `strongest` to check all models",
     ),
-    ("--cycle-search-timeout", "-s", "--time-limit bounds the whole judgement"),
-    ("--directory", "-d", "no files are written; --format json gives all that is known"),
-    ("--plot-format", "-p", "no plots are drawn: anomalies are told in words"),
-    ("--plot-timeout", "-t", "no plots are drawn: anomalies are told in words"),
-    ("--max-plot-bytes", "-b", "no plots are drawn: anomalies are told in words"),
-    ("--group-size", "-g", "the groups of `long-fork` are told by the reads"),
-    ("--allow-negative-balances", "-n", "this is --negative-balances here"),
-    ("--max-transfer", "", "leave it out: it says nothing about a history"),
-    ("--total-amount", "-o", "this is --total-amount here, in full"),
-    ("--output", "", "this is --format json here"),
+    ("--cycle-search-timeout", "-s", "use --time-limit, which limits the whole check"),
+    ("--directory", "-d", "no files are written; use --format json for the full result"),
+    ("--plot-format", "-p", "no plots are drawn: anomalies are explained in text"),
+    ("--plot-timeout", "-t", "no plots are drawn: anomalies are explained in text"),
+    ("--max-plot-bytes", "-b", "no plots are drawn: anomalies are explained in text"),
+    ("--group-size", "-g", "omit this option: `long-fork` infers the groups from the reads"),
+    ("--allow-negative-balances", "-n", "use --negative-balances"),
+    ("--max-transfer", "", "omit this option: it does not affect the check"),
+    ("--total-amount", "-o", "use the long form, --total-amount"),
+    ("--output", "", "use --format json"),
     ("--transaction-order", "", "give each transaction a `commit_ts`, and pass --version-order commits"),
-    ("--isolation", "-i", "this is --consistency here"),
+    ("--isolation", "-i", "use --consistency"),
 ];
 
-/// What to say beside the refusal of an option, if another tool has it.
+/// The hint for a rejected option that belongs to another tool.
 pub(crate) fn hint(error: &clap::Error) -> Option<&'static str> {
     let text = |kind| match error.get(kind) {
         Some(ContextValue::String(text)) => Some(text.as_str()),
@@ -42,7 +38,7 @@ pub(crate) fn hint(error: &clap::Error) -> Option<&'static str> {
             found.map(|(.., instead)| *instead)
         }
         ErrorKind::InvalidValue if text(ContextKind::InvalidValue) == Some("edn") => {
-            Some("what a history is written in is told by its content")
+            Some("--format sets the output format; the input format is detected from the file's content")
         }
         _ => None,
     }

@@ -1,7 +1,7 @@
-//! A check of one's own, applied to every run: nobody ever reads a negative number.
+//! A custom check, applied to every run: no read returns a negative number.
 
-use squall_checkers::{Anomaly, Budget, Check, Verdict};
-use squall_history::History;
+use squall::checkers::{Anomaly, Budget, Check, Verdict};
+use squall::history::History;
 
 pub struct NoNegative;
 

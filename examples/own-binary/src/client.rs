@@ -1,9 +1,9 @@
-//! A client of one's own: gRPC over one connection, which is never made anew behind anybody's back.
+//! A custom client: gRPC over one connection, without automatic reconnects.
 
 use async_trait::async_trait;
 use hyper_util::rt::TokioIo;
-use squall_engine::protocol::{Client, Via};
-use squall_engine::{Completion, Error, Operation};
+use squall::engine::protocol::{Client, Via};
+use squall::engine::{Completion, Error, Operation};
 use tonic::client::Grpc;
 use tonic::codegen::http::uri::PathAndQuery;
 use tonic::transport::{Channel, Endpoint};
@@ -17,9 +17,8 @@ pub struct Connection {
     broken: bool,
 }
 
-/// Connects from a process' own address in the clients' network. A library that dials by itself would dial
-/// from outside of the cluster, so it is handed a socket that is open already; asked for another one, as when it
-/// would reconnect, there is none.
+/// Connects from the process's address in the client network. Tonic would dial from outside the cluster, so it
+/// gets a socket that is already open. There is no second socket, so an attempt to reconnect fails.
 pub async fn open(via: Via<'_>, to: std::net::SocketAddr) -> Result<Connection, Error> {
     let told = |e: &dyn std::fmt::Display| Error::Target(format!("{to}: {e}"));
     let stream = via.net.connect(via.slot, to).await.map_err(|e| told(&e))?;
@@ -47,16 +46,16 @@ impl Client for Connection {
     async fn invoke(&mut self, op: &Operation) -> Completion {
         let path = if &*op.f == "raise" { RAISE } else { READ };
         let number = op.value.as_int().unwrap_or_default();
-        // Unusable unless the answer comes back: a call that is cut off in the middle never gets that far.
+        // The client stays unusable if the call is cancelled before its answer arrives.
         self.broken = true;
         match self.call(path, Ask { key: op.key.to_string(), number }).await {
             Ok(answer) => {
                 self.broken = false;
                 Completion::ok(if path == READ { answer.highest } else { number })
             }
-            // gRPC's page of status codes: the server does not know the method, so it did nothing.
+            // According to gRPC's status codes the server does not know the method, so it did nothing.
             Err(e) if e.code() == Code::Unimplemented => Completion::fail("unimplemented", e.message()),
-            // All others may be said by any layer, before or after the deed.
+            // Any layer may return the other codes, before or after the operation took effect.
             Err(e) => Completion::unclear(op, "status", format!("{:?}: {}", e.code(), e.message())),
         }
     }

@@ -1,5 +1,5 @@
-//! A binary of one's own: every command of squall, with what squall does not have: a target that speaks gRPC,
-//! its client, an operation, a workload that does it, a model that judges it, and a check of every run.
+//! A custom binary with every command of squall. It adds a gRPC target and its client, a workload with a new
+//! operation, a model for that workload, and a check of every run.
 //!
 //! The target is a toy, a store with a single server on the first node, which is this same binary.
 
@@ -15,7 +15,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use squall::Registry;
-use squall_engine::protocol::{TargetKind, WorkloadKind};
+use squall::engine::protocol::{TargetKind, WorkloadKind};
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();

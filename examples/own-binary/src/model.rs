@@ -1,9 +1,9 @@
-//! A model of one's own: a number that only grows. And the check that judges histories by it.
+//! A custom model, a number that only grows, and the check that uses it.
 
-use squall_checkers::linear::check_with;
-use squall_checkers::models::{BadOp, Model, bad_op};
-use squall_checkers::{Budget, Check, Verdict};
-use squall_history::{History, Op};
+use squall::checkers::linear::check_with;
+use squall::checkers::models::{BadOp, Model, bad_op};
+use squall::checkers::{Budget, Check, Verdict};
+use squall::history::{History, Op};
 
 /// Its state is the highest number so far.
 pub struct Highest;

@@ -1,12 +1,12 @@
-//! How squall starts the toy, sees whether it serves, and reaches it.
+//! How squall starts the toy, checks that it is ready, and connects to it.
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;
-use squall_cluster::Program;
-use squall_engine::Error;
-use squall_engine::protocol::{Client, Layout, Target, Via};
+use squall::cluster::Program;
+use squall::engine::Error;
+use squall::engine::protocol::{Client, Layout, Target, Via};
 
 use crate::client;
 
@@ -18,7 +18,7 @@ pub struct Toy {
 }
 
 impl Toy {
-    /// From its options in a campaign: `{forgetful: true}`.
+    /// Builds the target from its options in a campaign, such as `{forgetful: true}`.
     pub fn build(options: &Json) -> Result<Arc<dyn Target>, Error> {
         let forgetful = match options {
             Json::Null => false,

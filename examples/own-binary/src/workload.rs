@@ -1,13 +1,13 @@
-//! A workload of one's own: numbers are raised and read, a few keys at a time.
+//! A custom workload: numbers are raised and read, a few keys at a time.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use squall_checkers::Check;
-use squall_engine::generator::{Context, Generator, KeyPool, Next};
-use squall_engine::protocol::{Setting, Workload};
-use squall_engine::{Error, Operation};
-use squall_history::Value;
+use squall::checkers::Check;
+use squall::engine::generator::{Context, Generator, KeyPool, Next};
+use squall::engine::protocol::{Setting, Workload};
+use squall::engine::{Error, Operation};
+use squall::history::Value;
 
 use crate::model::Judged;
 
@@ -36,7 +36,7 @@ impl Workload for Raises {
         }
     }
 
-    /// With fewer than these that were ok a run says nothing.
+    /// A run with fewer successful operations than this is `unknown`.
     fn floors(&self) -> Vec<(&'static str, u64)> {
         vec![("raise", 10), ("read", 10)]
     }

@@ -7,6 +7,14 @@
 //! Invariants: exit codes are those of [`Exit`], whatever goes wrong; people's text goes to standard error
 //! and documents go to standard output; text from outside is made inert before it reaches a terminal.
 
+pub use squall_checkers as checkers;
+pub use squall_cluster as cluster;
+pub use squall_engine as engine;
+pub use squall_history as history;
+pub use squall_nemesis as nemesis;
+pub use squall_targets as targets;
+pub use squall_workloads as workloads;
+
 pub mod args;
 pub mod bench;
 pub mod campaign;

@@ -10,5 +10,6 @@ mod support;
 
 #[rustfmt::skip]
 mod generated;
+mod restored;
 
 fn main() {}

@@ -26,7 +26,7 @@ pub struct Store {
 }
 
 impl Store {
-    /// An empty store, with or without a mistake.
+    /// An empty store, optionally with an injected bug.
     pub fn new(bug: Option<Bug>) -> Store {
         Store { bug, ..Store::default() }
     }
@@ -88,9 +88,14 @@ impl Store {
         hasher.digest()
     }
 
-    /// An entry without a command went by.
+    /// Advances past an entry that has no command.
     pub fn skip(&mut self, index: Index) {
         self.applied = index;
+    }
+
+    /// Marks entries up to `index` as applied without applying them, like [`Store::skip`].
+    pub fn relabel(&mut self, index: Index) {
+        self.skip(index);
     }
 
     /// Forgets a client session (one of the museum's bugs).

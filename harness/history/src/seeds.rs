@@ -33,7 +33,7 @@ fn assert_sound(history: &History, name: &str) {
 #[test]
 fn seeds_of_import() {
     let mut read = 0;
-    for (name, bytes) in seeds("import") {
+    for (name, bytes) in seeds("import").into_iter().chain(seeds("csv")) {
         for keyed in [Keyed::Auto, Keyed::Yes, Keyed::No] {
             for clock_error in [0, 5] {
                 let Ok(imported) = import::read(&bytes[..], &Options { keyed, clock_error }) else {

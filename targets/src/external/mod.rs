@@ -9,6 +9,8 @@
 //! be read, is not believed any more: it is ended, and [`Program::trouble`] says what was seen.
 
 mod client;
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
 mod host;
 mod log;
 mod message;

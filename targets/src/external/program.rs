@@ -430,7 +430,7 @@ fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
     Ok(())
 }
 
-fn parse(line: &[u8]) -> Result<Answer, String> {
+pub(super) fn parse(line: &[u8]) -> Result<Answer, String> {
     serde_json::from_slice(line).map_err(|e| {
         let hint = if line.first() == Some(&b'{') {
             String::new()

@@ -4,6 +4,8 @@
 //! requests in themselves. Whoever holds the lock carries messages as far as they go, so that on the short way nobody
 //! else has to wake up but the one who is spoken to.
 
+#[cfg(any(test, fuzzing))]
+pub mod fuzz;
 mod journal;
 pub mod links;
 mod message;

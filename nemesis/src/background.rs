@@ -50,7 +50,7 @@ impl Injected for Background {
     async fn end(mut self: Box<Self>, _on: &Injection) -> Result<Evidence, Error> {
         self.stop.stop("the fault ends");
         let task = self.task.take().expect("it is taken here only");
-        task.await.map_err(|e| Error::Broken(format!("a fault's task ended: {e}")))?
+        task.await.map_err(|e| Error::Broken(format!("a fault's background task failed: {e}")))?
     }
 }
 

@@ -5,9 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, Clock as NodeClock, ClockChange};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Deployment, Error, Injection, units};
@@ -18,31 +20,37 @@ use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, draw, field, names, resolve};
 
 /// How a clock is harmed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 enum Kind {
     /// One step, forwards or back, undone at the end.
     Jump,
-    /// It runs fast or slow.
+    /// The clock runs fast or slow.
     Drift,
-    /// Steps there and back, many times.
+    /// The clock jumps back and forth many times.
     Strobe,
-    /// It stands still.
+    /// The clock stands still.
     Freeze,
-    /// Small steps either way, one after the other, so that it wanders off.
+    /// A random walk in small steps.
     Walk,
 }
 
 /// The fault `clock`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Clock {
+    /// Kinds of change to choose from.
     kinds: Vec<Kind>,
-    targets: Vec<Victims>,
+    /// Smallest offset.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     min_offset: Duration,
+    /// Largest offset; every order of magnitude is equally likely.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     max_offset: Duration,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
 }
 
 impl Default for Clock {
@@ -60,9 +68,7 @@ impl Default for Clock {
 impl Validate for Clock {
     fn validate(&self) -> Result<(), Error> {
         if self.kinds.is_empty() || self.targets.is_empty() {
-            return Err(Error::Config(
-                "`kinds` or `targets` of `clock` is empty: it would harm nobody".into(),
-            ));
+            return Err(Error::Config("`kinds` and `targets` of `clock` must not be empty".into()));
         }
         if self.min_offset.is_zero() || self.max_offset < self.min_offset {
             return Err(Error::Config("`clock` needs 0 < min_offset <= max_offset".into()));
@@ -131,7 +137,7 @@ impl Fault for Clock {
         Ok(held(nodes, description, move |nodes, on| async move {
             // A walk ends by itself only if the clock could not be moved.
             while let Some(ended) = walks.try_join_next() {
-                ended.map_err(|e| Error::Broken(format!("a fault's task ended: {e}")))??;
+                ended.map_err(|e| Error::Broken(format!("a fault's background task failed: {e}")))??;
             }
             // None may take a step after the clocks were set right.
             walks.shutdown().await;
@@ -151,7 +157,7 @@ impl Fault for Clock {
             }
             Ok(Evidence {
                 effective: saw > 0,
-                description: format!("{saw} of {} nodes read the harmed clock", nodes.len()),
+                description: format!("{saw} of {} nodes read the changed clock", nodes.len()),
                 measured,
             })
         }))
@@ -177,7 +183,7 @@ impl Walk {
         // A person may have changed the plan: without a wait, walking would take a processor.
         if most < 1 || !(0.001..3600.0).contains(&period) {
             return Err(Error::Config(
-                "a walk needs steps of 1 ns and periods of 1 ms to 1 h at least".into(),
+                "a clock `walk` needs a step of at least 1 ns and a period from 1 ms to 1 h".into(),
             ));
         }
         let rng = Seed(field::<u64>(plan, "walk")?).fault(node as u64);
@@ -222,11 +228,11 @@ fn describe(kind: Kind, plan: &Map<String, Json>, who: &str) -> Result<String, E
     Ok(match kind {
         Kind::Jump => format!("moved the clock of {who} by {:+.3} s", field::<f64>(plan, "offset_seconds")?),
         Kind::Drift => {
-            format!("let the clock of {who} run at {:.4} of true time", field::<f64>(plan, "rate")?)
+            format!("ran the clock of {who} at {:.4} times normal speed", field::<f64>(plan, "rate")?)
         }
         Kind::Freeze => format!("froze the clock of {who}"),
         Kind::Walk => format!(
-            "let the clock of {who} wander, by up to {:.3} s every {:.3} s",
+            "moved the clock of {who} randomly by up to {:.3} s every {:.3} s",
             field::<f64>(plan, "step_seconds")?,
             field::<f64>(plan, "period_seconds")?
         ),

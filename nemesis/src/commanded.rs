@@ -207,7 +207,9 @@ impl Injected for Begun {
 
     async fn end(self: Box<Self>, on: &Injection) -> Result<Evidence, Error> {
         let proven = match self.half_way {
-            Some(task) => task.await.map_err(|e| Error::Broken(format!("a proving command ended: {e}"))),
+            Some(task) => {
+                task.await.map_err(|e| Error::Broken(format!("the task that runs `prove` failed: {e}")))
+            }
             None => Ok(self.act.prove().await),
         };
         // Whatever the proof was, the fault is taken off.
@@ -269,7 +271,7 @@ mod tests {
         assert_eq!(commanded(&file, "cut", &Json::Null).unwrap().unwrap().name(), "cut");
         assert!(commanded(&file, "cut", &json!({ "targets": ["one"] })).unwrap().is_some());
         let empty = commanded(&file, "cut", &json!({ "targets": [] })).unwrap_err().to_string();
-        assert!(empty.contains("would harm nobody"), "{empty}");
+        assert!(empty.contains("is empty; list at least one"), "{empty}");
         assert!(commanded(&file, "cut", &json!({ "delay": 1 })).is_err());
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, Damage};
@@ -20,23 +21,31 @@ use crate::validate::Validate;
 use crate::victims::{Victims, aimed, draw, field};
 
 /// Single bits are flipped at random places of chosen files.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct BitFlip {
-    targets: Vec<Victims>,
-    bounded: bool,
-    files: String,
+    /// Largest number of bits to flip.
     bits: u32,
+    /// Glob for files in the data directory.
+    files: String,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+    /// Affects at most a minority of nodes during the whole run.
+    bounded: bool,
 }
 
 /// Chosen files lose their ends.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Truncate {
-    targets: Vec<Victims>,
-    bounded: bool,
-    files: String,
+    /// Largest number of bytes to cut off.
     bytes: u64,
+    /// Glob for files in the data directory.
+    files: String,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+    /// Affects at most a minority of nodes during the whole run.
+    bounded: bool,
 }
 
 impl Default for BitFlip {
@@ -55,7 +64,7 @@ impl Validate for BitFlip {
     fn validate(&self) -> Result<(), Error> {
         aimed(&self.targets, "bit-flip")?;
         match self.bits {
-            0 => Err(Error::Config("a `bit-flip` of 0 `bits` changes nothing".into())),
+            0 => Err(Error::Config("`bits` of `bit-flip` must be at least 1, not 0".into())),
             _ => Ok(()),
         }
     }
@@ -65,7 +74,7 @@ impl Validate for Truncate {
     fn validate(&self) -> Result<(), Error> {
         aimed(&self.targets, "truncate")?;
         match self.bytes {
-            0 => Err(Error::Config("a `truncate` by 0 `bytes` changes nothing".into())),
+            0 => Err(Error::Config("`bytes` of `truncate` must be at least 1, not 0".into())),
             _ => Ok(()),
         }
     }
@@ -129,7 +138,7 @@ impl Fault for Truncate {
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let (files, bytes): (String, u64) = (field(plan, "files")?, field(plan, "bytes")?);
         let damage = |_| Damage::Truncate { files: files.clone(), bytes };
-        spoil(plan, on, "truncate", "cut the ends off files of", damage).await
+        spoil(plan, on, "truncate", "truncated files of", damage).await
     }
 }
 

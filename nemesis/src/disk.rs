@@ -10,11 +10,12 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::{JsonSchema, Schema};
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, DiskCounters, DiskFault, PowerLoss};
-use squall_engine::protocol::{Evidence, Fault, Injected};
+use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
 use squall_history::{Entry, Note};
@@ -28,7 +29,9 @@ use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 const REREAD_LIMIT: Duration = Duration::from_secs(2);
 
 /// One way in which a disk is bad.
-pub(crate) trait DiskHarm: DeserializeOwned + Default + Debug + Send + Sync + 'static {
+pub(crate) trait DiskHarm:
+    DeserializeOwned + JsonSchema + Default + Debug + Send + Sync + 'static
+{
     /// The fault's name.
     const NAME: &'static str;
     /// Whether a program may give up over it.
@@ -57,28 +60,41 @@ pub(crate) trait DiskHarm: DeserializeOwned + Default + Debug + Send + Sync + 's
 }
 
 /// A fault that stands on disks. Options beside those of the harm: `targets`, and `bounded` of grave ones.
-#[derive(Debug)]
+#[derive(Debug, JsonSchema)]
+#[schemars(default, bound = "H: DiskHarm", transform = hide_bounded::<H>)]
 pub(crate) struct OnDisk<H> {
-    targets: Vec<Victims>,
-    bounded: bool,
+    #[schemars(flatten)]
     harm: H,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+    /// Affects at most a minority of nodes during the whole run.
+    bounded: bool,
+}
+
+/// Removes `bounded` from the schema of the faults that do not accept it.
+fn hide_bounded<H: DiskHarm>(schema: &mut Schema) {
+    if !H::GRAVE
+        && let Some(Json::Object(options)) = schema.get_mut("properties")
+    {
+        options.remove("bounded");
+    }
 }
 
 fn default_targets(grave: bool) -> Vec<Victims> {
     if grave { vec![Victims::One, Victims::Minority] } else { EVERY_KIND.to_vec() }
 }
 
-/// As for links: the common options are taken out first, so that the harm's own can refuse what nobody knows.
+/// The common options are removed by hand, because serde cannot combine `flatten` with `deny_unknown_fields`.
 impl<'de, H: DiskHarm> Deserialize<'de> for OnDisk<H> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut given = Map::deserialize(deserializer)?;
-        let targets = given.remove("targets").map(serde_json::from_value).transpose();
+        let targets = given.remove("targets").as_ref().map(option_value).transpose();
         let bounded = if H::GRAVE { given.remove("bounded") } else { None };
-        let bounded = bounded.map(serde_json::from_value).transpose();
+        let bounded = bounded.as_ref().map(option_value).transpose();
         Ok(OnDisk {
             targets: targets.map_err(de::Error::custom)?.unwrap_or_else(|| default_targets(H::GRAVE)),
             bounded: bounded.map_err(de::Error::custom)?.unwrap_or(H::GRAVE),
-            harm: serde_json::from_value(Json::Object(given)).map_err(de::Error::custom)?,
+            harm: option_value(&Json::Object(given)).map_err(de::Error::custom)?,
         })
     }
 }
@@ -117,7 +133,7 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     if deployment.excuses.exceeds_minority(&wanted, all) {
         let who = names(deployment, &wanted);
         let text = format!(
-            "`{fault}` on {who}: more than a minority of disks is harmed now, and even a correct system may lose data"
+            "`{fault}` on {who}: more than a minority of disks is now faulty, so even a correct system may lose data"
         );
         deployment.recorder.note(|time| {
             let kind = "warning".to_owned();
@@ -130,7 +146,7 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
 /// What was done to whom, or that there was nobody left to do it to.
 pub(crate) fn done_to(does: &str, nodes: &[usize], deployment: &Deployment) -> String {
     if nodes.is_empty() {
-        return "harmed nobody: as many nodes as a minority have been harmed already".into();
+        return "skipped: the limit of faulty nodes (a minority) is reached".into();
     }
     format!("{does} {}", names(deployment, nodes))
 }
@@ -205,11 +221,11 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
             if H::POWER_FAILS {
                 measured.insert("discarded_bytes".into(), json!(discarded));
             }
-            let mut description = format!("{harmed} calls harmed");
+            let mut description = format!("{harmed} disk operations affected");
             if H::GRAVE {
                 measured.insert("nodes_that_gave_up".into(), restarted.into());
                 if restarted > 0 {
-                    description += &format!("; {restarted} nodes gave up and were started again");
+                    description += &format!("; {restarted} nodes exited and were restarted");
                 }
             }
             Ok(Evidence { effective: harmed > 0, description, measured })

@@ -3,9 +3,11 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{DiskCall, DiskCounters, DiskError, DiskFault};
+use squall_engine::help::{DurationText, Variants};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, units};
 
@@ -13,43 +15,56 @@ use crate::disk::DiskHarm;
 use crate::victims::field;
 
 /// Flushes say that they are done and are not; at the end the power fails, and what they promised is gone.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct LostFsync {
+    /// Glob for files in the data directory.
     files: String,
 }
 
 /// Writes and flushes take long.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct SlowDisk {
+    /// Mean delay of writes and flushes.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     delay: Duration,
+    /// Variation of the delay.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     jitter: Duration,
 }
 
 /// A share of chosen calls on chosen files fails.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct DiskErrors {
+    /// Calls that fail, chosen from: open, create, read, write, truncate, fsync, fsync-folder, rename, remove.
+    #[schemars(with = "Vec<Variants<DiskCall>>")]
     calls: Vec<DiskCall>,
-    files: String,
+    /// Error returned: io, no-space or read-only.
+    #[schemars(with = "Variants<DiskError>")]
     error: DiskError,
+    /// Share of these calls that fail.
     share: f64,
+    /// Glob for files in the data directory.
+    files: String,
 }
 
 /// There is no room.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct DiskFull {}
 
 /// Blocks that are overwritten meanwhile read as they were before.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct StaleRead {
-    files: String,
+    /// Share of overwritten blocks that return their old content.
     share: f64,
+    /// Glob for files in the data directory.
+    files: String,
 }
 
 const ALL_FILES: &str = "**";
@@ -84,7 +99,7 @@ impl DiskHarm for LostFsync {
     const NAME: &'static str = "lost-fsync";
     const GRAVE: bool = true;
     const POWER_FAILS: bool = true;
-    const DOES: &'static str = "lost every flush of";
+    const DOES: &'static str = "ignored every fsync on";
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("files".into(), self.files.clone().into());
@@ -130,7 +145,7 @@ impl DiskHarm for SlowDisk {
 impl DiskHarm for DiskErrors {
     const NAME: &'static str = "disk-error";
     const GRAVE: bool = true;
-    const DOES: &'static str = "made calls fail on the disk of";
+    const DOES: &'static str = "injected disk errors on";
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("calls".into(), serde_json::to_value(&self.calls).expect("plain enums"));
@@ -154,7 +169,9 @@ impl DiskHarm for DiskErrors {
 
     fn validate(&self) -> Result<(), Error> {
         if self.calls.is_empty() {
-            return Err(Error::Config("`calls` of `disk-error` is empty: no call would fail".into()));
+            return Err(Error::Config(
+                "`calls` of `disk-error` is empty; list at least one, such as `fsync`".into(),
+            ));
         }
         a_share(Self::NAME, self.share)
     }
@@ -180,7 +197,7 @@ impl DiskHarm for StaleRead {
     const NAME: &'static str = "stale-read";
     const GRAVE: bool = true;
     const REREADS: bool = true;
-    const DOES: &'static str = "made overwritten blocks read as before on the disk of";
+    const DOES: &'static str = "injected stale disk reads on";
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("files".into(), self.files.clone().into());
@@ -204,5 +221,5 @@ fn a_share(fault: &str, share: f64) -> Result<(), Error> {
     if share > 0.0 && share <= 1.0 {
         return Ok(());
     }
-    Err(Error::Config(format!("the `share` of a `{fault}` is above 0 and at most 1, not {share}")))
+    Err(Error::Config(format!("`share` of `{fault}` must be above 0 and at most 1, not {share}")))
 }

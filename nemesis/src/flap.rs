@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, Injection, units};
@@ -19,14 +21,17 @@ use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, se
 
 /// The links between some nodes and the others go down and come up in turn. Each time up is longer than the
 /// last, and each time down shorter.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Flap {
-    targets: Vec<Victims>,
-    clients: bool,
-    /// The first time down, which is the first time up as well.
+    /// Initial time that links stay down, and then up; later periods are longer.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     period: Duration,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+    /// Also affects the links between clients and these nodes.
+    clients: bool,
 }
 
 /// A time up is so many times the one before, and a time down the inverse.
@@ -43,7 +48,10 @@ impl Default for Flap {
 impl Validate for Flap {
     fn validate(&self) -> Result<(), Error> {
         if self.period < SHORTEST {
-            return Err(Error::Config("the `period` of a `flap` is 10ms or longer".into()));
+            return Err(Error::Config(format!(
+                "`period` of `flap` must be at least 10ms, not {:?}",
+                self.period
+            )));
         }
         aimed(&self.targets, "flap")
     }
@@ -74,7 +82,7 @@ impl Fault for Flap {
         let nodes = resolve(plan, &on.deployment)?;
         let period = seconds(plan, "period_seconds")?;
         let cut = around(&on.deployment, &nodes, Direction::Both, field(plan, "clients")?);
-        let description = format!("let the links of {} flap", names(&on.deployment, &nodes));
+        let description = format!("flapped the links of {}", names(&on.deployment, &nodes));
         let before = dropped(&on.deployment, &cut)?;
         // Down before anybody is told that it is.
         cut_links(on, &cut).await?;
@@ -97,7 +105,7 @@ impl Fault for Flap {
             let lost = dropped(&on.deployment, &cut)? - before;
             let mut measured = counts([("links_cut", cut.len()), ("times_down", flaps)]);
             measured.insert("packets_dropped".into(), lost.into());
-            let description = format!("{lost} packets dropped, {flaps} times down");
+            let description = format!("{lost} packets dropped, links went down {flaps} times");
             Ok(Evidence { effective: lost > 0, description, measured })
         }))
     }

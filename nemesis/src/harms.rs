@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Delay as LinkDelay, DelayShape, LinkCounters, LinkPolicy, Loss as LinkLoss};
+use squall_engine::help::{DurationText, Variants};
 use squall_engine::seed::Rng;
 use squall_engine::{Error, units};
 
@@ -13,13 +15,19 @@ use crate::size::Size;
 use crate::victims::{field, seconds};
 
 /// Every packet is late.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Delay {
+    /// Mean delay.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     mean: Duration,
+    /// Half the width (uniform), standard deviation (normal), or scale (pareto).
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     jitter: Duration,
+    /// Distribution of delays: uniform, normal or pareto.
+    #[schemars(with = "Variants<DelayShape>")]
     shape: DelayShape,
 }
 
@@ -54,7 +62,7 @@ impl Harm for Delay {
 
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error> {
         let millis = |name| Ok::<f64, Error>(field::<f64>(drawn, name)? * 1e3);
-        Ok(format!("delayed by {} ms ± {} ms", millis("mean_seconds")?, millis("jitter_seconds")?))
+        Ok(format!("added {} ms ± {} ms of delay to", millis("mean_seconds")?, millis("jitter_seconds")?))
     }
 
     fn harmed(counters: &LinkCounters) -> u64 {
@@ -63,17 +71,19 @@ impl Harm for Delay {
 
     fn validate(&self) -> Result<(), Error> {
         if self.mean.is_zero() {
-            return Err(Error::Config("a `delay` needs a `mean` above zero".into()));
+            return Err(Error::Config("`mean` of `delay` must be above zero".into()));
         }
         Ok(())
     }
 }
 
 /// Some packets are lost, alone or in bursts.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Loss {
+    /// Share of packets affected.
     share: f64,
+    /// Mean number of packets lost in a row.
     burst: f64,
 }
 
@@ -98,7 +108,7 @@ impl Harm for Loss {
     }
 
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error> {
-        Ok(format!("lost {} of", percent(drawn)?))
+        Ok(format!("dropped {} of", percent(drawn)?))
     }
 
     fn harmed(counters: &LinkCounters) -> u64 {
@@ -107,16 +117,20 @@ impl Harm for Loss {
 
     fn validate(&self) -> Result<(), Error> {
         if self.burst < 1.0 || !self.burst.is_finite() {
-            return Err(Error::Config("the `burst` of a `loss` is a number of packets, 1 or more".into()));
+            return Err(Error::Config(format!(
+                "`burst` of `loss` must be at least 1 packet, not {}",
+                self.burst
+            )));
         }
         a_share("loss", self.share)
     }
 }
 
 /// Some packets arrive twice.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Duplicate {
+    /// Share of packets affected.
     share: f64,
 }
 
@@ -152,11 +166,14 @@ impl Harm for Duplicate {
 }
 
 /// Some packets overtake those before them, which wait a little.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Reorder {
+    /// Share of packets affected.
     share: f64,
+    /// How long a packet is held back, so that later ones overtake it.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     delay: Duration,
 }
 
@@ -192,17 +209,19 @@ impl Harm for Reorder {
 
     fn validate(&self) -> Result<(), Error> {
         if self.delay.is_zero() {
-            return Err(Error::Config("a `reorder` needs a `delay`, or there is nothing to overtake".into()));
+            return Err(Error::Config("`delay` of `reorder` must be above zero".into()));
         }
         a_share("reorder", self.share)
     }
 }
 
 /// In some packets a bit is flipped: found by the checksum, or not.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Corrupt {
+    /// Share of packets affected.
     share: f64,
+    /// Keeps the checksums valid, so that the change reaches the program.
     undetected: bool,
 }
 
@@ -230,7 +249,7 @@ impl Harm for Corrupt {
     }
 
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error> {
-        let how = if field(drawn, "undetected")? { " past the checksums" } else { "" };
+        let how = if field(drawn, "undetected")? { " (keeping checksums valid)" } else { "" };
         Ok(format!("flipped a bit{how} in {} of", percent(drawn)?))
     }
 
@@ -244,10 +263,10 @@ impl Harm for Corrupt {
 }
 
 /// Links carry less than the nodes would like to send.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Bandwidth {
-    /// Bytes a second, as a size: `100kB`.
+    /// Bytes per second on each link.
     rate: Size,
 }
 
@@ -270,7 +289,7 @@ impl Harm for Bandwidth {
     }
 
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error> {
-        Ok(format!("let through {} bytes a second of", field::<u64>(drawn, "rate_bytes")?))
+        Ok(format!("set a limit of {} bytes per second on", field::<u64>(drawn, "rate_bytes")?))
     }
 
     fn harmed(counters: &LinkCounters) -> u64 {
@@ -280,7 +299,7 @@ impl Harm for Bandwidth {
     fn validate(&self) -> Result<(), Error> {
         if self.rate.0 == 0 {
             return Err(Error::Config(
-                "a `bandwidth` needs a `rate` above zero; a partition cuts links".into(),
+                "`rate` of `bandwidth` must be above zero; use `partition` to cut links".into(),
             ));
         }
         Ok(())
@@ -288,7 +307,7 @@ impl Harm for Bandwidth {
 }
 
 /// TCP connections are reset.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Reset {}
 
@@ -303,7 +322,7 @@ impl Harm for Reset {
     }
 
     fn describe(_drawn: &Map<String, Json>) -> Result<String, Error> {
-        Ok("reset every connection in".into())
+        Ok("reset every connection carrying".into())
     }
 
     fn harmed(counters: &LinkCounters) -> u64 {
@@ -316,7 +335,7 @@ impl Harm for Reset {
 }
 
 /// Connections that are open die without a word: nothing of them arrives, and nobody is told. New ones work.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct HalfOpen {}
 
@@ -331,7 +350,7 @@ impl Harm for HalfOpen {
     }
 
     fn describe(_drawn: &Map<String, Json>) -> Result<String, Error> {
-        Ok("let every open connection die silently in".into())
+        Ok("blackholed every open connection carrying".into())
     }
 
     fn harmed(counters: &LinkCounters) -> u64 {
@@ -351,7 +370,7 @@ fn a_share(fault: &str, share: f64) -> Result<(), Error> {
     if share > 0.0 && share <= 1.0 {
         return Ok(());
     }
-    Err(Error::Config(format!("the `share` of a `{fault}` is above 0 and at most 1, not {share}")))
+    Err(Error::Config(format!("`share` of `{fault}` must be above 0 and at most 1, not {share}")))
 }
 
 #[cfg(test)]
@@ -372,7 +391,7 @@ mod tests {
     fn options_are_read_and_nonsense_is_refused() {
         for name in ["delay", "loss", "duplicate", "reorder", "corrupt", "bandwidth", "reset", "half-open"] {
             assert_eq!(build(name, Json::Null).unwrap(), name);
-            assert!(build(name, json!({ "targets": [] })).unwrap_err().contains("harm nobody"), "{name}");
+            assert!(build(name, json!({ "targets": [] })).unwrap_err().contains("is empty"), "{name}");
             assert!(build(name, json!({ "no_such_option": 1 })).is_err(), "{name}");
         }
         assert!(build("delay", json!({ "mean": "200ms", "targets": ["leader"], "clients": true })).is_ok());

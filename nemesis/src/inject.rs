@@ -69,7 +69,7 @@ pub(crate) async fn join_all(
 ) -> Result<(), Error> {
     let mut result = Ok(());
     while let Some(ended) = tasks.join_next().await {
-        let ended = ended.unwrap_or_else(|e| Err(Error::Broken(format!("a nemesis task ended: {e}"))));
+        let ended = ended.unwrap_or_else(|e| Err(Error::Broken(format!("a nemesis task failed: {e}"))));
         if ended.is_err() && result.is_ok() {
             deployment.stop.stop("a fault could not be applied");
             result = ended;
@@ -82,7 +82,9 @@ pub(crate) async fn join_all(
 pub(crate) fn fits(fault: &dyn Fault, target: &dyn Target) -> Result<(), Error> {
     if let Some(why) = target.refuses(fault.name()) {
         let (fault, target) = (fault.name(), target.name());
-        return Err(Error::Config(format!("the target `{target}` cannot take the fault `{fault}`: {why}")));
+        return Err(Error::Config(format!(
+            "the target `{target}` does not support the fault `{fault}`: {why}"
+        )));
     }
     fault.fits(target)
 }

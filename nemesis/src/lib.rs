@@ -1,6 +1,6 @@
 //! Faults, schedules and their evidence.
 //!
-//! A fault is one file and one line in [`faults`]. What a fault does is decided by the seed before the run
+//! A fault is one file and one entry in [`faults_with_help`]. What a fault does is decided by the seed before the run
 //! (`plan`), resolved on the live cluster (`begin`), undone and proven (`end`). A fault that cannot be shown
 //! to have taken effect says so; it never pretends.
 
@@ -36,7 +36,7 @@ mod victims;
 
 pub use commanded::commanded;
 pub use inject::Origin;
-pub use registry::faults;
+pub use registry::{faults, faults_with_help};
 pub use script::{Event, Script, Step, Together, When};
 pub use storm::Storm;
 pub use timing::Timing;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::Capability;
@@ -17,20 +18,23 @@ use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
 /// Programs run for a share of the time only.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Cpu {
-    targets: Vec<Victims>,
+    /// Share of the time in which the programs run, from 0.01 to below 1.
     share: f64,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
 }
 
 /// Programs get little more memory than they have.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Memory {
-    targets: Vec<Victims>,
-    /// What they may have beyond what the largest use is when the fault begins.
+    /// Memory for each process beyond what it uses already.
     room: Size,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
 }
 
 impl Default for Cpu {
@@ -49,7 +53,7 @@ impl Validate for Cpu {
     fn validate(&self) -> Result<(), Error> {
         if !(self.share >= 0.01 && self.share < 1.0) {
             return Err(Error::Config(format!(
-                "the `share` of a `cpu` is 0.01 or more and below 1, not {}",
+                "`share` of `cpu` must be at least 0.01 and below 1, not {}",
                 self.share
             )));
         }
@@ -93,7 +97,7 @@ impl Fault for Cpu {
             before.push(deployment.limits(node)?.usage().await?);
         }
         let since = Instant::now();
-        let description = format!("left {} {} % of a processor", names(deployment, &nodes), share * 100.0);
+        let description = format!("limited {} to {} % of a CPU", names(deployment, &nodes), share * 100.0);
         Ok(held(nodes, description, move |nodes, on| async move {
             let deployment = &on.deployment;
             let (mut ran, mut measured) = (0, Map::new());
@@ -105,8 +109,7 @@ impl Fault for Cpu {
                 measured.insert(deployment.name(node), json!({ "cpu_share": (used / seconds).max(0.0) }));
                 deployment.limit_cpu(on.id, node, None).await?;
             }
-            let description =
-                format!("{ran} nodes ran with interruptions for {seconds:.1} s; their use of it is beside");
+            let description = format!("{ran} nodes were throttled for {seconds:.1} s");
             Ok(Evidence { effective: ran > 0, description, measured })
         }))
     }
@@ -146,7 +149,7 @@ impl Fault for Memory {
             limited += usize::from(stands && deployment.running(node) > 0);
         }
         let (who, mebibytes) = (names(deployment, &nodes), room as f64 / f64::from(1 << 20));
-        let description = format!("left {who} {mebibytes:.1} MiB of memory beyond what they have");
+        let description = format!("limited {who} to {mebibytes:.1} MiB of additional memory");
         Ok(held(nodes, description, move |nodes, on| async move {
             let deployment = &on.deployment;
             let mut restarted = 0;
@@ -161,7 +164,7 @@ impl Fault for Memory {
             Ok(Evidence {
                 effective: limited > 0,
                 description: format!(
-                    "the kernel showed the limit on {limited} nodes; {restarted} gave up and were started again"
+                    "the kernel showed the limit on {limited} nodes; {restarted} exited and were restarted"
                 ),
                 measured,
             })

@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection, units};
@@ -18,14 +20,18 @@ use crate::validate::Validate;
 use crate::victims::{Victims, aimed, draw, field, names, resolve, seconds};
 
 /// The fault `maintenance`. Without `kinds`, whatever the target can be asked for.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Maintain {
+    /// Operations to choose from; default: all that the target supports.
+    #[schemars(extend("default" = null))]
     kinds: Vec<String>,
-    targets: Vec<Victims>,
-    /// Between one time and the next.
+    /// Time between two operations.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     every: Duration,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
 }
 
 /// How long a node may take for it.
@@ -41,7 +47,10 @@ impl Default for Maintain {
 impl Validate for Maintain {
     fn validate(&self) -> Result<(), Error> {
         if self.every < Duration::from_millis(10) {
-            return Err(Error::Config("`every` of `maintenance` is 10ms or longer".into()));
+            return Err(Error::Config(format!(
+                "`every` of `maintenance` must be at least 10ms, not {:?}",
+                self.every
+            )));
         }
         aimed(&self.targets, "maintenance")
     }
@@ -61,7 +70,7 @@ impl Fault for Maintain {
         let offered = offered(target)?;
         match self.kinds.iter().find(|kind| !offered.contains(kind)) {
             Some(unknown) => Err(Error::Config(format!(
-                "`maintenance`: `{}` cannot be asked to `{unknown}`; it knows: {}",
+                "`maintenance`: `{}` has no task `{unknown}`; supported tasks: {}",
                 target.name(),
                 offered.join(", ")
             ))),
@@ -92,7 +101,7 @@ impl Fault for Maintain {
             }
         };
         let every = seconds(plan, "every_seconds")?;
-        let description = format!("asks {} to {kind}, again and again", names(&on.deployment, &nodes));
+        let description = format!("runs `{kind}` repeatedly on {}", names(&on.deployment, &nodes));
         let (deployment, these) = (on.deployment.clone(), nodes.clone());
         Ok(Background::start(nodes, description, move |stop| async move {
             let (mut done, mut refused, mut last) = (0, 0, None);
@@ -113,7 +122,7 @@ impl Fault for Maintain {
             let mut measured = counts([("done", done), ("not_done", refused)]);
             measured.insert("kind".into(), kind.into());
             let said = last.unwrap_or_default();
-            Ok(Evidence { effective: done > 0, description: format!("done {done} times: {said}"), measured })
+            Ok(Evidence { effective: done > 0, description: format!("ran {done} times: {said}"), measured })
         }))
     }
 }
@@ -122,13 +131,13 @@ impl Fault for Maintain {
 fn offered(target: &dyn Target) -> Result<Vec<String>, Error> {
     match target.maintenance().map(|m| m.kinds()).filter(|kinds| !kinds.is_empty()) {
         Some(kinds) => Ok(kinds),
-        None => Err(Error::Config(format!("`maintenance`: `{}` has nothing to be asked for", target.name()))),
+        None => Err(Error::Config(format!("`maintenance`: `{}` has no maintenance tasks", target.name()))),
     }
 }
 
 async fn ask(deployment: &Deployment, kind: &str, node: usize) -> Result<String, String> {
     let Some(maintenance) = deployment.target.maintenance() else {
-        return Err("the target has nothing to be asked for".into());
+        return Err("the target has no maintenance tasks".into());
     };
     let asked = maintenance.maintain(kind, node, deployment.via());
     match tokio::time::timeout(LIMIT, asked).await {

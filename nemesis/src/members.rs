@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::Program;
@@ -19,24 +20,27 @@ use crate::validate::Validate;
 use crate::victims::{Victims, aimed_at_one, draw, field, names, resolve_one};
 
 /// What becomes of a removed node's data.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 enum Kind {
-    /// It is wiped: another machine takes the node's place.
+    /// The node returns without its data, like a new machine.
     Replace,
-    /// It is kept: the node itself comes back.
+    /// The node returns with its data.
     Rejoin,
-    /// It goes on at once, but without a vote: that it gets back at the end.
+    /// The node keeps running as a non-voter until the fault ends.
     Demote,
-    /// The leader is asked to remove every other node at once. They go on as if nothing had happened.
+    /// The leader is asked to remove every other node at once. Those nodes keep running.
     Shrink,
 }
 
 /// The fault `membership`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Membership {
+    /// Changes to choose from: replace (deletes the node's data), rejoin (keeps it), demote (makes the node a
+    /// non-voter for a while), shrink (removes all other nodes at once).
     kinds: Vec<Kind>,
+    /// Node to change: one, leader.
     targets: Vec<Victims>,
 }
 
@@ -56,7 +60,9 @@ impl Validate for Membership {
     fn validate(&self) -> Result<(), Error> {
         aimed_at_one(&self.targets, "membership", "changes one node at a time")?;
         if self.kinds.is_empty() {
-            return Err(Error::Config("`kinds` of `membership` is empty: it would change nothing".into()));
+            return Err(Error::Config(
+                "`kinds` of `membership` is empty; list at least one, such as `replace`".into(),
+            ));
         }
         Ok(())
     }
@@ -75,7 +81,7 @@ impl Fault for Membership {
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
         let name = target.name();
         let Some(members) = target.members() else {
-            return Err(Error::Config(format!("`membership`: `{name}` cannot change its members")));
+            return Err(Error::Config(format!("`membership`: `{name}` does not support membership changes")));
         };
         if self.kinds.iter().any(|k| *k != Kind::Replace) && !members.keeps_data() {
             return Err(Error::Config(format!(
@@ -97,12 +103,11 @@ impl Fault for Membership {
         let kind: Kind = field(plan, "kind")?;
         let node = resolve_one(plan, deployment)?;
         // A change that is pending is finished before another begins.
-        let pending = deployment.roll.is_pending().then_some("an earlier change of members is still pending");
+        let pending = deployment.roll.is_pending().then_some("an earlier membership change is still pending");
         // Healthy nodes that are out are no majority to those whose disks are harmed. Shrinking asks for worse.
         let too_few = || {
             let none_may = deployment.excuses.within_minority(&[node], deployment.nodes.len()).is_empty();
-            (kind != Kind::Shrink && none_may)
-                .then_some("as many nodes as a minority have been harmed already")
+            (kind != Kind::Shrink && none_may).then_some("the limit of faulty nodes (a minority) is reached")
         };
         if let Some(why) = pending.or_else(too_few) {
             let description = format!("changed nothing: {why}");
@@ -125,7 +130,7 @@ impl Fault for Membership {
         }
         let who = deployment.name(node);
         let description = match standing {
-            Standing::Out if kind == Kind::Demote => format!("took its vote from {who}"),
+            Standing::Out if kind == Kind::Demote => format!("demoted {who} to a non-voter"),
             Standing::Out => format!("removed {who} from the cluster"),
             _ => format!("asked for {who} to be removed, which is still pending"),
         };
@@ -153,7 +158,7 @@ impl Injected for Removed {
     async fn end(self: Box<Self>, on: &Injection) -> Result<Evidence, Error> {
         let (deployment, node) = (&on.deployment, self.node);
         if self.standing == Standing::Member {
-            let description = "no change of members was begun".into();
+            let description = "no membership change was started".into();
             return Ok(Evidence { effective: false, description, ..Evidence::default() });
         }
         let mut standing = self.standing;
@@ -175,9 +180,9 @@ impl Injected for Removed {
         measured.insert("removed".into(), removed.into());
         measured.insert("standing".into(), json!(standing));
         let description = match (removed, standing) {
-            (true, Standing::Member) => "removed, and back with a vote, as the cluster says itself",
+            (true, Standing::Member) => "removed and added back as a voter, confirmed by the cluster",
             (true, _) => "removed; its return is still pending",
-            (false, _) => "whether it was removed is not known",
+            (false, _) => "the removal was not confirmed",
         };
         Ok(Evidence { effective: removed, description: description.into(), measured })
     }
@@ -195,7 +200,7 @@ async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error
     }
     let agreed = membership::ask_removals(deployment, leader, &others).await?;
     let (who, all) = (deployment.name(leader), names(deployment, &others));
-    let description = format!("asked {who} to remove {all} at once; it agreed to {agreed}");
+    let description = format!("asked {who} to remove {all} at once; it accepted {agreed}");
     let nodes = others.iter().copied().chain([leader]).collect();
     Ok(held(nodes, description, move |_, on| async move {
         let deployment = &on.deployment;
@@ -217,7 +222,7 @@ async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error
         Ok(Evidence {
             effective: asked > 0,
             description: format!(
-                "{agreed} of {asked} removals were agreed to; {back} nodes were taken out and in again"
+                "{agreed} of {asked} removals were accepted; {back} nodes were removed and added back"
             ),
             measured,
         })

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, Endpoint, LinkPolicy};
@@ -15,7 +16,7 @@ use crate::validate::Validate;
 use crate::victims::{exact, field, names};
 
 /// Who is cut from whom.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Shape {
     /// Two random groups of any size.
@@ -48,19 +49,20 @@ const SHAPES: [Shape; 8] = [
 ];
 
 /// The fault `partition`.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Partition {
-    /// Which shapes may be drawn; every one that the cluster allows, if not said.
+    /// Partition shapes to choose from: halves, minority, isolate-one, isolate-leader, majority-ring, bridge,
+    /// one-way, client; default: all that the cluster allows.
     shapes: Option<Vec<Shape>>,
 }
 
 impl Validate for Partition {
     fn validate(&self) -> Result<(), Error> {
         match &self.shapes {
-            Some(shapes) if shapes.is_empty() => {
-                Err(Error::Config("`shapes` of `partition` is empty: it would cut nothing".into()))
-            }
+            Some(shapes) if shapes.is_empty() => Err(Error::Config(
+                "`shapes` of `partition` is empty; list at least one, such as `halves`".into(),
+            )),
             _ => Ok(()),
         }
     }
@@ -97,7 +99,7 @@ impl Fault for Partition {
         if asked && target.status().is_none() {
             let target = target.name();
             return Err(Error::Config(format!(
-                "`isolate-leader` needs to know who leads, which `{target}` cannot say"
+                "`isolate-leader` needs a target that reports its leader, and `{target}` does not"
             )));
         }
         Ok(())
@@ -162,7 +164,7 @@ fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Resolved
     let size: usize = field(plan, "size")?;
     let outwards: bool = field(plan, "outwards")?;
     if order.iter().any(|n| *n >= deployment.nodes.len()) || size > order.len() {
-        return Err(Error::Config("the planned partition names nodes that are not there".into()));
+        return Err(Error::Config("the planned partition names nodes that are not in the cluster".into()));
     }
     let alone = match (shape, exact(plan)?) {
         (Shape::IsolateLeader | Shape::IsolateOne, Some(exact)) => exact.first().copied(),
@@ -187,8 +189,8 @@ fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Resolved
             let middle = deployment.name(order[size]);
             format!("cut {inside} from {}, with {middle} seeing both", names(deployment, &order[size + 1..]))
         }
-        Shape::OneWay if outwards => format!("lost what {inside} sends to {outside}, but not the answers"),
-        Shape::OneWay => format!("lost what {outside} sends to {inside}, but not the answers"),
+        Shape::OneWay if outwards => format!("dropped packets from {inside} to {outside} (one way)"),
+        Shape::OneWay => format!("dropped packets from {outside} to {inside} (one way)"),
         Shape::Client => format!("cut clients from {inside}"),
     };
     let victims = match shape {

@@ -8,6 +8,7 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, PowerLoss as Loss, Torn};
@@ -26,16 +27,18 @@ fn disks() -> BTreeSet<Capability> {
 }
 
 /// Power fails on some nodes: what was not durable is gone.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct PowerLoss {
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
 }
 
 /// Power fails on some nodes: what was not durable is gone, and writes that were under way are there in part.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct TornWrite {
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
 }
 
@@ -145,7 +148,7 @@ async fn cut_power(
         let bytes = &measured["discarded_bytes"];
         Ok(Evidence {
             effective: !nodes.is_empty(),
-            description: format!("{ended} programs ended, {bytes} unsynced bytes discarded"),
+            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded"),
             measured,
         })
     }))

@@ -1,6 +1,7 @@
 //! Harm to processes: kill, pause, restart of everything.
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Error as ClusterError;
@@ -13,24 +14,25 @@ use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, names, resolve};
 
 /// Kills (SIGKILL) the programs of some nodes; they are started again when the fault ends.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub(crate) struct Kill(Aim);
 
 /// Stops (SIGSTOP) the programs of some nodes; they go on when the fault ends.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(transparent)]
 pub(crate) struct Pause(Aim);
 
 /// Kills every node at once; all are started again when the fault ends.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct RestartAll {}
 
 /// Whom a fault may be aimed at.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 struct Aim {
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
 }
 
@@ -113,7 +115,7 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
     }
     let mut ended = 0;
     while let Some(killed) = kills.join_next().await {
-        ended += killed.map_err(|e| Error::Broken(format!("a kill ended: {e}")))??;
+        ended += killed.map_err(|e| Error::Broken(format!("the task that kills a node failed: {e}")))??;
     }
     // Whether the process table shows nothing of these nodes right after.
     let gone = nodes.iter().all(|&node| deployment.running(node) == 0);
@@ -129,7 +131,7 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
         measured.insert("nodes_restarted".into(), restarted.into());
         Ok(Evidence {
             effective: ended > 0 && gone,
-            description: format!("{ended} programs ended by SIGKILL, {restarted} nodes started again"),
+            description: format!("{ended} programs killed with SIGKILL, {restarted} nodes restarted"),
             measured,
         })
     }))
@@ -171,7 +173,7 @@ impl Fault for Pause {
             measured.insert("nodes_stopped".into(), stopped.into());
             Ok(Evidence {
                 effective: stopped > 0,
-                description: format!("{stopped} nodes seen stopped by the kernel, then let go on"),
+                description: format!("{stopped} nodes paused and resumed"),
                 measured,
             })
         }))

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, Endpoint, LinkCounters, LinkPolicy};
-use squall_engine::protocol::{Evidence, Fault, Injected};
+use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
 
@@ -20,7 +21,9 @@ use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, draw, field, names, resolve};
 
 /// One way in which a link is bad.
-pub(crate) trait Harm: DeserializeOwned + Default + Debug + Send + Sync + 'static {
+pub(crate) trait Harm:
+    DeserializeOwned + JsonSchema + Default + Debug + Send + Sync + 'static
+{
     /// The fault's name.
     const NAME: &'static str;
     /// What the evidence counts.
@@ -32,7 +35,7 @@ pub(crate) trait Harm: DeserializeOwned + Default + Debug + Send + Sync + 'stati
     /// The policy that was drawn.
     fn policy(drawn: &Map<String, Json>) -> Result<LinkPolicy, Error>;
 
-    /// What it is, in a few words: `delayed by 50 ms ± 10 ms`.
+    /// The words before "traffic" in its description: `dropped 20 % of`.
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error>;
 
     /// Packets that it harmed.
@@ -55,24 +58,27 @@ const DIRECTIONS: [Direction; 3] = [Direction::Both, Direction::Outwards, Direct
 
 /// A fault that gives links a policy. Options beside those of the harm: `targets`, and `clients` for the links
 /// between clients and the victims too.
-#[derive(Debug)]
+#[derive(Debug, JsonSchema)]
+#[schemars(default, bound = "H: Harm")]
 pub(crate) struct OnLinks<H> {
-    targets: Vec<Victims>,
-    clients: bool,
+    #[schemars(flatten)]
     harm: H,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
+    /// Also affects the links between clients and these nodes.
+    clients: bool,
 }
 
-/// The common options are taken out first, so that the harm's own can refuse what nobody knows: flattening
-/// and refusing do not go together.
+/// The common options are removed by hand, because serde cannot combine `flatten` with `deny_unknown_fields`.
 impl<'de, H: Harm> Deserialize<'de> for OnLinks<H> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut given = Map::deserialize(deserializer)?;
-        let targets = given.remove("targets").map(serde_json::from_value).transpose();
-        let clients = given.remove("clients").map(serde_json::from_value).transpose();
+        let targets = given.remove("targets").as_ref().map(option_value).transpose();
+        let clients = given.remove("clients").as_ref().map(option_value).transpose();
         Ok(OnLinks {
             targets: targets.map_err(de::Error::custom)?.unwrap_or_else(|| EVERY_KIND.to_vec()),
             clients: clients.map_err(de::Error::custom)?.unwrap_or_default(),
-            harm: serde_json::from_value(Json::Object(given)).map_err(de::Error::custom)?,
+            harm: option_value(&Json::Object(given)).map_err(de::Error::custom)?,
         })
     }
 }
@@ -86,7 +92,10 @@ impl<H: Harm> Default for OnLinks<H> {
 impl<H: Harm> Validate for OnLinks<H> {
     fn validate(&self) -> Result<(), Error> {
         if self.targets.is_empty() {
-            return Err(Error::Config(format!("`targets` of `{}` is empty: it would harm nobody", H::NAME)));
+            return Err(Error::Config(format!(
+                "`targets` of `{}` is empty; list at least one, such as `one` or `leader`",
+                H::NAME
+            )));
         }
         self.harm.validate()
     }
@@ -130,7 +139,7 @@ impl<H: Harm> Fault for OnLinks<H> {
             Direction::Outwards => "from",
             Direction::Inwards => "to",
         };
-        let description = format!("{} what goes {way} {who}", H::describe(plan)?);
+        let description = format!("{} traffic {way} {who}", H::describe(plan)?);
         Ok(held(victims, description, move |_, on| async move {
             let book = on.deployment.links()?;
             let harmed: u64 = links
@@ -144,7 +153,11 @@ impl<H: Harm> Fault for OnLinks<H> {
             measured.insert(format!("packets_{}", H::COUNTED), harmed.into());
             Ok(Evidence {
                 effective: harmed > 0,
-                description: format!("{harmed} packets {} on {} directed links", H::COUNTED, links.len()),
+                description: format!(
+                    "{harmed} packets {} on {} directed links",
+                    H::COUNTED.replace('_', " "),
+                    links.len()
+                ),
                 measured,
             })
         }))

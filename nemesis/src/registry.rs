@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
+use squall_engine::help::Help;
 use squall_engine::protocol::{Fault, FaultKind, options};
 
 use crate::clock::Clock;
@@ -25,96 +27,218 @@ use crate::validate::Validate;
 
 /// The faults that a campaign can name.
 pub fn faults() -> Vec<FaultKind> {
+    faults_with_help().into_iter().map(|(kind, _)| kind).collect()
+}
+
+/// Like [`faults`], with the help for each.
+pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
     vec![
-        kind::<Partition>("partition", "cuts links between nodes, or between clients and nodes", "links"),
-        kind::<OnLinks<Delay>>("delay", "delays packets", "link-quality"),
-        kind::<OnLinks<Loss>>("loss", "drops packets, one at a time or in bursts", "link-quality"),
-        kind::<OnLinks<Duplicate>>("duplicate", "delivers packets twice", "link-quality"),
-        kind::<OnLinks<Reorder>>("reorder", "delivers packets out of order", "link-quality"),
-        kind::<OnLinks<Corrupt>>("corrupt", "flips bits in packets", "link-quality"),
-        kind::<OnLinks<Bandwidth>>("bandwidth", "limits the bandwidth of links", "link-quality"),
-        kind::<OnLinks<Reset>>("reset", "resets TCP connections", "link-quality"),
+        kind::<Partition>(
+            "partition",
+            "cuts links between nodes, or between clients and nodes",
+            "links",
+            "faults: [{partition: {shapes: [isolate-leader, one-way]}}]",
+        ),
+        kind::<OnLinks<Delay>>(
+            "delay",
+            "delays packets",
+            "link-quality",
+            "faults: [{delay: {mean: 100ms, jitter: 30ms, shape: pareto}}]",
+        ),
+        kind::<OnLinks<Loss>>(
+            "loss",
+            "drops packets, one at a time or in bursts",
+            "link-quality",
+            "faults: [{loss: {share: 0.1, burst: 5}}]",
+        ),
+        kind::<OnLinks<Duplicate>>(
+            "duplicate",
+            "delivers packets twice",
+            "link-quality",
+            "faults: [{duplicate: {share: 0.3, clients: true}}]",
+        ),
+        kind::<OnLinks<Reorder>>(
+            "reorder",
+            "delivers packets out of order",
+            "link-quality",
+            "faults: [{reorder: {share: 0.1, delay: 5ms}}]",
+        ),
+        kind::<OnLinks<Corrupt>>(
+            "corrupt",
+            "flips bits in packets",
+            "link-quality",
+            "faults: [{corrupt: {share: 0.02, undetected: true}}]",
+        ),
+        kind::<OnLinks<Bandwidth>>(
+            "bandwidth",
+            "limits the bandwidth of links",
+            "link-quality",
+            "faults: [{bandwidth: {rate: 50kB}}]",
+        ),
+        kind::<OnLinks<Reset>>(
+            "reset",
+            "resets TCP connections",
+            "link-quality",
+            "faults: [{reset: {targets: [leader]}}]",
+        ),
         kind::<OnLinks<HalfOpen>>(
             "half-open",
             "silently drops packets of established TCP connections",
             "link-quality",
+            "faults: [{half-open: {clients: true, targets: [one]}}]",
         ),
-        kind::<Flap>("flap", "takes links down and up repeatedly", "links"),
+        kind::<Flap>(
+            "flap",
+            "takes links down and up repeatedly",
+            "links",
+            "faults: [{flap: {period: 200ms}}]",
+        ),
         kind::<Topple>(
             "topple",
             "cuts off each new leader some time after its election",
             "links, and a target that reports its leader",
+            "faults: [{topple: {reigns: [0ms, 1s]}}]",
         ),
-        kind::<Kill>("kill", "kills a node's programs (SIGKILL) and starts them again later", "nodes"),
-        kind::<Pause>("pause", "stops a node's programs (SIGSTOP) and continues them later", "nodes"),
+        kind::<Kill>(
+            "kill",
+            "kills a node's programs (SIGKILL) and starts them again later",
+            "nodes",
+            "faults: [{kill: {targets: [minority, leader]}}]",
+        ),
+        kind::<Pause>(
+            "pause",
+            "stops a node's programs (SIGSTOP) and continues them later",
+            "nodes",
+            "faults: [{pause: {targets: [leader]}}]",
+        ),
         kind::<RestartAll>(
             "restart-all",
             "kills all nodes at the same time and starts them again later",
             "nodes",
+            "faults: [restart-all]",
         ),
         kind::<GracefulStop>(
             "stop",
             "terminates a node's programs (SIGTERM) and starts them again later",
             "nodes",
+            "faults: [{stop: {grace: 2s}}]",
         ),
-        kind::<RollingRestart>("rolling-restart", "restarts all nodes, one after the other", "nodes"),
-        kind::<CrashLoop>("crash-loop", "kills a node's programs repeatedly, soon after each start", "nodes"),
-        kind::<Cpu>("cpu", "limits a node's processor time", "cpu-limit"),
-        kind::<Memory>("memory", "limits the memory of a node's programs", "memory-limit"),
-        kind::<Clock>("clock", "changes a node's wall clock: jumps, drift, freezes", "clock"),
+        kind::<RollingRestart>(
+            "rolling-restart",
+            "restarts all nodes, one after the other",
+            "nodes",
+            "faults: [{rolling-restart: {grace: 1s}}]",
+        ),
+        kind::<CrashLoop>(
+            "crash-loop",
+            "kills a node's programs repeatedly, soon after each start",
+            "nodes",
+            "faults: [{crash-loop: {targets: [one], life: 300ms}}]",
+        ),
+        kind::<Cpu>("cpu", "limits a node's processor time", "cpu-limit", "faults: [{cpu: {share: 0.1}}]"),
+        kind::<Memory>(
+            "memory",
+            "limits the memory of a node's programs",
+            "memory-limit",
+            "faults: [{memory: {room: 8MiB}}]",
+        ),
+        kind::<Clock>(
+            "clock",
+            "changes a node's wall clock: jumps, drift, freezes",
+            "clock",
+            "faults: [{clock: {kinds: [jump, walk], max_offset: 60s}}]",
+        ),
         kind::<PowerLoss>(
             "power-loss",
             "kills a node's programs and discards data that was not flushed",
             "disk",
+            "faults: [{power-loss: {targets: [majority]}}]",
         ),
-        kind::<TornWrite>("torn-write", "like power-loss, but a part of the unflushed data survives", "disk"),
+        kind::<TornWrite>(
+            "torn-write",
+            "like power-loss, but a part of the unflushed data survives",
+            "disk",
+            "faults: [{torn-write: {targets: [one, all]}}]",
+        ),
         kind::<OnDisk<LostFsync>>(
             "lost-fsync",
             "fsync reports success without making data durable; then the power fails",
             "disk",
+            "faults: [{lost-fsync: {files: '**/*.wal'}}]",
         ),
         kind::<OnDisk<DiskErrors>>(
             "disk-error",
             "makes file operations fail with EIO, ENOSPC or EROFS",
             "disk",
+            "faults: [{disk-error: {calls: [fsync], share: 0.5}}]",
         ),
         kind::<OnDisk<DiskFull>>(
             "disk-full",
             "makes operations that need disk space fail with ENOSPC",
             "disk",
+            "faults: [{disk-full: {targets: [one]}}]",
         ),
-        kind::<OnDisk<SlowDisk>>("slow-disk", "delays writes and flushes", "disk"),
-        kind::<OnDisk<StaleRead>>("stale-read", "returns the old content of overwritten blocks", "disk"),
-        kind::<BitFlip>("bit-flip", "flips bits in the files of a stopped node, permanently", "damage"),
-        kind::<Truncate>("truncate", "cuts off the ends of a stopped node's files, permanently", "damage"),
+        kind::<OnDisk<SlowDisk>>(
+            "slow-disk",
+            "delays writes and flushes",
+            "disk",
+            "faults: [{slow-disk: {delay: 200ms}}]",
+        ),
+        kind::<OnDisk<StaleRead>>(
+            "stale-read",
+            "returns the old content of overwritten blocks",
+            "disk",
+            "faults: [{stale-read: {share: 1.0}}]",
+        ),
+        kind::<BitFlip>(
+            "bit-flip",
+            "flips bits in the files of a stopped node, permanently",
+            "damage",
+            "faults: [{bit-flip: {files: '**/*.wal', bits: 20}}]",
+        ),
+        kind::<Truncate>(
+            "truncate",
+            "cuts off the ends of a stopped node's files, permanently",
+            "damage",
+            "faults: [{truncate: {files: '**/*.wal', bytes: 100}}]",
+        ),
         kind::<Membership>(
             "membership",
             "removes a node from the cluster and adds it again",
-            "nodes, and a target that supports changes of members",
+            "nodes, and a target that supports membership changes",
+            "faults: [{membership: {kinds: [replace, rejoin], targets: [leader]}}]",
         ),
         kind::<Maintain>(
             "maintenance",
             "runs maintenance tasks on nodes: compact, defragment, save a snapshot",
             "a target that supports such tasks",
+            "{targets: [etcd], workloads: [watch], faults: [{maintenance: {kinds: [compact], every: 500ms}}]}",
         ),
         kind::<Restore>(
             "restore",
             "saves a snapshot, and later restores the whole cluster from it",
             "nodes, and a target that can be restored from a snapshot",
+            "{targets: [etcd], workloads: [set], faults: [{restore: {targets: [leader]}}]}",
         ),
         kind::<Upgrade>(
             "upgrade",
             "restarts every node with other options, such as another version",
             "nodes, and a target that can be upgraded",
+            "faults: [{upgrade: {to: {heartbeat: 40ms}}}]",
         ),
     ]
 }
 
-fn kind<F>(name: &'static str, summary: &'static str, needs: &'static str) -> FaultKind
+fn kind<F>(
+    name: &'static str,
+    summary: &'static str,
+    needs: &'static str,
+    example: &'static str,
+) -> (FaultKind, Help)
 where
-    F: Fault + serde::de::DeserializeOwned + Default + Validate + 'static,
+    F: Fault + serde::de::DeserializeOwned + JsonSchema + Default + Validate + 'static,
 {
-    FaultKind {
+    let kind = FaultKind {
         name,
         summary,
         needs,
@@ -123,5 +247,6 @@ where
             fault.validate()?;
             Ok(Arc::new(fault))
         }),
-    }
+    };
+    (kind, Help::of::<F>(example))
 }

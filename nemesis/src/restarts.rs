@@ -3,9 +3,11 @@
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Exit;
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection, Stop, units};
@@ -25,30 +27,37 @@ const ASK_LIMIT: Duration = Duration::from_secs(1);
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
 /// Asks programs to end (SIGTERM); they are started again when the fault ends.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct GracefulStop {
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
+    /// Time to exit before the program is killed.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     grace: Duration,
 }
 
 /// Restarts every node, one after the other, each once the one before serves again.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct RollingRestart {
+    /// Time to exit before the program is killed.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     grace: Duration,
 }
 
 /// Starts programs and kills them soon after, again and again.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct CrashLoop {
-    targets: Vec<Victims>,
-    /// The longest that a program lives.
+    /// Longest time until a started program is killed.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     life: Duration,
+    /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
+    targets: Vec<Victims>,
 }
 
 impl Default for GracefulStop {
@@ -81,7 +90,10 @@ impl Validate for RollingRestart {}
 impl Validate for CrashLoop {
     fn validate(&self) -> Result<(), Error> {
         if self.life < Duration::from_millis(10) {
-            return Err(Error::Config("the `life` of a `crash-loop` is 10ms or longer".into()));
+            return Err(Error::Config(format!(
+                "`life` of `crash-loop` must be at least 10ms, not {:?}",
+                self.life
+            )));
         }
         aimed(&self.targets, "crash-loop")
     }
@@ -122,7 +134,7 @@ impl Fault for GracefulStop {
             measured.insert("programs_ended".into(), ends.len().into());
             measured.insert("had_to_be_killed".into(), killed.into());
             measured.insert("gone".into(), gone.into());
-            let description = format!("{} programs ended, {killed} of them only by SIGKILL", ends.len());
+            let description = format!("{} programs stopped, {killed} of them needed SIGKILL", ends.len());
             Ok(Evidence { effective: !ends.is_empty() && gone, description, measured })
         }))
     }
@@ -163,7 +175,7 @@ impl Fault for RollingRestart {
         let nodes = resolve(plan, &on.deployment)?;
         let grace = seconds(plan, "grace_seconds")?;
         let order: Vec<_> = nodes.iter().map(|n| on.deployment.name(*n)).collect();
-        let description = format!("restarts one after the other: {}", order.join(", "));
+        let description = format!("rolling restart: {}", order.join(", "));
         let (on, these) = (on.clone(), nodes.clone());
         Ok(Background::start(nodes, description, |stop| async move {
             let (mut ended, mut restarted, mut served) = (0, 0, 0);
@@ -177,7 +189,7 @@ impl Fault for RollingRestart {
             }
             Ok(Evidence {
                 effective: ended > 0 && restarted > 0,
-                description: format!("{restarted} nodes restarted, of which {served} served again"),
+                description: format!("{restarted} nodes restarted, of which {served} became ready"),
                 measured: counts([
                     ("programs_ended", ended),
                     ("nodes_restarted", restarted),
@@ -217,9 +229,9 @@ impl Fault for CrashLoop {
         let life = seconds(plan, "life_seconds")?;
         let lives: Vec<f64> = field(plan, "lives")?;
         if lives.is_empty() || lives.iter().any(|share| !(0.0..=1.0).contains(share)) {
-            return Err(Error::Config("`lives` of a planned crash-loop are shares from 0 to 1".into()));
+            return Err(Error::Config("`lives` of a planned crash-loop must be between 0 and 1".into()));
         }
-        let description = format!("crashes again and again: {}", names(&on.deployment, &nodes));
+        let description = format!("repeatedly kills {}", names(&on.deployment, &nodes));
         let (on, these) = (on.clone(), nodes.clone());
         Ok(Background::start(nodes, description, move |stop| async move {
             let (mut crashes, mut starts) = (0, 0);

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_engine::membership::Standing;
@@ -21,10 +22,10 @@ use crate::validate::Validate;
 use crate::victims::{Victims, aimed_at_one, draw, resolve_one};
 
 /// The fault `restore`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Restore {
-    /// Whose snapshot it is.
+    /// Node that provides the snapshot: one, leader.
     targets: Vec<Victims>,
 }
 
@@ -76,13 +77,13 @@ impl Fault for Restore {
         let description = match &saved {
             Ok(bytes) => format!("saved a snapshot of {who}, {} bytes", bytes.len()),
             // A node that is down or cut off has nothing to give: that happens while other faults act.
-            Err(why) => format!("saved nothing of {who}: {why}"),
+            Err(why) => format!("could not save a snapshot of {who}: {why}"),
         };
         Ok(held((0..deployment.nodes.len()).collect(), description, move |nodes, on| async move {
             let deployment = &on.deployment;
             let nobody = |why: &str| Evidence {
                 effective: false,
-                description: format!("restored nobody: {why}"),
+                description: format!("nothing restored: {why}"),
                 ..Evidence::default()
             };
             let Ok(saved) = saved else { return Ok(nobody("nothing was saved")) };
@@ -96,7 +97,7 @@ impl Fault for Restore {
             }
             for &node in &nodes {
                 let program = restore.restoring(node, &saved, &deployment.layout)?;
-                errand::run(deployment, node, &program, LIMIT, "could not be set back to the snapshot")
+                errand::run(deployment, node, &program, LIMIT, "could not be restored from the snapshot")
                     .await?;
             }
             let mut served = 0;
@@ -110,7 +111,7 @@ impl Fault for Restore {
             Ok(Evidence {
                 effective: killed > 0 && served > 0,
                 description: format!(
-                    "{all} nodes were set back to the snapshot, of which {served} served again"
+                    "{all} nodes were restored from the snapshot, of which {served} became ready"
                 ),
                 measured: counts([
                     ("programs_ended", killed),
@@ -124,7 +125,6 @@ impl Fault for Restore {
 }
 
 fn offered(target: &dyn Target) -> Result<&dyn protocol::Restore, Error> {
-    let none =
-        || Error::Config(format!("`restore`: `{}` cannot be made anew from a snapshot", target.name()));
+    let none = || Error::Config(format!("`restore`: `{}` cannot be restored from a snapshot", target.name()));
     target.restore().ok_or_else(none)
 }

@@ -111,7 +111,7 @@ impl Nemesis for Script {
         if self.steps.iter().any(leader) && target.status().is_none() {
             let target = target.name();
             return Err(Error::Config(format!(
-                "`leader-change` needs to know who leads, which `{target}` cannot say"
+                "`leader-change` needs a target that reports its leader, and `{target}` does not"
             )));
         }
         self.steps.iter().flat_map(|s| &s.faults).try_for_each(|fault| fits(&**fault, target))

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
@@ -21,10 +22,10 @@ use crate::validate::Validate;
 use crate::victims::field;
 
 /// The fault `topple`.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Topple {
-    /// How long leaders may lead, in turn: `50ms`.
+    /// How long each new leader stays connected, in turn.
     reigns: Vec<String>,
 }
 
@@ -50,7 +51,9 @@ impl Topple {
 impl Validate for Topple {
     fn validate(&self) -> Result<(), Error> {
         match self.reigns()?.is_empty() {
-            true => Err(Error::Config("`reigns` of `topple` is empty: nobody would fall".into())),
+            true => Err(Error::Config(
+                "`reigns` of `topple` is empty; list at least one duration, such as 300ms".into(),
+            )),
             false => Ok(()),
         }
     }
@@ -70,9 +73,9 @@ impl Fault for Topple {
         let name = target.name();
         match target.status() {
             Some(_) => Ok(()),
-            None => {
-                Err(Error::Config(format!("`topple` needs to know who leads, which `{name}` cannot say")))
-            }
+            None => Err(Error::Config(format!(
+                "`topple` needs a target that reports its leader, and `{name}` does not"
+            ))),
         }
     }
 

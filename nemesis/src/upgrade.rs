@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
@@ -17,9 +18,11 @@ use crate::validate::Validate;
 use crate::victims::{Victims, draw, resolve};
 
 /// The fault `upgrade`. `to` holds the target's options after the upgrade, beside those that it has.
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Upgrade {
+    /// Options of the target for the restarted nodes.
+    #[schemars(extend("default" = null))]
     to: Map<String, Json>,
 }
 
@@ -80,7 +83,7 @@ impl Fault for Upgrade {
             measured.insert("version".into(), version.into());
             Ok(Evidence {
                 effective: started > 0,
-                description: format!("{started} nodes started anew, of which {served} served again"),
+                description: format!("{started} nodes restarted, of which {served} became ready"),
                 measured,
             })
         }))

@@ -2,24 +2,25 @@
 
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error};
 
 /// Which nodes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Victims {
-    /// Any one.
+    /// One random node.
     One,
     /// Fewer than half, at least one.
     Minority,
     /// More than half, not all.
     Majority,
-    /// Whoever leads when the fault begins.
+    /// The leader when the fault begins.
     Leader,
-    /// Any one that does not lead then.
+    /// One random node that is not the leader.
     Follower,
     /// Every node.
     All,
@@ -90,7 +91,7 @@ pub(crate) fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Resu
         },
     };
     if drawn.iter().any(|n| *n >= deployment.nodes.len()) {
-        return Err(Error::Config("the planned fault names nodes that are not there".into()));
+        return Err(Error::Config("the planned fault names nodes that are not in the cluster".into()));
     }
     if plan.contains_key(EXACT) || drawn.iter().any(|node| deployment.is_free(*node)) {
         return Ok(drawn);
@@ -126,7 +127,9 @@ pub(crate) fn seconds(plan: &Map<String, Json>, name: &str) -> Result<Duration, 
 /// An error for a fault that could be aimed at nobody.
 pub(crate) fn aimed(targets: &[Victims], fault: &str) -> Result<(), Error> {
     if targets.is_empty() {
-        return Err(Error::Config(format!("`targets` of `{fault}` is empty: it would harm nobody")));
+        return Err(Error::Config(format!(
+            "`targets` of `{fault}` is empty; list at least one, such as `one` or `leader`"
+        )));
     }
     Ok(())
 }
@@ -134,7 +137,7 @@ pub(crate) fn aimed(targets: &[Victims], fault: &str) -> Result<(), Error> {
 /// An error for a fault that strikes one node and could be aimed at others; `why` says what it does with it.
 pub(crate) fn aimed_at_one(targets: &[Victims], fault: &str, why: &str) -> Result<(), Error> {
     if targets.iter().any(|victims| !matches!(victims, Victims::One | Victims::Leader)) {
-        return Err(Error::Config(format!("`{fault}` {why}: its `targets` are `one` and `leader`")));
+        return Err(Error::Config(format!("`{fault}` {why}: its `targets` must be `one` or `leader`")));
     }
     aimed(targets, fault)
 }

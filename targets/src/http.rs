@@ -82,7 +82,7 @@ impl Http {
 
     async fn send(&mut self, method: Method, path: &str, body: Bytes) -> Result<Response<Incoming>, String> {
         if self.broken {
-            return Err("the connection has an answer that was not read to its end".to_owned());
+            return Err("the previous response on this connection was not fully read".to_owned());
         }
         // Set until the answer is whole: a request that is cut off half-way leaves the connection unusable.
         self.broken = true;

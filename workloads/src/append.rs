@@ -21,9 +21,9 @@ use crate::keyed::keyed;
 keyed! {
     /// Options of the workload.
     Options, 10 keys for 1 to 3 seconds,
-    /// Most micro-operations of a transaction.
+    /// Largest number of operations in a transaction.
     length_max: u64 = 4,
-    /// Share of micro-operations that read.
+    /// Share of a transaction's operations that read.
     reads: f64 = 0.5,
 }
 
@@ -86,7 +86,7 @@ impl Workload for Append {
                 Ok(checks)
             }
             _ => Err(Error::Config(format!(
-                "the workload `append` cannot be judged by `{consistency}`: that is no model of transactions \
+                "the workload `append` cannot be checked against `{consistency}`: that is not a transactional model \
                  (see `squall list models`)"
             ))),
         }

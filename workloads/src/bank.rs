@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::Check;
@@ -15,14 +16,14 @@ use squall_history::Value;
 use crate::common::{must_be, of_transactions};
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Accounts there are.
+pub(crate) struct Options {
+    /// Number of accounts.
     accounts: i64,
-    /// What each has at first.
+    /// Initial balance of each account.
     opening: i64,
-    /// The most that is moved at once.
+    /// Largest amount of a transfer.
     amount_max: u64,
     /// Share of operations that read.
     reads: f64,

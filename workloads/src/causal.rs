@@ -22,7 +22,7 @@ use crate::keyed::keyed;
 keyed! {
     /// Options of the workload.
     Options, 6 keys for 2 to 4 seconds,
-    /// `session`: operations on one node before the next move.
+    /// For `session`: operations on one node before the client moves to the next.
     stay: u64 = 2,
 }
 

@@ -52,7 +52,7 @@ impl Workload for CausalReverse {
         match consistency {
             "linearizable" | "strict-serializable" => Ok(vec![Box::new(Reversed)]),
             other => Err(Error::Config(format!(
-                "the workload `causal-reverse` cannot be judged by `{other}`: it is about real time; it knows: \
+                "the workload `causal-reverse` cannot be checked against `{other}`: it tests real-time order; supported models: \
                  linearizable, strict-serializable"
             ))),
         }

@@ -80,7 +80,7 @@ pub(crate) fn at_most(promised: &str, most: &str) -> String {
 pub(crate) fn known(workload: &str, consistency: &str) -> Result<&'static Consistency, Error> {
     model(consistency).ok_or_else(|| {
         Error::Config(format!(
-            "the workload `{workload}` cannot be judged by `{consistency}`; see `squall list models`"
+            "the workload `{workload}` cannot be checked against `{consistency}`; see `squall list models`"
         ))
     })
 }
@@ -97,7 +97,7 @@ pub(crate) fn must_be(workload: &str, consistency: &str, needed: &str) -> Result
         return Ok(());
     }
     Err(Error::Config(format!(
-        "the workload `{workload}` looks for what `{needed}` forbids, and `{consistency}` does not promise that"
+        "the workload `{workload}` needs `{needed}` or a stronger model, not `{consistency}`"
     )))
 }
 

@@ -18,9 +18,9 @@ keyed! {
     Options, 4 keys for 5 to 10 seconds,
     /// Share of operations that read.
     reads: f64 = 0.4,
-    /// The most that is added, or taken away, at once.
+    /// Largest amount added or subtracted at once.
     amount_max: u64 = 5,
-    /// Share of additions that take away.
+    /// Share of subtractions.
     negative: f64 = 0.25,
 }
 
@@ -79,7 +79,7 @@ impl Workload for Counter {
         match consistency {
             "linearizable" => Ok(vec![Box::new(Bounds)]),
             other => Err(Error::Config(format!(
-                "the workload `counter` cannot be judged by `{other}`; it knows: linearizable"
+                "the workload `counter` cannot be checked against `{other}`; supported models: linearizable"
             ))),
         }
     }

@@ -8,15 +8,18 @@ macro_rules! keyed {
         $($(#[$means:meta])* $option:ident: $type:ty = $default:expr,)*
     ) => {
         $(#[$about])*
-        #[derive(Clone, Debug, serde::Deserialize)]
+        #[derive(Clone, Debug, serde::Deserialize, schemars::JsonSchema)]
         #[serde(deny_unknown_fields, default)]
-        struct $name {
-            /// Keys that live at a time.
+        pub(crate) struct $name {
+            /// Number of keys in use at a time.
             keys: usize,
-            /// How long a key lives.
+            /// Shortest time that a key is in use.
             #[serde(with = "squall_engine::units::duration")]
+            #[schemars(with = "squall_engine::help::DurationText")]
             life_min: std::time::Duration,
+            /// Longest time that a key is in use; then a new one replaces it.
             #[serde(with = "squall_engine::units::duration")]
+            #[schemars(with = "squall_engine::help::DurationText")]
             life_max: std::time::Duration,
             $($(#[$means])* $option: $type,)*
         }
@@ -29,7 +32,7 @@ macro_rules! keyed {
         }
 
         impl $name {
-            /// Whether any key lives.
+            /// Whether the options for keys are valid.
             fn has_keys(&self) -> bool {
                 self.keys > 0 && self.life_min <= self.life_max
             }

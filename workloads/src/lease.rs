@@ -7,23 +7,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_checkers::{Anomaly, Budget, Check, Verdict};
 use squall_engine::generator::{Context, Generator, Next};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::{History, Note, Op, Outcome, Value};
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// What a lease is granted for, whole seconds.
+pub(crate) struct Options {
+    /// Time to live of a lease, in whole seconds.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     time_to_live: Duration,
-    /// How much longer it may last.
+    /// How long a lease may outlive its time to live.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     grace: Duration,
 }
 
@@ -47,7 +51,10 @@ impl Lease {
     pub(crate) fn build(given: &Json) -> Result<Arc<dyn Workload>, Error> {
         let options: Options = options("lease", given)?;
         if options.time_to_live.as_secs() == 0 || options.time_to_live.subsec_nanos() != 0 {
-            return Err(Error::Config("the `time_to_live` of `lease` is whole seconds, 1s or more".into()));
+            return Err(Error::Config(format!(
+                "`time_to_live` of `lease` must be whole seconds and at least 1s, not {:?}",
+                options.time_to_live
+            )));
         }
         Ok(Arc::new(Lease { options }))
     }
@@ -71,7 +78,7 @@ impl Workload for Lease {
         match consistency {
             "linearizable" => Ok(vec![Box::new(Expiry { time_to_live, grace })]),
             other => Err(Error::Config(format!(
-                "the workload `lease` cannot be judged by `{other}`; it knows: linearizable"
+                "the workload `lease` cannot be checked against `{other}`; supported models: linearizable"
             ))),
         }
     }

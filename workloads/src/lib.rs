@@ -1,6 +1,6 @@
 //! What clients do, and which checks judge it.
 //!
-//! A workload is one file and one line in [`workloads`].
+//! A workload is one file and one entry in [`workloads_with_help`].
 
 mod append;
 mod bank;
@@ -25,4 +25,4 @@ mod watch;
 mod wr;
 mod write_skew;
 
-pub use registry::workloads;
+pub use registry::{workloads, workloads_with_help};

@@ -11,36 +11,43 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::Watch;
 use squall_checkers::workload::lock::{Exclusion, Fencing};
 use squall_checkers::{Budget, Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Next};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::{Event, EventKind, Value};
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Locks there are.
+pub(crate) struct Options {
+    /// Number of locks.
     keys: usize,
-    /// How long a lease lives without being renewed; three renewals in that time.
+    /// Time to live of a lease; it is renewed three times in that time.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     ttl: Duration,
-    /// How long a lock is held, uniform in the logarithm.
+    /// Shortest time that a lock is held.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     hold_min: Duration,
+    /// Longest time that a lock is held.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     hold_max: Duration,
-    /// Mean pause of a worker before it tries to take a lock.
+    /// Mean pause of a client between two locks.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     pause: Duration,
-    /// Whether holders write through a fence, and that is judged.
+    /// Holders write with a fencing token, and writes with an old token must be refused.
     fenced: bool,
-    /// Under a fence: the share of holders that sleep for longer than their lease lives.
+    /// With fenced: share of holders that sleep until their lease has expired.
     sleepers: f64,
 }
 
@@ -79,7 +86,10 @@ impl Lock {
             ));
         }
         if !(0.0..=1.0).contains(&o.sleepers) {
-            return Err(Error::Config("`lock`: `sleepers` is a share, between 0 and 1".into()));
+            return Err(Error::Config(format!(
+                "`sleepers` of `lock` must be between 0 and 1, not {}",
+                o.sleepers
+            )));
         }
         Ok(Arc::new(Lock { options: o }))
     }
@@ -113,7 +123,7 @@ impl Workload for Lock {
         match consistency {
             "linearizable" => Ok(vec![self.check()]),
             other => Err(Error::Config(format!(
-                "the workload `lock` cannot be judged by `{other}`; it knows: linearizable"
+                "the workload `lock` cannot be checked against `{other}`; supported models: linearizable"
             ))),
         }
     }

@@ -4,11 +4,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::Check;
 use squall_checkers::workload::long_fork::LongFork as Forks;
 use squall_engine::generator::{Context, Generator, KeyPool, Next};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::Value;
@@ -16,15 +18,16 @@ use squall_history::Value;
 use crate::common::{must_be, of_transactions};
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Groups that live at a time.
+pub(crate) struct Options {
+    /// Number of groups in use at a time.
     groups: usize,
-    /// Keys of a group, each written by a worker of its own.
+    /// Number of keys per group.
     size: u64,
-    /// How long a group lives.
+    /// Time that a group is in use.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     life: Duration,
 }
 

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::{Budget, Check, IncrementalCheck, Valid, Verdict};
@@ -15,12 +16,13 @@ use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_history::{Builder, Event, History, Order, ProcessId};
 
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// The parts: names, or names with options.
+pub(crate) struct Options {
+    /// Workloads that run at the same time, by name or with options.
+    #[schemars(extend("default" = null))]
     of: Vec<Json>,
-    /// Of so many workers each part has some; one each, if not said.
+    /// Number of clients for each, as a proportion; default: equal.
     shares: Vec<usize>,
 }
 
@@ -62,7 +64,7 @@ fn turns(shares: &[usize], parts: usize) -> Result<Arc<[usize]>, Error> {
     }
     if shares.len() != parts || shares.iter().any(|share| !(1..=MAX_SHARE).contains(share)) {
         return Err(Error::Config(format!(
-            "`mix` has {parts} parts, so its `shares` are {parts} numbers from 1 to {MAX_SHARE}"
+            "`mix` has {parts} parts, so its `shares` must be {parts} numbers from 1 to {MAX_SHARE}"
         )));
     }
     Ok(shares.iter().enumerate().flat_map(|(part, share)| std::iter::repeat_n(part, *share)).collect())
@@ -73,7 +75,7 @@ fn part(cell: &Json) -> Result<Arc<dyn Workload>, Error> {
     let (name, options) = match cell {
         Json::String(name) => (name, &Json::Null),
         Json::Object(map) if map.len() == 1 => map.iter().next().expect("it has one"),
-        _ => return Err(Error::Config(format!("a part of `mix` is a workload, not {cell}"))),
+        _ => return Err(Error::Config(format!("a part of `mix` must be a workload, not {cell}"))),
     };
     let kinds = crate::workloads();
     let kind = kinds.iter().find(|kind| kind.name == *name && *name != "mix");
@@ -236,13 +238,13 @@ impl Check for Part {
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
         let Some(run) = history.run.as_deref() else {
-            return Verdict::unknown(&self.name, "the history does not say how many workers there were");
+            return Verdict::unknown(&self.name, "the history does not record the number of workers");
         };
         let places = Places::new(run.concurrency as usize, run.nodes.len(), &self.turns);
         let (own, numbers) = match split(history, |process| places.part(process) == self.at) {
             Ok(own) => own,
             Err(e) => {
-                return Verdict::unknown(&self.name, format!("the history cannot be taken apart: {e}"));
+                return Verdict::unknown(&self.name, format!("the history cannot be split by workload: {e}"));
             }
         };
         let mut verdict = self.inner.check(&own, budget);

@@ -20,9 +20,9 @@ use crate::keyed::keyed;
 keyed! {
     /// Options of the workload.
     Options, 8 keys for 3 to 6 seconds,
-    /// Share of operations that take something out.
+    /// Share of dequeues.
     dequeues: f64 = 0.6,
-    /// Whether an element may be delivered again, and so out of order.
+    /// Whether an element may be delivered again, and out of order.
     at_least_once: bool = false,
 }
 
@@ -89,7 +89,7 @@ impl Workload for Queue {
                 Box::new(TotalQueue { at_least_once: false, seen_empty: true }),
             ]),
             other => Err(Error::Config(format!(
-                "the workload `queue` cannot be judged by `{other}`; it knows: linearizable"
+                "the workload `queue` cannot be checked against `{other}`; supported models: linearizable"
             ))),
         }
     }

@@ -24,14 +24,17 @@ use crate::keyed::keyed;
 keyed! {
     /// Options of the workload.
     Options, 8 keys for 10 to 20 seconds,
-    /// Share of the traffic on the hottest.
+    /// Share of the traffic on the hottest key.
     hot: f64 = 0.5,
-    /// Shares of the functions; they need not add up to one.
+    /// Share of operations that read.
     reads: f64 = 0.5,
+    /// Share of operations that write.
     writes: f64 = 0.25,
+    /// Share of operations that compare and set.
     cas: f64 = 0.25,
+    /// Share of operations that delete a key (raftkv).
     deletes: f64 = 0.0,
-    /// What it is judged by, instead of what the target promises.
+    /// Consistency model to check, instead of the one that the target promises.
     consistency: Option<String> = None,
 }
 
@@ -47,7 +50,8 @@ impl Register {
         let shares = [options.reads, options.writes, options.cas, options.deletes];
         if shares.iter().any(|s| *s < 0.0 || !s.is_finite()) || shares.iter().sum::<f64>() <= 0.0 {
             return Err(Error::Config(
-                "`register`: reads, writes, cas and deletes are shares, not all of them zero".into(),
+                "`register`: reads, writes, cas and deletes must be at least 0, and one must be above 0"
+                    .into(),
             ));
         }
         if !options.has_keys() || !(0.0..=1.0).contains(&options.hot) {
@@ -72,7 +76,7 @@ impl Register {
         // On the map a history with compare-and-set has a place too, if only as linearizable or not.
         if self.options.cas > 0.0 && consistency != "strongest" {
             return Err(Error::Config(format!(
-                "`{consistency}` is a model of reads and writes: say `{{register: {{cas: 0}}}}` to be judged by it"
+                "`{consistency}` covers only reads and writes; use `{{register: {{cas: 0}}}}` to check it"
             )));
         }
         let reading = Reading { initial: Value::Nil, realtime: true };
@@ -80,7 +84,7 @@ impl Register {
             Some(model) => Ok(vec![Box::new(ReadWriteCheck { model, reading })]),
             None if consistency == "strongest" => Ok(vec![Box::new(Strongest { reading })]),
             None => Err(Error::Config(format!(
-                "the workload `register` cannot be judged by `{consistency}`; see `squall list models`"
+                "the workload `register` cannot be checked against `{consistency}`; see `squall list models`"
             ))),
         }
     }

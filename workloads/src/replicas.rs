@@ -8,6 +8,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::Watch;
@@ -21,14 +22,14 @@ use squall_history::{Event, EventKind, Value};
 use crate::common::number;
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Keys.
+pub(crate) struct Options {
+    /// Number of keys.
     keys: u64,
-    /// Puts of one transaction.
+    /// Number of writes in a transaction.
     puts: u64,
-    /// The share of operations that ask for a digest while the others go on.
+    /// Share of operations that compare a digest of a node's state.
     looks: f64,
 }
 
@@ -48,10 +49,16 @@ impl Replicas {
     pub(crate) fn build(given: &Json) -> Result<Arc<dyn Workload>, Error> {
         let o: Options = options("replicas", given)?;
         if o.puts == 0 || o.keys < o.puts {
-            return Err(Error::Config("`replicas` needs puts >= 1 and no more of them than keys".into()));
+            return Err(Error::Config(format!(
+                "`puts` of `replicas` must be from 1 to `keys` ({}), not {}",
+                o.keys, o.puts
+            )));
         }
         if !(0.0..1.0).contains(&o.looks) {
-            return Err(Error::Config("the `looks` of `replicas` is a share, from 0 to less than 1".into()));
+            return Err(Error::Config(format!(
+                "`looks` of `replicas` must be at least 0 and below 1, not {}",
+                o.looks
+            )));
         }
         Ok(Arc::new(Replicas { options: o }))
     }

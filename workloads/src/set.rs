@@ -70,7 +70,7 @@ impl Workload for Set {
                 Ok(vec![Box::new(Settled::new(SetFull { linearizable: false }, &["lost"]))])
             }
             other => Err(Error::Config(format!(
-                "the workload `set` cannot be judged by `{other}`; it knows: linearizable, sequential, \
+                "the workload `set` cannot be checked against `{other}`; supported models: linearizable, sequential, \
                  serializable"
             ))),
         }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::Check;
@@ -12,9 +13,9 @@ use squall_engine::{Error, Operation};
 use squall_history::Value;
 
 /// Options of the workload: none.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {}
+pub(crate) struct Options {}
 
 /// The workload `unique-ids`.
 #[derive(Debug)]

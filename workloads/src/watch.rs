@@ -9,11 +9,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::workload::watch::Watch as Told;
 use squall_checkers::{Budget, Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Next};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::{Event, EventKind, Value};
@@ -21,19 +23,20 @@ use squall_history::{Event, EventKind, Value};
 use crate::common::number;
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Keys.
+pub(crate) struct Options {
+    /// Number of keys.
     keys: u64,
-    /// How long a slice waits for something to be told, at most; less than an operation may take.
+    /// Longest time that one watch request waits for changes.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     wait: Duration,
-    /// Slices on one node before the next move.
+    /// Watch requests on one node before the client moves to the next.
     stay: u64,
-    /// Ask for a bookmark at the beginning of each stream: how far the store says that it has told everything.
+    /// Request a bookmark at the start of each stream, and continue from it.
     bookmarks: bool,
-    /// Share of moves with which a watcher begins again at an earlier revision.
+    /// Share of moves after which the client starts from an earlier revision.
     look_back: f64,
 }
 
@@ -60,7 +63,7 @@ impl Watch {
         let o: Options = options("watch", given)?;
         if o.keys == 0 || o.stay == 0 || o.wait.is_zero() || !(0.0..=1.0).contains(&o.look_back) {
             return Err(Error::Config(
-                "`watch` needs keys >= 1, stay >= 1, a wait, and look_back between 0 and 1".into(),
+                "`watch` needs keys >= 1, stay >= 1, wait > 0, and look_back between 0 and 1".into(),
             ));
         }
         Ok(Arc::new(Watch { options: o }))

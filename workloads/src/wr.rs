@@ -20,7 +20,7 @@ use crate::keyed::keyed;
 keyed! {
     /// Options of the workload.
     Options, 8 keys for 2 to 5 seconds,
-    /// Most keys of a transaction.
+    /// Largest number of keys in a transaction.
     length_max: u64 = 3,
     /// Share of the keys of a transaction that it writes.
     writes: f64 = 0.4,

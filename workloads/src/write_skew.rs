@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::txn::watch::Watch;
@@ -16,9 +17,9 @@ use squall_history::Value;
 use crate::common::{must_be, number, of_transactions};
 
 /// Options of the workload: none.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {}
+pub(crate) struct Options {}
 
 /// The workload `write-skew`.
 #[derive(Debug)]

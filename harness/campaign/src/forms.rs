@@ -3,6 +3,8 @@
 
 use schemars::JsonSchema;
 use serde_json::Value as Json;
+pub(crate) use squall_engine::help::DurationText as Duration;
+pub(crate) use squall_targets::declared::forms::OneOrMore;
 
 #[derive(JsonSchema)]
 #[schemars(untagged)]
@@ -27,25 +29,10 @@ pub(crate) enum Max {
     Max,
 }
 
-/// A duration with its unit: 500ms, 30s, 2min, 1h.
-#[derive(Debug, JsonSchema)]
-#[allow(dead_code, reason = "it only describes")]
-pub struct Duration(
-    #[schemars(regex(pattern = r"^\s*([0-9]+(\.[0-9]+)?\s*(us|µs|ms|s|min|m|h)\s*)+$"))] String,
-);
-
 /// Names and options are put in from the list of providers.
 #[derive(JsonSchema)]
 #[allow(dead_code, reason = "it only describes")]
 pub(crate) struct Provider(String);
-
-#[derive(Debug, JsonSchema)]
-#[schemars(untagged)]
-#[allow(dead_code, reason = "it only describes")]
-pub enum OneOrMore<T> {
-    More(#[schemars(length(min = 1))] Vec<T>),
-    One(T),
-}
 
 /// Names and options are put in from the registry.
 #[derive(JsonSchema)]

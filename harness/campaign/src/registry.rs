@@ -1,10 +1,12 @@
 //! What can be named in a campaign: targets, workloads, faults, and checks that are applied to every run.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_checkers::Check;
+use squall_engine::help::Help;
 use squall_engine::protocol::{Fault, FaultKind, Kind, Target, TargetKind, Workload, WorkloadKind};
 use squall_targets::declared::Declared;
 
@@ -19,50 +21,108 @@ pub struct Registry {
     workloads: Vec<WorkloadKind>,
     faults: Vec<FaultKind>,
     checks: Vec<Arc<dyn Check>>,
+    target_help: BTreeMap<&'static str, Help>,
+    workload_help: BTreeMap<&'static str, Help>,
+    fault_help: BTreeMap<&'static str, Help>,
 }
 
 impl Default for Registry {
     fn default() -> Self {
-        Registry {
-            targets: [squall_targets::targets(), vec![squall_maelstrom::target()]]
-                .into_iter()
-                .flatten()
-                .collect(),
-            workloads: [squall_workloads::workloads(), squall_maelstrom::workloads(), vec![lin_kv()]]
-                .into_iter()
-                .flatten()
-                .collect(),
-            faults: squall_nemesis::faults(),
-            checks: Vec::new(),
+        let mut registry = Registry::empty();
+        for (kind, help) in squall_targets::targets_with_help() {
+            registry = registry.target_with_help(kind, help);
         }
+        for (kind, help) in squall_workloads::workloads_with_help() {
+            registry = registry.workload_with_help(kind, help);
+        }
+        for (kind, help) in squall_nemesis::faults_with_help() {
+            registry = registry.fault_with_help(kind, help);
+        }
+        registry = registry.target_with_help(squall_maelstrom::target(), squall_maelstrom::target_help());
+        for (kind, help) in squall_maelstrom::workloads_with_help() {
+            registry = registry.workload_with_help(kind, help);
+        }
+        let help = registry.workload_help["register"]
+            .with_example("{targets: [{maelstrom: {bin: ./node.py}}], workloads: [lin-kv]}");
+        registry.workload_with_help(lin_kv(), help)
     }
 }
 
 impl Registry {
     /// Nothing at all.
     pub fn empty() -> Self {
-        Registry { targets: Vec::new(), workloads: Vec::new(), faults: Vec::new(), checks: Vec::new() }
+        Registry {
+            targets: Vec::new(),
+            workloads: Vec::new(),
+            faults: Vec::new(),
+            checks: Vec::new(),
+            target_help: BTreeMap::new(),
+            workload_help: BTreeMap::new(),
+            fault_help: BTreeMap::new(),
+        }
     }
 
     /// Adds a target. One that has its name is replaced.
     #[must_use]
     pub fn target(mut self, kind: TargetKind) -> Self {
+        self.target_help.remove(kind.name);
         put(&mut self.targets, kind);
         self
+    }
+
+    /// Like [`Registry::target`], with help for `squall list` and `squall schema campaign`.
+    #[must_use]
+    pub fn target_with_help(mut self, kind: TargetKind, help: Help) -> Self {
+        self.target_help.insert(kind.name, help);
+        put(&mut self.targets, kind);
+        self
+    }
+
+    /// The help that the target was added with.
+    pub fn target_help(&self, name: &str) -> Option<&Help> {
+        self.target_help.get(name)
     }
 
     /// Adds a workload. One that has its name is replaced.
     #[must_use]
     pub fn workload(mut self, kind: WorkloadKind) -> Self {
+        self.workload_help.remove(kind.name);
         put(&mut self.workloads, kind);
         self
+    }
+
+    /// Like [`Registry::workload`], with help for `squall list` and `squall schema campaign`.
+    #[must_use]
+    pub fn workload_with_help(mut self, kind: WorkloadKind, help: Help) -> Self {
+        self.workload_help.insert(kind.name, help);
+        put(&mut self.workloads, kind);
+        self
+    }
+
+    /// The help that the workload was added with.
+    pub fn workload_help(&self, name: &str) -> Option<&Help> {
+        self.workload_help.get(name)
     }
 
     /// Adds a fault. One that has its name is replaced.
     #[must_use]
     pub fn fault(mut self, kind: FaultKind) -> Self {
+        self.fault_help.remove(kind.name);
         put(&mut self.faults, kind);
         self
+    }
+
+    /// Like [`Registry::fault`], with help for `squall list` and `squall schema campaign`.
+    #[must_use]
+    pub fn fault_with_help(mut self, kind: FaultKind, help: Help) -> Self {
+        self.fault_help.insert(kind.name, help);
+        put(&mut self.faults, kind);
+        self
+    }
+
+    /// The help that the fault was added with.
+    pub fn fault_help(&self, name: &str) -> Option<&Help> {
+        self.fault_help.get(name)
     }
 
     /// Adds a provider, which `--provider` and a campaign's `provider` can then name. One that has its name is

@@ -7,6 +7,7 @@
 
 pub mod failed_start;
 pub mod generator;
+pub mod help;
 mod opening;
 pub mod operation;
 pub mod protocol;

@@ -237,7 +237,7 @@ pub trait Status: Send + Sync {
         Duration::from_millis(500)
     }
 
-    /// How long a node is left in peace after an answer that took so long.
+    /// The pause before the next status request, given how long the last one took.
     fn pause(&self, _took: Duration) -> Duration {
         Duration::from_millis(100)
     }
@@ -286,7 +286,7 @@ pub trait Client: Send {
     /// Goes on from what an earlier connection of the process has seen.
     fn resume(&mut self, _seen: u64) {}
 
-    /// Says goodbye.
+    /// Closes the connection.
     async fn close(self: Box<Self>) {}
 }
 
@@ -340,7 +340,7 @@ pub trait Workload: Send + Sync + Debug {
     fn floors(&self) -> Vec<(&'static str, u64)>;
 }
 
-/// One kind of harm.
+/// One kind of fault.
 ///
 /// `plan` decides everything that the seed decides, before the run; `begin` resolves what depends on the run
 /// (who leads) and injects. What cannot be applied is an error: the run fails, nothing is silent.
@@ -349,7 +349,7 @@ pub trait Fault: Send + Sync + Debug {
     /// Its registered name.
     fn name(&self) -> &str;
 
-    /// Who saw that it took effect: in reports its evidence is as good as its witness.
+    /// The source of the evidence that the fault took effect. Reports show it with the evidence.
     fn seen_by(&self) -> &'static str {
         "the fault itself"
     }
@@ -375,7 +375,7 @@ pub trait Fault: Send + Sync + Debug {
     ) -> Result<Box<dyn Injected>, Error>;
 }
 
-/// A fault that is on.
+/// An active fault.
 #[async_trait]
 pub trait Injected: Send + Sync {
     /// The nodes harmed.
@@ -399,7 +399,7 @@ pub struct Evidence {
     pub measured: Map<String, Json>,
 }
 
-/// What harms a cluster over a run.
+/// Injects the faults of a whole run.
 #[async_trait]
 pub trait Nemesis: Send + Sync + Debug {
     /// What the provider must offer.
@@ -413,7 +413,7 @@ pub trait Nemesis: Send + Sync + Debug {
     async fn run(self: Box<Self>, deployment: Arc<Deployment>, until: u64) -> Result<(), Error>;
 }
 
-/// Something that can be named in a campaign: a target, a workload, a fault.
+/// A target, workload or fault that a campaign can name. [`Help`](crate::help::Help) documents its options.
 pub struct Kind<T: ?Sized> {
     /// Its name.
     pub name: &'static str,
@@ -446,11 +446,15 @@ pub fn options<T: serde::de::DeserializeOwned + Default>(name: &str, given: &Jso
     if given.is_null() {
         return Ok(T::default());
     }
-    T::deserialize(crate::options::Written(given))
-        .map_err(|e| Error::Config(format!("options of `{name}`: {e}")))
+    option_value(given).map_err(|e| Error::Config(format!("options of `{name}`: {e}")))
 }
 
-/// Options with others put over them, one by one.
+/// Reads one value by the rules of [`options`]: `20%` is a share, and a single item is a list.
+pub fn option_value<T: serde::de::DeserializeOwned>(given: &Json) -> Result<T, serde_json::Error> {
+    T::deserialize(crate::options::Written(given))
+}
+
+/// The options `given`, overridden key by key by those in `over`.
 pub fn merged(given: &Json, over: &Json) -> Json {
     let mut all = given.as_object().cloned().unwrap_or_default();
     all.extend(over.as_object().cloned().unwrap_or_default());

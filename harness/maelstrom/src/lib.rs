@@ -17,13 +17,14 @@ mod script;
 mod target;
 mod workload;
 
+use squall_engine::help::Help;
 use squall_engine::protocol::TargetKind;
 
 pub use checks::{Answered, Messages};
 pub use net::links::SPREADS;
 pub use provider::{PROVIDER, Processes, network};
 pub use target::Maelstrom;
-pub use workload::{TOPOLOGIES, workloads};
+pub use workload::{TOPOLOGIES, workloads, workloads_with_help};
 
 /// The target as a campaign names it.
 pub fn target() -> TargetKind {
@@ -33,4 +34,9 @@ pub fn target() -> TargetKind {
         needs: "`bin`: the program",
         build: Box::new(Maelstrom::build),
     }
+}
+
+/// The help for [`target()`].
+pub fn target_help() -> Help {
+    Help::of::<target::Options>("{targets: [{maelstrom: {bin: ./node.py}}], workloads: [broadcast]}")
 }

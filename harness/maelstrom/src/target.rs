@@ -7,10 +7,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::run::COMPLAINT;
 use squall_cluster::Program;
+use squall_engine::help::{DurationText, Variants};
 use squall_engine::protocol::{Client, Layout, LogPattern, Target, Via, options};
 use squall_engine::{Deployment, Error, units};
 
@@ -21,23 +23,26 @@ use crate::provider::network;
 use crate::script;
 
 /// Options of the target.
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// The program of a node.
+pub(crate) struct Options {
+    /// The program of a node; required.
+    #[schemars(extend("default" = null))]
     bin: PathBuf,
-    /// Its arguments.
+    /// Arguments of the program.
     args: Vec<String>,
     /// Mean delay of messages between servers.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     latency: Duration,
-    /// How these delays vary.
+    /// Distribution of delays: constant, uniform or exponential.
+    #[schemars(with = "Variants<Spread>")]
     latency_dist: Spread,
-    /// Whether messages are printed as they are sent.
+    /// Print messages as they are sent.
     log_net_send: bool,
-    /// Whether messages are printed as they arrive.
+    /// Print messages as they arrive.
     log_net_recv: bool,
-    /// Whether what nodes print on standard error is shown at once.
+    /// Show what nodes print on standard error at once.
     log_stderr: bool,
     /// The share of requests that must succeed, 1 for all.
     availability: Option<f64>,

@@ -160,7 +160,7 @@ impl Clients {
             let says = program.supports.join(", ");
             program.end().await;
             return Err(Error::Target(format!(
-                "the target says that its client can do `{f}`, but `{}` says hello with only: {says}",
+                "the target's `supports` lists `{f}`, but the hello of `{}` lists only: {says}",
                 spec.command()
             )));
         }

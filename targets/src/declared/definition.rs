@@ -1,70 +1,83 @@
-//! What a description says.
+//! The keys of a target description.
+//!
+//! Each key is defined here only: its field, whether it is required, its form in YAML and its documentation. The
+//! decoder and the JSON Schema follow from that. Keys are decoded in field order, so a key that adds placeholders
+//! must come before the keys that use them.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use schemars::JsonSchema;
+use serde::Deserialize;
 use serde_json::Value as Json;
 
+use super::forms::{
+    Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, Nodes, OneOrMore, Options,
+    Port, Ports, RefusedFaults, Root, Separator, SharedItems, Text, Timeout, Word,
+};
+use super::keys::section;
 use super::template::Template;
 
-/// A described target.
-#[derive(Clone, Debug, Default)]
-pub struct Definition {
-    /// Its name in reports.
-    pub name: String,
-    /// The folder of the description, absolute: clients run there.
-    pub dir: PathBuf,
-    /// An unpacked root directory, absolute.
-    pub root: Option<PathBuf>,
-    /// The Debian package to install when something is missing.
-    pub package: Option<String>,
-    /// Programs that must be on the PATH, or paths that must exist.
-    pub requires: Vec<Template>,
-    /// What says its version: the first line of output.
-    pub version: Option<CommandOf>,
-    /// Options and their defaults.
-    pub options: BTreeMap<String, Json>,
-    /// Ports by name; `client` is the one that clients are told.
-    pub ports: BTreeMap<String, u16>,
-    /// Lists over nodes, placeholders of their own.
-    pub lists: BTreeMap<String, ListOf>,
-    /// What its documentation claims.
-    pub promises: Promises,
-    /// What its clients can do, such as `read` or `set.add`.
-    pub supports: Vec<String>,
-    /// Whether nodes and clients use IPv6 addresses.
-    pub ipv6: bool,
-    /// Whether commands on nodes run as the user `nobody` instead of root.
-    pub unprivileged: bool,
-    /// What the first node makes for all, in this order.
-    pub shared: Vec<SharedOf>,
-    /// Done once on a node before its programs are started for the first time.
-    pub setup: Vec<StepOf>,
-    /// What runs on nodes.
-    pub programs: Vec<ProgramOf>,
-    /// In which order nodes come up.
-    pub start: Start,
-    /// Done once when every node was started.
-    pub bootstrap: Option<Bootstrap>,
-    /// Whether a node serves. All must hold.
-    pub ready: Vec<ProbeOf>,
-    /// What must hold beside `ready` after all faults were removed.
-    pub healed: Vec<ProbeOf>,
-    /// Whether a node leads.
-    pub leader: Option<ProbeOf>,
-    /// How its members are changed.
-    pub members: Option<Membership>,
-    /// What operators do to it while it serves: names, and commands that run on the node that is asked.
-    pub maintenance: BTreeMap<String, CommandOf>,
-    /// Texts in logs that mean trouble.
-    pub trouble: Vec<String>,
-    /// Log files that it writes itself, relative to the data directory.
-    pub logs: Vec<Template>,
-    /// Its clients.
-    pub client: ClientOf,
-    /// Faults that it cannot take, and why.
-    pub refuses: BTreeMap<String, String>,
+section! {
+    /// A system under test: how to start it, check that it is ready, and talk to it. Words in braces are placeholders.
+    #[derive(Clone, Debug, Default)]
+    pub struct Definition as "File" {
+        /// Name of the system.
+        pub name: String => required Text,
+        /// The absolute path of the description's folder. Clients run there.
+        pub dir: PathBuf,
+        /// Debian package to suggest if something is missing.
+        pub package: Option<String> => optional Text,
+        /// An unpacked root directory, written relative to this file: `{root}`.
+        pub root: Option<PathBuf> => optional Root,
+        /// Options and their defaults: `{option.NAME}`. A campaign can change them.
+        pub options: BTreeMap<String, Json> => optional Options,
+        /// Ports by name: `{port.NAME}`. Clients connect to the port `client`.
+        pub ports: BTreeMap<String, u16> => optional Ports,
+        /// Strings built from one part per node: `{NAME}`.
+        pub lists: BTreeMap<String, ListOf> => optional Lists,
+        /// Programs that must be on the PATH, or paths that must exist.
+        pub requires: Vec<Template> => optional OneOrMore<Template>,
+        /// A command whose first line of output is the version.
+        pub version: Option<CommandOf> => optional Command,
+        /// The consistency model that the system promises, or models under `default` and `option=value`.
+        pub promises: Promises => optional Models,
+        /// Operations that the client implements, such as `[read, write, cas]`.
+        pub supports: Vec<String> => required OneOrMore<Text>,
+        /// Whether nodes and clients use IPv6 addresses.
+        pub ipv6: bool => optional bool,
+        /// Whether commands on nodes run as the user `nobody` instead of root.
+        pub unprivileged: bool => optional bool,
+        /// Tokens and files that the first node creates for all nodes, in this order.
+        pub shared: Vec<SharedOf> => optional SharedItems,
+        /// Steps before the first start of a node's programs.
+        pub setup: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// Programs that run on the nodes.
+        pub programs: Vec<ProgramOf> => required OneOrMore<ProgramOf>,
+        /// Order in which nodes start.
+        pub start: Start => optional Word<Start>,
+        /// A command that runs once after all nodes were started.
+        pub bootstrap: Option<Bootstrap> => optional Bootstrap,
+        /// Probes that all succeed when a node is ready, such as `{port: client}`.
+        pub ready: Vec<ProbeOf> => required OneOrMore<Probe>,
+        /// Probes that must succeed, in addition to `ready`, after all faults were removed.
+        pub healed: Vec<ProbeOf> => optional OneOrMore<Probe>,
+        /// A probe that succeeds only on the leader.
+        pub leader: Option<ProbeOf> => optional LeaderProbe,
+        /// Commands that change the members of the cluster.
+        pub members: Option<Membership> => optional Membership,
+        /// Maintenance tasks: names, and commands that run on a node.
+        pub maintenance: BTreeMap<String, CommandOf> => optional Map<Command>,
+        /// Log files below the data directory, in addition to what the programs print.
+        pub logs: Vec<Template> => optional OneOrMore<Template>,
+        /// Strings in logs that indicate a failure.
+        pub trouble: Vec<String> => optional OneOrMore<Text>,
+        /// Faults that the system does not support, with the reason.
+        pub refuses: BTreeMap<String, String> => optional RefusedFaults,
+        /// The client program.
+        pub client: ClientOf => required ClientOf,
+    }
 }
 
 /// Runs a command as `nobody` of a user namespace, who owns what root owns outside of it.
@@ -135,24 +148,33 @@ impl On {
     }
 }
 
-/// A text for each of several nodes.
-#[derive(Clone, Debug)]
-pub struct ListOf {
-    /// For each node; its placeholders are that node's.
-    pub each: Template,
-    /// For which nodes.
-    pub of: Members,
-    /// Between them.
-    pub join: String,
+section! {
+    /// A string with one part per node.
+    #[derive(Clone, Debug)]
+    pub struct ListOf as "List" {
+        /// The part for one node, with that node's placeholders.
+        pub each: Template => required Template,
+        /// The nodes to include; all by default.
+        pub of: Members => optional Word<Members>,
+        /// Separator; a comma by default.
+        pub join: String => optional Separator,
+    }
+}
+
+impl Default for ListOf {
+    fn default() -> Self {
+        ListOf { each: Template::default(), of: Members::All, join: ",".to_owned() }
+    }
 }
 
 /// The nodes of a list.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename = "Of", rename_all = "kebab-case")]
 pub enum Members {
-    /// All of them.
+    /// All nodes.
     #[default]
     All,
-    /// All but the one for which the list is made.
+    /// All nodes except the one that receives the list.
     Others,
 }
 
@@ -171,87 +193,133 @@ impl Default for Promises {
     }
 }
 
-/// A program on nodes.
-#[derive(Clone, Debug, Default)]
-pub struct ProgramOf {
-    /// Its name on its node.
-    pub name: String,
-    /// Where it runs.
-    pub on: On,
-    /// What runs.
-    pub command: CommandOf,
-    /// What runs instead when a node is started for the first time, on these nodes.
-    pub first_start: Option<(On, CommandOf)>,
-    /// Its environment.
-    pub env: BTreeMap<String, Template>,
-    /// Files written before each start: path below the data directory, text.
-    pub files: Vec<(String, Template)>,
+section! {
+    /// A program that runs on nodes.
+    #[derive(Clone, Debug, Default)]
+    pub struct ProgramOf as "Program" {
+        /// Name of the program and of its log.
+        pub name: String => required Text,
+        /// The nodes where it runs; all by default.
+        pub on: On => optional Nodes,
+        /// Environment variables.
+        pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Files written below the data directory before each start.
+        pub files: Vec<(String, Template)> => optional Files,
+        /// The command of a node's first start, if it differs.
+        pub first_start: Option<(On, CommandOf)> => optional FirstStart,
+        /// The command, which must stay in the foreground.
+        pub command: CommandOf => required Command,
+    }
 }
 
-/// Something done once on a node.
-#[derive(Clone, Debug, Default)]
-pub struct StepOf {
-    /// Where.
-    pub on: On,
-    /// What; nothing, if only files are written.
-    pub command: Option<CommandOf>,
-    /// Files written before.
-    pub files: Vec<(String, Template)>,
-    /// Its environment.
-    pub env: BTreeMap<String, Template>,
+section! {
+    /// The command that runs instead when a node starts for the first time.
+    #[derive(Clone, Debug, Default)]
+    #[non_exhaustive]
+    pub struct FirstStart as "FirstStart" {
+        /// The nodes where it runs; all by default.
+        pub on: On => optional Nodes,
+        /// The command for the first start.
+        pub command: CommandOf => required Command,
+    }
 }
 
-/// Something that the first node makes and the others need, such as a certificate or a token to join with.
-#[derive(Clone, Debug, Default)]
-pub struct SharedOf {
-    /// What the command prints is `{shared.NAME}`.
-    pub name: String,
-    /// Waits until this holds on the first node. Without it, it is made before anything else happens there.
-    pub after: Option<ProbeOf>,
-    /// What makes it; nothing, if the node's programs do.
-    pub command: Option<CommandOf>,
-    /// Files and folders below the data directory that the other nodes get.
-    pub copy: Vec<String>,
+section! {
+    /// A setup step on a node: writes files, then runs a command.
+    #[derive(Clone, Debug, Default)]
+    pub struct StepOf as "Step" {
+        /// The nodes where it runs; all by default.
+        pub on: On => optional Nodes,
+        /// Environment variables.
+        pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Files written below the data directory before the command runs.
+        pub files: Vec<(String, Template)> => optional Files,
+        /// The command, unless the step only writes files.
+        pub command: Option<CommandOf> => optional Command,
+    }
 }
 
-/// In which order nodes come up.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+section! {
+    /// Something that the first node creates and the others need, such as a certificate or a join token.
+    #[derive(Clone, Debug, Default)]
+    pub struct SharedOf as "Shared" {
+        /// The `NAME` in `{shared.NAME}`.
+        pub name: String,
+        /// A probe to wait for on the first node. Without one, the item is created before that node is set up.
+        pub after: Option<ProbeOf> => optional Probe,
+        /// A command on the first node. Its output is `{shared.NAME}`.
+        pub command: Option<CommandOf> => optional Command,
+        /// Files and folders below the data directory to copy to the other nodes.
+        pub copy: Vec<String> => optional OneOrMore<DataPath>,
+    }
+}
+
+/// The order in which nodes start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
 pub enum Start {
     /// All at once.
     #[default]
     Together,
-    /// Each once the one before it serves.
+    /// Each node starts when the previous one is ready.
     OneByOne,
 }
 
-/// Done once when every node was started.
-#[derive(Clone, Debug)]
-pub struct Bootstrap {
-    /// On which node: the first that is meant.
-    pub on: On,
-    /// What.
-    pub command: CommandOf,
-    /// Waits until this holds on every node.
-    pub after: Option<ProbeOf>,
+section! {
+    /// A command that runs once after all nodes were started.
+    #[derive(Clone, Debug)]
+    pub struct Bootstrap as "Bootstrap" {
+        /// Runs on the first of these nodes; by default on the first node.
+        pub on: On => optional Nodes,
+        /// A probe to wait for on every node.
+        pub after: Option<ProbeOf> => optional Probe,
+        /// The command that initializes the cluster.
+        pub command: CommandOf => required Command,
+    }
 }
 
-/// How members are changed while it serves. Commands run on a node that is asked; `{member.name}`,
-/// `{member.address}` and `{member.id}` are those of the node that comes or goes.
-#[derive(Clone, Debug, Default)]
-pub struct Membership {
-    /// Prints the names of the nodes that take part, between blanks or commas.
-    pub list: CommandOf,
-    /// Adds a node, or does nothing if it is there.
-    pub add: CommandOf,
-    /// Removes a node, or does nothing if it is not there.
-    pub remove: CommandOf,
-    /// What runs on a node that joins, if that differs from what runs otherwise.
-    pub joining: Vec<ProgramOf>,
-    /// Whether a node that was removed may come back with its data.
-    pub keeps_data: bool,
+impl Default for Bootstrap {
+    fn default() -> Self {
+        Bootstrap { on: On::First, after: None, command: CommandOf::default() }
+    }
 }
 
-/// A question to a node.
+section! {
+    /// Commands that run on a member. `{member.name}`, `{member.address}` and `{member.id}` name the node to change.
+    #[derive(Clone, Debug, Default)]
+    pub struct Membership as "Membership" {
+        /// A command that prints the names of the current members, separated by spaces or commas.
+        pub list: CommandOf => required MemberCommand,
+        /// A command that adds a node, or does nothing if it is a member.
+        pub add: CommandOf => required MemberCommand,
+        /// A command that removes a node, or does nothing if it is not a member.
+        pub remove: CommandOf => required MemberCommand,
+        /// Programs of a node that joins, if they differ from `programs`. Lists then contain only the members.
+        pub joining: Vec<ProgramOf> => optional OneOrMore<ProgramOf>,
+        /// Whether a removed node can return with its data.
+        pub keeps_data: bool => optional bool,
+    }
+}
+
+section! {
+    /// A check of a node: a port accepts connections, an HTTP request succeeds, or a command exits with 0.
+    #[derive(Clone, Debug, Default)]
+    #[non_exhaustive]
+    pub struct Probe as "Probe" {
+        /// The path that must return status 200.
+        pub http: Option<Template> => optional Template,
+        /// A command on the node that must exit with 0.
+        pub command: Option<CommandOf> => optional Command,
+        /// The port to connect to.
+        pub port: Option<u16> => optional Port,
+        /// Text that the response or output must contain.
+        pub contains: String => optional Text,
+        /// Timeout of the command. Default: 2 s for `leader`, 10 s elsewhere.
+        pub limit: Option<Duration> => optional Timeout,
+    }
+}
+
+/// A validated probe of a node.
 #[derive(Clone, Debug)]
 pub enum ProbeOf {
     /// Whether this port takes connections.
@@ -271,18 +339,20 @@ pub enum ProbeOf {
         command: CommandOf,
         /// What its output must have; empty for anything.
         contains: String,
-        /// How long it may take.
+        /// The timeout.
         limit: Duration,
     },
 }
 
-/// The client program.
-#[derive(Clone, Debug, Default)]
-pub struct ClientOf {
-    /// What runs.
-    pub command: CommandOf,
-    /// Its environment.
-    pub env: BTreeMap<String, Template>,
-    /// One program a process instead of one a node.
-    pub per_process: bool,
+section! {
+    /// A program in any language that speaks the client protocol.
+    #[derive(Clone, Debug, Default)]
+    pub struct ClientOf as "Client" {
+        /// Environment variables.
+        pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Whether to start one program per process instead of one per node.
+        pub per_process: bool => optional bool,
+        /// The client's command, which runs in the folder of this file and in the cluster's network.
+        pub command: CommandOf => required Command,
+    }
 }

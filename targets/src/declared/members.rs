@@ -20,7 +20,7 @@ const MAINTENANCE_LIMIT: Duration = Duration::from_secs(20);
 impl Declared {
     fn membership(&self) -> Result<&Membership, Error> {
         let none =
-            || Error::Config(format!("`{}` does not say how its members change", self.definition.name));
+            || Error::Config(format!("`{}` has no `members` in its description", self.definition.name));
         self.definition.members.as_ref().ok_or_else(none)
     }
 
@@ -42,7 +42,7 @@ impl Declared {
 
     /// What a command on a node says; an error if it does not end with code 0.
     async fn say(&self, node: usize, program: Program, limit: Duration) -> Result<String, Error> {
-        let before = || Error::Broken("a command was asked for before there were nodes".into());
+        let before = || Error::Broken("cannot run a command before the nodes exist".into());
         let handle = self.nodes.get().and_then(|nodes| nodes.get(node)).ok_or_else(before)?;
         let shown = program.argv.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
         let output = handle.run(&program, limit).await?;
@@ -90,10 +90,10 @@ impl Maintenance for Declared {
     }
 
     async fn maintain(&self, kind: &str, node: usize, via: Via<'_>) -> Result<String, Error> {
-        let none = || Error::Config(format!("`{}` does not say how to `{kind}`", self.definition.name));
+        let none = || Error::Config(format!("`{}` has no maintenance task `{kind}`", self.definition.name));
         let command = self.definition.maintenance.get(kind).ok_or_else(none)?;
         let argv = self.definition.on_node(command, &self.values(node, via.layout));
         let said = self.say(node, Program::new("maintenance", argv), MAINTENANCE_LIMIT).await?;
-        Ok(said.lines().next().unwrap_or("it was done").trim().to_owned())
+        Ok(said.lines().next().unwrap_or("no output").trim().to_owned())
     }
 }

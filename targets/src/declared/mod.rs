@@ -1,13 +1,17 @@
 //! Targets as data: a system described in YAML, without a line of Rust.
 //!
-//! This is what such a description means; reading it from a file, with places for complaints, is the command
-//! line's affair. Clients are programs that speak the protocol of [`crate::external`].
+//! This module defines the keys of a description and runs the system; parsing the file is left to the
+//! caller. Clients are programs that speak the protocol of [`crate::external`].
 //!
 //! Invariants: every placeholder of every template is known before anything starts; commands run on nodes, never
 //! on this machine, but for the one that asks for the version.
 
 mod clients;
 mod definition;
+#[doc(hidden)]
+pub mod forms;
+#[doc(hidden)]
+pub mod keys;
 mod members;
 mod probe;
 mod shared;

@@ -30,14 +30,17 @@ pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Vi
             let body = String::from_utf8_lossy(&answer.body);
             match answer.status {
                 200 if body.contains(&*contains) => Ok(()),
-                200 => Err(Error::Target(format!("{path} does not say `{contains}` but: {}", cut(&body)))),
+                200 => Err(Error::Target(format!(
+                    "the response of {path} does not contain `{contains}`: {}",
+                    cut(&body)
+                ))),
                 status => Err(Error::Target(format!("{path} answered {status}: {}", cut(&body)))),
             }
         }
         ProbeOf::Command { command, contains, limit } => {
             let handle = target.nodes.get().and_then(|nodes| nodes.get(node));
             let handle =
-                handle.ok_or_else(|| Error::Broken("a node was asked before it was there".into()))?;
+                handle.ok_or_else(|| Error::Broken("cannot probe a node before it exists".into()))?;
             let argv = target.definition.on_node(command, values);
             let contains = filled_in(contains, values);
             let shown = command.argv(values).join(" ");
@@ -49,9 +52,10 @@ pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Vi
             }
             match said.contains(&*contains) {
                 true => Ok(()),
-                false => {
-                    Err(Error::Target(format!("`{shown}` does not say `{contains}` but: {}", cut(&said))))
-                }
+                false => Err(Error::Target(format!(
+                    "the output of `{shown}` does not contain `{contains}`: {}",
+                    cut(&said)
+                ))),
             }
         }
     }

@@ -37,7 +37,7 @@ impl Declared {
                 // Looked through and shown like the others, where it is; one that is there already stays.
                 let shown = deployment.nodes[node].log_dir().join(format!("{name}.log"));
                 std::os::unix::fs::symlink(&path, &shown)
-                    .map_err(|e| Error::io(format!("making {} a log", path.display()), e))?;
+                    .map_err(|e| Error::io(format!("adding the log file {}", path.display()), e))?;
             }
         }
         for program in self.first_programs(node, &deployment.layout) {

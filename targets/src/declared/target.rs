@@ -178,9 +178,10 @@ impl Declared {
     fn hire(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
         let d = &self.definition;
         self.nodes.get_or_init(|| deployment.nodes.clone());
-        let host = deployment.client_host.clone().ok_or_else(|| {
-            Error::Config("this provider has no place where client programs can run".into())
-        })?;
+        let host = deployment
+            .client_host
+            .clone()
+            .ok_or_else(|| Error::Config("this provider cannot run client programs".into()))?;
         self.clients.get_or_init(|| {
             let (recorder, stop) = (deployment.recorder.clone(), deployment.stop.clone());
             Clients::new(host, recorder, stop, d.client.per_process, d.supports.clone())
@@ -193,7 +194,7 @@ impl Declared {
             Some(package) => format!("; on Debian and Ubuntu: apt-get install {package}"),
             None => String::new(),
         };
-        let place = if what.contains('/') { "is not there" } else { "is not on the PATH" };
+        let place = if what.contains('/') { "does not exist" } else { "is not on the PATH" };
         Error::Missing(format!("`{what}`, which the target `{}` needs, {place}{how}", self.definition.name))
     }
 
@@ -257,7 +258,7 @@ impl Target for Declared {
     async fn prepare(&self) -> Result<String, Error> {
         let d = &self.definition;
         if let Some(root) = d.root.as_ref().filter(|r| !r.is_dir()) {
-            return Err(Error::Missing(format!("the root directory {} is not there", root.display())));
+            return Err(Error::Missing(format!("the root directory {} does not exist", root.display())));
         }
         if let Some(what) = self.executables().into_iter().find(|e| !is_there(e, &d.dir)) {
             return Err(self.missing(&what));
@@ -275,14 +276,14 @@ impl Target for Declared {
             .output();
         let output = tokio::time::timeout(Duration::from_secs(10), output)
             .await
-            .map_err(|_| Error::Missing(format!("`{shown}` did not say its version within 10 s")))?
-            .map_err(|e| Error::Missing(format!("`{shown}`, which says the version, cannot be run: {e}")))?;
+            .map_err(|_| Error::Missing(format!("`{shown}` did not print a version within 10 s")))?
+            .map_err(|e| Error::Missing(format!("cannot run the version command `{shown}`: {e}")))?;
         let text = [output.stdout, output.stderr].concat();
         let text = String::from_utf8_lossy(&text);
         let line = text.lines().find(|l| !l.trim().is_empty()).filter(|_| output.status.success());
         let line = line.ok_or_else(|| {
             let said = probe::cut(&text);
-            Error::Missing(format!("`{shown}` does not say a version ({}): {said}", output.status))
+            Error::Missing(format!("`{shown}` did not print a version ({}): {said}", output.status))
         })?;
         Ok(probe::cut(line))
     }
@@ -358,8 +359,8 @@ impl Target for Declared {
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error> {
         let d = &self.definition;
         let clients = self.clients.get();
-        let clients = clients
-            .ok_or_else(|| Error::Broken("a client was opened before its cluster was there".into()))?;
+        let clients =
+            clients.ok_or_else(|| Error::Broken("cannot open a client before the cluster exists".into()))?;
         let common = self.common();
         let spec = Spec {
             name: String::new(),

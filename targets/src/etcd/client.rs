@@ -89,7 +89,7 @@ fn request_for(op: &Operation, serializable: bool) -> Result<(&'static str, Stri
             let put = json!({ "request_put": { "key": base64(&key), "value": encode(new) } });
             Ok(("/v3/kv/txn", json!({ "compare": [compare], "success": [put] }).to_string()))
         }
-        (on, f) => Err(format!("etcd's client does not know `{f}` of a {on}")),
+        (on, f) => Err(format!("etcd's client does not support `{f}` on a {on}")),
     }
 }
 

@@ -20,7 +20,7 @@ pub(super) async fn invoke(http: &mut Http, op: &Operation) -> Completion {
         "renew" => renew(http, op).await,
         "release" => release(http, op).await,
         "write" => write(http, op).await,
-        f => Err(Completion::fail("not-asked", format!("etcd's client does not know `{f}` of a lock"))),
+        f => Err(Completion::fail("not-asked", format!("etcd's client does not support `{f}` on a lock"))),
     };
     done.unwrap_or_else(|completion| completion)
 }
@@ -58,7 +58,7 @@ async fn acquire(http: &mut Http, op: &Operation) -> Result<Completion, Completi
     };
     let reply = txn(http, op, create(op, lease)).await?;
     if !reply.succeeded {
-        return Err(Completion::fail("busy", "somebody else holds the lock"));
+        return Err(Completion::fail("busy", "another client holds the lock"));
     }
     let token: i64 =
         reply.header.revision.parse().map_err(|_| Completion::info("not-understood", "no revision"))?;

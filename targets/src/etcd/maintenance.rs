@@ -30,13 +30,13 @@ impl Maintenance for Etcd {
             "compact" => compact(node, via).await,
             "defragment" => {
                 post(node, "/v3/maintenance/defragment", json!({}), via).await?;
-                Ok("the node's file was written anew".to_owned())
+                Ok("the node's database was defragmented".to_owned())
             }
             "snapshot" => {
                 let bytes = read_snapshot(node, via).await?.len();
                 Ok(format!("a snapshot of {bytes} bytes was read"))
             }
-            other => Err(Error::Config(format!("etcd cannot be asked to `{other}`"))),
+            other => Err(Error::Config(format!("etcd has no maintenance task `{other}`"))),
         }
     }
 }
@@ -47,10 +47,10 @@ async fn compact(node: usize, via: Via<'_>) -> Result<String, Error> {
         post(node, "/v3/kv/range", serde_json::from_str(&range("ready", false)).unwrap_or_default(), via)
             .await?;
     let now: RangeReply = serde_json::from_slice(&now)
-        .map_err(|e| Error::Target(format!("the answer to a read is not what it should be: {e}")))?;
+        .map_err(|e| Error::Target(format!("cannot parse the response to a read: {e}")))?;
     let revision = now.header.revision.parse().unwrap_or(0) - KEPT;
     if revision < 1 {
-        return Err(Error::Target(format!("there are no more than {KEPT} revisions yet")));
+        return Err(Error::Target(format!("nothing to compact yet: at most {KEPT} revisions")));
     }
     let ask = json!({ "revision": revision.to_string(), "physical": true });
     post(node, "/v3/kv/compaction", ask, via).await?;
@@ -80,21 +80,24 @@ pub(super) async fn read_snapshot(node: usize, via: Via<'_>) -> Result<Vec<u8>, 
     }
     let (mut text, mut bytes) = (Vec::new(), Vec::new());
     while let Some(frame) = body.frame().await {
-        let frame = frame
-            .map_err(|e| Error::Target(format!("the snapshot broke off after {} bytes: {e}", bytes.len())))?;
+        let frame = frame.map_err(|e| {
+            Error::Target(format!("the snapshot was interrupted after {} bytes: {e}", bytes.len()))
+        })?;
         text.extend(frame.into_data().unwrap_or_default());
         while let Some(end) = text.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = text.drain(..=end).collect();
             let part = part(&line).ok_or_else(|| {
                 let said = String::from_utf8_lossy(&line[..line.len().min(200)]).into_owned();
-                Error::Target(format!("the snapshot broke off after {} bytes: {said}", bytes.len()))
+                Error::Target(format!("the snapshot was interrupted after {} bytes: {said}", bytes.len()))
             })?;
             bytes.extend(part);
         }
     }
     if bytes.len() % PAGE != SHA_256 {
         let size = bytes.len();
-        return Err(Error::Target(format!("a snapshot of {size} bytes is not whole pages and a checksum")));
+        return Err(Error::Target(format!(
+            "invalid snapshot size of {size} bytes: expected whole pages and a checksum"
+        )));
     }
     Ok(bytes)
 }

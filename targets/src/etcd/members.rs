@@ -41,7 +41,7 @@ pub(super) async fn post(ask: usize, path: &str, body: Json, via: Via<'_>) -> Re
 async fn list(ask: usize, via: Via<'_>) -> Result<Vec<Member>, Error> {
     let body = post(ask, "/v3/cluster/member/list", json!({}), via).await?;
     let listed: Listed = serde_json::from_slice(&body)
-        .map_err(|e| Error::Target(format!("the members are not what they should be: {e}")))?;
+        .map_err(|e| Error::Target(format!("cannot parse the member list: {e}")))?;
     Ok(listed.members)
 }
 

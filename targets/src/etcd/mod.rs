@@ -23,4 +23,4 @@ mod target;
 mod watch;
 mod wire;
 
-pub(crate) use target::Etcd;
+pub(crate) use target::{Etcd, Options};

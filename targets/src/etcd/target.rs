@@ -6,10 +6,12 @@ use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
 use hyper::Method;
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_cluster::Program;
 use squall_engine::Error;
+use squall_engine::help::Variants;
 use squall_engine::protocol::{
     Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Restore, Status, Target, Via, merged,
     options,
@@ -26,7 +28,7 @@ pub(super) const CLIENT_PORT: u16 = 2379;
 pub(super) const PEER_PORT: u16 = 2380;
 
 /// How reads are done.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Reads {
     /// Through the leader's confirmation.
@@ -36,20 +38,21 @@ enum Reads {
     Serializable,
 }
 
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// `system` for the one on the PATH, or the path of an executable.
+pub(crate) struct Options {
+    /// `system` for the etcd on the PATH, or the path of an executable.
     version: Option<String>,
     /// The path of an executable, in place of a version.
     binary: Option<String>,
-    /// How reads are done.
+    /// Read mode: linearizable or serializable.
+    #[schemars(with = "Variants<Reads>")]
     reads: Reads,
-    /// Entries between snapshots.
+    /// Log entries between two snapshots.
     snapshot_count: Option<u64>,
-    /// Do not flush the log: a mistake on purpose.
+    /// The log is never flushed.
     unsafe_no_fsync: bool,
-    /// More flags, as they stand.
+    /// Further command-line flags of etcd.
     flags: Vec<String>,
 }
 
@@ -66,7 +69,7 @@ impl Etcd {
         let binary = OnceLock::new();
         let options: Options = options("etcd", given)?;
         if options.binary.is_some() && options.version.is_some() {
-            let text = "etcd's `binary` names an executable, and `version` another: give one of them";
+            let text = "etcd's `binary` and `version` both select an executable; set only one of them";
             return Err(Error::Config(text.into()));
         }
         Ok(Arc::new(Etcd { options, given: given.clone(), binary }))
@@ -92,7 +95,7 @@ impl Etcd {
             }),
             Some(path) if path.contains('/') => absolute(path),
             Some(other) => Err(Error::Config(format!(
-                "etcd's `version` is `system` or the path of an executable, not `{other}`"
+                "etcd's `version` must be `system` or the path of an executable, not `{other}`"
             ))),
         }
     }
@@ -122,7 +125,7 @@ impl Target for Etcd {
             .map_err(|e| Error::Missing(format!("{} cannot be run: {e}", binary.display())))?;
         let text = String::from_utf8_lossy(&output.stdout);
         let version = text.lines().find_map(|l| l.strip_prefix("etcd Version: ")).ok_or_else(|| {
-            Error::Missing(format!("{} --version does not say that it is etcd", binary.display()))
+            Error::Missing(format!("{} --version did not print an etcd version", binary.display()))
         })?;
         let version = version.trim().to_owned();
         self.binary.get_or_init(|| binary);
@@ -228,7 +231,7 @@ impl Status for Etcd {
         let answer = http.request(Method::POST, "/v3/maintenance/status", "{}").await;
         let answer = answer.map_err(Error::Target)?;
         let reply: StatusReply = serde_json::from_slice(&answer.body)
-            .map_err(|e| Error::Target(format!("the status is not what it should be: {e}")))?;
+            .map_err(|e| Error::Target(format!("cannot parse the status response: {e}")))?;
         Ok(NodeStatus {
             leads: !reply.leader.is_empty() && reply.leader == reply.header.member_id,
             term: reply.raft_term.parse().unwrap_or(0),

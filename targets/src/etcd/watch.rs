@@ -43,7 +43,7 @@ pub(super) async fn invoke(http: &mut Http, stream: &mut Option<Stream>, op: &Op
     let done = match &*op.f {
         "change" => change(http, op).await,
         "watch" => watch(http, stream, op).await,
-        f => Err(Completion::fail("not-asked", format!("etcd's client does not know `{f}` of a watch"))),
+        f => Err(Completion::fail("not-asked", format!("etcd's client does not support `{f}` on a watch"))),
     };
     done.unwrap_or_else(|completion| completion)
 }
@@ -62,7 +62,7 @@ struct Deleted {
 
 async fn change(http: &mut Http, op: &Operation) -> Result<Completion, Completion> {
     let body = change_request(op)
-        .ok_or_else(|| Completion::fail("not-asked", "a change is a list of [key, value]"))?;
+        .ok_or_else(|| Completion::fail("not-asked", "a change must be a list of [key, value]"))?;
     let answer = http.request(Method::POST, "/v3/kv/txn", body).await;
     let answer = answer.map_err(|e| Completion::info("connection-broke", e))?;
     if answer.status != 200 {
@@ -183,7 +183,7 @@ impl Stream {
             match self.body.frame().await {
                 Some(Ok(frame)) => self.read.extend(frame.into_data().unwrap_or_default()),
                 Some(Err(e)) => return Err(e.to_string()),
-                None => return Err("the stream of answers ended".to_owned()),
+                None => return Err("the watch stream ended".to_owned()),
             }
         }
     }

@@ -26,7 +26,7 @@ impl ExternalClient {
         match client.program.ask(client.process, &Question::Open(open)).await {
             Reply::Ok(..) => Ok(client),
             Reply::Fail(meta, _) | Reply::Info(meta) => {
-                let why = meta.error.unwrap_or_else(|| "it does not say why".into());
+                let why = meta.error.unwrap_or_else(|| "no reason given".into());
                 Err(Error::Target(format!("the client could not connect to {}: {why}", open.node)))
             }
             Reply::Lost(why) | Reply::Unsent(why) => Err(Error::Target(why)),
@@ -40,7 +40,7 @@ impl Client for ExternalClient {
         match self.program.ask(self.process, &Question::Setup).await {
             Reply::Ok(..) => Ok(()),
             Reply::Fail(meta, _) | Reply::Info(meta) => {
-                let why = meta.error.unwrap_or_else(|| "it does not say why".into());
+                let why = meta.error.unwrap_or_else(|| "no reason given".into());
                 Err(Error::Target(format!("the client's set-up failed: {why}")))
             }
             Reply::Lost(why) | Reply::Unsent(why) => Err(Error::Target(why)),

@@ -119,7 +119,7 @@ impl Host {
             .kill_on_drop(true)
             .spawn()
             .map_err(|e| Error::Missing(format!("the client `{}` cannot be started: {e}", spec.command())))?;
-        let missing = || Error::Broken("a pipe that was asked for is not there".into());
+        let missing = || Error::Broken("the client's standard input or output is not a pipe".into());
         let stdin = child.stdin.take().ok_or_else(missing)?.into_owned_fd();
         let stdout = child.stdout.take().ok_or_else(missing)?.into_owned_fd();
         let conversation = Conversation {
@@ -156,7 +156,7 @@ impl Handle {
             match exit {
                 Some(exit) => return format!("ended by itself ({exit})"),
                 None if begun.elapsed() > LAST_BREATH => {
-                    return "closed its standard output and goes on".to_owned();
+                    return "closed its standard output but is still running".to_owned();
                 }
                 None => tokio::time::sleep(Duration::from_millis(5)).await,
             }

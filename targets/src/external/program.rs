@@ -185,7 +185,7 @@ impl Program {
                 });
             }
             Ok(Err(Heard::End)) => format!("{} before it said hello", handle.exit().await),
-            Ok(Err(Heard::Nonsense(text))) => format!("was greeted and {text}"),
+            Ok(Err(Heard::Nonsense(text))) => format!("received the hello and {text}"),
             Err(_) => format!("did not answer the hello within {} s", HELLO_LIMIT.as_secs()),
         };
         handle.end().await;
@@ -221,7 +221,7 @@ impl Program {
 
     /// Ends it.
     pub async fn end(&self) {
-        self.shared.fall(Trouble::Died(format!("{} was ended", self.shared.called)));
+        self.shared.fall(Trouble::Died(format!("{} was stopped", self.shared.called)));
         self.shared.end().await;
     }
 
@@ -232,7 +232,7 @@ impl Program {
             Err(why) => return Reply::Unsent(why),
         };
         let mut guard = Guard { shared: &self.shared, id: Some(id) };
-        let reply = answer.await.unwrap_or_else(|_| Reply::Lost("the harness forgot the question".into()));
+        let reply = answer.await.unwrap_or_else(|_| Reply::Lost("squall dropped the request".into()));
         guard.id = None;
         reply
     }
@@ -244,7 +244,7 @@ impl Program {
         }
         if state.out.len() > UNREAD_BYTES_MAX {
             let text = format!(
-                "{} does not read its standard input: {} bytes wait",
+                "{} does not read its standard input: {} bytes are pending",
                 self.shared.called,
                 state.out.len()
             );
@@ -387,9 +387,9 @@ fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
                 return Ok(());
             }
             return Err(if id <= state.next {
-                format!("answered question {id} twice, the second time: {}", quote(line))
+                format!("answered request {id} twice, the second time: {}", quote(line))
             } else {
-                format!("answered question {id}, which was never asked: {}", quote(line))
+                format!("answered request {id}, which was never sent: {}", quote(line))
             });
         };
         state.answered += 1;
@@ -398,13 +398,16 @@ fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
     let asked = waiting.process;
     let wrong = if process != asked {
         Some(format!(
-            "answered question {id} for process {process}, but process {asked} asked it: {}",
+            "answered request {id} for process {process}, but process {asked} sent it: {}",
             quote(line)
         ))
     } else if answer.kind == Kind::Ok && waiting.needs_value && answer.value.is_none() {
-        Some(format!("answered a read with `ok` and no `value` (nothing there is `null`): {}", quote(line)))
+        Some(format!(
+            "answered a read with `ok` and no `value` (use `null` for a missing key): {}",
+            quote(line)
+        ))
     } else if answer.kind == Kind::Hello {
-        Some(format!("said hello in place of an answer: {}", quote(line)))
+        Some(format!("sent a hello instead of an answer: {}", quote(line)))
     } else {
         None
     };
@@ -435,9 +438,9 @@ pub(super) fn parse(line: &[u8]) -> Result<Answer, String> {
         let hint = if line.first() == Some(&b'{') {
             String::new()
         } else {
-            " (standard output is for answers alone: print everything else to standard error)".to_owned()
+            " (standard output is only for answers: print everything else to standard error)".to_owned()
         };
-        format!("wrote a line that is no answer: {}: {e}{hint}", quote(line))
+        format!("wrote a line that is not a valid answer: {}: {e}{hint}", quote(line))
     })
 }
 

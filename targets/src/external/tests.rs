@@ -117,9 +117,9 @@ async fn nonsense_is_quoted_and_ends_the_trust() {
         (r#"echo 'connecting to db...'"#, "connecting to db...", "print everything else to standard error"),
         (r#"echo '{"type":"maybe","process":1,"id":3}'"#, "maybe", "unknown variant"),
         (r#"echo '{"type":"ok","id":3}'"#, r#"{"type":"ok","id":3}"#, "without `process` and `id`"),
-        (r#"echo '{"type":"ok","process":2,"id":3}'"#, "for process 2", "process 1 asked"),
-        (r#"echo '{"type":"ok","process":1,"id":77}'"#, "question 77", "never asked"),
-        (r#"echo '{"type":"ok","process":1,"id":1}'"#, "question 1 twice", r#""id":1"#),
+        (r#"echo '{"type":"ok","process":2,"id":3}'"#, "for process 2", "process 1 sent"),
+        (r#"echo '{"type":"ok","process":1,"id":77}'"#, "request 77", "never sent"),
+        (r#"echo '{"type":"ok","process":1,"id":1}'"#, "request 1 twice", r#""id":1"#),
         (r#"printf '{"type":"ok"'; exit 0"#, r#"{"type":"ok""#, "in the middle of a line"),
         (r#"head -c 3000000 /dev/zero | tr '\0' x"#, "longer than 1048576 bytes", "xxx"),
     ];

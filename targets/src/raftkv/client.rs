@@ -182,7 +182,7 @@ impl KvClient {
                 Ok((Method::POST, format!("{path}/append"), json!({ "item": op.value }).to_string()))
             }
             (_, "txn") => {
-                let steps = steps(op).ok_or("a transaction is a list of [f, key, value]")?;
+                let steps = steps(op).ok_or("a transaction must be a list of [f, key, value]")?;
                 let query = if op.read_only { self.query() } else { String::new() };
                 Ok((Method::POST, format!("/txn{query}"), json!({ "then": steps }).to_string()))
             }
@@ -206,7 +206,7 @@ impl KvClient {
                     json!({ "expected": old, "value": new }).to_string(),
                 ))
             }
-            (on, f) => Err(format!("raftkv's client does not know `{f}` of a {on}")),
+            (on, f) => Err(format!("raftkv's client does not support `{f}` on a {on}")),
         }
     }
 }

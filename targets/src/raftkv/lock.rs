@@ -43,7 +43,7 @@ pub(super) async fn invoke(client: &mut KvClient, op: &Operation) -> Completion 
         "renew" => renew(client, op).await,
         "release" => release(client, op).await,
         "write" => write(client, op).await,
-        f => Err(Completion::fail("not-asked", format!("raftkv's client does not know `{f}` of a lock"))),
+        f => Err(Completion::fail("not-asked", format!("raftkv's client does not support `{f}` on a lock"))),
     };
     done.unwrap_or_else(|completion| completion)
 }
@@ -60,7 +60,7 @@ async fn acquire(client: &mut KvClient, op: &Operation) -> Result<Completion, Co
     let body = json!({ "lease": lease }).to_string();
     let reply: LockReply = ask(client, op, Method::POST, &format!("/lock/l{}", op.key), body).await?;
     if !reply.ok {
-        return Err(Completion::fail("busy", "somebody else holds the lock"));
+        return Err(Completion::fail("busy", "another client holds the lock"));
     }
     Ok(Completion::ok_at(Value::list([reply.token.into(), lease.into()]), reply.token))
 }

@@ -24,7 +24,7 @@ async fn status(ask: usize, via: Via<'_>) -> Result<StatusReply, Error> {
     let mut http = Http::connect(ask, CLIENT_PORT, via).await?;
     let answer = http.request(Method::GET, "/status", "").await.map_err(Error::Target)?;
     serde_json::from_slice(&answer.body)
-        .map_err(|e| Error::Target(format!("the status is not what it should be: {e}")))
+        .map_err(|e| Error::Target(format!("cannot parse the status response: {e}")))
 }
 
 /// What a node made of a change that it was asked for.
@@ -63,7 +63,7 @@ impl Members for RaftKv {
         let status = status(ask, via).await?;
         match status.members_index <= status.commit {
             true => Ok(status.members),
-            false => Err(Error::Target("a change of members is not committed".into())),
+            false => Err(Error::Target("a membership change is not committed yet".into())),
         }
     }
 

@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use hyper::Method;
-use serde::Deserialize;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_cluster::Program;
+use squall_engine::help::{DurationText, Variants};
 use squall_engine::protocol::{Client, Layout, Members, NodeStatus, Status, Target, Via, merged, options};
 use squall_engine::seed::Seed;
 use squall_engine::{Error, units};
@@ -21,7 +23,7 @@ pub(super) const CLIENT_PORT: u16 = 7000;
 pub(super) const PEER_PORT: u16 = 7001;
 
 /// How reads are done.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 enum Reads {
     /// The leader confirms by a round of heartbeats that it still leads.
@@ -52,14 +54,14 @@ impl Reads {
 }
 
 /// Who numbers changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(untagged, expecting = "`sessions` is `true`, `false`, or `mixed`: one client in four")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
+#[serde(untagged, expecting = "`sessions` must be `true`, `false` or `mixed` (one client in four)")]
 enum Numbered {
     All(bool),
     Some(Few),
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 enum Few {
     Mixed,
@@ -71,29 +73,36 @@ impl Default for Numbered {
     }
 }
 
-#[derive(Clone, Debug, Default, Deserialize)]
+#[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
+pub(crate) struct Options {
+    /// Read mode: read-index or lease (linearizable), session, local, or mixed.
     #[serde(alias = "read")]
+    #[schemars(with = "Variants<Reads>")]
     reads: Reads,
-    /// Session reads wait for everything that any client was told of, as if clients talked to each other.
+    /// Session reads wait for everything that any client has seen.
     shared_token: bool,
-    /// Serve linearizable reads without confirming leadership: a mistake on purpose.
-    unsafe_reads: bool,
-    /// Do not flush the log: a mistake on purpose.
-    no_fsync: bool,
-    /// A classic mistake by its name (`squall raftkv bugs`).
-    bug: Option<String>,
-    /// Clients open sessions and number their changes, so that one sent twice is done once.
+    /// Whether clients number their writes, so that a repeated request is applied once; mixed: one client in four
+    /// does.
     sessions: Numbered,
-    /// How many entries are applied between two snapshots.
+    /// Log entries between two snapshots.
     snapshot_entries: Option<u64>,
-    /// Entries of one message between nodes, in bytes; one entry may exceed it.
+    /// Bytes of log entries in one message between nodes.
     append_bytes: Option<u64>,
+    /// Time without a heartbeat after which a follower starts an election.
     #[serde(with = "units::duration::option")]
+    #[schemars(with = "Option<DurationText>")]
     election_timeout: Option<Duration>,
+    /// Time between two heartbeats of the leader.
     #[serde(with = "units::duration::option")]
+    #[schemars(with = "Option<DurationText>")]
     heartbeat: Option<Duration>,
+    /// A leader answers reads without checking that it is still the leader.
+    unsafe_reads: bool,
+    /// The log is never flushed.
+    no_fsync: bool,
+    /// A deliberate bug by its name; see `squall raftkv bugs`.
+    bug: Option<String>,
 }
 
 /// The target `raftkv`.
@@ -238,7 +247,7 @@ impl Status for RaftKv {
         let mut http = Http::connect(node, CLIENT_PORT, via).await?;
         let answer = http.request(Method::GET, "/status", "").await.map_err(Error::Target)?;
         let reply: StatusReply = serde_json::from_slice(&answer.body)
-            .map_err(|e| Error::Target(format!("the status is not what it should be: {e}")))?;
+            .map_err(|e| Error::Target(format!("cannot parse the status response: {e}")))?;
         Ok(NodeStatus {
             leads: reply.role == "leader",
             term: reply.term,

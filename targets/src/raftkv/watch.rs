@@ -16,7 +16,7 @@ pub(super) async fn invoke(client: &mut KvClient, op: &Operation) -> Completion 
     let done = match &*op.f {
         "change" => change(client, op).await,
         "watch" => watch(client, op).await,
-        f => Err(Completion::fail("not-asked", format!("raftkv's client does not know `{f}` of a watch"))),
+        f => Err(Completion::fail("not-asked", format!("raftkv's client does not support `{f}` on a watch"))),
     };
     done.unwrap_or_else(|completion| completion)
 }
@@ -24,7 +24,7 @@ pub(super) async fn invoke(client: &mut KvClient, op: &Operation) -> Completion 
 /// The answer is the version that the change made; nil if there was nothing to delete.
 async fn change(client: &mut KvClient, op: &Operation) -> Result<Completion, Completion> {
     let body = change_request(op)
-        .ok_or_else(|| Completion::fail("not-asked", "a change is a list of [key, value]"))?;
+        .ok_or_else(|| Completion::fail("not-asked", "a change must be a list of [key, value]"))?;
     let answer = client.request(Method::POST, "/txn", body).await;
     let answer = answer.map_err(|e| Completion::info("connection-broke", e))?;
     if answer.status != 200 {

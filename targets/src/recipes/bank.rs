@@ -13,7 +13,7 @@ fn name(account: &Value) -> String {
 
 /// `{account: opening balance}` → `{account: balance}`.
 pub(super) async fn read(store: &mut dyn Guarded, op: &Operation) -> Result<Completion, Completion> {
-    let accounts = op.value.as_map().ok_or_else(|| not_asked("a read names the accounts"))?;
+    let accounts = op.value.as_map().ok_or_else(|| not_asked("a read must name the accounts"))?;
     let names: Vec<String> = accounts.iter().map(|(account, _)| name(account)).collect();
     let (held, version) = store.look(&names, op.read_only).await?;
     let balances = accounts.iter().zip(held).map(|((account, opening), held)| {
@@ -29,7 +29,8 @@ pub(super) async fn transfer(store: &mut dyn Guarded, op: &Operation) -> Result<
         let found = pairs.iter().find(|(key, _)| key.as_str() == Some(name)).map(|(_, value)| value.clone());
         found.ok_or_else(|| not_asked(format!("a transfer needs `{name}`")))
     };
-    let number = |name: &str| field(name)?.as_int().ok_or_else(|| not_asked(format!("`{name}` is a number")));
+    let number =
+        |name: &str| field(name)?.as_int().ok_or_else(|| not_asked(format!("`{name}` must be a number")));
     let (from, to) = (field("from")?, field("to")?);
     let (amount, opening) = (number("amount")?, number("opening")?);
     let seen = look(store, vec![name(&from), name(&to)]).await?;

@@ -30,7 +30,7 @@ pub(super) async fn add(store: &mut dyn Guarded, op: &Operation) -> Result<Compl
     let amount = op.value.as_int().ok_or_else(|| not_asked("an addition takes a number"))?;
     let seen = look(store, vec![name(&op.key)]).await?;
     let sum = seen[0].1.value.as_int().unwrap_or(0).checked_add(amount);
-    let sum = sum.ok_or_else(|| not_asked("the sum has no place in 64 bits"))?;
+    let sum = sum.ok_or_else(|| not_asked("the sum overflows 64 bits"))?;
     let change = Change { key: name(&op.key), value: Value::Int(sum) };
     let answer = if &*op.f == "increment" { sum } else { amount };
     commit(store, op, &seen, &[change], answer).await

@@ -16,7 +16,7 @@ pub(crate) async fn invoke(store: &mut dyn Guarded, op: &Operation) -> Completio
         ("bank", "read") => bank::read(store, op).await,
         ("bank", "transfer") => bank::transfer(store, op).await,
         ("skew", "insert") => skew::insert(store, op).await,
-        (on, f) => Err(not_asked(format!("this client does not know `{f}` of a {on}"))),
+        (on, f) => Err(not_asked(format!("this client does not support `{f}` on a {on}"))),
     };
     done.unwrap_or_else(|completion| completion)
 }

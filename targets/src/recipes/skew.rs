@@ -12,7 +12,7 @@ pub(super) async fn insert(store: &mut dyn Guarded, op: &Operation) -> Result<Co
     let names = ["a", "b"].map(|table| format!("k{}/{table}", op.key));
     let seen = look(store, names.to_vec()).await?;
     if let Some((name, _)) = seen.iter().find(|(_, held)| held.version != 0) {
-        return Err(Completion::fail("row-exists", format!("{name} is there already: nothing was inserted")));
+        return Err(Completion::fail("row-exists", format!("{name} already exists: nothing was inserted")));
     }
     let (at, row): (usize, &Value) = if a.is_nil() { (1, b) } else { (0, a) };
     let change = Change { key: names[at].clone(), value: row.clone() };

@@ -21,7 +21,7 @@ pub(super) async fn commit(
     let guards: Vec<_> = seen.iter().map(|(key, held)| (key.clone(), held.version)).collect();
     match store.commit(op, &guards, changes).await? {
         Some(version) => Ok(Completion::ok_at(answer, version)),
-        None => Err(Completion::fail("guard", "a key was changed in between: nothing was written")),
+        None => Err(Completion::fail("guard", "a key was changed concurrently: nothing was written")),
     }
 }
 

@@ -18,7 +18,7 @@ struct Micro {
 
 /// Guards on everything that was read or is written: reads count, or write skew would slip through.
 pub(super) async fn run(store: &mut dyn Guarded, op: &Operation) -> Result<Completion, Completion> {
-    let micros = micros(op).ok_or_else(|| not_asked("a transaction is a list of [f, key, value]"))?;
+    let micros = micros(op).ok_or_else(|| not_asked("a transaction must be a list of [f, key, value]"))?;
     let keys = keys(&micros);
     let (held, version) = store.look(&keys, op.read_only).await?;
     let seen: Vec<(String, Held)> = keys.into_iter().zip(held).collect();

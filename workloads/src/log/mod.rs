@@ -13,6 +13,7 @@ use serde_json::Value as Json;
 use squall_checkers::Check;
 use squall_engine::Error;
 use squall_engine::generator::Generator;
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 
 use crate::common::can_live;
@@ -25,12 +26,13 @@ keyed! {
     Options, 4 keys for 30 to 60 seconds,
     /// Share of polls.
     polls: f64 = 0.5,
-    /// Whether clients are a consumer group, among which the system divides the logs.
+    /// Whether clients are a consumer group; needs log.subscribe.
     subscribe: bool = false,
-    /// Whether clients send and poll in transactions.
+    /// Whether clients send and poll in transactions; needs log.txn.
     transactions: bool = false,
     /// How long the final polls wait for a missing message.
     #[serde(with = "squall_engine::units::duration")]
+    #[schemars(with = "DurationText")]
     settle: Duration = Duration::from_secs(10),
 }
 

@@ -9,7 +9,7 @@ use super::decode::definition;
 use crate::Refused;
 use crate::yaml::{Node, Source};
 
-/// No description is longer: what is, is another file.
+/// A larger file is probably not a description.
 const MAX_BYTES: u64 = 1 << 20;
 
 /// Whether a target's name is the path of a description.
@@ -33,11 +33,14 @@ pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
     let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
     let length = std::fs::metadata(path).map_err(unreadable)?.len();
     if length > MAX_BYTES {
-        return Err(Refused(format!("{path} is longer than a MiB: it describes no target")));
+        return Err(Refused(format!("{path} is too large for a target description: the limit is 1 MiB")));
     }
     let bytes = std::fs::read(path).map_err(unreadable)?;
     let text = String::from_utf8(bytes).map_err(|e| {
-        Refused(format!("{path} describes no target: byte {} is not UTF-8", e.utf8_error().valid_up_to()))
+        Refused(format!(
+            "{path} is not a target description: byte {} is not UTF-8",
+            e.utf8_error().valid_up_to()
+        ))
     })?;
     let dir = std::path::absolute(path).map_err(unreadable)?;
     let dir = dir.parent().unwrap_or(Path::new("/")).to_owned();

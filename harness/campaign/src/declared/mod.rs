@@ -1,10 +1,12 @@
-//! Targets that are described in a file: reads them, with the place of whatever is wrong.
+//! Reads target descriptions from YAML files. Errors point at the line and column.
 //!
-//! What a description means is the targets crate's affair; here is only its text. A target's name that is a path
-//! of a YAML file means the target described there.
+//! `squall_targets::declared` defines the keys. A target name that ends in `.yaml` or `.yml` is the path of a
+//! description.
 
 mod decode;
 mod load;
+mod sections;
+mod values;
 
 pub use load::load;
 pub(crate) use load::{is_path, label};

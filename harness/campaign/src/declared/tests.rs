@@ -50,6 +50,10 @@ fn what_is_wrong_is_said_with_its_place() {
         ("name: db, command", "name: a/b, command", "target.yaml:8:", "without `/`"),
         ("{peers: {each", "{count: {each", "target.yaml:4:", "`count` is a placeholder already"),
         ("name: db,", "name: db, first_start: {on: first},", "target.yaml:8:", "`command` is missing"),
+        ("client: {command", "clinet: {command", "target.yaml:10:", "did you mean `client`?"),
+        ("ready:", "start: one-by-on\nready:", "target.yaml:9:", "did you mean `one-by-one`?"),
+        ("{address}:", "{peers}:", "target.yaml:4:", "no placeholder is named `{peers}`"),
+        ("{dir}/", "{root}/", "target.yaml:10:", "no placeholder is named `{root}`"),
         (COMMAND, "7", "target.yaml:8:", "expected a command"),
     ];
     for (good, bad, place, why) in cases {

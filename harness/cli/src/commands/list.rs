@@ -1,4 +1,4 @@
-//! `squall list`: what there is to name. What one of it can be set to is told in `one.rs`.
+//! `squall list`: the available targets, workloads, faults and models. `one.rs` shows a single item.
 
 use serde::Serialize;
 use squall_checkers::consistency::{self, Family};
@@ -49,18 +49,18 @@ pub fn list(registry: &Registry, args: &ListArgs) -> anyhow::Result<Exit> {
         Listed::Models => models(),
     };
     if let Some(name) = &args.name {
-        return one::tell(args.what, &items, name, args.format);
+        return one::show(registry, args.what, &items, name, args.format);
     }
     match args.format {
         Format::Json => print_json(&Document { schema_version: SCHEMA_VERSION, items })?,
-        Format::Human if args.what == Listed::Faults => print(&(table(&items) + ABILITIES))?,
+        Format::Human if args.what == Listed::Faults => print(&(table(&items) + CAPABILITIES_NOTE))?,
         Format::Human => print(&table(&items))?,
     }
     Ok(Exit::Valid)
 }
 
-const ABILITIES: &str =
-    "\nWhat a fault needs is an ability of the provider; `squall doctor` lists those of this machine.\n";
+const CAPABILITIES_NOTE: &str =
+    "\nFaults need capabilities of the provider. `squall doctor` shows which ones this machine has.\n";
 
 fn items<T: ?Sized>(kinds: &[Kind<T>]) -> Vec<Item> {
     kinds.iter().map(|k| Item::new(k.name, k.summary, k.needs)).collect()
@@ -98,7 +98,7 @@ fn models() -> Vec<Item> {
 
 const SPECIFICATION: &str = "specification";
 
-/// A line an item; a heading a kind, where there are kinds.
+/// One line per item, under a heading for each kind.
 fn table(items: &[Item]) -> String {
     let width = items.iter().map(|i| i.name.len()).max().unwrap_or(0);
     let mut out = String::new();

@@ -1,45 +1,52 @@
-//! `squall list faults clock`: one of what can be named, with its options, their defaults and an example.
+//! `squall list faults clock`: one item with its options, their defaults and an example.
 
 use std::fmt::Write as _;
 
 use serde::Serialize;
+use squall_engine::help::Help;
 use squall_history::SCHEMA_VERSION;
 
 use super::list::Item;
-use super::options::{self, Setting, Settings};
+use super::options::{self, Setting};
 use crate::args::{Format, Listed};
 use crate::look::{columns, wrapped};
 use crate::output::{print, print_json};
 use crate::suggest::hint;
-use crate::{Exit, Refused};
+use crate::{Exit, Refused, Registry};
 
 #[derive(Serialize)]
 struct Document<'a> {
     schema_version: u32,
     #[serde(flatten)]
     item: &'a Item,
-    options: &'static [Setting],
+    options: Vec<Setting>,
     /// A part of a campaign.
     #[serde(skip_serializing_if = "Option::is_none")]
     example: Option<&'static str>,
 }
 
-/// Tells all of one of these items.
-pub(super) fn tell(what: Listed, items: &[Item], name: &str, format: Format) -> anyhow::Result<Exit> {
+/// Prints the details of the item called `name`.
+pub(super) fn show(
+    registry: &Registry,
+    what: Listed,
+    items: &[Item],
+    name: &str,
+    format: Format,
+) -> anyhow::Result<Exit> {
     let item = items.iter().find(|item| item.name == name || item.aliases.contains(&name));
     let item = item.ok_or_else(|| {
         let known = hint(name, items.iter().map(|item| item.name));
         Refused(format!("there is no `{name}` among the {}; {known}", word(what)))
     })?;
-    let settings = options::of(what, item.name);
+    let help = options::help(registry, what, item.name);
     match format {
         Format::Json => print_json(&Document {
             schema_version: SCHEMA_VERSION,
             item,
-            options: settings.map_or(&[], |s| s.settings),
-            example: settings.map(|s| s.example),
+            options: help.map(options::settings).unwrap_or_default(),
+            example: help.map(Help::example),
         })?,
-        Format::Human => print(&text(item, settings, columns()))?,
+        Format::Human => print(&text(item, help, columns()))?,
     }
     Ok(Exit::Valid)
 }
@@ -53,15 +60,16 @@ fn word(what: Listed) -> &'static str {
     }
 }
 
-fn text(item: &Item, settings: Option<&Settings>, columns: usize) -> String {
+fn text(item: &Item, help: Option<&Help>, columns: usize) -> String {
     let mut out = wrapped(&format!("{}: ", item.name), item.summary, 0, columns);
     if !item.needs.is_empty() {
         out += &wrapped("needs ", item.needs, 0, columns);
     }
-    let Some(Settings { settings, example, .. }) = settings else { return out };
+    let Some(help) = help else { return out };
+    let (settings, example) = (options::settings(help), help.example());
     out += if settings.is_empty() { "\nIt has no options.\n" } else { "\nOptions:\n" };
     let width = settings.iter().map(|s| s.name.len()).max().unwrap_or(0);
-    for Setting { name, default, means } in *settings {
+    for Setting { name, default, means } in &settings {
         out += &wrapped(&format!("  {name:width$}  "), means, width + 4, columns);
         if !default.is_empty() {
             let head = format!("{:1$}default: ", "", width + 4);
@@ -79,7 +87,7 @@ fn text(item: &Item, settings: Option<&Settings>, columns: usize) -> String {
 fn flag(example: &str) -> Option<(&'static str, String)> {
     let flags = [("targets: [", "target"), ("workloads: [", "workload"), ("faults: [", "faults")];
     let (flag, rest) = flags.iter().find_map(|(key, flag)| Some((*flag, example.strip_prefix(key)?)))?;
-    // A shell ends a word at its own quotes.
+    // The value is printed in single quotes, so it must not contain any.
     Some((flag, rest.strip_suffix(']')?.replace('\'', "\"")))
 }
 
@@ -90,12 +98,12 @@ mod tests {
     #[test]
     fn a_fault_is_told_with_options_defaults_and_an_example() {
         let item = Item { name: "clock", summary: "moves clocks", needs: "clock", kind: None, aliases: &[] };
-        let told = text(&item, options::of(Listed::Faults, "clock"), 60);
+        let told = text(&item, Registry::default().fault_help("clock"), 60);
         assert!(told.starts_with("clock: moves clocks\nneeds clock\n\nOptions:\n  kinds "), "{told}");
         assert!(told.contains("\n              default: 262s\n"), "{told}");
         assert!(told.ends_with("squall run --faults '{clock: {kinds: [jump, walk], max_offset: 60s}}'\n"));
         let prose = told.lines().take_while(|line| *line != "In a campaign:");
         assert!(prose.into_iter().all(|line| line.chars().count() <= 60), "{told}");
-        assert_eq!(text(&item, None, 60), "clock: moves clocks\nneeds clock\n", "of a binary of one's own");
+        assert_eq!(text(&item, None, 60), "clock: moves clocks\nneeds clock\n", "a kind without help");
     }
 }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value as Json, json};
+use squall_engine::help::Help;
+use squall_engine::protocol::Kind;
 
+use super::options;
 use super::tidy::without_null;
 use crate::Registry;
 use crate::campaign::{ALL, Campaign, NONE, OWN};
@@ -13,24 +16,31 @@ use crate::providers::all;
 /// of everything.
 pub fn campaign(registry: &Registry) -> Json {
     let mut schema = without_null::<Campaign>();
-    let of = |kinds: Vec<(&'static str, &'static str)>| named(&kinds.into_iter().collect());
+    let of = |kinds: Vec<(&'static str, Json)>| named(&kinds.into_iter().collect());
     let definitions = &mut schema["definitions"];
-    definitions["Target"] = of(registry.targets().iter().map(|k| (k.name, k.summary)).collect());
+    definitions["Target"] =
+        of(registry.targets().iter().map(|k| entry(k, registry.target_help(k.name))).collect());
     or_described(&mut definitions["Target"]);
-    definitions["Workload"] = of(registry.workloads().iter().map(|k| (k.name, k.summary)).collect());
-    let mut faults: Vec<_> = registry.faults().iter().map(|k| (k.name, k.summary)).collect();
+    definitions["Workload"] =
+        of(registry.workloads().iter().map(|k| entry(k, registry.workload_help(k.name))).collect());
+    let mut faults: Vec<_> =
+        registry.faults().iter().map(|k| entry(k, registry.fault_help(k.name))).collect();
     if !faults.is_empty() {
-        faults.push((NONE, "no fault"));
-        faults.push((ALL, "every supported fault, at most four at a time"));
+        faults.push((NONE, options::schema("no fault", None)));
+        faults.push((ALL, options::schema("every supported fault, at most four at a time", None)));
     }
     definitions["Fault"] = of(faults);
-    let own =
-        json!({ "type": "string", "pattern": format!("^{OWN}"), "description": "of a running cluster" });
+    let own = json!({ "type": "string", "pattern": format!("^{OWN}"), "description": "a fault from the cluster file" });
     definitions["Fault"]["anyOf"].as_array_mut().expect("`named` gives alternatives").push(own);
     definitions["Provider"] = providers();
     schema["title"] = "A campaign of squall".into();
     put_defaults(&mut schema);
     schema
+}
+
+/// The name of a kind and the schema of its options.
+fn entry<T: ?Sized>(kind: &Kind<T>, help: Option<&Help>) -> (&'static str, Json) {
+    (kind.name, options::schema(kind.summary, help))
 }
 
 /// A target may also be the path of its description.
@@ -73,16 +83,13 @@ fn one_of(names: &[&str], options: serde_json::Map<String, Json>) -> Json {
 }
 
 /// A name, or a name with its options; any name where none is known.
-fn named(kinds: &BTreeMap<&str, &str>) -> Json {
+fn named(kinds: &BTreeMap<&str, Json>) -> Json {
     if kinds.is_empty() {
         let any = json!({ "type": "object", "minProperties": 1, "maxProperties": 1 });
         return json!({ "anyOf": [{ "type": "string" }, any] });
     }
     let names: Vec<&str> = kinds.keys().copied().collect();
-    let options = kinds.iter().map(|(name, summary)| {
-        let options = json!({ "type": ["object", "null"], "description": summary });
-        ((*name).to_owned(), options)
-    });
+    let options = kinds.iter().map(|(name, options)| ((*name).to_owned(), options.clone()));
     one_of(&names, options.collect())
 }
 

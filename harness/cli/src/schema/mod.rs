@@ -6,6 +6,7 @@
 mod campaign;
 mod documents;
 mod operations;
+mod options;
 mod target;
 mod tidy;
 

@@ -3,12 +3,14 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::Check;
 use squall_checkers::run::Settled;
 use squall_checkers::workload::set_full::Broadcasts;
 use squall_engine::generator::Generator;
+use squall_engine::help::{DurationText, Variants};
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::Value;
@@ -19,13 +21,15 @@ use super::settle::{Learning, Settle, Shared, traffic};
 use super::topology::Topology;
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// The neighbours that nodes are told.
+pub(super) struct Options {
+    /// Neighbours of each node: grid, line, total, tree2, tree3, tree4.
+    #[schemars(with = "Variants<Topology>")]
     topology: Topology,
-    /// How long nodes may take to agree, once nothing harms them any more.
+    /// Time that nodes have to agree after the last fault.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     settle: Duration,
 }
 

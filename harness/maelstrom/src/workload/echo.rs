@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::workload::report::{anomaly, few};
@@ -13,9 +14,9 @@ use squall_history::{History, Outcome, Value};
 
 use super::names;
 
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {}
+pub(super) struct Options {}
 
 /// See the module.
 #[derive(Debug)]

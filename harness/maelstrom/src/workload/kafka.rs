@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::Check;
 use squall_checkers::run::Settled;
 use squall_checkers::workload::log::Log;
 use squall_engine::generator::{Context, Generator, Next};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::{Error, Operation, units};
 use squall_history::{Event, EventKind, Value};
@@ -18,15 +20,16 @@ use super::txn::Keys;
 use super::{names, number};
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Logs that are written at a time.
+pub(super) struct Options {
+    /// Number of logs in use at a time.
     key_count: u64,
-    /// Most messages of a log.
+    /// Messages in a log before a new one replaces it.
     max_writes_per_key: u64,
-    /// How long polling everything from the beginning may take at the end.
+    /// Time to read all logs from the beginning at the end.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     settle: Duration,
 }
 

@@ -4,8 +4,10 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use schemars::JsonSchema;
 use serde::Deserialize;
 use squall_engine::generator::{Context, Generator, Next, draw};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::Setting;
 use squall_engine::{Operation, units};
 use squall_history::{Event, EventKind, Value};
@@ -16,11 +18,12 @@ use super::names;
 const AGAIN: Duration = Duration::from_millis(100);
 
 /// Options of a workload that ends so.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Copy, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Options {
-    /// How long nodes may take to agree, once nothing harms them any more.
+    /// Time that nodes have to agree after the last fault.
     #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
     pub settle: Duration,
 }
 

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 /// Every arrangement by its name, the usual one first.
 pub const TOPOLOGIES: [&str; 6] = ["grid", "line", "total", "tree2", "tree3", "tree4"];
 
 /// How nodes are arranged.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Topology {
     /// In rows and columns of a square: up to four neighbours.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::consistency::{Family, Model, model};
@@ -18,16 +19,16 @@ use squall_history::{History, Value};
 use super::number;
 
 /// Options of the workload.
-#[derive(Clone, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
-struct Options {
-    /// Keys that are written at a time.
+pub(super) struct Options {
+    /// Number of keys in use at a time.
     key_count: u64,
-    /// Most steps of a transaction.
+    /// Largest number of operations in a transaction.
     max_txn_length: u64,
-    /// Most writes to a key.
+    /// Writes to a key before a new one replaces it.
     max_writes_per_key: u64,
-    /// What it is judged by, if not by what the target promises: all of these.
+    /// Consistency models to check, instead of the one that the target promises.
     consistency_models: Vec<String>,
 }
 

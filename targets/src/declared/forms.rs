@@ -1,0 +1,111 @@
+//! The forms in which a description's values are written.
+//!
+//! A form is a marker type with a JSON Schema; the decoder has one function per form. This module is public only for
+//! squall's own decoder.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+pub use squall_engine::help::DurationText as Timeout;
+
+pub use super::definition::{FirstStart, Probe};
+use super::{ListOf, SharedOf, Template};
+
+/// A map from names to values of the form `F`.
+pub type Map<F> = BTreeMap<String, F>;
+
+// The name of a variant of the enum `T`. A doc comment would replace that of `T` in the schema.
+#[derive(Debug, JsonSchema)]
+#[schemars(transparent)]
+pub struct Word<T>(T);
+
+/// A list, or a single item.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum OneOrMore<F> {
+    More(#[schemars(length(min = 1))] Vec<F>),
+    One(F),
+}
+
+/// A single value, used as a string.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum Text {
+    String(String),
+    Number(f64),
+    Bool(bool),
+}
+
+/// A port number.
+#[derive(Debug, JsonSchema)]
+pub struct PortNumber(#[schemars(range(min = 1, max = 65535))] pub u32);
+
+/// A port by number or by its name in `ports`.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum Port {
+    Number(PortNumber),
+    Name(String),
+}
+
+/// A list of arguments, or a shell command line.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum Command {
+    Arguments(Vec<Text>),
+    Shell(String),
+}
+
+/// A consistency model, or a map from `default` and `option=value` to models.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged, rename = "Promises")]
+pub enum Models {
+    Always(String),
+    ByOption(Map<String>),
+}
+
+/// A group of nodes, or a list of node names.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged, rename = "On")]
+pub enum Nodes {
+    Group(#[schemars(extend("enum" = ["all", "first", "rest"]))] String),
+    Names(Vec<String>),
+}
+
+impl JsonSchema for Template {
+    fn schema_name() -> Cow<'static, str> {
+        Text::schema_name()
+    }
+
+    fn schema_id() -> Cow<'static, str> {
+        Text::schema_id()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        Text::json_schema(generator)
+    }
+}
+
+/// Defines forms that have the schema of another form but are decoded differently.
+macro_rules! written_as {
+    ($($name:ident: $schema:ty,)*) => {$(
+        #[derive(Debug, JsonSchema)]
+        #[schemars(transparent)]
+        pub struct $name(pub $schema);
+    )*};
+}
+
+written_as! {
+    DataPath: Text,
+    Files: Map<Text>,
+    LeaderProbe: Probe,
+    Lists: Map<ListOf>,
+    MemberCommand: Command,
+    Options: Map<Text>,
+    Ports: Map<PortNumber>,
+    RefusedFaults: Map<Text>,
+    Root: Text,
+    Separator: Text,
+    SharedItems: Map<SharedOf>,
+}

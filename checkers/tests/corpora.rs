@@ -22,8 +22,9 @@ fn rows(folder: &std::path::Path) -> Vec<(String, String, ModelName, bool)> {
 }
 
 #[test]
-fn every_labelled_history_is_judged_as_labelled_and_proven() {
-    let Some(folder) = corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_every_labelled_history_is_judged_as_labelled_and_proven() {
+    let folder = corpora().expect("SQUALL_CORPORA must name a folder");
     let rows = rows(&folder);
     assert!(!rows.is_empty());
     let mut wrong = Vec::new();

@@ -62,8 +62,9 @@ fn plume(text: &str) -> History {
 }
 
 #[test]
-fn plain_transactions_satisfy_what_their_labels_say() {
-    let Some(folder) = corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_plain_transactions_satisfy_what_their_labels_say() {
+    let folder = corpora().expect("SQUALL_CORPORA must name a folder");
     let levels = ["strong-session-read-committed", "strong-session-read-atomic", "causal"];
     let reading = Reading { initial: Value::Int(0), realtime: false };
     let mut files = 0;
@@ -105,8 +106,9 @@ fn plain_transactions_satisfy_what_their_labels_say() {
 }
 
 #[test]
-fn list_append_examples_are_invalid() {
-    let Some(folder) = corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_list_append_examples_are_invalid() {
+    let folder = corpora().expect("SQUALL_CORPORA must name a folder");
     for (file, level, anomaly) in
         [("gh-30.edn", "serializable", "G2-item"), ("paper-example.edn", "strict-serializable", "G-single")]
     {

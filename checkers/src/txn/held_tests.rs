@@ -164,8 +164,9 @@ fn damaged_edn_is_never_read_otherwise() {
 }
 
 #[test]
-fn every_labelled_history_of_transactions_is_judged_alike() {
-    let Some(folder) = squall_history::testing::corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_every_labelled_history_of_transactions_is_judged_alike() {
+    let folder = squall_history::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = std::fs::read_to_string(folder.join("labels.tsv")).unwrap();
     let mut columns = 0;
     for file in labels.lines().filter_map(|l| l.split('\t').next()) {

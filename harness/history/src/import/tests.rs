@@ -23,8 +23,9 @@ fn show(history: &History) -> String {
 }
 
 #[test]
-fn every_labelled_history_is_read() {
-    let Some(root) = crate::testing::corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_every_labelled_history_is_read() {
+    let root = crate::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = fs::read_to_string(root.join("labels.tsv")).unwrap();
     for row in labels.lines().skip(1) {
         let columns: Vec<&str> = row.split('\t').collect();

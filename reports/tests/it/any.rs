@@ -7,8 +7,13 @@ use squall_history::{
     Builder, Event, EventKind, Fault, FaultPhase, History, Note, Order, Phase, ProcessInfo, Value,
 };
 use squall_reports::{Facts, LogLine, Message, document, index, junit, report, run_result, terminal};
+use squall_testing::{Test, tests};
 
 use crate::demo;
+
+pub fn tests() -> Vec<Test> {
+    tests![every_history_gives_a_page].into()
+}
 
 fn time() -> impl Strategy<Value = u64> {
     prop_oneof![Just(0), 0..1000u64, 0..60_000_000_000u64, Just(u64::MAX - 1), Just(u64::MAX)]
@@ -104,7 +109,6 @@ fn history() -> impl Strategy<Value = History> {
 }
 
 proptest! {
-    #[test]
     fn every_history_gives_a_page(h in history(), ops in prop::collection::vec(0..40u32, 0..4), text in "\\PC{0,30}", t in time()) {
         let anomaly = Anomaly {
             kind: text.clone(), signature: text.clone(), explanation: format!("#1 {text}"), operations: ops,

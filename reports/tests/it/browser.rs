@@ -1,22 +1,29 @@
 //! Pages in a real browser: no message on the console, links to operations work, nothing hostile runs.
 
-mod open;
-
 use squall_checkers::Verdict;
 use squall_reports::{Facts, report, run_result};
+use squall_testing::browser::{self, open, quiet};
+use squall_testing::{Test, tests};
 
 use crate::{demo, hostile};
-pub use open::{browser, open, quiet};
 
-#[test]
+pub fn tests() -> Vec<Test> {
+    tests![
+        a_page_opens_without_a_word_on_the_console_and_leads_to_each_operation,
+        what_a_target_said_does_not_run,
+        the_table_filters_and_the_timeline_moves
+    ]
+    .map(|test| test.needs(browser::missing))
+    .into()
+}
+
 fn a_page_opens_without_a_word_on_the_console_and_leads_to_each_operation() {
-    let Some(browser) = browser() else { return };
     let (history, anomaly) = demo::stale(7, demo::USUAL);
     let read = anomaly.operations[2];
     let verdicts = demo::verdicts(&history, Verdict::from_anomalies("linearizable", vec![anomaly]));
     let result = run_result(&history, &verdicts, &Facts::default());
     let page = report(&history, &verdicts, &result, &Facts::default());
-    let (dom, log) = open(&browser, &page, &format!("#op={read}"));
+    let (dom, log) = open(&page, &format!("#op={read}"));
     quiet(&log);
     let op = history.op(read as usize);
     assert!(dom.contains(&format!("<strong>Operation #{read}</strong>")), "the chosen operation is shown");
@@ -28,11 +35,9 @@ fn a_page_opens_without_a_word_on_the_console_and_leads_to_each_operation() {
     assert!(dom.contains(&format!("{} shown", squall_reports::text::count(history.len() as u64))));
 }
 
-#[test]
 fn what_a_target_said_does_not_run() {
-    let Some(browser) = browser() else { return };
     let (_, page) = hostile::page();
-    let (dom, log) = open(&browser, &page, "#op=0");
+    let (dom, log) = open(&page, "#op=0");
     quiet(&log);
     let title = dom.split("<title>").nth(1).and_then(|t| t.split("</title>").next()).unwrap();
     assert!(title.starts_with("Invalid: ") && title.ends_with("· squall"), "{title}");
@@ -82,9 +87,7 @@ const HANDS: &str = r##"<script>(() => {
   document.body.dataset.seen = JSON.stringify(seen);
 })();</script></body>"##;
 
-#[test]
 fn the_table_filters_and_the_timeline_moves() {
-    let Some(browser) = browser() else { return };
     let (history, anomaly) = demo::stale(7, demo::USUAL);
     let counts = squall_checkers::run::Counts::of(&history);
     let reads = squall_checkers::run::Counts::by_f(&history)[0];
@@ -95,7 +98,7 @@ fn the_table_filters_and_the_timeline_moves() {
     let verdicts = demo::verdicts(&history, Verdict::from_anomalies("linearizable", vec![anomaly]));
     let result = run_result(&history, &verdicts, &Facts::default());
     let page = report(&history, &verdicts, &result, &Facts::default()).replace("</body>", HANDS);
-    let (dom, log) = open(&browser, &page, "");
+    let (dom, log) = open(&page, "");
     quiet(&log);
     let seen =
         dom.split("data-seen=\"").nth(1).and_then(|s| s.split('"').next()).unwrap().replace("&quot;", "\"");

@@ -5,9 +5,22 @@ use squall_reports::{
     Document, Expected, Facts, Past, Results, RunResult, annotations, document, index, job_summary, junit,
     results, run_result, trends, triage,
 };
+use squall_testing::{Test, browser, tests};
 
 use crate::demo::{self, Size};
-use crate::{browser, hostile};
+use crate::hostile;
+
+pub fn tests() -> Vec<Test> {
+    let pages = tests![
+        the_index_shows_every_run_and_what_was_found,
+        the_index_says_what_is_new_what_is_gone_and_what_changed
+    ];
+    let documents = tests![
+        a_campaign_that_found_what_it_had_to_is_as_expected,
+        hostile_runs_stay_inert_in_every_document
+    ];
+    pages.map(|test| test.needs(browser::missing)).into_iter().chain(documents).collect()
+}
 
 const SHORT: Size = Size { seconds: 16, workers: 5, pause: 20_000_000 };
 
@@ -49,7 +62,6 @@ fn links(document: &Document) -> Vec<Option<String>> {
     document.runs.iter().map(|r| Some(format!("{}/report.html", r.name))).collect()
 }
 
-#[test]
 fn the_index_shows_every_run_and_what_was_found() {
     let document = campaign();
     let page = index("nightly", &document, &links(&document), &Past::default());
@@ -64,13 +76,11 @@ fn the_index_shows_every_run_and_what_was_found() {
     assert_eq!(page.matches("<code>linearizable/nonlinearizable/register/read</code>").count(), 1);
     let failed = page.find("data-outcome=\"failed\"").unwrap();
     assert!(failed < page.find("data-outcome=\"passed\"").unwrap(), "what failed comes first");
-    let Some(browser) = browser::browser() else { return };
-    let (dom, log) = browser::open(&browser, &page, "");
+    let (dom, log) = browser::open(&page, "");
     browser::quiet(&log);
     assert!(dom.contains("7 of 7 shown"));
 }
 
-#[test]
 fn a_campaign_that_found_what_it_had_to_is_as_expected() {
     let all = campaign();
     let head = |names: &[&str]| {
@@ -85,7 +95,6 @@ fn a_campaign_that_found_what_it_had_to_is_as_expected() {
     assert_eq!(head(&[]), "? Unknown:");
 }
 
-#[test]
 fn hostile_runs_stay_inert_in_every_document() {
     let (result, _) = hostile::page();
     let document = document(Some(hostile::payload()), vec![result]);
@@ -126,7 +135,6 @@ fn nights() -> Vec<(String, Results)> {
         .collect()
 }
 
-#[test]
 fn the_index_says_what_is_new_what_is_gone_and_what_changed() {
     let nights = nights();
     let each: Vec<(String, Vec<&Results>)> = nights.iter().map(|(l, r)| (l.clone(), vec![r])).collect();
@@ -138,7 +146,6 @@ fn the_index_says_what_is_new_what_is_gone_and_what_changed() {
     assert!(page.contains("<code>old &lt;b&gt;one&lt;/b&gt;</code></td><td><span class=\"chip yes\">gone"));
     assert!(page.contains("before: 10.0 ms") && page.contains("▲ changed"), "p99");
     assert_eq!(page.matches("class=\"night ").count(), 8);
-    let Some(browser) = browser::browser() else { return };
-    let (_, log) = browser::open(&browser, &page, "");
+    let (_, log) = browser::open(&page, "");
     browser::quiet(&log);
 }

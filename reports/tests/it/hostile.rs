@@ -9,6 +9,16 @@ use squall_history::{
     RunHeader, Value,
 };
 use squall_reports::{Facts, LogLine, Message, RunResult, report, run_result, terminal};
+use squall_testing::{Test, tests};
+
+pub fn tests() -> Vec<Test> {
+    tests![
+        no_text_of_a_target_becomes_markup,
+        nothing_in_a_page_names_a_resource_of_another_host,
+        the_terminal_gets_no_control_character_either
+    ]
+    .into()
+}
 
 /// Every payload that a browser or a terminal might act on, in one text.
 pub fn payload() -> String {
@@ -170,14 +180,12 @@ pub fn assert_inert(page: &str, scripts: usize) {
     assert!(!page.contains('\u{202e}') && !page.contains('\u{2028}'));
 }
 
-#[test]
 fn no_text_of_a_target_becomes_markup() {
     let (_, page) = page();
     assert_inert(&page, 2);
     assert!(page.contains("\\u003cscript>document.title"), "the payload is in the data, too");
 }
 
-#[test]
 fn nothing_in_a_page_names_a_resource_of_another_host() {
     let (_, hostile) = page();
     let history = crate::demo::run(1, crate::demo::USUAL, true);
@@ -200,7 +208,6 @@ fn nothing_in_a_page_names_a_resource_of_another_host() {
     }
 }
 
-#[test]
 fn the_terminal_gets_no_control_character_either() {
     let (result, _) = page();
     let text = terminal::summary(&result);

@@ -9,3 +9,8 @@ mod campaign;
 mod demo;
 mod hostile;
 mod page;
+
+fn main() -> std::process::ExitCode {
+    let tests = [any::tests(), browser::tests(), campaign::tests(), hostile::tests(), page::tests()];
+    squall_testing::main(2, tests.into_iter().flatten())
+}

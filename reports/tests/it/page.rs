@@ -4,8 +4,25 @@ use serde_json::json;
 use squall_checkers::{Anomaly, Valid, Verdict};
 use squall_history::History;
 use squall_reports::{Expected, Facts, LogLine, RunOutcome, RunResult, plots, report, run_result, terminal};
+use squall_testing::{Test, tests};
 
 use crate::demo::{self, USUAL};
+
+pub fn tests() -> Vec<Test> {
+    tests![
+        a_valid_run_says_in_how_many_operations_nothing_was_violated,
+        an_invalid_run_shows_its_counterexample_with_node_leader_and_faults,
+        links_logs_and_the_machine_are_there_over_the_whole_run,
+        an_unknown_run_says_why,
+        a_page_can_be_read_aloud,
+        a_page_that_samples_says_so_and_keeps_everything_that_matters,
+        plots_stand_alone,
+        a_cycle_is_drawn_as_arrows_and_told_step_by_step,
+        the_first_words_tell_violation_failure_and_expectation_apart,
+        an_anomaly_of_very_many_operations_stays_readable
+    ]
+    .into()
+}
 
 fn facts() -> Facts {
     Facts { report: Some("store/latest/raftkv-register/report.html".into()), ..Facts::default() }
@@ -24,7 +41,6 @@ fn page_with(name: &str, history: &History, verdicts: &[Verdict], facts: &Facts)
     (result, page)
 }
 
-#[test]
 fn a_valid_run_says_in_how_many_operations_nothing_was_violated() {
     let history = demo::run(7, USUAL, true);
     let verdicts = demo::verdicts(&history, Verdict::valid("linearizable"));
@@ -34,7 +50,6 @@ fn a_valid_run_says_in_how_many_operations_nothing_was_violated() {
     println!("{}", terminal::summary(&result));
 }
 
-#[test]
 fn an_invalid_run_shows_its_counterexample_with_node_leader_and_faults() {
     let (history, anomaly) = demo::stale(7, USUAL);
     let verdicts = demo::verdicts(&history, Verdict::from_anomalies("linearizable", vec![anomaly.clone()]));
@@ -51,7 +66,6 @@ fn an_invalid_run_shows_its_counterexample_with_node_leader_and_faults() {
     println!("{}", terminal::summary(&result));
 }
 
-#[test]
 fn links_logs_and_the_machine_are_there_over_the_whole_run() {
     let mut history = demo::run(7, USUAL, true);
     let cut: Vec<_> = history.faults.iter().filter(|f| f.kind == "partition").cloned().collect();
@@ -74,7 +88,6 @@ fn links_logs_and_the_machine_are_there_over_the_whole_run() {
     assert!(page.contains("p99 latency"), "of what was answered during a fault");
 }
 
-#[test]
 fn an_unknown_run_says_why() {
     let history = demo::run(9, USUAL, false);
     let verdicts = demo::verdicts(&history, Verdict::valid("linearizable"));
@@ -84,7 +97,6 @@ fn an_unknown_run_says_why() {
     println!("{}", terminal::summary(&result));
 }
 
-#[test]
 fn a_page_can_be_read_aloud() {
     let (history, anomaly) = demo::stale(7, USUAL);
     let verdicts = demo::verdicts(&history, Verdict::from_anomalies("linearizable", vec![anomaly]));
@@ -113,7 +125,6 @@ fn a_page_can_be_read_aloud() {
     }
 }
 
-#[test]
 fn a_page_that_samples_says_so_and_keeps_everything_that_matters() {
     let size = demo::Size { seconds: 30, workers: 60, pause: 6_000_000 };
     let (history, anomaly) = demo::stale(5, size);
@@ -152,7 +163,6 @@ fn a_page_that_samples_says_so_and_keeps_everything_that_matters() {
     assert!(page.len() < 10_000_000);
 }
 
-#[test]
 fn plots_stand_alone() {
     let (history, verdicts, facts) = crate::hostile::run();
     let result = run_result(&history, &verdicts, &facts);
@@ -174,7 +184,6 @@ fn plots_stand_alone() {
     }
 }
 
-#[test]
 fn a_cycle_is_drawn_as_arrows_and_told_step_by_step() {
     let (history, stale) = demo::stale(7, USUAL);
     let ops = stale.operations.clone();
@@ -199,7 +208,6 @@ fn a_cycle_is_drawn_as_arrows_and_told_step_by_step() {
     assert!(page.contains(&format!("<title>#{} before #{}: #{1} saw what #{0} did</title>", ops[2], ops[0])));
 }
 
-#[test]
 fn the_first_words_tell_violation_failure_and_expectation_apart() {
     let (history, anomaly) = demo::stale(7, demo::Size { seconds: 16, workers: 5, pause: 20_000_000 });
     let bad = Verdict::from_anomalies("linearizable", vec![anomaly]);
@@ -229,7 +237,6 @@ fn the_first_words_tell_violation_failure_and_expectation_apart() {
     assert_eq!(first(&good, &broken), "! Broke: the run could not be finished");
 }
 
-#[test]
 fn an_anomaly_of_very_many_operations_stays_readable() {
     let history = demo::run(5, demo::Size { seconds: 30, workers: 60, pause: 6_000_000 }, true);
     let all: Vec<u32> = (0..history.len() as u32).step_by(2).collect();

@@ -57,9 +57,25 @@ pub(crate) async fn perform(
     let ended = injected.end(&on).await;
     deployment.set_active(on.id, None);
     let evidence = ended.map_err(|e| cannot(fault, "end", e))?;
-    let effective = evidence.effective;
+    let (evidence, idle) = note_idle_cut(evidence, deployment);
+    // Repeating a cut of idle links would prove nothing more.
+    let done = evidence.effective || idle;
     record_end(&on, fault, &nodes, evidence);
-    Ok(effective)
+    Ok(done)
+}
+
+/// Marks a cut that met no traffic on a network of messages, where correct nodes may never talk to each other. On a
+/// network of packets such a cut stays unproven, because the traffic may have bypassed the links.
+fn note_idle_cut(mut evidence: Evidence, deployment: &Deployment) -> (Evidence, bool) {
+    let count = |name: &str| evidence.measured.get(name).and_then(Json::as_u64);
+    let idle = count("links_cut") > Some(0)
+        && count("packets_dropped") == Some(0)
+        && deployment.links().is_ok_and(|links| !links.tally().is_empty());
+    if idle {
+        evidence.description = "no messages were sent over the cut links".into();
+        evidence.measured.insert("links_idle".into(), true.into());
+    }
+    (evidence, idle)
 }
 
 /// Waits for all; at the first failure the others are told to stop.

@@ -51,12 +51,16 @@ impl Check for Vacuity {
         if !kinds.is_empty() && during == 0 {
             reasons.push("no operation was invoked while a fault was active".into());
         }
-        let any = kinds.values().any(|(_, effective)| *effective > 0);
+        let any = kinds.values().any(|(_, effective)| *effective > 0) || windows.iter().any(cut_idle_links);
         let mut warnings = Vec::new();
         for (kind, (all, effective)) in &kinds {
             let asked = self.faults.iter().any(|f| f == kind);
             match (all, effective) {
                 (0, _) => reasons.push(format!("`{kind}` was never injected")),
+                (_, 0) if windows.iter().any(|w| w.begin.kind == *kind && cut_idle_links(w)) => {
+                    warnings
+                        .push(format!("`{kind}` had no effect: no messages were sent over the cut links"));
+                }
                 (_, 0) => {
                     let text = format!("none of {all} `{kind}` faults is proven to have taken effect");
                     if asked || !any { reasons.push(text) } else { warnings.push(text) }
@@ -79,6 +83,11 @@ impl Check for Vacuity {
         let effective: Map<String, Json> = effective.collect();
         verdict.with("ok", json!(ok)).with("invoked_during_faults", during).with("effective", effective)
     }
+}
+
+/// Whether the fault cut links that carried no messages. Correct Maelstrom nodes may never talk, so this is only a warning.
+fn cut_idle_links(window: &Window<'_>) -> bool {
+    window.end.is_some_and(|end| end.evidence.get("links_idle") == Some(&Json::Bool(true)))
 }
 
 impl Vacuity {
@@ -175,6 +184,19 @@ mod tests {
         let reason =
             judged(&Vacuity { floors: vec![("write".into(), 1)], faults: vec![] }, script).reason.unwrap();
         assert!(reason.ends_with("below the minimum of 1 (most often: no volume)"), "{reason}");
+    }
+
+    #[test]
+    fn a_cut_of_idle_links_is_a_warning_and_not_an_effect() {
+        let script = Script::new().op(0, "read", Ok, 11, 12).fault(10, 1, "partition", &["n1"]);
+        let mut history = script.heal(20, 1, Some(false)).history();
+        let vacuity = Vacuity { floors: vec![], faults: vec!["partition".into()] };
+        assert_eq!(vacuity.check(&history, &Budget::default()).valid, Valid::Unknown);
+        history.faults[1].evidence.insert("links_idle".into(), true.into());
+        let verdict = vacuity.check(&history, &Budget::default());
+        assert_eq!(verdict.valid, Valid::Yes);
+        assert!(verdict.warnings[0].contains("no messages were sent"), "{:?}", verdict.warnings);
+        assert_eq!(verdict.details["effective"]["partition"]["effective"], 0);
     }
 
     #[test]

@@ -43,6 +43,9 @@ fn share(packets: u64) -> f64 {
 }
 
 fn cut<N: Network>(net: &mut N) {
+    let before = net.counters();
+    net.set(LinkPolicy::cut());
+    assert_eq!(net.counters(), before, "a cut must count only packets that were sent");
     let traffic = steady(net, LinkPolicy::cut());
     assert_eq!((traffic.arrived(), traffic.counted(|c| c.cut)), (0, COUNT));
     net.set(delayed(5, 0, DelayShape::Uniform));

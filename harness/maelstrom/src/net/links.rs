@@ -133,13 +133,10 @@ impl LinkTable {
         true
     }
 
-    /// Replaces policies. A link that is cut is tried once, for its ends may have nothing to say to each other.
+    /// Replaces policies.
     pub fn apply(&mut self, changes: &[(Endpoint, Endpoint, LinkPolicy)]) {
         for (from, to, policy) in changes {
             self.link(*from, *to).set(*policy);
-            if policy.down {
-                self.arrive(Some((*from, *to)), 0);
-            }
         }
     }
 
@@ -274,6 +271,6 @@ mod tests {
         assert!(!table.arrive(ENDS, 1) && table.arrive(Some((Endpoint::Node(1), Endpoint::Node(0))), 1));
         table.heal();
         assert!(table.arrive(ENDS, 1));
-        assert_eq!(table.counters(Endpoint::Node(0), Endpoint::Node(1)).cut, 3);
+        assert_eq!(table.counters(Endpoint::Node(0), Endpoint::Node(1)).cut, 2);
     }
 }

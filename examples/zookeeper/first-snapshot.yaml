@@ -1,4 +1,4 @@
-# All servers lose power soon after their first start, and never start again: the first snapshot was not flushed.
+# All servers lose power soon after their first start, and never regain a quorum: the first snapshot was not flushed.
 name: zookeeper-first-snapshot
 seed: 7
 nodes: 3

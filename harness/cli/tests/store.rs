@@ -250,7 +250,7 @@ fn only_loopback_is_listened_on() {
     let path = store.path().to_str().unwrap();
     let done = output(&["serve", path, "--listen", "0.0.0.0:0"]);
     assert_eq!(done.status.code(), Some(254));
-    assert!(text(&done.stderr).contains("no loopback address"));
+    assert!(text(&done.stderr).contains("not a loopback address"));
     assert_eq!(output(&["serve", "/no/such/store"]).status.code(), Some(254));
 }
 
@@ -265,7 +265,7 @@ fn a_real_browser_shows_the_store_without_a_word_on_its_console() {
         ("/night/nightly/20260107T000000Z/".to_owned(), "Over time".to_owned()),
         (format!("/run/{RUN}"), "The report".to_owned()),
         ("/run/nightly/20260107T000000Z/going-on".to_owned(), "Nothing was recorded yet".to_owned()),
-        ("/compare?a=nightly/20260101T000000Z&b=nightly/20260107T000000Z".to_owned(), "By chance".to_owned()),
+        ("/compare?a=nightly/20260101T000000Z&b=nightly/20260107T000000Z".to_owned(), "p-value".to_owned()),
     ] {
         let (dom, log) = browser::visit(&format!("{}{path}", server.url));
         browser::quiet(&log);

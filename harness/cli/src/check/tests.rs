@@ -108,8 +108,9 @@ fn a_folder_of_a_run_stands_for_its_log() {
 
 /// Labelled histories of other projects, where they are at hand.
 #[test]
-fn labelled_histories_get_their_verdicts() {
-    let Some(corpora) = squall_history::testing::corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_labelled_histories_get_their_verdicts() {
+    let corpora = squall_history::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = fs::read_to_string(corpora.join("labels.tsv")).unwrap();
     let mut judged = 0;
     for row in labels.lines().skip(1) {
@@ -134,8 +135,9 @@ fn labelled_histories_get_their_verdicts() {
 
 /// AWDIT's files name the strongest level that holds; its levels count session order.
 #[test]
-fn labelled_transactions_get_their_strongest_level() {
-    let Some(corpora) = squall_history::testing::corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_labelled_transactions_get_their_strongest_level() {
+    let corpora = squall_history::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = fs::read_to_string(corpora.join("labels.tsv")).unwrap();
     let levels = ["strong-session-read-committed", "strong-session-read-atomic", "causal"];
     let mut judged = 0;
@@ -160,8 +162,9 @@ fn labelled_transactions_get_their_strongest_level() {
 
 /// Every labelled history of transactions is placed on the map as its label says, in every format.
 #[test]
-fn labelled_transactions_stand_where_they_belong_on_the_map() {
-    let Some(corpora) = squall_history::testing::corpora() else { return };
+#[ignore = "needs labelled histories in SQUALL_CORPORA"]
+fn corpus_labelled_transactions_stand_where_they_belong_on_the_map() {
+    let corpora = squall_history::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = fs::read_to_string(corpora.join("labels.tsv")).unwrap();
     let by = By::find(None, Some("strongest"), Value::Nil).unwrap();
     let mut judged = 0;

@@ -173,7 +173,7 @@ pub fn what_a_running_cluster_cannot_bear_is_refused() {
     refused(dir, empty, "faults: [partition]\n", "describe it under `faults` of the cluster file");
     refused(dir, empty, "faults: [partition]\n", "campaign.yaml:2:");
     refused(dir, empty, "faults: [kill]\n", "no command `kill` under `programs`");
-    refused(dir, empty, "faults: [membership]\n", "starts other programs on nodes");
+    refused(dir, empty, "faults: [membership]\n", "starts new programs on the nodes");
     refused(dir, empty, "faults: [own-x]\n", "no fault is named `own-x`");
     refused(dir, empty, "nodes: 5\n", "has 2 nodes, but the run");
     refused(dir, empty, "repeat: 2\n", "the cluster file has no `reset`");

@@ -130,7 +130,7 @@ pub fn clients_are_tried_out() {
         "{}",
         retries.json
     );
-    assert!(retries.json.to_string().contains("the same request came again"), "{}", retries.json);
+    assert!(retries.json.to_string().contains("the client sent it again"), "{}", retries.json);
 }
 
 /// A server that says yes to every command of the Redis client, for as long as the test lasts.
@@ -417,7 +417,7 @@ pub fn a_target_that_fills_its_disk_is_stopped() {
     command.arg(squall().get_program()).args(args).args(["--target"]).arg(&path);
     command.args(["--store"]).arg(store.join("runs")).args(["--format", "json"]);
     let done = finish(&mut command);
-    refused(&done, &["nearly full", "MiB are left in", "Files of nodes there: n"]);
+    refused(&done, &["nearly full", "MiB are left in", "Disk usage per node: n"]);
     let kept = dir.path().join("small-kept/runs");
     let log = walk(&kept).into_iter().find(|file| file.ends_with("history.jsonl.zst")).expect("its history");
     let again = finish(squall().arg("analyze").arg(log.parent().expect("a run")).args(["--format", "json"]));

@@ -58,7 +58,7 @@ const SHOWS: [(&str, &str); 24] = [
     ("squall maelstrom test -w broadcast --bin mynode/once.py", INVALID),
     ("squall maelstrom test", "Valid: not violated in "),
     ("squall check-client --server", "200 of 200 operations of four processes were answered"),
-    ("squall check-client", "No mistake was found."),
+    ("squall check-client", "No problems found."),
     ("squall serve", "http://127.0.0.1:"),
 ];
 

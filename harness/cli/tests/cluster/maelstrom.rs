@@ -279,7 +279,7 @@ fn a_line_that_is_no_message_is_named_with_its_node() {
     let output = bench.test("echo", "echo.py", "--time-limit 1 --rate 20 --node-count 1");
     let text = told(&output);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    assert!(text.contains("n0") && text.contains("no message") && text.contains("Listening"), "{text}");
+    assert!(text.contains("n0") && text.contains("invalid message") && text.contains("Listening"), "{text}");
 }
 
 /// Answers `echo` as its argument says.
@@ -318,7 +318,7 @@ fn a_node_that_ends_by_itself_is_told_with_its_last_words_and_not_waited_for() {
     finds(&output, "unexpected-exit");
     let text = told(&output);
     assert!(text.contains("with code 3") && text.contains("no room left"), "{text}");
-    assert!(text.contains("nobody starts what ended by itself on n0"), "{text}");
+    assert!(text.contains("ended by itself on n0, and no watchdog"), "{text}");
 }
 
 fn a_node_that_cannot_run_is_refused_with_what_to_do() {
@@ -329,5 +329,5 @@ fn a_node_that_cannot_run_is_refused_with_what_to_do() {
     assert!(told(&plain).contains("chmod +x"), "{}", told(&plain));
     let foreign = Bench::new("python").with("echo.py", "\n", "\r\n").test("echo", "echo.py", SHORT);
     assert_eq!(foreign.status.code(), Some(254), "{}", told(&foreign));
-    assert!(told(&foreign).contains("line ends of Windows"), "{}", told(&foreign));
+    assert!(told(&foreign).contains("Windows line endings"), "{}", told(&foreign));
 }

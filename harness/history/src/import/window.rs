@@ -7,7 +7,7 @@ use super::ImportError;
 use crate::scan::Stop;
 
 /// Tests read in pieces so small that records lie across their borders.
-const CHUNK: usize = if cfg!(test) { 64 } else { 1 << 18 };
+const CHUNK: usize = if cfg!(any(test, fuzzing)) { 64 } else { 1 << 18 };
 
 /// The longest operation that is read, in bytes.
 pub(crate) const MAX_RECORD: usize = if cfg!(test) { 1 << 20 } else { 64 << 20 };

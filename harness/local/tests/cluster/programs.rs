@@ -82,7 +82,7 @@ async fn cannot_start() {
         async |argv: &[&str]| node.start(&Program::new("it", argv.iter())).await.unwrap_err().to_string();
     let missing = why(&["no-such-program"]).await;
     assert!(
-        missing.contains("starting it on n1: executing no-such-program, which is in no folder of PATH="),
+        missing.contains("starting it on n1: executing no-such-program, which was not found in PATH="),
         "{missing}"
     );
     assert!(why(&["/no/such/program"]).await.contains("/no/such/program: No such file or directory"));
@@ -99,7 +99,7 @@ async fn cannot_start() {
     assert!(matches!(slash, Error::Invalid(_)), "{slash}");
     node.start(&role("it", &["stubborn".into()])).await.unwrap();
     let twice = node.start(&role("it", &["stubborn".into()])).await.unwrap_err();
-    assert!(twice.to_string().contains("it runs on n1 already"), "{twice}");
+    assert!(twice.to_string().contains("it is already running on n1"), "{twice}");
     host.down().await;
 }
 
@@ -207,7 +207,7 @@ async fn wipe() {
     let node = host.node(0);
     shell(node, "mkdir -p a/b; touch a/b/c d").await;
     node.start(&Program::new("p", ["sleep", "1000"])).await.unwrap();
-    assert!(node.wipe().await.unwrap_err().to_string().contains("p runs on n1"));
+    assert!(node.wipe().await.unwrap_err().to_string().contains("n1 while p is running"));
     node.kill().await.unwrap();
     assert!(node.data_dir().join("a/b/c").exists(), "data survives a kill");
     node.wipe().await.unwrap();

@@ -39,7 +39,7 @@ impl Provider for Simulated {
     async fn probe(&self) -> Vec<Probe> {
         use Capability as C;
         let missing = if memory::SHIM.is_empty() {
-            Some("simulations need a processor of x86-64")
+            Some("simulations need an x86-64 processor")
         } else {
             (!is_inside() && !fence::is_possible()).then_some(fence::MISSING)
         };
@@ -78,11 +78,12 @@ impl Provider for Simulated {
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         if !is_inside() {
-            let text = "simulated nodes can only be made by a program that runs in the simulation too";
+            let text = "simulated nodes can only be created from inside a simulation";
             return Err(Error::Invalid(text.into()));
         }
         if spec.nodes > address::NODES || spec.clients > address::CLIENTS {
-            let text = format!("a simulation has room for {} nodes and {CLIENTS} processes", address::NODES);
+            let text =
+                format!("a simulation supports at most {} nodes and {CLIENTS} processes", address::NODES);
             return Err(Error::Invalid(text));
         }
         let processes = Processes::start()?;

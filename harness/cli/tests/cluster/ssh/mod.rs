@@ -144,9 +144,9 @@ async fn what_is_refused(lab: &Lab) {
     let cases = [
         ("unknown", "is an unknown host"),
         ("changed", "is not the one in"),
-        ("wrong-key", "does not let root in"),
+        ("wrong-key", "authentication as root failed"),
         ("unreachable", "cannot be reached"),
-        ("not-disposable", "does not carry /etc/squall-disposable"),
+        ("not-disposable", "has no file /etc/squall-disposable"),
     ];
     for (name, expected) in cases {
         let begun = std::time::Instant::now();

@@ -125,8 +125,7 @@ fn a_bad_campaign_is_refused_with_a_caret_and_leaves_no_store() {
 fn a_word_that_is_no_campaign_may_have_meant_a_target() {
     let output = run(&["run", "etdc"]);
     assert_eq!(code(&output), 254);
-    let expected =
-        "squall: `etdc` is neither the file of a campaign nor the name of a target; did you mean `etcd`?\n";
+    let expected = "squall: `etdc` is neither a campaign file nor a target; did you mean `etcd`?\n";
     assert_eq!(stderr(&output), expected);
 }
 

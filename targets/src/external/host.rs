@@ -136,7 +136,10 @@ impl Handle {
         // What cannot be ended now goes with its cluster, or with this process.
         match self {
             Handle::Node(node, name) => drop(node.stop(name, Duration::ZERO).await),
-            Handle::Child(child) => drop(child.lock().await.kill().await),
+            Handle::Child(child) => {
+                // A process in uninterruptible sleep outlives SIGKILL.
+                drop(tokio::time::timeout(Duration::from_secs(10), child.lock().await.kill()).await);
+            }
         }
     }
 

@@ -230,7 +230,7 @@ fn clocks_jump_and_drift_for_ordinary_programs() {
     let document: Json = serde_json::from_slice(&output.stdout).unwrap();
     let faults = document["runs"][0]["faults"].as_array().unwrap();
     // Where no program can have a clock of its own, the fault is left out, and that is said.
-    let left_out = told(&output).contains("without the fault `clock`");
+    let left_out = told(&output).contains("skipping the fault `clock`");
     assert!(left_out || faults.iter().any(|fault| fault["effective"] == true), "{}", told(&output));
 }
 

@@ -166,10 +166,10 @@ pub fn what_is_not_simulated_is_refused() {
         assert!(done.stderr.contains(why), "{args:?}: {}", done.stderr);
     };
     refused(&["--target", "{maelstrom: {bin: /bin/true}}"], "cannot run the target `maelstrom`");
-    refused(&["--faults", "cpu"], "the fault `cpu` cannot be had here");
+    refused(&["--faults", "cpu"], "the fault `cpu` is not available here");
     refused(&["--faults", "stale-read"], "simulated disks have no stale reads");
     refused(&["--nodes", "33"], "the provider has 32 nodes");
-    refused(&["--concurrency", "128"], "room for 127 processes");
+    refused(&["--concurrency", "128"], "at most 127 processes");
     assert!(std::fs::read_dir(store.path()).expect("the store").next().is_none(), "nothing was started");
 }
 
@@ -241,5 +241,5 @@ pub fn an_interrupted_hunt_is_gone_on_with() {
     assert_eq!((all.len(), different.len()), (before.len() + 2, before.len() + 2), "{all:?}");
     let done = finish(hunt(store.path(), &of("kill")).arg("--resume"));
     assert_eq!(done.code, Some(254), "{}", done.stderr);
-    assert!(done.stderr.contains("it ran something else"), "{}", done.stderr);
+    assert!(done.stderr.contains("it used a different campaign"), "{}", done.stderr);
 }

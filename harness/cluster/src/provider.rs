@@ -124,13 +124,14 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
     /// Whether the same plan and seed always give the same run. A hunt requires this, and shrinking then runs each seed
     /// once instead of repeating it.
     fn is_deterministic(&self) -> bool {
-        false
+        self.runs_in_simulator()
     }
 
     /// Whether its nodes exist only inside squall's simulator. The engine then runs inside the simulator too, and builds
     /// the provider again there.
     fn runs_in_simulator(&self) -> bool {
-        false
+        // A wrapper of the simulated provider that predates this method forwards only the name.
+        self.name() == "simulated"
     }
 
     /// Makes a cluster, or says why not and leaves nothing behind.

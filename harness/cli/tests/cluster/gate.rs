@@ -11,6 +11,22 @@ use crate::{
 
 pub fn tests() -> Vec<Test> {
     vec![
+        // The longest tests start first, so that the others run beside them.
+        clusters(
+            "every_command_of_the_documentation_runs",
+            documented::every_command_of_the_documentation_runs,
+        )
+        .needs(etcd)
+        .needs(python),
+        asynchronous(
+            "no_example_says_fail_without_an_answer",
+            clients::no_example_says_fail_without_an_answer,
+        )
+        .needs(python),
+        Test::new("clients_are_tried_out", described::clients_are_tried_out).needs(python),
+        clusters("a_retry_that_is_one_too_many_is_found", described::a_retry_that_is_one_too_many_is_found)
+            .needs(python),
+        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed),
         clusters("hosts_are_driven_healed_and_refused_over_ssh", ssh::one_campaign_on_both)
             .ignored_if(ssh::missing_binary)
             .needs(root)
@@ -31,7 +47,6 @@ pub fn tests() -> Vec<Test> {
         clusters("etcd_keeps_the_promise_of_every_workload", workloads::etcd_keeps_every_promise).needs(etcd),
         clusters("watchers_of_etcd_are_told_everything", workloads::etcd_watchers_are_told_everything)
             .needs(etcd),
-        clusters("two_holders_of_an_unfenced_lock_are_found", workloads::two_holders_are_found).needs(etcd),
         clusters("classic_mistakes_are_found_by_their_workloads", workloads::classic_mistakes_are_found),
         measured("network_faults_are_measured", measured::network).needs(can(LinkQuality)),
         measured("process_faults_are_measured", measured::processes)
@@ -58,7 +73,6 @@ pub fn tests() -> Vec<Test> {
         clusters("steps_wait_for_events", faults::triggers),
         clusters("clocks_wander_and_swarms_differ", faults::clocks_and_swarms).needs(can(Clock)),
         clusters("a_watchdog_restarts_what_exits", faults::watchdog).needs(can(Disk)),
-        clusters("a_failure_is_found_again_and_made_smaller", faults::again_and_smaller).needs(can(Clock)),
         Test::new("no_example_is_forgotten", examples::none_is_forgotten),
         clusters("many_runs_leave_nothing_behind", leaks::many_runs_leave_nothing)
             .needs(can(Clock))
@@ -101,8 +115,6 @@ pub fn tests() -> Vec<Test> {
             descriptions::the_first_error_of_any_node_is_quoted,
         )
         .needs(python),
-        clusters("a_retry_that_is_one_too_many_is_found", described::a_retry_that_is_one_too_many_is_found)
-            .needs(python),
         Test::new(
             "a_real_system_takes_less_than_sixty_lines_twice",
             described::a_real_system_takes_less_than_sixty_lines_twice,
@@ -111,12 +123,6 @@ pub fn tests() -> Vec<Test> {
             .needs_program("bash", "bash")
             .needs_program("perl", "perl-base")
             .needs(python),
-        asynchronous(
-            "no_example_says_fail_without_an_answer",
-            clients::no_example_says_fail_without_an_answer,
-        )
-        .needs(python),
-        Test::new("clients_are_tried_out", described::clients_are_tried_out).needs(python),
         clusters("the_users_own_files_stay_as_they_are", untouched::the_users_own_files_stay_as_they_are)
             .needs(python),
         clusters("a_new_target_runs_as_it_is", described::the_skeleton_runs).needs(python),
@@ -172,12 +178,6 @@ pub fn tests() -> Vec<Test> {
             "what_a_running_cluster_cannot_bear_is_refused",
             attached::what_a_running_cluster_cannot_bear_is_refused,
         ),
-        clusters(
-            "every_command_of_the_documentation_runs",
-            documented::every_command_of_the_documentation_runs,
-        )
-        .needs(etcd)
-        .needs(python),
         clusters("a_disk_that_fills_up_is_one_clear_error", bad::a_disk_that_fills_up)
             .needs(root)
             .needs_program("unshare", "util-linux"),
@@ -193,7 +193,6 @@ pub fn tests() -> Vec<Test> {
         .needs_program("unshare", "util-linux")
         .needs(python),
         Test::new("simulated_links_are_harmed", simulated::links_are_harmed),
-        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed),
         Test::new(
             "a_simulated_power_loss_takes_what_was_not_flushed",
             simulated::a_power_loss_takes_what_was_not_flushed,

@@ -4,7 +4,7 @@ use squall_cluster::Capability::{Clock, Disk};
 use squall_testing::Test;
 
 use crate::needs::{can, clusters, etcd, installed, named, python};
-use crate::{examples, postgresql, systems};
+use crate::{examples, faults, postgresql, systems, workloads};
 
 pub fn tests() -> Vec<Test> {
     [campaigns(), third_party_systems()].into_iter().flatten().map(Test::nightly).collect()
@@ -12,6 +12,8 @@ pub fn tests() -> Vec<Test> {
 
 fn campaigns() -> Vec<Test> {
     vec![
+        clusters("a_failure_is_found_again_and_made_smaller", faults::again_and_smaller).needs(can(Clock)),
+        clusters("two_holders_of_an_unfenced_lock_are_found", workloads::two_holders_are_found).needs(etcd),
         clusters("example_raftkv_without_fsync", examples::raftkv_without_fsync).needs(can(Disk)),
         clusters("example_etcd_without_fsync", examples::etcd_without_fsync).needs(can(Disk)).needs(etcd),
         clusters("example_power_loss", examples::power_loss).needs(can(Disk)).needs(etcd),

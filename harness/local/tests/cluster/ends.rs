@@ -16,20 +16,21 @@ use crate::support::{Host, eventually, provider, role, spec, test};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        // The longest tests start first, so that the others run beside them.
+        test("two hundred clusters leave no descriptor, thread or process", two_hundred),
+        Test::new("an ordinary user runs all of this", ordinary_user).needs(Need::Nodes).needs(Need::Root),
+        Test::new("an ordinary user without TUN runs all of this", ordinary_user_without_tun)
+            .needs(Need::Nodes)
+            .needs(Need::Root),
         test("shutting down leaves no process and no mount", shut_down),
         test("dropping a cluster takes it down too", dropped),
         test("killing the harness leaves nothing", harness_killed),
         test("killing the keeper takes its clusters down, and the next is made by another", keeper_killed),
-        test("two hundred clusters leave no descriptor, thread or process", two_hundred),
         test("a cluster that cannot be made says why", cannot_be_made),
         test("what the machine lacks is found and named", probed),
         test("a machine that allows no namespaces is told so, and tests on it are ignored", no_namespaces),
         test("a machine with a covered /proc is told so", covered_proc),
         test("the measurements measure", measurements),
-        Test::new("an ordinary user runs all of this", ordinary_user).needs(Need::Nodes).needs(Need::Root),
-        Test::new("an ordinary user without TUN runs all of this", ordinary_user_without_tun)
-            .needs(Need::Nodes)
-            .needs(Need::Root),
     ]
 }
 

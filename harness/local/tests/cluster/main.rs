@@ -20,6 +20,6 @@ fn main() -> ExitCode {
         return code;
     }
     let tests =
-        [programs::tests(), files::tests(), network::tests(), harm::tests(), limits::tests(), ends::tests()];
-    squall_local::testing::main(tests.into_iter().flatten().collect())
+        [ends::tests(), programs::tests(), files::tests(), network::tests(), harm::tests(), limits::tests()];
+    squall_testing::main(4, tests.into_iter().flatten().map(Into::into))
 }

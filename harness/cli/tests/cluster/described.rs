@@ -319,7 +319,10 @@ pub fn refused(done: &Done, said: &[&str]) {
 pub fn a_client_that_breaks_the_protocol_is_quoted() {
     let done =
         changed("client.py", "def process(asked):\n", "def process(asked):\n    print('connecting')\n");
-    refused(&done, &["the client of n", "wrote a line that is no answer: connecting", "standard error"]);
+    refused(
+        &done,
+        &["the client of n", "wrote a line that is not a valid answer: connecting", "standard error"],
+    );
     let done = changed(
         "client.py",
         "\"id\": ask[\"id\"]})",

@@ -103,7 +103,10 @@ pub fn disks() {
     assert!(gave_up, "a program that met a failing disk gave up, and is excused");
     // Two of five disks are spoilt by then: a third would be more than a minority.
     let last = history.faults.iter().find(|f| f.kind == "lost-fsync").expect("it was planned");
-    assert!(last.nodes.is_empty() && last.description.contains("harmed nobody"), "{last:?}");
+    assert!(
+        last.nodes.is_empty() && last.description.contains("skipped: the limit of faulty nodes"),
+        "{last:?}"
+    );
     // Nor may a healthy node go: what is left would have a majority only with a spoilt one.
     let kept = history.faults.iter().find(|f| f.kind == "membership").expect("it was planned");
     assert!(kept.description.contains("changed nothing"), "{kept:?}");

@@ -91,7 +91,7 @@ pub fn etcd_watchers_are_told_everything() {
     let text = "targets: [etcd]\nfaults: {maintenance: {kinds: [vacuum]}}\n";
     let refused = campaign(dir.path(), text);
     assert_eq!(refused.code, Some(254), "{}", refused.stderr);
-    assert!(refused.stderr.contains("it knows: compact, defragment, snapshot"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("supported tasks: compact, defragment, snapshot"), "{}", refused.stderr);
 }
 
 /// Whether it was etcd before 3.4.`of_3_4` and, of the next line, before 3.5.`of_3_5`.

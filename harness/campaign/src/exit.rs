@@ -6,25 +6,25 @@ use squall_checkers::Valid;
 use squall_engine::Error as EngineError;
 use squall_reports::exit;
 
-/// How a command ended, as its caller sees it.
+/// A command's exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Exit {
-    /// Valid, or as expected; for commands that judge nothing: done.
+    /// The result is valid or as expected, or a command without a verdict succeeded.
     Valid,
     /// Invalid, or the cluster did not recover.
     Invalid,
-    /// Undecided.
+    /// The verdict is unknown.
     Unknown,
     /// Bad arguments, configuration or input. Nothing was started.
     BadInput,
-    /// The harness, the provisioning or a check broke.
+    /// An error occurred in the harness, in provisioning or in a check.
     Broken,
     /// Ctrl-C or SIGTERM.
     Interrupted,
 }
 
 impl Exit {
-    /// The code.
+    /// The numeric exit code.
     pub fn code(self) -> u8 {
         match self {
             Exit::Valid => exit::PASS,
@@ -49,7 +49,7 @@ impl Exit {
         all.into_iter().max_by_key(rank).unwrap_or(Exit::Valid)
     }
 
-    /// What an error means for the caller.
+    /// Maps an error to an exit status by inspecting its chain of causes.
     pub fn of_error(error: &anyhow::Error) -> Exit {
         for cause in error.chain() {
             if cause.is::<Refused>() {
@@ -65,7 +65,7 @@ impl Exit {
     }
 }
 
-/// The exit of a code that another crate gave.
+/// Converts a numeric exit code. Unrecognized codes become [`Exit::Broken`].
 pub fn from_code(code: u8) -> Exit {
     let all = [Exit::Valid, Exit::Invalid, Exit::Unknown, Exit::BadInput, Exit::Interrupted];
     all.into_iter().find(|exit| exit.code() == code).unwrap_or(Exit::Broken)
@@ -93,7 +93,6 @@ impl From<Exit> for ExitCode {
 pub struct Refused(pub String);
 
 impl Refused {
-    /// A refusal.
     pub fn new(text: impl Into<String>) -> Self {
         Refused(text.into())
     }

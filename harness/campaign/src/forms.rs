@@ -1,5 +1,5 @@
-//! How a person writes the values of a campaign's keys. These types only describe: reading is the affair of
-//! `crate::campaign`, whose errors are better than a schema's.
+//! Types that exist only to generate the JSON Schema of campaign values. `crate::campaign` does the parsing, because it
+//! gives better errors than schema validation.
 
 use schemars::JsonSchema;
 use serde_json::Value as Json;

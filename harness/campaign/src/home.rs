@@ -1,8 +1,8 @@
-//! `~` in paths, which a shell writes out only where a word begins with it.
+//! Expands `~` in paths. Shells do so only at the start of a word, so not in `--store=~/runs`.
 
 use std::path::{Path, PathBuf};
 
-/// The path with the home directory in the place of a leading `~`, if there is one.
+/// Replaces a leading `~` with `$HOME`, if that is set.
 pub fn expand(path: &Path) -> PathBuf {
     expand_in(path, std::env::var_os("HOME").filter(|home| !home.is_empty()).as_ref().map(Path::new))
 }

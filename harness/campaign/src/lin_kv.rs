@@ -1,4 +1,4 @@
-//! The workload `lin-kv`: registers, judged even where there were few operations.
+//! The `lin-kv` workload: `register` with a lower minimum of operations, so that small tests get a verdict.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use squall_engine::Error;
 use squall_engine::generator::Generator;
 use squall_engine::protocol::{Setting, Workload, WorkloadKind};
 
-/// The workload as a campaign names it.
+/// The registry entry for `lin-kv`.
 pub fn lin_kv() -> WorkloadKind {
     WorkloadKind {
         name: "lin-kv",
@@ -18,7 +18,7 @@ pub fn lin_kv() -> WorkloadKind {
     }
 }
 
-/// See the module.
+/// Wraps the `register` workload, overriding its name and minimum operation counts.
 #[derive(Debug)]
 struct LinKv(Arc<dyn Workload>);
 

@@ -4,7 +4,7 @@ use std::sync::OnceLock;
 
 use serde_json::{Value as Json, json};
 
-/// The machine, as JSON: looked at once.
+/// The machine's description as JSON, cached after the first call.
 pub(crate) fn machine() -> Json {
     static SEEN: OnceLock<Json> = OnceLock::new();
     SEEN.get_or_init(look).clone()

@@ -1,4 +1,4 @@
-//! How much memory this process has held, as the kernel counts it.
+//! The resident memory of this process, as reported by the kernel.
 
 use std::fs;
 
@@ -8,13 +8,13 @@ pub fn reset_peak() {
     let _ = fs::write("/proc/self/clear_refs", "5");
 }
 
-/// The most resident memory since then, in bytes; 0 where there is no /proc.
+/// Peak resident memory since startup or the last [`reset_peak`], in bytes; 0 without /proc.
 pub fn peak_bytes() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     status.lines().find_map(|l| l.strip_prefix("VmHWM:")).map_or(0, kibibytes)
 }
 
-/// The resident memory of this moment, in bytes; 0 where there is no /proc.
+/// Current resident memory, in bytes; 0 without /proc.
 pub fn held_bytes() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     status.lines().find_map(|l| l.strip_prefix("VmRSS:")).map_or(0, kibibytes)

@@ -1,4 +1,4 @@
-//! What can be named in a campaign: targets, workloads, faults, and checks that are applied to every run.
+//! The registry of targets, workloads, faults, and checks that apply to every run.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -15,7 +15,8 @@ use crate::providers::{self, ProviderKind};
 use crate::suggest::hint;
 use crate::{Refused, declared};
 
-/// What a campaign can name. [`Registry::default`] has everything that comes built in; [`Registry::empty`] has nothing.
+/// The targets, workloads, faults and checks available to campaigns. [`Registry::default`] contains the built-in ones;
+/// [`Registry::empty`] contains none.
 pub struct Registry {
     targets: Vec<TargetKind>,
     workloads: Vec<WorkloadKind>,
@@ -49,7 +50,7 @@ impl Default for Registry {
 }
 
 impl Registry {
-    /// Nothing at all.
+    /// A registry without the built-in entries.
     pub fn empty() -> Self {
         Registry {
             targets: Vec::new(),
@@ -62,7 +63,7 @@ impl Registry {
         }
     }
 
-    /// Adds a target. One that has its name is replaced.
+    /// Adds a target, replacing any with the same name.
     #[must_use]
     pub fn target(mut self, kind: TargetKind) -> Self {
         self.target_help.remove(kind.name);
@@ -83,7 +84,7 @@ impl Registry {
         self.target_help.get(name)
     }
 
-    /// Adds a workload. One that has its name is replaced.
+    /// Adds a workload, replacing any with the same name.
     #[must_use]
     pub fn workload(mut self, kind: WorkloadKind) -> Self {
         self.workload_help.remove(kind.name);
@@ -104,7 +105,7 @@ impl Registry {
         self.workload_help.get(name)
     }
 
-    /// Adds a fault. One that has its name is replaced.
+    /// Adds a fault, replacing any with the same name.
     #[must_use]
     pub fn fault(mut self, kind: FaultKind) -> Self {
         self.fault_help.remove(kind.name);
@@ -125,16 +126,16 @@ impl Registry {
         self.fault_help.get(name)
     }
 
-    /// Adds a provider, which `--provider` and a campaign's `provider` can then name. One that has its name is
-    /// replaced. Providers belong to the process: every registry of it knows them.
+    /// Adds a provider for `--provider` and a campaign's `provider` key, replacing any with the same name. Providers
+    /// are global, so all registries in the process share them.
     #[must_use]
     pub fn provider(self, kind: ProviderKind) -> Self {
         providers::add(kind);
         self
     }
 
-    /// Adds a check that judges every run, beside the checks of its workload. One that has its name is
-    /// replaced.
+    /// Adds a check that applies to every run, in addition to the workload's checks. Replaces any previously added
+    /// check with the same name.
     #[must_use]
     pub fn check(mut self, check: Arc<dyn Check>) -> Self {
         self.checks.retain(|c| c.name() != check.name());
@@ -181,7 +182,7 @@ impl Registry {
     }
 }
 
-/// Whether a target can be asked for everything that a workload needs.
+/// Whether the target supports every operation that the workload uses.
 pub fn suits(target: &dyn Target, workload: &dyn Workload) -> bool {
     workload.functions().iter().all(|f| target.supports(f))
 }
@@ -193,7 +194,7 @@ fn put<T: ?Sized>(kinds: &mut Vec<Kind<T>>, kind: Kind<T>) {
     }
 }
 
-/// What has this name. The refusal suggests the nearest one, or lists all.
+/// Finds a kind by name. The error suggests a similar name or lists all names.
 pub(crate) fn find<'a, T: ?Sized>(
     what: &str,
     kinds: &'a [Kind<T>],

@@ -1,17 +1,17 @@
-//! "Did you mean": the nearest of the names that exist.
+//! "Did you mean" suggestions for misspelled names.
 
 /// The name nearest to what was written, if one is near enough that it was probably meant.
 pub fn nearest<'a>(written: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let plain = |s: &str| s.to_lowercase().replace('_', "-");
     let written = plain(written);
     let distance = |name: &str| strsim::osa_distance(&written, &plain(name));
-    // A third of the letters may be wrong; of short names one.
+    // Allow one edit per three characters, and at least one.
     let near = |name: &str| distance(name) <= (name.chars().count() / 3).max(1);
     let extends = |name: &str| written.len() >= 3 && plain(name).starts_with(&written);
     names.into_iter().filter(|n| near(n) || extends(n)).min_by_key(|n| (distance(n), *n))
 }
 
-/// `; did you mean ‘x’?`, or what there is.
+/// A hint for an error message: the closest name, or all names if none is close.
 pub fn hint<'a>(written: &str, names: impl IntoIterator<Item = &'a str> + Clone) -> String {
     match nearest(written, names.clone()) {
         Some(name) => format!("did you mean `{name}`?"),

@@ -1,11 +1,11 @@
-//! Raises a budget's flag when time is up.
+//! Stops a checker's budget when a time limit expires.
 
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use squall_checkers::Budget;
 
-/// Counts down until dropped.
+/// A timer that is cancelled on drop.
 #[derive(Debug)]
 pub struct Timer {
     // Dropping it wakes the thread, which then ends.
@@ -13,7 +13,7 @@ pub struct Timer {
 }
 
 impl Timer {
-    /// Counts from now; never ends without a limit.
+    /// Stops `budget` after `limit`. Does nothing if there is no limit.
     pub fn start(budget: &Budget, limit: Option<Duration>) -> Timer {
         let start = |limit: Duration| {
             let (end, ended) = channel();

@@ -25,11 +25,11 @@ pub fn listen(echo: Option<fn(&[u8])>) {
         .with_ansi(false)
         .with_target(false)
         .with_writer(Sink { echo });
-    // Whoever uses this crate as a library may have a subscriber of their own, which then hears all this.
+    // This fails if a library user already installed a subscriber, which then receives the warnings instead.
     subscriber.try_init().ok();
 }
 
-/// Keeps the warnings of a run, until this is dropped.
+/// A guard that copies warnings to a run's `squall.log` until it is dropped.
 #[derive(Debug)]
 pub(crate) struct RunWarnings(PathBuf);
 

@@ -1,7 +1,7 @@
-//! From the process's start to its exit code.
+//! The process entry point.
 //!
-//! The order matters: a helper process that was started from this executable must become what it is before
-//! anything makes a thread; `raftkv` has a command line of its own; only then is anything parsed.
+//! The order matters: child programs started from this executable must take over before any thread starts. `raftkv` is
+//! dispatched next, because it parses its own arguments. Only then is the command line parsed.
 
 use std::any::Any;
 use std::ffi::OsString;
@@ -42,7 +42,7 @@ fn run_child_if_asked() {
     // The local provider's keeper takes over here and never returns.
     squall_local::keeper::run_if_asked();
     squall_local::clock::run_if_asked();
-    // Parts of measurements, which want a process without threads too.
+    // Child programs of benchmarks, which also need a single-threaded process.
     squall_local::clock::bench::run_if_asked();
     squall_local::faultfs::bench::run_if_asked();
     // The agent on SSH hosts.
@@ -71,10 +71,10 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     exit_of(dispatch::dispatch(registry, &cli))
 }
 
-/// Reads the command line. A variable that is set but empty counts as not set: that is how scripts clear one.
+/// Parses the command line. Empty environment variables count as unset, because scripts clear them that way.
 fn parse(args: Vec<OsString>) -> Result<Cli, clap::Error> {
     let is_empty = |name: &std::ffi::OsStr| std::env::var_os(name).is_some_and(|value| value.is_empty());
-    // Clap reads a variable where it is named, so an argument is given the name of one that cannot be set.
+    // Clap has already read the variable. Discard its value by switching to `=`, a name that cannot be set.
     let cleared = |arg: clap::Arg| match arg.get_env().is_some_and(is_empty) {
         true => arg.env("=").hide_env(true),
         false => arg,
@@ -102,7 +102,7 @@ fn describe(error: &anyhow::Error) -> String {
     causes.reduce(put).unwrap_or_default()
 }
 
-/// Help and version are what was asked for; anything else is a bad argument.
+/// Prints a clap error. Help and version requests succeed; anything else is a bad argument.
 fn refuse(error: &clap::Error) -> Exit {
     match error.kind() {
         ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
@@ -135,7 +135,7 @@ fn report_panics() {
     }));
 }
 
-/// Whether it is only that standard output was closed, met by a plain `println!` of a library.
+/// Whether the panic came from a `println!` that hit a broken pipe.
 fn lost_reader(panic: &(dyn Any + Send)) -> bool {
     text(panic).is_some_and(|t| t.starts_with("failed printing to stdout") && t.contains("Broken pipe"))
 }

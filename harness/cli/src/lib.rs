@@ -1,11 +1,10 @@
-//! The command line: reads what a person wants, wires the other crates together, says what came of it.
+//! The command line: parses arguments, calls the other crates and prints the results.
 //!
-//! A library as well as a binary, so that nobody needs a fork: a stranger's own binary calls
-//! [`main`] with a [`Registry`] to which it has added its targets, workloads, faults and checks, and has
-//! every command.
+//! It is also a library, so that squall can be extended without a fork: a custom binary adds its targets, workloads,
+//! faults and checks to a [`Registry`] and calls [`main`] to get every command.
 //!
-//! Invariants: exit codes are those of [`Exit`], whatever goes wrong; people's text goes to standard error
-//! and documents go to standard output; text from outside is made inert before it reaches a terminal.
+//! Invariants: exit codes are always those of [`Exit`]; messages go to standard error and documents to standard output;
+//! untrusted text is escaped before it reaches a terminal.
 
 pub use squall_checkers as checkers;
 pub use squall_cluster as cluster;

@@ -19,7 +19,7 @@ const COLUMNS: usize = 80;
 #[derive(Clone, Copy, Debug, Default)]
 struct Look {
     colour: bool,
-    /// Whether a line can be written over.
+    /// Whether the progress line can be updated in place.
     live: bool,
     quiet: bool,
 }
@@ -30,7 +30,7 @@ static LOOK: OnceLock<Look> = OnceLock::new();
 pub(crate) fn choose(color: Color, quiet: bool) {
     let env = |name| std::env::var_os(name);
     let look = look(color, quiet, stderr().is_terminal(), env("NO_COLOR").as_deref(), env("TERM").as_deref());
-    // A library's caller may have run a command before.
+    // The style is already set if a library user ran an earlier command.
     LOOK.set(look).ok();
 }
 
@@ -44,12 +44,12 @@ fn chosen() -> Look {
     LOOK.get().copied().unwrap_or_default()
 }
 
-/// Whether progress can be shown in a line that is written over.
+/// Whether the progress line can be updated in place.
 pub(crate) fn is_live() -> bool {
     chosen().live
 }
 
-/// Whether only verdicts and errors are said.
+/// Whether `--quiet` is set.
 pub(crate) fn is_quiet() -> bool {
     chosen().quiet
 }
@@ -61,7 +61,7 @@ pub(crate) fn note(text: &str) {
     }
 }
 
-/// How many characters a line of standard error has, or of standard output if that is what is read.
+/// The terminal width of standard error, or else of standard output.
 pub(crate) fn columns() -> usize {
     let size =
         terminal_size::terminal_size_of(stderr()).or_else(|| terminal_size::terminal_size_of(stdout()));
@@ -77,7 +77,7 @@ pub(crate) fn show_progress(line: &str) {
     });
 }
 
-/// Removes that line from a terminal.
+/// Erases the progress line on a terminal.
 pub(crate) fn clear_progress() {
     if is_live() {
         offer("\r\x1b[2K".to_owned());
@@ -93,7 +93,7 @@ pub(crate) fn print_result(run: &RunResult) {
     verdict("", run, &text);
 }
 
-/// Says text that begins with a run's verdict, in its colour.
+/// Prints `before` and `text`. The first word of `text` is the verdict, coloured by the run's outcome.
 pub(crate) fn verdict(before: &str, run: &RunResult, text: &str) {
     let mut text = inert_lines(text);
     if chosen().live && before.is_empty() {
@@ -103,7 +103,7 @@ pub(crate) fn verdict(before: &str, run: &RunResult, text: &str) {
     say_raw(&format!("{}{painted}", inert_lines(before)));
 }
 
-/// Words in lines of this width, each but the first behind `indent` spaces.
+/// Wraps `words` to `columns`, after the prefix `first`. Continuation lines get `indent` spaces.
 pub(crate) fn wrapped(first: &str, words: &str, indent: usize, columns: usize) -> String {
     let mut out = first.to_owned();
     let mut at = first.chars().count();
@@ -134,7 +134,7 @@ fn folded(text: &str, columns: usize) -> String {
     text.lines().map(fold).collect::<String>().trim_end().to_owned()
 }
 
-/// Colours the first word by what it means for whoever ran it. An anomaly that had to be found is neither good nor bad.
+/// Colours the first word by the outcome. An expected `INVALID` is only bold, since it is not a failure.
 fn paint(outcome: RunOutcome, text: &str) -> String {
     let end = text.find(|c: char| !c.is_alphabetic()).unwrap_or(text.len());
     let (word, rest) = text.split_at(end);

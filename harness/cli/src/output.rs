@@ -1,7 +1,7 @@
-//! Where text goes: people's to standard error, documents to standard output.
+//! Writes messages to standard error and documents to standard output.
 //!
-//! A reader that has gone away (`squall list faults | head -1`) ends output quietly and never changes an
-//! exit code. Colours are a matter of `look.rs`.
+//! A broken pipe (`squall list faults | head -1`) ends output silently and never changes the exit code. Colours are
+//! handled in `look.rs`.
 
 use std::io::{self, Write};
 use std::sync::OnceLock;
@@ -55,22 +55,22 @@ pub(crate) fn hurry() {
 
 static EXITING: AtomicBool = AtomicBool::new(false);
 static GIVEN_UP: AtomicBool = AtomicBool::new(false);
-/// Texts that were offered and are not written yet.
+/// The number of texts queued by [`offer`] and not yet written.
 static PENDING: AtomicUsize = AtomicUsize::new(0);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// A text, and who waits for it to be written.
+/// A text to write, and an optional sender that is dropped to signal that it was written.
 type Line = (String, Option<Sender<()>>);
 
-/// The thread that writes to standard error, so that nobody else is held up by it.
+/// The channel to the thread that writes to standard error, so that a full pipe need not block other threads.
 fn writer() -> Sender<Line> {
     static WRITER: OnceLock<Sender<Line>> = OnceLock::new();
     let start = || {
         let (send, lines) = channel::<Line>();
         std::thread::spawn(move || {
             for (text, waits) in lines {
-                // Nobody is left to tell if standard error is closed.
+                // If standard error is closed, there is nowhere to report the failure.
                 let _ = io::stderr().lock().write_all(text.as_bytes());
                 match waits {
                     Some(waits) => drop(waits),
@@ -83,7 +83,7 @@ fn writer() -> Sender<Line> {
     WRITER.get_or_init(start).clone()
 }
 
-/// Text to standard output as it is. An error only if it is not that the reader has gone away.
+/// Writes text to standard output without escaping it. A broken pipe is not an error.
 pub fn print(text: &str) -> io::Result<()> {
     quietly((|| {
         let mut out = io::stdout().lock();
@@ -92,7 +92,7 @@ pub fn print(text: &str) -> io::Result<()> {
     })())
 }
 
-/// A document on one line of standard output.
+/// Prints a document as one line of JSON on standard output.
 pub fn print_json<T: Serialize>(document: &T) -> io::Result<()> {
     let mut text = serde_json::to_string(document)?;
     text.push('\n');

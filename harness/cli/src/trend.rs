@@ -1,4 +1,4 @@
-//! `squall trend` and `squall diff`: folds over stores.
+//! `squall trend` and `squall diff`: compare stored results over time and between campaigns.
 
 use serde::Serialize;
 use squall_history::SCHEMA_VERSION;
@@ -16,7 +16,7 @@ struct TrendDocument {
     campaigns: Vec<CampaignTrend>,
 }
 
-/// One campaign over its nights.
+/// The trends of one campaign across its executions (`nights`).
 #[derive(Serialize)]
 struct CampaignTrend {
     campaign: String,

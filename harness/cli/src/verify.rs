@@ -1,7 +1,7 @@
 //! `squall verify`: accepts or rejects the certificate of a verdict.
 //!
-//! It reads the history and the certificate, and asks code that shares nothing with the checkers. Exit code 0
-//! if it is accepted, 1 if it is rejected, 2 if there is none.
+//! The verifier is independent of the checkers. Exit code 0 if the certificate is accepted, 1 if it is rejected, 2 if
+//! there is none.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -23,14 +23,14 @@ const FILE: &str = "certificate.json";
 struct Document {
     schema_version: u32,
     run: String,
-    /// Null: there is nothing to accept.
+    /// Null if there is no certificate.
     accepted: Option<bool>,
     /// What the certificate claims to prove.
     kind: Option<String>,
     reason: String,
 }
 
-/// Accepts or rejects.
+/// Verifies a certificate against its history and prints the result.
 pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
     let (history, file) = files(args)?;
     let document = match certificate(&file)? {
@@ -45,7 +45,7 @@ pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
             let options = import::Options { keyed: args.keyed.into(), ..import::Options::default() };
             let mut imported = import::read_file(&history, &options)
                 .map_err(|e| Refused(format!("{}: {e}", history.display())))?;
-            // The operations as the checker saw them.
+            // Normalize operation names as `squall check` does.
             let model = certificate.body["model"].as_str().and_then(|name| name.parse().ok());
             let known = model.map_or(functions::REGISTER, functions::of_model);
             functions::settle(&mut imported.history, known);
@@ -75,7 +75,7 @@ pub(crate) fn verify(args: &VerifyArgs) -> anyhow::Result<Exit> {
     Ok(exit)
 }
 
-/// The history and the certificate that are meant.
+/// The paths of the history and the certificate that `args` select.
 fn files(args: &VerifyArgs) -> anyhow::Result<(PathBuf, PathBuf)> {
     if args.run.is_dir() {
         let dir = crate::store::find_run(&args.run)?;

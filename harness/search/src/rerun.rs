@@ -19,7 +19,7 @@ use crate::stored::{Finding, findings};
 pub(crate) struct Rerunner<'a> {
     registry: &'a Registry,
     provider: Arc<dyn Provider>,
-    /// Where the runs go.
+    /// The parent folder of the runs.
     pub dir: PathBuf,
     stop: Stop,
     pub observer: &'a dyn SearchObserver,
@@ -66,7 +66,7 @@ impl<'a> Rerunner<'a> {
         self.dir.join(format!("{:03}", self.count))
     }
 
-    /// One run.
+    /// Executes `plan` once.
     pub async fn once(&mut self, plan: &RunPlan, stop_on_anomaly: bool) -> anyhow::Result<RunResult> {
         self.count += 1;
         let found = self.provider.found();

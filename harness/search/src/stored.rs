@@ -15,10 +15,10 @@ use squall_history::{FaultPhase, History};
 use squall_nemesis::Origin;
 use squall_reports::{Results, RunResult};
 
-/// A run as the store has it.
+/// A run loaded from the store.
 #[derive(Debug)]
 pub(crate) struct Stored {
-    /// Its folder.
+    /// The run's folder.
     pub dir: PathBuf,
     /// The resolved plan.
     pub plan: RunPlan,
@@ -26,7 +26,7 @@ pub(crate) struct Stored {
     pub result: RunResult,
 }
 
-/// A check and the type of an anomaly that it found: what makes two failures the same.
+/// A check's name and an anomaly type. Two failures count as the same if both parts match.
 pub(crate) type Finding = (String, String);
 
 impl Stored {
@@ -48,7 +48,7 @@ impl Stored {
         Ok(Stored { plan, result: results.run, dir })
     }
 
-    /// Reads the run that failed. Of repetitions of one run, such as `replay` makes, any that failed will do.
+    /// Reads the failed run at or below `path`. If several failed runs have the same name, picks the first.
     pub fn read_failed(path: &Path) -> anyhow::Result<Stored> {
         let runs = find_runs(path)?.into_iter().filter_map(|run| Stored::read(&run).ok());
         let mut failed = runs.filter(|stored| !stored.findings().is_empty());
@@ -63,13 +63,13 @@ impl Stored {
         injected(&self.dir, &self.plan, exact)
     }
 
-    /// What it found.
+    /// The anomalies that the run found.
     pub fn findings(&self) -> BTreeSet<Finding> {
         findings(&self.result)
     }
 }
 
-/// What was injected into the run in this folder: see [`Stored::steps`].
+/// The faults injected in the run in `dir`, as a schedule. See [`Stored::steps`].
 pub(crate) fn injected(dir: &Path, plan: &RunPlan, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
     let log = dir.join(LOG_FILE);
     let (history, _) = read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
@@ -83,7 +83,7 @@ pub(crate) fn injected(dir: &Path, plan: &RunPlan, exact: bool) -> anyhow::Resul
     Ok(steps)
 }
 
-/// The fault of the plan that was injected. Where the log does not say, the first of its kind.
+/// Finds the plan entry that caused a logged fault. Without a logged origin, uses the first of the same kind.
 fn choice_of<'a>(fault: &squall_history::Fault, plan: &'a RunPlan) -> Option<&'a Choice> {
     let named = match serde_json::from_value(fault.detail["origin"].clone()) {
         Ok(Origin::Faults(place)) => plan.faults.get(place),

@@ -1,8 +1,8 @@
-//! How long linearizability takes: reading and checking apart, and the most memory that was resident.
+//! Benchmarks the linearizability checker: parse time, check time and peak resident memory.
 //!
-//! Every input has a process of its own, so that what one holds is not counted for the next. Inputs of up to
-//! a million operations are written as Jepsen's EDN and read back as `squall check` would; larger ones are
-//! judged as they were made. Nothing counts that was held while an input was made.
+//! Each input runs in its own process, so that its memory does not count for the next. Inputs of up to a million
+//! operations are written as Jepsen's EDN and read back as in `squall check`; larger ones are checked directly. The
+//! peak is reset after generating the input.
 
 use std::env;
 use std::fs::{self, File};
@@ -24,15 +24,15 @@ use super::Emit;
 use super::porcupine::{self, Answer, Porcupine};
 use super::{OPERATIONS_MAX, Row};
 
-/// Tells a process of ours which input is its own.
+/// The environment variable that tells a child process which input to measure.
 const INPUT: &str = "SQUALL_BENCH_INPUT";
-/// Names the folder of labelled histories, if there is one.
+/// The environment variable that names the optional folder of labelled histories.
 const CORPORA: &str = "SQUALL_CORPORA";
-/// The input that is a folder of logs.
+/// The name of the input that consists of Jepsen's etcd logs.
 const LOGS: &str = "etcd logs";
 
-/// Measures every input, or the one that this process is for, and prints a row for each figure. `versus`: beside
-/// Porcupine, where it has such a model.
+/// Starts a child process for each input or, in a child, measures its input. With `versus`, also runs Porcupine on the
+/// models that it supports.
 pub(super) fn rows(versus: bool, emit: Emit) -> anyhow::Result<()> {
     if let Ok(name) = env::var(INPUT) {
         if name == LOGS {
@@ -111,7 +111,7 @@ struct Scratch(PathBuf);
 
 impl Drop for Scratch {
     fn drop(&mut self) {
-        // What cannot be removed now is in the folder of temporary files.
+        // Ignore errors: at worst, a file stays in the temporary folder.
         let _ = fs::remove_file(&self.0);
     }
 }
@@ -123,7 +123,7 @@ fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     out.flush().with_context(cannot)
 }
 
-/// The labelled logs of etcd's register, read and judged one after the other.
+/// Measures parsing and checking the labelled etcd register logs in sequence.
 fn logs(emit: Emit) -> anyhow::Result<()> {
     let corpora = PathBuf::from(env::var_os(CORPORA).unwrap_or_default());
     let labels = corpora.join("labels.tsv");

@@ -1,4 +1,4 @@
-//! What the protocol of foreign clients costs: programs that answer at once, one in Python and one compiled.
+//! Benchmarks the external client protocol with two clients that reply immediately: Python and compiled.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -13,7 +13,7 @@ use squall_targets::external::{ExternalClient, Hello, Host, Open, PROTOCOL, Prog
 
 use super::Row;
 
-/// The name under which this executable plays the compiled client.
+/// The `bench` argument that runs this executable as the compiled client.
 pub(super) const ECHO: &str = "client-echo";
 
 const PROCESSES: usize = 64;
@@ -32,7 +32,7 @@ for line in sys.stdin:
     flush()
 "#;
 
-/// Operations a second of many processes, and the time that one operation of one process takes.
+/// Measures throughput with many client processes, and latency with one.
 pub(super) async fn rows() -> Result<Vec<Row>, Error> {
     let myself = std::env::current_exe().map_err(|e| Error::io("finding this executable", e))?;
     let compiled: Vec<OsString> = vec![myself.into(), "bench".into(), ECHO.into()];
@@ -82,7 +82,7 @@ async fn start(argv: Vec<OsString>, dir: &Path) -> Result<Program, Error> {
     Program::start(&Host::Machine(dir.to_owned()), &spec, "the client", &hello).await
 }
 
-/// So many writes of one process, one after another, with how long each took in nanoseconds.
+/// Performs sequential writes as one process. Returns their latencies in nanoseconds.
 async fn act(program: Arc<Program>, operations: usize) -> Result<Vec<u64>, Error> {
     let open = Open { node: "n1".into(), host: "127.0.0.1".into(), port: 1, bind: None };
     let mut client = ExternalClient::open(program, &open, false).await?;
@@ -100,7 +100,7 @@ async fn act(program: Arc<Program>, operations: usize) -> Result<Vec<u64>, Error
     Ok(times)
 }
 
-/// The compiled client: answers `ok` to everything, as fast as lines come.
+/// The compiled client: immediately replies `ok` to every request.
 pub(super) fn echo() -> std::io::Result<()> {
     let mut input = std::io::BufReader::with_capacity(64 << 10, std::io::stdin().lock());
     let mut output = std::io::BufWriter::with_capacity(64 << 10, std::io::stdout().lock());

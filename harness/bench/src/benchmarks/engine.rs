@@ -1,4 +1,4 @@
-//! How many operations a second the engine drives through a client that does nothing, recorded and flushed.
+//! Benchmarks the engine's throughput with a no-op client, including recording and flushing the log.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

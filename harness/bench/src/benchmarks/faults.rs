@@ -38,7 +38,7 @@ pub(super) async fn rows(mut tell: impl FnMut(Row) -> Result<(), Error>) -> Resu
     disks(dir.path())?.into_iter().try_for_each(&mut tell)
 }
 
-/// What a clock of one's own costs, and whether every launch gets it.
+/// Measures the overhead of per-node clocks, and whether every launched process is patched to use one.
 fn clocks() -> Result<Vec<Row>, Error> {
     const LAUNCHES: u32 = 1000;
     let reach = |name: &str| match name {
@@ -52,7 +52,7 @@ fn clocks() -> Result<Vec<Row>, Error> {
     Ok(figures.into_iter().map(|f| row("clock", reach(&f.name), f)).collect())
 }
 
-/// What a disk of one's own costs, on the disk that temporary files are on, and what a power loss takes.
+/// Measures the overhead of the fault-injecting file system in `place`, and the time to inject a power loss.
 fn disks(place: &Path) -> Result<Vec<Row>, Error> {
     let reach = |name: &str| match name {
         "etcd puts, 16 clients, share of plain" => Some(0.6),
@@ -80,7 +80,7 @@ fn spec(dir: &Path) -> ClusterSpec {
     }
 }
 
-/// Namespaces, network, and Raft KV started on every node.
+/// Measures the time to create the namespaces and the network and to start Raft KV on every node.
 async fn raftkv_up(provider: &LocalProvider, dir: &Path) -> Result<Row, Error> {
     let target = raftkv()?;
     let mut times = Vec::new();
@@ -134,7 +134,7 @@ async fn network(cluster: &Cluster, rows: &mut Vec<Row>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Packets of which a share is harmed, and that share.
+/// The number of packets per measurement. `SHARE` is the fraction that a fault should affect.
 const PACKETS: u64 = 100_000;
 const SHARE: f64 = 0.05;
 

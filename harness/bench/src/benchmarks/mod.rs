@@ -1,4 +1,4 @@
-//! Measurements: one JSON object a row.
+//! Performance benchmarks. Each measurement is one [`Row`].
 
 mod checkers;
 mod client;

@@ -1,5 +1,5 @@
-//! Porcupine beside our own checker, on the same histories: a small Go program around its library, built when it is
-//! asked for by the Go that is installed here.
+//! Runs Porcupine on the same histories as squall's checker. A small Go wrapper around the library is built on demand
+//! with the installed Go toolchain.
 
 use std::env;
 use std::fs::{self, File};
@@ -21,19 +21,19 @@ const FILES: [(&str, &str); 3] = [
     ("go.sum", include_str!("porcupine/go.sum.txt")),
 ];
 
-/// Tells a process of ours where the program is.
+/// The environment variable that passes the wrapper's path to child processes.
 const PROGRAM: &str = "SQUALL_BENCH_PORCUPINE";
 
-/// How long it may take for one history, in seconds.
+/// Porcupine's time limit per history, in seconds.
 const LIMIT: &str = "60";
 
-/// The program, as long as this lives.
+/// The compiled wrapper, which is deleted on drop.
 pub(super) struct Porcupine {
     folder: TempDir,
 }
 
 impl Porcupine {
-    /// Builds it. Go fetches the library from where it fetches all modules.
+    /// Builds the wrapper. `go build` downloads Porcupine like any other module.
     pub fn build() -> anyhow::Result<Porcupine> {
         let folder = tempfile::tempdir().context("a temporary folder cannot be made")?;
         for (name, text) in FILES {
@@ -49,7 +49,7 @@ impl Porcupine {
         Ok(Porcupine { folder })
     }
 
-    /// What a process of ours needs to know to use it.
+    /// The environment variable and value that let a child process find the wrapper.
     pub fn for_process(&self) -> (&'static str, PathBuf) {
         (PROGRAM, self.folder.path().join("porcupine"))
     }
@@ -78,7 +78,7 @@ pub(super) fn judge(model: ModelName, history: &History) -> anyhow::Result<Optio
     answer(&done.context("Porcupine cannot be started")?).map(Some)
 }
 
-/// What our program around it exits with where it was misused.
+/// The wrapper's exit code for bad arguments or input.
 const MISUSED: i32 = 1;
 
 /// Running out of memory is a result for Porcupine, not a benchmark error.
@@ -95,8 +95,8 @@ fn answer(done: &Output) -> anyhow::Result<Answer> {
     }
 }
 
-/// A line for each operation that may have happened. What was never answered ends after everything else, as its users
-/// are told to write it, and an unanswered read says nothing.
+/// Writes one line per operation that may have taken effect. Operations without a reply end after all others, which is
+/// Porcupine's convention. Reads without a reply constrain nothing and are omitted.
 fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     let cannot = || format!("cannot write {}", path.display());
     let mut out = BufWriter::new(File::create(path).with_context(cannot)?);

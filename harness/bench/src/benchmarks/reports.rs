@@ -1,4 +1,4 @@
-//! How long a report of a million operations takes and how large it is, and how soon `serve` lists a large store.
+//! Benchmarks reports: rendering time and size for a million operations, and listing a large store in `serve`.
 
 use std::fs;
 use std::path::Path;
@@ -15,7 +15,7 @@ use super::{Lister, Row};
 
 const OPERATIONS: u32 = 1_000_000;
 const RUNS: usize = 1_000;
-/// Injections and checks of a stored run: what makes its results as long as those of a real one.
+/// Faults per generated run, so that its results file has a realistic size.
 const FAULTS: u32 = 20;
 
 pub(super) fn rows(lister: Lister) -> anyhow::Result<Vec<Row>> {
@@ -60,7 +60,7 @@ fn list(lister: Lister) -> anyhow::Result<Vec<Row>> {
     Ok(rows)
 }
 
-/// A run with results as a real one has them.
+/// Stores a synthetic run with realistic results.
 fn put(night: &Path, run: usize) -> anyhow::Result<()> {
     let name = format!("run-{run:04}");
     let dir = night.join(&name);

@@ -1,23 +1,23 @@
-//! What a measurement gives.
+//! The output format of benchmarks.
 
 use serde::Serialize;
 
-/// One figure.
+/// One measurement.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
     /// What was measured.
     pub name: String,
-    /// The figure.
+    /// The measured value.
     pub value: f64,
-    /// Its unit.
+    /// The unit of `value` and `reach`.
     pub unit: &'static str,
-    /// What it should reach.
+    /// The goal for `value`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reach: Option<f64>,
-    /// What peers reach.
+    /// The result of a comparable tool, such as Porcupine or etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub peer: Option<String>,
-    /// Circumstances.
+    /// The conditions of the measurement.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! What simulations take: a run as a hunt makes it, as many as there are cores, and a single system call.
+//! Benchmarks the simulator: the time of a typical hunt run, throughput on all cores, and system call cost.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -16,9 +16,9 @@ use tokio::task::JoinSet;
 
 use super::Row;
 
-/// The name by which this executable only makes system calls.
+/// The `bench` argument that makes this executable only issue system calls.
 pub(super) const CALLS: &str = "simulated-calls";
-/// How many it makes.
+/// The number of system calls to time.
 const COUNT: u64 = 5_000_000;
 /// The number of runs for the median.
 const RUNS: u64 = 5;
@@ -31,7 +31,6 @@ pub(super) fn calls(count: &str) {
     }
 }
 
-/// All rows.
 pub(super) async fn rows() -> anyhow::Result<Vec<Row>> {
     let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
     let mut seconds = Vec::new();
@@ -85,7 +84,7 @@ fn run(seed: u64, dir: &Path) -> anyhow::Result<impl Future<Output = anyhow::Res
     })
 }
 
-/// Seconds for a program that makes so many calls.
+/// Simulates a program that makes `count` system calls. Returns the elapsed seconds.
 async fn make(count: u64, dir: &Path) -> anyhow::Result<f64> {
     let program = ["/proc/self/exe", "bench", CALLS, &count.to_string()].map(OsString::from).to_vec();
     let begun = Instant::now();

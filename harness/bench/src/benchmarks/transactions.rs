@@ -1,7 +1,7 @@
-//! How long checks of transactions take, and how much memory the whole process holds while it reads and judges.
+//! Benchmarks the transaction checkers: time and peak memory.
 //!
-//! Each history is written to a file first; then a process of its own reads and judges it, as `squall check` does
-//! for anybody. So figures of one row never count what another row, or making the input, has left behind.
+//! Each history is written to a file and checked by a separate `squall check` process, so that memory used for other
+//! histories or for generating the input is not counted.
 
 use std::fs::File;
 use std::io::BufWriter;
@@ -15,8 +15,8 @@ use squall_history::export;
 
 use super::Row;
 
-/// Three rows for each history: seconds of the check, seconds of reading and checking, and the most memory. Those
-/// of more than `transactions_max` transactions are left out.
+/// Emits three rows per history: check time, parse plus check time, and peak memory. Skips histories with more than
+/// `transactions_max` transactions.
 pub(super) fn rows(
     transactions_max: u64,
     mut each: impl FnMut(Row) -> anyhow::Result<()>,

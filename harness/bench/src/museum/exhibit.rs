@@ -1,9 +1,9 @@
-//! Exhibits: a bug and the campaign that was made for it.
+//! An exhibit is a deliberate bug and a campaign designed to find it.
 //!
-//! The file is a map: `defaults` are keys of a campaign, `exhibits` a list of maps with `bug`, the target's other options
-//! (`options`), and keys of a campaign, which count more than the defaults.
+//! In a museum file, `defaults` holds campaign keys. Each entry of `exhibits` has a `bug`, the target's other
+//! `options`, and campaign keys that override the defaults.
 //!
-//! The file for blind mode has no exhibits: its defaults run with every bug, and with none.
+//! The file for blind mode has no exhibits: its defaults apply to every bug and to the correct store.
 
 use std::path::Path;
 
@@ -14,13 +14,13 @@ use squall_campaign::suggest::hint;
 use squall_campaign::yaml::{self, Source};
 use squall_campaign::{Refused, Registry};
 
-/// What comes built in.
+/// The built-in exhibits.
 const BUILT_IN: &str = include_str!("../../../../examples/campaigns/museum.yaml");
 /// The generic campaign for blind mode.
 const BLIND: &str = include_str!("../../../../examples/campaigns/museum-blind.yaml");
 /// The generic campaign for hunts.
 const HUNT: &str = include_str!("../../../../examples/campaigns/museum-hunt.yaml");
-/// In place of a bug: the correct store.
+/// The bug name that selects the correct store, without any bug.
 pub(super) const NONE: &str = "none";
 
 #[derive(Deserialize)]
@@ -48,16 +48,16 @@ struct Entry {
     campaign: Map<String, Json>,
 }
 
-/// One bug.
+/// A bug and the campaign that should find it.
 #[derive(Clone, Debug)]
 pub(super) struct Exhibit {
-    /// Its name, as `--bug` takes it.
+    /// The bug's name, as passed to `--bug`.
     pub bug: String,
     pub campaign: Campaign,
 }
 
 impl Exhibit {
-    /// The exhibits of a file, or those that come built in; only `wanted`, if any are named.
+    /// Loads the exhibits from `file`, or the built-in ones. Keeps only those in `wanted`, unless it is empty.
     pub(super) fn load(file: Option<&Path>, wanted: &[String]) -> Result<Vec<Exhibit>, Refused> {
         let (name, text) = match file {
             None => ("the built-in museum".to_owned(), BUILT_IN.to_owned()),
@@ -71,7 +71,7 @@ impl Exhibit {
         Exhibit::chosen(&name, read(&name, &text)?, wanted)
     }
 
-    /// One campaign for all: the exhibits `wanted`, or every bug if none is named.
+    /// Pairs the generic campaign with each bug in `wanted`, or with every bug if `wanted` is empty.
     pub(super) fn blind(wanted: &[String]) -> Result<Vec<Exhibit>, Refused> {
         Exhibit::same("the blind museum", BLIND, wanted)
     }
@@ -104,7 +104,7 @@ impl Exhibit {
         Ok(exhibits)
     }
 
-    /// Its run with this seed.
+    /// Resolves the exhibit's campaign with `seed`. Fails unless it has exactly one run.
     pub(super) fn plan(&self, registry: &Registry, seed: u64) -> Result<RunPlan, Refused> {
         let campaign = Campaign { seed, ..self.campaign.clone() };
         let plans = campaign.resolve(registry)?;

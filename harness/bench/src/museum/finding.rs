@@ -15,29 +15,28 @@ const FILE: &str = "finding.json";
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Finding {
-    /// The bug that the store carried.
+    /// The bug that was enabled in Raft KV.
     pub bug: String,
     /// The run's seed.
     pub seed: u64,
-    /// The resolved run: a finding of another plan says nothing about this one.
+    /// The resolved plan as YAML, used to detect stale findings.
     pub plan: String,
-    /// What clients did.
+    /// The workload's name.
     pub workload: String,
-    /// What was done to the cluster.
+    /// The planned kinds of fault.
     pub faults: Vec<String>,
     /// Whether one of the expected anomalies was found.
     pub found: bool,
-    /// How long clients acted, warm-up included: until the first anomaly, where the workload can be judged while
-    /// it runs.
+    /// How long clients ran, including the warm-up. With a live check, this is the time to the first anomaly.
     pub seconds: f64,
-    /// Every anomaly, by its type.
+    /// The distinct types of the anomalies found.
     pub anomalies: Vec<String>,
-    /// What was done to the cluster until then, with the second of the main phase.
+    /// The injected faults, each with its start time, kind and nodes.
     #[serde(default)]
     pub harms: Vec<String>,
     /// Whether the harness failed. Such a run does not count.
     pub broken: bool,
-    /// Why, in a sentence.
+    /// The reason for the run's outcome.
     pub reason: String,
 }
 
@@ -47,19 +46,19 @@ impl Finding {
         root.join(bug).join(seed.to_string())
     }
 
-    /// The finding in a run's folder, if there is a whole one.
+    /// Reads the finding in a run's folder. Returns `None` if it is missing or malformed.
     pub(super) fn read(dir: &Path) -> Option<Finding> {
         serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
     }
 
-    /// Keeps it in its run's folder.
+    /// Writes the finding to its run's folder.
     pub(super) fn write(&self, dir: &Path) -> Result<(), Error> {
         let bytes = serde_json::to_vec_pretty(self)
             .map_err(|e| Error::Broken(format!("a finding cannot be written as JSON: {e}")))?;
         store::write(&dir.join(FILE), &bytes)
     }
 
-    /// One line for people.
+    /// A one-line summary for progress output.
     pub(super) fn summary(&self) -> String {
         let what = match (self.broken, self.found) {
             (true, _) => format!("harness error: {}", self.reason),
@@ -69,7 +68,7 @@ impl Finding {
         format!("{} seed {}: {what}", self.bug, self.seed)
     }
 
-    /// What a run came to.
+    /// Builds a finding from a run's result.
     pub(super) fn of(
         bug: &str,
         seed: u64,

@@ -1,4 +1,4 @@
-//! `squall raftkv museum --hunt`: one hunt for each bug, by a campaign that was made for none of them.
+//! `squall raftkv museum --hunt`: one hunt per bug, all with the same generic campaign.
 
 use std::collections::BTreeSet;
 
@@ -14,15 +14,15 @@ use super::exhibit::{Exhibit, NONE};
 use super::score::first_of;
 use super::table::table;
 
-/// What a hunt for one bug came to.
+/// The result of the hunt for one bug.
 #[derive(Clone, Debug, Serialize)]
 struct Row {
     bug: String,
     found: bool,
-    /// How many simulations there were, and how long they took on all cores together.
+    /// The number of seeds tried.
     seeds: u64,
     seconds: f64,
-    /// What was found.
+    /// The types of the anomalies found.
     anomalies: BTreeSet<String>,
     reason: Option<String>,
 }
@@ -67,7 +67,7 @@ pub async fn hunt(
                 exit = hunted.exit;
                 break;
             }
-            // In the correct store there is nothing to find.
+            // Fail if a bug was missed, or if an anomaly was reported in the correct store.
             _ if row.found == (row.bug == NONE) => exit = Exit::Invalid,
             _ => {}
         }

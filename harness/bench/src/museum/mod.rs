@@ -1,11 +1,10 @@
-//! `squall raftkv museum`: runs the campaign that was made for each of Raft KV's classic mistakes, over several
-//! seeds, and says how many were found, how fast, and by which anomaly.
+//! `squall raftkv museum`: runs a dedicated campaign for each of Raft KV's deliberate bugs over several seeds, and
+//! reports how many were found, how fast and by which anomaly.
 //!
-//! Each run is an ordinary run of an ordinary campaign, ended at its first anomaly. What came of it is one small file
-//! beside it, so that a visit that was interrupted goes on where it stopped, shards are merged by copying folders
-//! together, and the score is a fold over files.
+//! Each run is an ordinary run that stops at its first anomaly. Its finding is saved in its folder, and the score is
+//! computed from those files. So interrupted work can resume, and shards can be merged by copying folders.
 //!
-//! Deliberately absent: a list of bugs (the store has it) and any knowledge of checkers.
+//! This module deliberately has no list of bugs (Raft KV defines it) and no checker-specific logic.
 
 mod exhibit;
 mod finding;

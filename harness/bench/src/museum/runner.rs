@@ -43,7 +43,7 @@ struct ExhibitRun {
     bug: String,
     seed: u64,
     plan: RunPlan,
-    /// The resolved run as text: a finding belongs to exactly this.
+    /// The plan as YAML. A stored finding is reused only if its plan is identical.
     text: String,
     dir: PathBuf,
 }
@@ -54,7 +54,7 @@ impl ExhibitRun {
         Finding::read(&self.dir).filter(|f| f.plan == self.text)
     }
 
-    /// What is done to the cluster, by chance or by a schedule.
+    /// Describes the run's random or scheduled faults for the score table.
     fn faults(&self) -> Vec<String> {
         match self.plan.lanes {
             Some(lanes) => vec![format!("any of {}, {lanes} at a time", self.plan.faults.len())],
@@ -67,7 +67,7 @@ impl ExhibitRun {
     }
 }
 
-/// Seed by seed over all bugs, so that a visit cut short has seen some of everything.
+/// Plans this shard's runs, ordered by seed and then by bug, so that partial results cover the bugs evenly.
 fn runs(
     registry: &Registry,
     exhibits: &[Exhibit],

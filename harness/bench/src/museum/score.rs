@@ -1,4 +1,4 @@
-//! The score: a fold over findings.
+//! Aggregates findings into the museum's score.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,38 +12,38 @@ use super::table::table;
 /// One bug's row.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub(super) struct Row {
-    /// The bug.
+    /// The bug's name.
     pub bug: String,
-    /// What clients did.
+    /// The workload's name.
     pub workload: String,
-    /// What was done to the cluster.
+    /// The planned kinds of fault.
     pub faults: Vec<String>,
-    /// In how many runs it was found.
+    /// The number of runs that found the bug.
     pub found: usize,
-    /// Of how many.
+    /// The number of runs without a harness error.
     pub runs: usize,
-    /// Runs that broke; they are not among `runs`.
+    /// The number of runs with a harness error.
     pub broken: usize,
-    /// Middle time to find it, over the runs that did.
+    /// Median time to find the bug, over the runs that found it.
     pub median_seconds: Option<f64>,
-    /// Longest time to find it.
+    /// Maximum time to find the bug.
     pub max_seconds: Option<f64>,
     /// Types of anomalies, over all runs.
     pub anomalies: BTreeSet<String>,
-    /// What was done to the cluster in the run that found it first.
+    /// The faults injected in the run that found the bug fastest.
     pub schedule: Vec<String>,
 }
 
-/// The whole score.
+/// How reliably the museum's bugs were found.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Score {
     /// [`squall_history::SCHEMA_VERSION`].
     pub schema_version: u32,
-    /// Bugs that were found in nine of ten of their runs.
+    /// The number of bugs found in at least 90% of their runs.
     pub found: usize,
-    /// Bugs with any run.
+    /// The number of bugs with at least one run.
     pub bugs: usize,
-    /// A row for each of them.
+    /// One row per exhibit with at least one run.
     exhibits: Vec<Row>,
 }
 
@@ -58,7 +58,7 @@ impl Row {
 }
 
 impl Score {
-    /// In the order of the exhibits: `bugs`.
+    /// Aggregates the findings into rows, in the order of `bugs`.
     pub(super) fn of(bugs: &[&str], findings: &[Finding]) -> Score {
         let mut by_bug: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
         for finding in findings {
@@ -74,7 +74,7 @@ impl Score {
         }
     }
 
-    /// What the score means for the caller.
+    /// The exit status. An unreliably found bug or a false alarm takes precedence over harness errors.
     pub fn exit(&self) -> Exit {
         if self.exhibits.iter().any(|r| !r.reliably() && r.runs > 0) {
             return Exit::Invalid;
@@ -83,7 +83,7 @@ impl Score {
         if broke { Exit::Broken } else { Exit::Valid }
     }
 
-    /// For people.
+    /// The score as a Markdown table.
     pub fn table(&self) -> String {
         let header = ["bug", "workload", "faults", "found", "median s", "longest s", "anomalies"];
         let mut cells: Vec<Vec<String>> = vec![header.map(str::to_owned).to_vec()];
@@ -105,7 +105,7 @@ impl Score {
     }
 }
 
-/// The names, without those that only say more of another (`G0-realtime` beside `G0`), a few at most.
+/// Lists the first few anomaly names. Omits a variant such as `G0-realtime` if its base name is present.
 pub(super) fn first_of(anomalies: &BTreeSet<String>) -> String {
     const SHOWN: usize = 4;
     let more = |a: &String| {

@@ -1,4 +1,4 @@
-//! A table that people read as it is, and that is Markdown as well.
+//! Renders Markdown tables with aligned columns, so that they are readable as plain text.
 
 /// The first row is the header.
 pub(super) fn table(rows: &[Vec<String>]) -> String {

@@ -7,7 +7,7 @@ use squall_checkers::consistency::{MODELS, generalize};
 use super::{Campaign, Complaint, Expect, RunPlan};
 use crate::suggest::nearest;
 
-/// What checks find beside the anomalies that consistency models forbid.
+/// Anomalies that checks report in addition to those that consistency models forbid.
 const OTHERS: &str = "G-nonadjacent G-nonadjacent-process G-nonadjacent-realtime G-single-process \
     G-single-realtime G0-process G0-realtime G1b G1c-process G1c-realtime G2-item-process G2-item-realtime \
     availability before-its-start causal-reverse compacted-too-much contradiction dirty-update \

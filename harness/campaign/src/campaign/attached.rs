@@ -14,19 +14,19 @@ use crate::{Refused, Registry};
 pub const OWN: &str = "own-";
 
 impl ProviderChoice {
-    /// The file of the running cluster, if that is what was chosen.
+    /// Loads the cluster file. Returns `None` unless the provider is `attach`.
     fn cluster(&self) -> Result<Option<AttachFile>, Refused> {
         if self.name() == ATTACH.name { cluster_file(self.options()).map(Some) } else { Ok(None) }
     }
 
-    /// The fault as the cluster file's commands define it, if they do.
+    /// Builds the fault from commands in the cluster file. Returns `None` if the file does not define it.
     pub(super) fn own_fault(&self, choice: &Choice) -> Result<Option<Arc<dyn Fault>>, Refused> {
         let Some(file) = self.cluster()? else { return Ok(None) };
         let made = squall_nemesis::commanded(&file, &choice.name, &choice.options);
         made.map_err(|e| Refused(e.to_string()))
     }
 
-    /// Makes a fault: the cluster's own, or one of the registry's.
+    /// Builds a fault from the cluster file, or else from the registry.
     pub(crate) fn make_fault(&self, registry: &Registry, choice: &Choice) -> anyhow::Result<Arc<dyn Fault>> {
         match self.own_fault(choice)? {
             Some(own) => Ok(own),

@@ -10,9 +10,9 @@ use crate::{Refused, Registry};
 /// A fault that was dropped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Dropped {
-    /// Its name.
+    /// The fault's name.
     pub fault: String,
-    /// Why, and what to do about it.
+    /// Why the fault was dropped, and how to make it available.
     pub why: String,
 }
 

@@ -28,7 +28,7 @@ pub(super) fn check_repeat(place: &Node, expect: Option<&Expect>, repeat: u32) -
     }
 }
 
-/// A campaign's name is a folder of the store.
+/// Decodes a campaign's name, which must be safe as a folder name in the store.
 pub(super) fn name(node: &Node) -> Result<String, Complaint> {
     let name = text(node)?;
     let fits = |c: char| c.is_alphanumeric() || matches!(c, '-' | '_' | '.' | '+' | '=');
@@ -43,7 +43,7 @@ pub(super) fn name(node: &Node) -> Result<String, Complaint> {
     Ok(name)
 }
 
-/// One alternative: a fault, or several together, or `none`, or `all`.
+/// Decodes one entry of `faults`: a fault, a list of faults injected together, `none` or `all`.
 pub(super) fn together(node: &Node) -> Result<Vec<Choice>, Complaint> {
     let choices = list(node, Choice::decode)?;
     set_of_faults(choices).map_err(|text| node.complain(text))

@@ -1,5 +1,5 @@
-//! What a campaign is: its keys, what each means, its default, and how it is read. The published schema follows from
-//! this, and tests hold the documentation to it.
+//! The campaign's keys, their defaults and their parsing. The published schema is derived from this definition, and
+//! tests check the documentation against it.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
@@ -192,18 +192,18 @@ impl Campaign {
         Ok(campaign)
     }
 
-    /// Makes the provider of its nodes.
+    /// Builds the campaign's provider.
     pub fn make_provider(&self) -> Result<Arc<dyn Provider>, Refused> {
         self.provider.make().map_err(|c| c.within(self.source.as_ref()).into())
     }
 
-    /// How long an operation may take.
+    /// The operation timeout: the campaign's, or else the provider's default.
     pub fn op_timeout(&self) -> Duration {
         self.op_timeout.unwrap_or(self.provider.kind().op_timeout)
     }
 }
 
-/// Reads every key of a campaign file. A complaint about an unknown key lists them in this order.
+/// Reads every key of a campaign file. The error for an unknown key lists the valid keys in this order.
 fn read(node: &Node, campaign: &mut Campaign) -> Result<(), Complaint> {
     let mut fields = Fields::of(node, "a campaign: a map with keys such as `targets` and `faults`")?;
     let f = &mut fields;

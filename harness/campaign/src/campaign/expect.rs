@@ -1,4 +1,4 @@
-//! What a campaign says that a run will show.
+//! The `expect` key: the expected result of a run.
 
 use std::str::FromStr;
 
@@ -19,25 +19,25 @@ pub enum Expect {
     Invalid {
         /// Types of anomalies, such as `G-single`.
         anomalies: Vec<String>,
-        /// In how many of a combination's repeats; in each, if not said.
+        /// How many repeats of a combination must find an anomaly; by default all of them.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         at_least: Option<AtLeast>,
     },
-    /// Every one of these anomalies in each run, perhaps some of the others, and none beside.
+    /// Every run must find all anomalies in `must`, may find those in `may`, and must find no others.
     AllOf {
-        /// Those that must be found.
+        /// Required anomaly types.
         must: Vec<String>,
-        /// Those that may be found beside them.
+        /// Anomaly types that are allowed but not required.
         may: Vec<String>,
     },
 }
 
-/// `1 of 5`.
+/// A required number of repeats, written as `1 of 5`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AtLeast {
-    /// At least so many.
+    /// The minimum number of repeats that must find an anomaly.
     pub count: u32,
-    /// Of so many repeats.
+    /// The total number of repeats.
     pub of: u32,
 }
 

@@ -1,10 +1,10 @@
-//! Sets of faults that act together, and the two words that stand for one: `none` and `all`.
+//! Sets of faults that are injected together, and the keywords `none` and `all`.
 
 use super::Choice;
 
-/// What stands for no fault.
+/// The keyword for the empty fault set.
 pub const NONE: &str = "none";
-/// What stands for all faults.
+/// The keyword for all supported faults.
 pub const ALL: &str = "all";
 /// The default number of concurrent faults for `all`. With every fault at once the cluster would serve nothing.
 pub(crate) const DEFAULT_LANES: u32 = 4;
@@ -14,7 +14,7 @@ pub(crate) fn is_everything(faults: &[Choice]) -> bool {
     !faults.is_empty() && faults.iter().all(|f| f.of_all)
 }
 
-/// `none` and `all` stand alone; the first means an empty set.
+/// Rejects `none` and `all` with options or with other faults, and turns `none` into the empty set.
 pub fn set_of_faults(mut choices: Vec<Choice>) -> Result<Vec<Choice>, String> {
     for word in [NONE, ALL] {
         if let Some(choice) = choices.iter().find(|c| c.name == word) {

@@ -16,7 +16,7 @@ impl Campaign {
         }
     }
 
-    /// Node programs are meant relative to the campaign's own file.
+    /// Resolves the paths of node programs relative to `folder`, which holds the campaign file.
     pub(crate) fn resolve_node_programs(&mut self, folder: &Path) {
         for target in self.targets.iter_mut().filter(|target| target.name == PROVIDER) {
             if let Some(Json::String(bin)) = target.options.get_mut("bin") {

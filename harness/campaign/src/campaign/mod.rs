@@ -1,7 +1,7 @@
-//! Campaigns: what to run, as a person writes it, and as the list of runs that it comes to.
+//! Parses campaigns and resolves them into runs.
 //!
-//! Text → located tree → [`Campaign`] (defaults, then the file, then environment and flags) → [`RunPlan`]s.
-//! Whatever is wrong is refused here, with its place in the file, before anything starts.
+//! Text → tree with positions → [`Campaign`] (defaults, then the file, then environment and flags) → [`RunPlan`]s.
+//! Errors are reported with their position in the file before anything starts.
 
 mod all_faults;
 mod anomalies;

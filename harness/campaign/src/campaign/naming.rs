@@ -22,7 +22,7 @@ pub(crate) fn combination(target: &Choice, workload: &Choice, faults: &[Choice])
     format!("{cut}-{:016x}", fnv(&[&name]))
 }
 
-/// File systems allow 255 bytes; reports and plots add theirs.
+/// The maximum length of a combination's name. Leaves room for suffixes within the 255 bytes of a file name.
 const LONGEST: usize = 120;
 /// Longer options are written as their hash.
 const LONGEST_OPTIONS: usize = 40;
@@ -58,16 +58,16 @@ fn plain(v: &Json) -> String {
     }
 }
 
-/// Only characters that no file system, shell or URL minds.
+/// Replaces characters that are unsafe in file names, shells or URLs with `_`.
 fn safe(text: &str) -> String {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_');
     let text: String = text.chars().map(|c| if fits(c) || c == '-' { c } else { '_' }).collect();
     if text.starts_with('.') { format!("_{text}") } else { text }
 }
 
-/// A run's seed. A campaign of a single run uses its seed as it is, so that `--seed` with the seed of any run
-/// runs that run again. Else it follows from the campaign's seed, the workload, the faults and the repeat;
-/// the target has no part in it, so that two databases, or two versions of one, meet the same storms.
+/// Derives a run's seed from the campaign's seed, the workload, the faults and the repeat. The target is excluded so
+/// that different databases or versions get the same fault schedule. A campaign with a single run uses its seed
+/// unchanged, so that `--seed` can reproduce any run.
 pub(crate) fn seed(campaign: u64, alone: bool, workload: &Choice, faults: &[Choice], repeat: u32) -> u64 {
     if alone {
         return campaign;
@@ -75,11 +75,11 @@ pub(crate) fn seed(campaign: u64, alone: bool, workload: &Choice, faults: &[Choi
     let mut parts = vec![workload.name.as_str(), "under"];
     parts.extend(faults.iter().map(|f| f.name.as_str()));
     let hash = mix(mix(campaign) ^ mix(fnv(&parts)) ^ u64::from(repeat).wrapping_mul(0x9e37_79b9_7f4a_7c15));
-    // 53 bits: what every JSON reader keeps.
+    // Keep 53 bits, so that JSON parsers that use doubles read the seed exactly.
     hash >> 11
 }
 
-/// FNV-1a (Fowler, Noll & Vo) over parts, each ended by a byte that no text has.
+/// FNV-1a (Fowler, Noll & Vo). Each part is terminated by 0xff, which never occurs in UTF-8.
 fn fnv(parts: &[&str]) -> u64 {
     let bytes = parts.iter().flat_map(|p| p.bytes().chain([0xff]));
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, b| (hash ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn seeds_stay_what_they_are() {
         let (w, f) = (Choice::named("register"), [Choice::named("kill")]);
-        // Old campaigns must repeat: these numbers may never change.
+        // These values must never change, or old campaigns could not be reproduced.
         assert_eq!(seed(7, false, &w, &f, 0), 6_292_438_039_943_036);
         assert_eq!(seed(7, true, &w, &f, 0), 7);
         let all: std::collections::BTreeSet<u64> = (0..1000).map(|r| seed(7, false, &w, &f, r)).collect();

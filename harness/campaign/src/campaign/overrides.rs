@@ -1,4 +1,4 @@
-//! Settings that some combinations of a campaign have for themselves.
+//! The `overrides` key: different settings for selected combinations.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use crate::yaml::{Complaint, Fields, Node, duration, positive_duration, whole, w
 /// Settings that replace the campaign's for the selected combinations.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Override {
-    /// Which combinations.
+    /// The combinations that the override applies to.
     #[serde(flatten)]
     pub of: Select,
     /// The replacement settings.

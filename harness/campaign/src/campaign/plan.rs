@@ -1,4 +1,4 @@
-//! One run, resolved: everything that the campaign decides about it, and what the engine takes of it.
+//! The resolved settings of one run, and their conversion to the engine's specification.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -19,22 +19,22 @@ use crate::machine::machine;
 pub struct RunPlan {
     /// The run's name: unique in the campaign, stable and safe as a folder name.
     pub name: String,
-    /// The name of its combination: repeats share it.
+    /// The name of the combination of target, workload and faults, shared by all repeats.
     pub combination: String,
-    /// Which repeat it is, from 0.
+    /// The index of the repeat, from 0.
     pub repeat: u32,
-    /// Its seed.
+    /// The run's seed.
     pub seed: u64,
     /// Number of nodes.
     pub nodes: u32,
-    /// Processes that act at a time.
+    /// Number of concurrent client processes.
     pub workers: u32,
-    /// Operations a second.
+    /// Total operations per second.
     pub rate: Rate,
-    /// Before faults begin.
+    /// How long clients run before the first fault.
     #[serde(with = "units::duration")]
     pub warm_up: Duration,
-    /// The main phase.
+    /// Length of the main phase.
     #[serde(with = "units::duration")]
     pub time_limit: Duration,
     /// How long the cluster may take to serve again after healing.
@@ -50,7 +50,7 @@ pub struct RunPlan {
     pub provider: ProviderChoice,
     /// The system under test.
     pub target: Choice,
-    /// What clients do. Its `consistency` stands apart.
+    /// The workload, without its `consistency` option, which is a separate field.
     pub workload: Choice,
     /// The faults that are injected together.
     pub faults: Vec<Choice>,
@@ -68,13 +68,13 @@ pub struct RunPlan {
     /// Whether to keep a packet capture of each node.
     #[serde(default)]
     pub pcap: bool,
-    /// The consistency model to check: the campaign's, or else what the workload makes of the target's promise.
+    /// The consistency model to check. By default, the workload derives it from the target's promised model.
     pub consistency: String,
-    /// What it is expected to show.
+    /// The expected result.
     pub expect: Expect,
-    /// What a cluster that does not recover means.
+    /// Whether a cluster that does not recover fails the run or only causes a warning.
     pub liveness: Liveness,
-    /// Notes for people on how it was resolved, such as faults that were left out.
+    /// Warnings from resolving the run, such as dropped faults.
     pub warnings: Vec<String>,
 }
 
@@ -126,7 +126,8 @@ impl RunPlan {
         }
     }
 
-    /// Names of every fault that the run is meant to have, each once. Where kinds are drawn, some may not come up.
+    /// The distinct names of the faults that the run must inject. With `lanes`, only scheduled faults count, because
+    /// the others are picked at random and may never occur.
     pub fn kinds(&self) -> Vec<String> {
         let mut kinds: Vec<String> = Vec::new();
         let sure = self.faults.iter().filter(|_| self.lanes.is_none());

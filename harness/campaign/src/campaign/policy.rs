@@ -2,22 +2,22 @@
 
 use serde::{Deserialize, Serialize};
 
-/// What of a run is kept once it has ended.
+/// Which files are kept after a run ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Keep {
-    /// Everything.
+    /// Keep all files of every run.
     All,
-    /// Of runs that passed, their results and their plan only.
+    /// Reduce passed runs to their results and plan.
     Failures,
 }
 
-/// What a cluster that does not recover after healing means.
+/// How to treat a cluster that does not recover after healing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Liveness {
     /// The run fails.
     Fail,
-    /// It is a warning.
+    /// The run only gets a warning.
     Warn,
 }

@@ -1,4 +1,4 @@
-//! The provider that a campaign chose: its name, perhaps with options.
+//! The `provider` key: a provider's name and options.
 
 use std::fmt;
 use std::path::Path;
@@ -14,7 +14,7 @@ use crate::home;
 use crate::providers::{PROVIDERS, ProviderKind, find};
 use crate::yaml::{Complaint, Node, Place, Source, Tree};
 
-/// A provider as a person chose it: `local`, or `{ssh: {inventory: hosts.yaml}}`. Its name is one of the list.
+/// A selected provider: `local`, or `{ssh: {inventory: hosts.yaml}}`. The name is always a registered one.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ProviderChoice(Choice);
 
@@ -25,7 +25,7 @@ impl Default for ProviderChoice {
 }
 
 impl ProviderChoice {
-    /// Its name.
+    /// The provider's name.
     pub fn name(&self) -> &str {
         &self.0.name
     }
@@ -51,7 +51,7 @@ impl ProviderChoice {
         }
     }
 
-    /// Its options: an object, or null for none.
+    /// The provider's options: an object, or null for none.
     pub(super) fn options(&self) -> &Json {
         &self.0.options
     }
@@ -62,7 +62,7 @@ impl ProviderChoice {
         Ok(ProviderChoice(choice))
     }
 
-    /// `{attach: cluster.yaml}`: a provider that has a file may be given its path alone.
+    /// Decodes the shorthand `{attach: cluster.yaml}`, in which the path sets the provider's file option.
     fn by_path(node: &Node) -> Option<Choice> {
         let Tree::Map(entries) = &node.tree else { return None };
         let [(key, Node { tree: Tree::Text(path), at, .. })] = &entries[..] else { return None };
@@ -92,7 +92,7 @@ impl FromStr for ProviderChoice {
     }
 }
 
-/// As a flag reads it.
+/// Uses the syntax of `--provider`.
 impl fmt::Display for ProviderChoice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0.options {
@@ -102,7 +102,7 @@ impl fmt::Display for ProviderChoice {
     }
 }
 
-/// As a campaign has it: a name, or a name with options.
+/// Uses the syntax of a campaign file: a name, or a name with options.
 impl Serialize for ProviderChoice {
     fn serialize<S: serde::Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
         match &self.0.options {

@@ -17,7 +17,7 @@ impl RunPlan {
         }
     }
 
-    /// One line for a shell.
+    /// A shell-quoted `squall run` command with the run's settings as flags.
     pub(crate) fn command(&self) -> String {
         let mut parts = vec!["squall run".to_owned()];
         let mut flag = |name: &str, value: String| parts.push(format!("--{name} {}", shell_word(&value)));
@@ -43,7 +43,7 @@ impl RunPlan {
     }
 }
 
-/// The workload with its consistency model, which may stand elsewhere in the campaign.
+/// The workload with the plan's consistency model added to its options, unless that is `linearizable`.
 fn judged(plan: &RunPlan) -> Choice {
     let mut choice = plan.workload.clone();
     if plan.consistency != "linearizable" {
@@ -55,7 +55,7 @@ fn judged(plan: &RunPlan) -> Choice {
     choice
 }
 
-/// A choice as `--target` and its like read it: JSON is YAML.
+/// Formats a choice for a flag such as `--target`. The flags parse YAML, so they accept JSON.
 fn written(choice: &Choice) -> String {
     if choice.options.is_null() {
         return choice.name.clone();

@@ -58,7 +58,7 @@ impl Campaign {
         Ok(plans.into_iter().enumerate().filter_map(mine).collect())
     }
 
-    /// Looks up every name and makes everything once, so that a complaint points at its place.
+    /// Builds every target, workload and fault once, to report errors with their position in the file.
     pub(super) fn check_names(&self, registry: &Registry) -> Result<(), Complaint> {
         for choice in &self.targets {
             target(registry, choice)?;
@@ -102,7 +102,7 @@ impl Campaign {
         matrix
     }
 
-    /// The first repeat of a combination, proven to fit together.
+    /// Builds and validates the plan for the first repeat of a combination.
     fn plan(&self, registry: &Registry, of: &Combination<'_>, alone: bool) -> Result<RunPlan, Complaint> {
         let (workload, consistency) = consistency(of.workload);
         let target = target(registry, of.target)?;
@@ -129,7 +129,8 @@ impl Campaign {
         checked.map_err(|e| Complaint::new(format!("{e:#}"), error_position)).map(|()| plan)
     }
 
-    /// The faults without those that the target does not support, where the campaign allows to leave them out.
+    /// Returns the faults that the target supports, and a warning for each dropped one. Fails on an unsupported fault
+    /// that may not be dropped.
     fn supported_faults(
         &self,
         registry: &Registry,
@@ -160,7 +161,7 @@ impl Campaign {
         Ok((kept, warnings))
     }
 
-    /// Applies the overrides for this combination; of two for the same setting the later counts.
+    /// Applies the overrides that match this combination. Later ones take precedence.
     fn apply_overrides(&self, workload: &Choice, plan: &mut RunPlan) {
         let mut concurrency = self.concurrency;
         let meant = |o: &&Override| o.of.matches(&plan.target, workload, &plan.faults);
@@ -184,7 +185,7 @@ impl Campaign {
     }
 }
 
-/// A workload without its `consistency`, and that, if it was said.
+/// Splits the `consistency` option, if any, from the rest of the workload.
 fn consistency(workload: &Choice) -> (Choice, Option<String>) {
     let mut plain = workload.clone();
     let explicit = plain.options.as_object_mut().and_then(|o| o.remove("consistency"));
@@ -195,7 +196,7 @@ fn consistency(workload: &Choice) -> (Choice, Option<String>) {
     (plain, explicit)
 }
 
-/// Makes a target: one that is described in a file, or one of the registry's.
+/// Builds a target from its description file or from the registry.
 fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Complaint> {
     if !declared::is_path(&choice.name) {
         return make("target", registry.targets(), choice);

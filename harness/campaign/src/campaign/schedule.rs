@@ -1,4 +1,4 @@
-//! Fixed timelines and triggers, as a campaign writes them.
+//! The `schedule` key: faults at fixed times or triggered by events.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -28,25 +28,25 @@ pub struct StepPlan {
     pub after: Option<After>,
     /// The faults, injected together.
     pub faults: Vec<Choice>,
-    /// How long they last.
+    /// How long the faults last.
     #[serde(rename = "for", with = "units::duration")]
     pub lasts: Duration,
-    /// How many times the event is waited for.
+    /// How many times the event triggers the step.
     #[serde(default = "once")]
     pub times: u32,
-    /// Values that are random otherwise, such as `nodes`.
+    /// Fixed values for fault parameters that are otherwise random, such as `nodes`.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub plan: Map<String, Json>,
-    /// The victim, instead of those that its faults would choose.
+    /// The node to inject the faults into, overriding their own choice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on: Option<Whom>,
 }
 
-/// A victim that a step can name.
+/// The values of a step's `on` key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Whom {
-    /// The node that wrote the text for which the step waited.
+    /// The node that logged the text that triggered the step.
     Writer,
 }
 
@@ -57,10 +57,9 @@ fn once() -> u32 {
 /// An event, and the delay after it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct After {
-    /// The event.
     #[serde(flatten)]
     pub event: Trigger,
-    /// The delay after it.
+    /// The delay between the event and the step.
     #[serde(with = "units::duration")]
     pub delay: Duration,
 }
@@ -77,11 +76,11 @@ pub enum Trigger {
     Log(String),
 }
 
-/// Events that have a name only.
+/// Events without parameters.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Named {
-    /// Another node leads, or the same one anew.
+    /// A leader was elected, possibly the same node again.
     LeaderChange,
 }
 
@@ -134,7 +133,7 @@ impl StepPlan {
         Ok(StepPlan { at, every, after, faults, lasts, times, plan, on })
     }
 
-    /// The step, with its faults made.
+    /// Builds the nemesis step, using `make` to build each fault.
     pub(crate) fn build(
         &self,
         make: &dyn Fn(&Choice) -> anyhow::Result<Arc<dyn Fault>>,

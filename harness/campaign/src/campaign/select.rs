@@ -1,4 +1,4 @@
-//! Which combinations of a campaign `exclude` means.
+//! Selects combinations for `exclude` and `overrides`.
 
 use serde::Serialize;
 
@@ -6,7 +6,7 @@ use super::values::Choice;
 use super::{ALL, NONE, is_everything};
 use crate::yaml::{Complaint, Fields, Node, list, text};
 
-/// Combinations by the names of their parts. What is not said matches everything.
+/// A filter on the names of a combination's target, workload and faults. An empty field matches everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Select {
     /// One of these targets.
@@ -31,7 +31,7 @@ impl Select {
         Ok(select)
     }
 
-    /// Reads its keys from among others.
+    /// Reads the filter's keys from a map that may have other keys too.
     pub(super) fn read(fields: &mut Fields<'_>) -> Result<Self, Complaint> {
         let mut select = Select::default();
         fields.set("target", &mut select.target, |n| list(n, text))?;
@@ -40,7 +40,7 @@ impl Select {
         Ok(select)
     }
 
-    /// Whether a combination is meant.
+    /// Whether the filter selects this combination.
     pub fn matches(&self, target: &Choice, workload: &Choice, faults: &[Choice]) -> bool {
         let among = |names: &[String], name: &str| names.is_empty() || names.iter().any(|n| n == name);
         let has = |name: &String| match name.as_str() {

@@ -34,7 +34,7 @@ impl Campaign {
         Ok(())
     }
 
-    /// Where a name stands below a key of the campaign's file.
+    /// The position of the first value `name` under the top-level `key` of the campaign file.
     pub(super) fn place_of(&self, key: &str, name: &str) -> Option<Place> {
         let root = Node::parse(self.source.as_ref()?).ok()?;
         let Tree::Map(entries) = &root.tree else { return None };

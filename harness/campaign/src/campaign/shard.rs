@@ -1,23 +1,23 @@
-//! A part of a campaign, so that several machines share it.
+//! Splits a campaign into shards that run on different machines.
 
 use std::fmt;
 use std::str::FromStr;
 
-/// The `part`-th of `of` parts, from 1.
+/// One shard of a campaign, written as `2/5`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shard {
-    /// Which part, from 1.
+    /// The shard's number, from 1.
     pub part: u32,
-    /// How many parts there are.
+    /// The total number of shards.
     pub of: u32,
 }
 
-/// Where a Kubernetes Indexed Job says which of its pods this is, from 0.
+/// The environment variable that holds a pod's index, from 0, in a Kubernetes Indexed Job.
 const JOB_INDEX: &str = "JOB_COMPLETION_INDEX";
 
 impl Shard {
-    /// Whether the run at this place of the campaign belongs to this part. Runs are dealt out in turn, so that
-    /// parts are of equal size and each sees every kind of run.
+    /// Whether the run at `index` belongs to this shard. Runs are assigned round-robin, so that shards get a similar
+    /// number and mix of runs.
     pub fn has(self, index: usize) -> bool {
         index as u64 % u64::from(self.of) == u64::from(self.part - 1)
     }
@@ -42,7 +42,7 @@ impl Shard {
 impl FromStr for Shard {
     type Err = String;
 
-    /// `2/5`; `job/5` takes the part from a Kubernetes Indexed Job.
+    /// Parses `2/5`, or `job/5`, which takes the shard's number from a Kubernetes Indexed Job.
     fn from_str(text: &str) -> Result<Self, String> {
         Shard::read(text, || std::env::var(JOB_INDEX).ok())
     }

@@ -1,5 +1,5 @@
-//! Swarm mode: each run draws which of its faults act and how dense they are, by its seed (Groce and others,
-//! "Swarm testing", ISSTA 2012). A run with everything on at once hides what a run with two of them finds.
+//! Swarm mode: each run's seed picks a subset of its faults and their timing (Groce and others, "Swarm testing", ISSTA
+//! 2012). Enabling all faults at once can hide bugs that a small subset finds.
 
 use std::time::Duration;
 
@@ -7,9 +7,9 @@ use squall_engine::seed::{Rng, Seed};
 
 use super::{RunPlan, Timing};
 
-/// The stream of random numbers that nothing else draws from: no run has so many faults.
+/// The random stream for swarm mode. Its number is too high to collide with the stream of a fault.
 const STREAM: u64 = u64::MAX;
-/// Times on and off are multiplied by something between this and its inverse.
+/// The maximum factor by which the on and off times are scaled up or down.
 const INTENSITY: f64 = 4.0;
 
 /// Keeps a random part of a run's faults, at least one, and scales its timing at random; both follow from its seed.

@@ -1,4 +1,4 @@
-//! When faults come and go.
+//! The `timing` key: the durations of faults and of the pauses between them.
 
 use std::time::Duration;
 
@@ -9,16 +9,16 @@ use squall_engine::units;
 /// How long faults are on and off.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timing {
-    /// Mean time with the fault.
+    /// Mean duration of a fault.
     #[serde(with = "units::duration")]
     pub on: Duration,
-    /// Mean time without it.
+    /// Mean pause between faults.
     #[serde(with = "units::duration")]
     pub off: Duration,
-    /// Shortest time with the fault: two election time-outs, or the cluster would not notice it.
+    /// Minimum duration of a fault. The cluster may not notice one shorter than two election timeouts.
     #[serde(with = "units::duration")]
     pub min: Duration,
-    /// Longest time with or without the fault.
+    /// Maximum duration of a fault or a pause.
     #[serde(with = "units::duration")]
     pub max: Duration,
 }
@@ -46,7 +46,7 @@ impl Timing {
         if let Some(min) = min {
             timing.min = positive_duration(min)?;
         } else {
-            // A mean below the shortest time would never be reached.
+            // Lower the default minimum, because a mean below the minimum cannot be reached.
             timing.min = timing.min.min(timing.on);
         }
         fields.set("max", &mut timing.max, positive_duration)?;

@@ -1,4 +1,4 @@
-//! Values of a campaign that have a form of their own, in files and in flags alike.
+//! Campaign values with a custom syntax that files and flags share.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,20 +9,20 @@ use crate::yaml::{Complaint, Node, Place, Source, Tree};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
-/// Something named, perhaps with options: `etcd`, or `{etcd: {version: system}}`.
+/// A target, workload, fault or provider, with its options: `etcd`, or `{etcd: {version: system}}`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Choice {
-    /// The name, as it stands in the registry.
+    /// The name to look up, or the path of a target description.
     pub name: String,
     /// Its options: an object, or null for none.
     pub options: Json,
-    /// Where it stands, if it came from a file.
+    /// The position of the name, if it came from a file.
     #[serde(skip)]
     pub at: Option<Place>,
-    /// Where its options stand.
+    /// The position of each option's key.
     #[serde(skip)]
     pub options_at: Vec<(String, Place)>,
-    /// Whether it came with `all`: then it is left out where machine or target cannot do it, instead of being refused.
+    /// Whether this fault was expanded from `all`. If unsupported, such a fault is dropped instead of rejected.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub of_all: bool,
 }
@@ -77,7 +77,7 @@ impl Choice {
         }
     }
 
-    /// Reads several, as a flag has them: `partition,kill`, `partition, {clock: {max_offset: 60s}}`.
+    /// Parses a flag's comma-separated list: `partition,kill`, `partition, {clock: {max_offset: 60s}}`.
     pub fn parse_list(text: &str) -> Result<Vec<Choice>, String> {
         let source = Arc::new(Source { name: String::new(), text: format!("[{text}]") });
         let read = Node::parse(&source).and_then(|node| match &node.tree {
@@ -89,7 +89,7 @@ impl Choice {
         let forget = |choice: Choice| Choice { at: None, options_at: Vec::new(), ..choice };
         match read {
             Ok(choices) => Ok(choices.into_iter().map(forget).collect()),
-            // The place is left out: it would count the bracket that was added above.
+            // Omit the position, which is off by one because of the bracket added above.
             Err(complaint) => Err(Complaint::new(complaint.text(), None).to_string()),
         }
     }
@@ -107,7 +107,7 @@ impl FromStr for Choice {
     }
 }
 
-/// As a person writes it, on one line.
+/// Formats the choice as one line of YAML.
 impl fmt::Display for Choice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.options {
@@ -117,7 +117,7 @@ impl fmt::Display for Choice {
     }
 }
 
-/// A value that is written as a word or a number, and read as in a flag.
+/// Decodes a string or number with the same parser as the corresponding flag.
 fn word_or_number<T: FromStr<Err = String>>(node: &Node) -> Result<T, Complaint> {
     let written = match &node.tree {
         Tree::Text(s) => s.clone(),
@@ -127,20 +127,20 @@ fn word_or_number<T: FromStr<Err = String>>(node: &Node) -> Result<T, Complaint>
     written.parse().map_err(|e| node.complain(e))
 }
 
-/// How many processes act at a time.
+/// The number of concurrent client processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
-    /// This number in all.
+    /// Processes in total.
     Total(u32),
-    /// This number for each node.
+    /// Processes per node.
     PerNode(u32),
 }
 
-/// More processes than this are a typing error.
+/// The maximum concurrency value. A larger number is probably a typo.
 const MAX_PROCESSES: u32 = 10_000;
 
 impl Concurrency {
-    /// Processes in a cluster of so many nodes.
+    /// The total number of client processes for a cluster of this size.
     pub fn workers(self, nodes: u32) -> u32 {
         match self {
             Concurrency::Total(n) => n,
@@ -187,10 +187,10 @@ impl Serialize for Concurrency {
     }
 }
 
-/// Operations a second, all processes together.
+/// Operations per second, summed over all client processes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rate(
-    /// `None`: as fast as answers come.
+    /// `None` means no limit.
     pub Option<f64>,
 );
 

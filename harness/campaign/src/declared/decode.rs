@@ -8,7 +8,7 @@ use squall_targets::declared::{Definition, FIXED};
 
 use crate::yaml::{Complaint, Fields, Node};
 
-/// What earlier keys have defined for later ones.
+/// The context for decoding a key, including the placeholders and ports that earlier keys defined.
 #[derive(Clone)]
 pub(super) struct Scope {
     /// The folder of the description.
@@ -17,7 +17,7 @@ pub(super) struct Scope {
     pub ports: BTreeMap<String, u16>,
 }
 
-/// Decodes the values that are written in one form.
+/// A decoder for one value syntax, such as a command or a port.
 pub(super) trait Decode {
     type Value;
 

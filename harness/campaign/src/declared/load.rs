@@ -1,4 +1,4 @@
-//! From a path to a described target.
+//! Loads a target description from a file.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,8 +17,7 @@ pub(crate) fn is_path(name: &str) -> bool {
     name.ends_with(".yaml") || name.ends_with(".yml")
 }
 
-/// What a described target is called in the name of a run: its file, or its folder where the file is just
-/// `target.yaml`.
+/// The target's label in run names: the file stem, or the folder's name if the stem is `target`.
 pub(crate) fn label(path: &str) -> String {
     let path = Path::new(path);
     let text = |part: Option<&std::ffi::OsStr>| part.map(|p| p.to_string_lossy().into_owned());
@@ -28,7 +27,7 @@ pub(crate) fn label(path: &str) -> String {
     if stem == "target" { folder.unwrap_or(stem) } else { stem }
 }
 
-/// Reads a description. The refusal has the place of what is wrong.
+/// Loads a target description. Parse errors include their position in the file.
 pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
     let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
     let length = std::fs::metadata(path).map_err(unreadable)?.len();

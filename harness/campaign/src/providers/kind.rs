@@ -11,23 +11,24 @@ use crate::Refused;
 /// A provider that campaigns can name.
 #[derive(Clone, Copy, Debug)]
 pub struct ProviderKind {
-    /// Its name everywhere.
+    /// The name used in campaigns and flags.
     pub name: &'static str,
-    /// What its nodes are, for people.
+    /// A one-line description of where the nodes run.
     pub summary: &'static str,
     /// The default operation timeout.
     pub op_timeout: Duration,
-    /// Its option that is a file, if it has one.
+    /// The option that names the provider's file, if any.
     pub file: Option<FileOption>,
-    /// Makes it from its options: an object, or null for none. Touches nothing yet.
+    /// Builds the provider from its options (an object, or null for none) without provisioning anything.
     pub build: fn(&Json) -> Result<Arc<dyn Provider>, Refused>,
 }
 
-/// An option that names a file, relative to the campaign's own; alone it may stand for all options.
+/// A provider option that holds a path relative to the campaign file. The path may be given in place of the options
+/// map, as in `{attach: cluster.yaml}`.
 #[derive(Clone, Copy, Debug)]
 pub struct FileOption {
-    /// The option.
+    /// The option's name.
     pub name: &'static str,
-    /// The file that is used if none is named, if there is one.
+    /// The default path, if any.
     pub usual: Option<&'static str>,
 }

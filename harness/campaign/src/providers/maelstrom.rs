@@ -24,6 +24,6 @@ pub(super) const MAELSTROM: ProviderKind = ProviderKind {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Options {
-    /// What the nodes are called.
+    /// The node names.
     names: Vec<String>,
 }

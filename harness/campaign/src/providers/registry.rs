@@ -17,7 +17,7 @@ pub static PROVIDERS: &[ProviderKind] = &[LOCAL, SSH, ATTACH, MAELSTROM, SIMULAT
 /// provider's file option.
 static ADDED: RwLock<Vec<&'static ProviderKind>> = RwLock::new(Vec::new());
 
-/// Adds a provider for as long as the process lives. One that has its name is replaced.
+/// Registers a provider for the lifetime of the process, replacing any with the same name.
 pub(crate) fn add(kind: ProviderKind) {
     let mut added = ADDED.write().unwrap_or_else(PoisonError::into_inner);
     added.retain(|k| k.name != kind.name);

@@ -1,4 +1,4 @@
-//! The provider `ssh` as a campaign names it: `ssh`, or `{ssh: {inventory: hosts.yaml}}`.
+//! The provider `ssh`, selected by `ssh` or `{ssh: {inventory: hosts.yaml}}`.
 
 use std::sync::Arc;
 use std::time::Duration;

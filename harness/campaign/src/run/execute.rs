@@ -1,4 +1,4 @@
-//! One run from its specification to its stored results.
+//! Executes one run, checks it and stores its results.
 
 use std::path::Path;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use super::options::JudgeOptions;
 use super::{logs, messages, simulation, watch};
 use crate::store::{self, MESSAGES_PAGE, json, resume};
 
-/// How long judging may take before what is left counts as undecided.
+/// The time limit for all checks of a run. Whatever is undecided by then is reported as unknown.
 const JUDGE_LIMIT: Duration = Duration::from_secs(300);
 
 /// Executes, checks and stores a run. A run that fails midway is checked as far as its log goes; an error is
@@ -51,7 +51,7 @@ pub(crate) async fn run(
             still_harmed = left;
             Some(why)
         }
-        // Nothing was started: there is no run to speak of.
+        // The run never started, so there is nothing to check.
         Err(e @ (Error::Config(_) | Error::Missing(_))) => return Err(e),
         Err(e) if !dir.join(LOG_FILE).exists() => return Err(e),
         Err(e) => Some(e.to_string()),
@@ -68,13 +68,13 @@ pub(crate) async fn run(
 /// Failures of the harness, as opposed to the system under test.
 #[derive(Debug, Default)]
 pub(crate) struct HarnessFailure {
-    /// Why the run broke, if it did.
+    /// The harness error that ended the run, if any.
     pub error: Option<String>,
-    /// What could not be undone.
+    /// Faults that could not be undone and may need manual repair.
     pub still_harmed: Vec<String>,
 }
 
-/// What a run's log says, and the verdicts on it.
+/// A run's history, with the verdicts of its checks.
 struct JudgedLog {
     history: History,
     verdicts: Vec<Verdict>,

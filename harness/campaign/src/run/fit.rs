@@ -18,7 +18,7 @@ pub struct Fitted {
     pub dropped: Vec<Dropped>,
 }
 
-/// Fits a campaign to its provider. What cannot work is refused before anything is started.
+/// Resolves a campaign for its provider. Unsupported settings are rejected before any run starts.
 pub async fn fit(registry: &Registry, campaign: &mut Campaign) -> anyhow::Result<Fitted> {
     // Resolve before probing the machine, so that errors in the file come first.
     campaign.resolve(registry)?;

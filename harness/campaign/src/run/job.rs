@@ -1,4 +1,4 @@
-//! One run of a campaign, ready to go: owns everything that it needs.
+//! Runs that are ready to execute.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -18,9 +18,9 @@ use crate::Registry;
 use crate::campaign::{Liveness, RunPlan};
 use crate::store::{self, RESULTS, resume};
 
-/// A run with everything that it needs.
+/// A run that owns its specification, options and provider, so that it can be moved to a task.
 pub struct Job {
-    /// Its name.
+    /// The run's name.
     pub name: String,
     spec: RunSpec,
     options: JudgeOptions,
@@ -87,7 +87,7 @@ impl Job {
         }
     }
 
-    /// How long its warm-up and its main phase last.
+    /// The durations of the warm-up and the main phase.
     pub fn phases(&self) -> (Duration, Duration) {
         (self.spec.warm_up, self.spec.time_limit)
     }
@@ -112,7 +112,7 @@ impl Job {
     }
 }
 
-/// The result of a run of which nothing could be judged.
+/// Builds the error result for a run that could not be checked, and tries to store it.
 fn broken(header: RunHeader, expected: Expected, error: Error, dir: &Path) -> RunResult {
     let mut history = History::default();
     history.run = Some(Box::new(header));

@@ -1,6 +1,6 @@
-//! Judging a history: the workload's checks and those of every run.
+//! Runs the workload's checks and the checks common to all runs.
 //!
-//! Works on the log alone, so that a stored run can be judged again, and a run that was cut short too.
+//! Only the log is needed, so stored and interrupted runs can be checked too.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::timer::Timer;
 /// The results of all checks.
 #[derive(Debug)]
 pub(crate) struct Judged {
-    /// One for each check, those of the workload first.
+    /// One verdict per check, starting with the workload's checks.
     pub verdicts: Vec<Verdict>,
     /// The error of the first check that panicked.
     pub broken: Option<String>,

@@ -1,7 +1,7 @@
-//! Lines of the nodes' logs, placed on the run's time by the timestamps that they carry.
+//! Places the nodes' log lines on the run's timeline by their timestamps.
 //!
-//! A line's time is what its node's wall clock said, so under a clock fault it is off by as much as the
-//! clock was. Lines without a timestamp of their own stay with the line before.
+//! Timestamps come from the node's wall clock, so a clock fault skews them. A line without a timestamp gets the time of
+//! the previous line.
 
 use std::io::{Read as _, Seek as _, SeekFrom};
 use std::path::Path;
@@ -13,8 +13,8 @@ use squall_reports::LogLine;
 /// Only this many bytes from the end of each log are read.
 const BYTES_MAX: u64 = 8 << 20;
 
-/// Every line of every `nodes/<name>/*.log` below a run's folder, by time. What cannot be read is left out:
-/// a report without logs is better than none.
+/// The lines of a run's `nodes/<name>/*.log` files, sorted by time. Unreadable files are skipped, so that the report is
+/// still written.
 pub(crate) fn lines(dir: &Path, header: &RunHeader) -> Vec<LogLine> {
     let mut lines = Vec::new();
     for node in &header.nodes {

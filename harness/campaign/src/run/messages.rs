@@ -7,9 +7,9 @@ use squall_checkers::Verdict;
 use squall_history::{History, MESSAGES_FILE, SeenMessage, Spoken, TALK_FILE, read_messages, read_talk};
 use squall_reports::Message;
 
-/// Nanoseconds before and after an anomaly's operations: an election or two.
+/// The margin around an anomaly's operations, in nanoseconds. Long enough for one or two elections.
 const AROUND: u64 = 1_000_000_000;
-/// Anomalies whose surroundings are read. A report draws no more.
+/// The maximum number of anomalies to read messages for. The report draws no more than this.
 const ANOMALIES: usize = 8;
 
 /// All messages with their content, in send order. Empty unless the network recorded content.
@@ -45,7 +45,7 @@ fn windows(history: &History, verdicts: &[Verdict]) -> Vec<(u64, u64)> {
         let ops =
             operations.iter().map(|i| *i as usize).filter(|i| *i < history.len()).map(|i| history.op(i));
         let from = ops.clone().map(|op| op.start).min()?;
-        // An operation that never ended is looked at where it began.
+        // Use the start time for an operation that never completed.
         let to = ops.map(|op| if op.end == u64::MAX { op.start } else { op.end }).max()?;
         Some((from.saturating_sub(AROUND), to.saturating_add(AROUND)))
     };

@@ -8,20 +8,20 @@ use squall_reports::Expected;
 /// The settings for checking and storing a run.
 #[derive(Clone)]
 pub(crate) struct JudgeOptions {
-    /// Kinds of fault that it is meant to have.
+    /// The kinds of fault that the run must inject.
     pub faults: Vec<String>,
-    /// Checks beside those of the workload.
+    /// Checks to run in addition to the workload's.
     pub checks: Vec<Arc<dyn Check>>,
-    /// What it is expected to show.
+    /// The expected result.
     pub expected: Expected,
     /// Whether a cluster that does not recover only gives a warning.
     pub liveness_is_warning: bool,
-    /// The command that does the same again.
+    /// The command that reproduces the run.
     pub reproduce: Option<String>,
-    /// Whether it ends at the first anomaly, where its workload can be judged while it runs.
+    /// Whether to stop the run when a live check finds an anomaly.
     pub stop_on_anomaly: bool,
     /// The resolved run as YAML, kept beside its results.
     pub plan: String,
-    /// Whether only its result is wanted: no report is made, and its folder can go.
+    /// Whether to skip writing the report and results, because the run's folder will be removed.
     pub result_only: bool,
 }

@@ -122,7 +122,7 @@ fn prune_store(campaign: &Campaign, folder: &Path, observer: &dyn CampaignObserv
     Ok(())
 }
 
-/// A run of the campaign: to be done, or done before it was interrupted.
+/// A run that is either pending or had already finished when the campaign was resumed.
 enum Step {
     Ended(Box<RunResult>),
     Todo(Box<Job>),
@@ -148,7 +148,7 @@ impl Step {
     }
 }
 
-/// Results in the order of the steps; those that were never begun are left out.
+/// Executes the pending runs. Returns results in step order, omitting runs that never started.
 async fn run_all(
     steps: Vec<Step>,
     campaign: &Campaign,

@@ -1,5 +1,5 @@
-//! Runs that take place in a simulation. The engine is a simulated program as well: this executable, started once more, which
-//! reads from the run's folder what it is to do.
+//! Simulated runs. The engine runs inside the simulation too, as a second instance of this executable that reads its
+//! plan from the run's folder.
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -18,7 +18,7 @@ use crate::{Exit, Refused, Registry};
 pub const ENGINE: &str = "simulated-engine";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
-/// Refuses what cannot be simulated, before anything starts. Faults and the number of nodes are refused as with any provider.
+/// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
 pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), Refused> {
     if !provider.runs_in_simulator() {
         return Ok(());
@@ -49,7 +49,7 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     Ok(())
 }
 
-/// The engine's part, within the simulation.
+/// The engine's entry point inside the simulation.
 pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
@@ -57,7 +57,7 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let plan = std::fs::read_to_string(dir.join("run.yaml")).context("the run cannot be read")?;
     let plan: RunPlan = serde_yaml::from_str(&plan).context("the run cannot be read")?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
-    // The folder has another name outside.
+    // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();
     let provider = plan.provider.make().map_err(Refused::from)?;
     let stop = Stop::default();

@@ -1,6 +1,5 @@
-//! Ends a run at the first anomaly: judges while operations arrive, on a thread of its own, so that the recorder
-//! never waits for a checker. What the cluster does beside its answers (a program that ends by itself, two leaders of
-//! one term) is looked at at once.
+//! Stops a run at the first anomaly. Operations are checked on a separate thread as they arrive, so that the recorder
+//! never waits for the checker. Unexpected exits and two leaders in one term are checked inline.
 
 use std::sync::mpsc::{Receiver, channel};
 
@@ -14,7 +13,7 @@ use squall_history::{Entry, Event, History};
 /// The stop reason when a live check finds an anomaly.
 pub(super) const FOUND: &str = "an anomaly was found and `stop_on_anomaly` is set";
 
-/// A watcher that raises `stop` once what was recorded is invalid.
+/// A watcher that raises `stop` as soon as the recorded history is invalid.
 pub(crate) fn watcher(live: Option<Box<dyn IncrementalCheck>>, stop: Stop) -> Watcher {
     let mut operations = live.map(|live| {
         let (send, batches) = channel();

@@ -7,20 +7,20 @@ use squall_reports::Results;
 
 use crate::Refused;
 
-/// A run's results.
+/// The name of the results file.
 pub const RESULTS: &str = "results.json";
-/// What every run's folder has from its beginning.
+/// The plan file. It is written when a run starts, so it identifies a run's folder.
 const PLAN: &str = "run.yaml";
 
-/// One campaign at one time.
+/// One execution of a campaign.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StoredCampaign {
     /// The campaign's name.
     pub name: String,
-    /// When it began, as its folder is named: sorts by time.
+    /// The start time, which is also the folder's name. Sorts chronologically.
     pub time: String,
-    /// Its folder.
+    /// The execution's folder.
     pub dir: PathBuf,
 }
 
@@ -30,7 +30,7 @@ pub struct StoredCampaign {
 pub struct StoredRun {
     /// The name of its folder.
     pub folder: String,
-    /// Its results; none while it goes on, or if it was killed.
+    /// The results; `None` if the run is in progress, was killed or has unreadable results.
     pub results: Option<Results>,
 }
 
@@ -43,7 +43,7 @@ impl StoredCampaign {
         StoredCampaign { name: name(dir.parent()), time: name(Some(dir)), dir: dir.to_owned() }
     }
 
-    /// Its runs, by name. Folders without a run are left out.
+    /// The runs, sorted by name. Other folders are skipped.
     pub fn runs(&self) -> Vec<StoredRun> {
         let run = |dir: PathBuf| {
             let results = results(&dir);
@@ -59,13 +59,13 @@ impl StoredCampaign {
         own.filter_map(|d| Some(d.file_name()?.to_string_lossy().into_owned())).collect()
     }
 
-    /// The results of its runs that have any.
+    /// The results of all runs, skipping runs without results.
     pub fn results(&self) -> Vec<Results> {
         self.runs().into_iter().filter_map(|r| r.results).collect()
     }
 }
 
-/// A run's results. What cannot be read counts as not there: it may be of another version.
+/// Reads a run's results. Returns `None` if they are missing, unreadable or have a newer schema version.
 pub fn results(dir: &Path) -> Option<Results> {
     let bytes = fs::read(dir.join(RESULTS)).ok()?;
     let results: Results = serde_json::from_slice(&bytes).ok()?;
@@ -76,7 +76,7 @@ fn is_run(dir: &Path) -> bool {
     dir.join(PLAN).is_file()
 }
 
-/// Folders in a folder, by name, without links and what is hidden.
+/// The subfolders of `dir`, sorted by name, without symbolic links and hidden folders.
 fn folders(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).into_iter().flatten().filter_map(Result::ok);
     let own = entries.filter(|e| e.file_type().is_ok_and(|t| t.is_dir()));

@@ -7,11 +7,11 @@ use std::time::SystemTime;
 
 use squall_engine::Error;
 
-/// The folder of one campaign at one time: `store/<campaign>/<time>`.
+/// The folder of one execution of a campaign: `store/<campaign>/<time>`.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Store {
-    /// The campaign's folder of this time.
+    /// The folder's path.
     pub dir: PathBuf,
 }
 
@@ -38,7 +38,7 @@ impl Store {
     }
 }
 
-/// `latest` is a link; where there cannot be one, the store does without.
+/// Points the `latest` symbolic link at `to`.
 fn point_latest(root: &Path, to: &Path) -> Result<(), Error> {
     let link = root.join("latest");
     let fresh = root.join(format!(".latest.{}", std::process::id()));
@@ -46,13 +46,13 @@ fn point_latest(root: &Path, to: &Path) -> Result<(), Error> {
         // Do not replace a user's file or folder of that name.
         return Ok(());
     }
-    // Renaming over it is atomic: whoever reads it meanwhile sees the old or the new.
+    // The rename is atomic, so a concurrent reader sees either the old link or the new one.
     std::os::unix::fs::symlink(to, &fresh)
         .and_then(|()| fs::rename(&fresh, &link))
         .map_err(|e| Error::io(format!("{} cannot be set", link.display()), e))
 }
 
-/// Writes a file whole or not at all: a reader never sees half of it, and a full disk leaves the old one.
+/// Writes a file atomically: readers never see partial contents, and a failed write keeps the old file.
 pub fn write(path: &Path, contents: &[u8]) -> Result<(), Error> {
     let failed = |e| Error::io(format!("{} cannot be written", path.display()), e);
     let mut partial = path.as_os_str().to_owned();
@@ -76,7 +76,7 @@ pub fn json(value: &impl serde::Serialize) -> Result<Vec<u8>, Error> {
     Ok(bytes)
 }
 
-/// Such as `20260131T120000Z`: sorts by time, and is safe as a folder.
+/// The current time as a folder name that sorts chronologically, such as `20260131T120000Z`.
 pub fn time_name() -> String {
     let nanos = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |d| d.as_nanos() as u64);
     let digits: String = squall_reports::text::date(nanos).chars().filter(char::is_ascii_digit).collect();

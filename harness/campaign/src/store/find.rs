@@ -1,4 +1,4 @@
-//! From a path that a person named to a run.
+//! Resolves a user-supplied path to run folders.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +6,7 @@ use squall_engine::run::LOG_FILE;
 
 use crate::Refused;
 
-/// The folder of a run that a person named: the run's own, or that of a campaign with a single run.
+/// Finds the run at `path`, which must be a run's folder or a campaign's folder with a single run.
 pub fn find_run(path: &Path) -> anyhow::Result<PathBuf> {
     match &*find_runs(path)? {
         [only] => Ok(only.clone()),
@@ -22,7 +22,7 @@ pub fn find_run(path: &Path) -> anyhow::Result<PathBuf> {
     }
 }
 
-/// The folder itself if it is a run's, else those of all runs directly within it.
+/// Returns `path` if it is a run's folder, and otherwise the run folders directly inside it.
 pub fn find_runs(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if path.join(LOG_FILE).is_file() {
         return Ok(vec![path.to_owned()]);

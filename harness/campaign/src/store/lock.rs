@@ -5,7 +5,7 @@ use std::path::Path;
 
 use crate::Refused;
 
-/// Held by the process that runs the campaign. The system lets go of it when the process ends.
+/// A lock held by the process that runs the campaign. Released on drop or when the process exits.
 #[derive(Debug)]
 pub struct CampaignLock {
     _folder: Option<File>,

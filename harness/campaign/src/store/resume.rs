@@ -14,10 +14,10 @@ use crate::{Refused, store};
 
 /// The list of a campaign's runs, in its folder.
 pub const MANIFEST: &str = "campaign.json";
-/// What marks a run's folder as cut short.
+/// The name of the marker file in an unfinished run, and of the folder that such runs are moved to.
 const MARK: &str = "interrupted";
 
-/// What a campaign was to run.
+/// The planned runs of a campaign, used to detect changes when resuming.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CampaignManifest {
     schema_version: u32,
@@ -66,7 +66,7 @@ impl CampaignManifest {
     }
 }
 
-/// The newest folder of a campaign (and of this shard of it), and what it was to run.
+/// The folder and manifest of the campaign's newest execution with the same shard.
 pub(crate) fn newest(campaign: &Campaign) -> Result<(PathBuf, CampaignManifest), Refused> {
     let parent = campaign.store.join(&campaign.name);
     let shard = campaign.shard.map(|s| s.to_string());
@@ -85,13 +85,13 @@ pub(crate) fn mark(run: &Path) -> std::io::Result<()> {
     fs::write(run.join(MARK), "")
 }
 
-/// Notes that a run has ended by itself.
+/// Marks a run as finished by removing its marker file.
 pub(crate) fn unmark(run: &Path) {
-    // A run that never began has none; one whose mark stays is run again.
+    // Ignore errors: a run that never started has no marker, and a leftover marker only causes a rerun.
     let _ = fs::remove_file(run.join(MARK));
 }
 
-/// The result of a run that ended by itself.
+/// The stored result of a run, unless it was interrupted or ended in a harness error.
 pub(crate) fn ended(run: &Path) -> Option<RunResult> {
     if run.join(MARK).exists() {
         return None;

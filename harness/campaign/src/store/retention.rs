@@ -1,7 +1,7 @@
 //! Prunes the store, for `keep: failures` and `store_limit`.
 //!
-//! A run's results and its plan are never removed, so that trends and comparisons lose nothing. Only files that
-//! squall writes are touched, and of the campaign that is running only what has passed.
+//! Results and plans are always kept, because trends and comparisons need them. Only files that squall writes are
+//! removed. In the running campaign, only passed runs are pruned.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt as _;
@@ -19,7 +19,7 @@ use crate::store;
 const BULK: [&str; 7] =
     [LOG_FILE, MESSAGES_FILE, TALK_FILE, "report.html", MESSAGES_PAGE, "certificate.json", "nodes"];
 
-/// Removes everything of a run but its plan and its results. Gives the bytes that this freed.
+/// Removes a run's [`BULK`] files. Returns the number of bytes freed.
 pub(crate) fn strip(run: &Path, results: &mut Results) -> Result<u64, Error> {
     results.run.report = None;
     store::write(&run.join(RESULTS), &store::json(results)?)?;
@@ -69,7 +69,7 @@ pub(crate) fn fit(root: &Path, limit: u64, folder: &Path) -> Result<(usize, u64)
     Ok((stripped, held))
 }
 
-/// Strips a run by its folder if it passed.
+/// Prunes the run in this folder if it passed.
 pub(crate) fn strip_passed(run: &Path) -> Result<(), Error> {
     match results(run) {
         Some(mut r) if r.run.outcome == RunOutcome::Pass => strip(run, &mut r).map(|_| ()),
@@ -77,7 +77,7 @@ pub(crate) fn strip_passed(run: &Path) -> Result<(), Error> {
     }
 }
 
-/// Bytes that a file takes on the disk, or everything in a folder; links count nothing, and neither do holes.
+/// The disk usage of a file or folder tree in bytes, excluding symbolic links and holes in sparse files.
 fn size(path: &Path) -> u64 {
     match fs::symlink_metadata(path) {
         Ok(meta) if meta.is_dir() => {

@@ -1,29 +1,29 @@
-//! What is wrong with a campaign, and where.
+//! Errors with a position in a YAML source.
 
 use std::fmt;
 use std::sync::Arc;
 
 use crate::Refused;
 
-/// A place in a text, both from 1; the column counts characters.
+/// A position in a source text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
-    /// The line.
+    /// The line number, from 1.
     pub line: usize,
-    /// The column.
+    /// The column in characters, from 1.
     pub column: usize,
 }
 
-/// A text and what people call it.
+/// A source text and its name for error messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Source {
-    /// Its path, or the flag that it was given by.
+    /// The file's path, or another description of where the text came from.
     pub name: String,
-    /// All of it.
+    /// The full text.
     pub text: String,
 }
 
-/// What is wrong. Written as `file:line:column: what`, then the line with a caret under the place.
+/// An error in a source text. Displayed as `file:line:column: message`, then the line with carets under it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub struct Complaint {
     text: String,
@@ -32,24 +32,24 @@ pub struct Complaint {
 }
 
 impl Complaint {
-    /// Something wrong at a place, if it has one.
+    /// Creates an error with an optional position.
     pub fn new(text: impl Into<String>, at: Option<Place>) -> Self {
         Complaint { text: text.into(), at, source_text: None }
     }
 
-    /// Says in which text the place is.
+    /// Attaches the source that the position refers to, unless one is already attached.
     #[must_use]
     pub fn within(mut self, source: Option<&Arc<Source>>) -> Self {
         self.source_text = self.source_text.or_else(|| source.cloned());
         self
     }
 
-    /// What is wrong, without the place.
+    /// The message without the position.
     pub fn text(&self) -> &str {
         &self.text
     }
 
-    /// Where it is.
+    /// The position of the error, if known.
     pub fn at(&self) -> Option<Place> {
         self.at
     }
@@ -77,7 +77,7 @@ impl fmt::Display for Complaint {
     }
 }
 
-/// How many characters the word at this column has, at least one.
+/// The length in characters of the token at `column`; at least 1.
 fn token(line: &str, column: usize) -> usize {
     let mut rest = line.chars().skip(column - 1).peekable();
     let quote = rest.peek().copied().filter(|c| matches!(c, '"' | '\''));

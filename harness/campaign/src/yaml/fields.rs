@@ -15,7 +15,7 @@ pub(crate) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// `what` says in an error what a map was expected for.
+    /// Starts reading a map. `what` describes the expected map, for the error if `node` is something else.
     pub fn of(node: &'a Node, what: &str) -> Result<Fields<'a>, Complaint> {
         match &node.tree {
             Tree::Map(entries) => Ok(Fields { entries, asked: Vec::new() }),
@@ -23,13 +23,13 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// The value of a key, if it is there. Every key is asked for once, before [`Fields::finish`].
+    /// Returns a key's value, if present, and records the key as known for [`Fields::finish`].
     pub fn get(&mut self, name: &'static str) -> Option<&'a Node> {
         self.asked.push(name);
         self.entries.iter().find(|(k, _)| k.name == name).map(|(_, v)| v)
     }
 
-    /// Sets `place` to what a key says, if it is there.
+    /// Decodes a key's value into `place`. Leaves `place` unchanged if the key is absent.
     pub fn set<T>(
         &mut self,
         name: &'static str,
@@ -42,7 +42,7 @@ impl<'a> Fields<'a> {
         Ok(())
     }
 
-    /// Refuses keys that nobody asked for.
+    /// Rejects unknown keys, meaning those that were never looked up.
     pub fn finish(self) -> Result<(), Complaint> {
         match self.entries.iter().find(|(k, _)| !self.asked.contains(&k.name.as_str())) {
             None => Ok(()),
@@ -69,7 +69,7 @@ pub(crate) fn text(node: &Node) -> Result<String, Complaint> {
 pub(crate) fn whole(node: &Node, from: u64, to: u64) -> Result<u64, Complaint> {
     let number = match &node.tree {
         Tree::Number(n) => n.as_u64(),
-        // In quotes it is a number all the same.
+        // Accept quoted numbers too.
         Tree::Text(text) => text.trim().parse().ok(),
         _ => None,
     };
@@ -123,7 +123,7 @@ pub(crate) fn list<T>(
     }
 }
 
-/// Yes or no.
+/// A boolean, which may be quoted.
 pub(crate) fn flag(node: &Node) -> Result<bool, Complaint> {
     match &node.tree {
         Tree::Bool(flag) => Ok(*flag),
@@ -133,7 +133,7 @@ pub(crate) fn flag(node: &Node) -> Result<bool, Complaint> {
     }
 }
 
-/// One of several words.
+/// The value that `words` maps the node's keyword to.
 pub(crate) fn word<T: Copy>(node: &Node, words: &[(&'static str, T)]) -> Result<T, Complaint> {
     let written = match &node.tree {
         Tree::Text(s) => s.as_str(),

@@ -1,6 +1,6 @@
-//! YAML as people write it: a tree in which everything knows its place, and complaints that point at it.
+//! Parses YAML into a tree with source positions, so that errors can point at the line and column.
 //!
-//! Campaigns, descriptions of targets and the museum's exhibits are read with it.
+//! Used for campaigns, target descriptions and museum exhibits.
 
 mod complaint;
 mod fields;

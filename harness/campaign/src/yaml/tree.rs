@@ -1,4 +1,4 @@
-//! YAML as a tree in which everything knows its place.
+//! A YAML tree with a source position for every key and value.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +9,7 @@ use serde_yaml::{MessageFormatter, Spanned, UserMessageFormatter};
 
 use super::complaint::{Complaint, Place, Source};
 
-/// A value and its place.
+/// A YAML value and its source position.
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub at: Place,
@@ -18,7 +18,7 @@ pub(crate) struct Node {
     pub written: Option<String>,
 }
 
-/// A value.
+/// A YAML value.
 #[derive(Clone, Debug)]
 pub(crate) enum Tree {
     Null,
@@ -29,7 +29,7 @@ pub(crate) enum Tree {
     Map(Vec<(Key, Node)>),
 }
 
-/// A key and its place.
+/// A map key and its source position.
 #[derive(Clone, Debug)]
 pub(crate) struct Key {
     pub at: Place,
@@ -62,7 +62,8 @@ impl Node {
         }
     }
 
-    /// A single value as it was written, where YAML took something else for it: `0022`, but 22 for `22`.
+    /// Converts to JSON, but keeps a scalar as a string if its spelling would change: `0022` becomes a string and `22`
+    /// a number.
     pub fn to_json_as_written(&self) -> Json {
         let json = self.to_json();
         let usual = json.to_string();
@@ -72,7 +73,7 @@ impl Node {
         }
     }
 
-    /// The value as JSON, without places.
+    /// The value as JSON, without positions.
     pub fn to_json(&self) -> Json {
         match &self.tree {
             Tree::Null => Json::Null,
@@ -86,12 +87,12 @@ impl Node {
         }
     }
 
-    /// Something wrong with this value.
+    /// Creates an error at this value's position.
     pub fn complain(&self, text: impl Into<String>) -> Complaint {
         Complaint::new(text, Some(self.at))
     }
 
-    /// What it is, for people.
+    /// Describes the value for an error message.
     pub fn kind(&self) -> String {
         match &self.tree {
             Tree::Null => "nothing".to_owned(),
@@ -117,7 +118,7 @@ fn explain(error: &serde_yaml::Error) -> String {
     }
 }
 
-/// The word at a place, unless an alias, a tag or an anchor stands there.
+/// The unquoted scalar at `at`. Returns `None` for an alias, tag, anchor or quoted string.
 fn plain_scalar(lines: &[&str], at: Place) -> Option<String> {
     let rest = lines.get(at.line - 1)?.chars().skip(at.column - 1);
     let word: String = rest.take_while(|c| !c.is_whitespace() && !matches!(c, ',' | ']' | '}')).collect();

@@ -1,4 +1,4 @@
-//! What a command prints.
+//! The `--format` flag.
 
 use clap::ValueEnum;
 

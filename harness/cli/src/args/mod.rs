@@ -1,5 +1,4 @@
-//! The command line as data. Nothing is looked up or started here: names are checked against the registry,
-//! and files opened, by the commands.
+//! Command-line argument definitions. Looking up names and opening files is left to the commands.
 
 mod check;
 mod cli;

@@ -14,13 +14,13 @@ use super::model_map;
 pub struct Answer {
     /// [`squall_history::SCHEMA_VERSION`].
     pub schema_version: u32,
-    /// The file, as it was named.
+    /// The file's path, as given on the command line.
     pub file: String,
     /// The verdict.
     pub valid: Valid,
-    /// What it was judged by.
+    /// The name of the data model or workload check.
     pub model: &'static str,
-    /// What it was judged by.
+    /// The name of the consistency model that was checked.
     pub consistency: &'static str,
     /// The detected file format.
     pub format: &'static str,
@@ -32,15 +32,15 @@ pub struct Answer {
     pub parse_seconds: f64,
     /// Seconds that judging took.
     pub check_seconds: f64,
-    /// The most memory that the process held while it worked on this file.
+    /// Peak resident memory while reading and checking this file.
     pub peak_bytes: u64,
     /// Warnings, which do not affect the verdict.
     pub warnings: Vec<String>,
-    /// What is wrong; empty unless invalid.
+    /// The anomalies found; empty unless the history is invalid.
     pub anomalies: Vec<Anomaly>,
     /// The reason for the verdict. Always set if it is unknown.
     pub reason: Option<String>,
-    /// The checker's own figures.
+    /// Checker-specific fields.
     #[serde(flatten)]
     pub details: Map<String, Json>,
 }
@@ -50,9 +50,9 @@ pub struct Answer {
 pub struct Unreadable {
     /// [`squall_history::SCHEMA_VERSION`].
     pub schema_version: u32,
-    /// The file, as it was named.
+    /// The file's path, as given on the command line.
     pub file: String,
-    /// What is wrong, with its place.
+    /// The error message, with the position in the file if known.
     pub error: String,
 }
 

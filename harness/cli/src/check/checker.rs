@@ -16,20 +16,20 @@ use super::workload::{self, Setting, WORKLOADS, WorkloadEntry};
 use crate::Refused;
 use crate::suggest::hint;
 
-/// A model that `--model` can name, beside the sequential specifications of the linearizability checker.
+/// A transactional model for `--model`. The linearizability checker has its own list of models.
 #[derive(Clone, Copy, Debug)]
 pub struct ModelEntry {
-    /// Its name.
+    /// The name passed to `--model`.
     pub name: &'static str,
     /// A one-line description.
     pub summary: &'static str,
-    /// How it is judged.
+    /// The data type, which selects the checker.
     pub specification: Specification,
     /// The default consistency model.
     pub consistency: &'static str,
 }
 
-/// How a model is judged.
+/// The data type of a transactional model.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Specification {
     /// Transactions of appends to lists and reads of whole lists.
@@ -38,7 +38,7 @@ pub enum Specification {
     RwRegister,
 }
 
-/// Models beside the sequential specifications.
+/// The transactional models.
 pub const MODELS: &[ModelEntry] = &[
     ModelEntry {
         name: "list-append",
@@ -54,7 +54,7 @@ pub const MODELS: &[ModelEntry] = &[
     },
 ];
 
-/// The only consistency of a sequential specification.
+/// The only consistency model that sequential specifications support.
 const LINEARIZABLE: &str = "linearizable";
 
 /// Reported as the consistency of a workload's check, which has no consistency model.
@@ -63,7 +63,7 @@ const WORKLOAD: &str = "workload";
 /// The name of both a consistency model and a workload's check.
 const SEQUENTIAL: &str = "sequential";
 
-/// Asks for the map of consistency models instead of one of them.
+/// The `--consistency` value that checks all consistency models.
 const STRONGEST: &str = "strongest";
 
 /// The model name that is reported when the data type is inferred from the history.
@@ -72,22 +72,22 @@ const ANY: &str = "transactions";
 /// The models that `--consistency strongest` supports.
 const MAPPED: [&str; 5] = ["register", "cas-register", "list-append", "rw-register", ANY];
 
-/// What a history is judged by.
+/// The selected checker and its settings.
 #[derive(Clone, Debug)]
 pub enum By {
-    /// A sequential specification.
+    /// Linearizability against a sequential specification.
     Linear(Options),
     /// Transactions, with the consistency model and the initial value of every object.
     Transactions(&'static ModelEntry, &'static Consistency, Value),
-    /// Any reads, writes, appends and transactions of them, by a consistency model; without one, by all: the
-    /// strongest that hold and the weakest that do not.
+    /// Any mix of reads, writes, appends and transactions, checked against one consistency model. With `None`, checks
+    /// all models and reports the strongest that hold and the weakest that are violated.
     Any(Option<&'static Consistency>, Value),
     /// The check of a workload.
     Workload(&'static WorkloadEntry, Setting),
 }
 
 impl By {
-    /// Looks up the names. One of the two has to be given.
+    /// Selects a checker by name. At least one of `model` and `consistency` is required.
     pub fn find(model: Option<&str>, consistency: Option<&str>, initial: Value) -> Result<By, Refused> {
         match (model, consistency) {
             (None, None) => Err(Refused(format!(
@@ -222,7 +222,7 @@ impl By {
         }
     }
 
-    /// The functions of the operations that it judges; none if it takes all.
+    /// The operation names that the checker supports; empty if it accepts all.
     pub(super) fn functions(&self) -> &'static [&'static str] {
         match self {
             By::Linear(options) => functions::of_model(options.model),
@@ -231,7 +231,7 @@ impl By {
         }
     }
 
-    /// Asks for proof of a valid verdict too, where there is one. It costs time and memory.
+    /// Requests a certificate for valid linearizability verdicts too. This costs time and memory.
     #[must_use]
     pub fn with_certificate(mut self) -> By {
         if let By::Linear(options) = &mut self {
@@ -240,7 +240,7 @@ impl By {
         self
     }
 
-    /// Judges, in whichever form the history was read.
+    /// Checks a history in either the general or the columnar representation.
     pub fn judge_held(&self, held: Held, format: Format, budget: &Budget) -> Verdict {
         match held {
             Held::General(history) => self.judge(&history, format, budget),
@@ -271,7 +271,7 @@ impl By {
         }
     }
 
-    /// Judges reads and writes whose order of versions is given.
+    /// Checks reads and writes with a known version order.
     pub(super) fn judge_in_order(
         &self,
         order: VersionOrder,
@@ -301,7 +301,7 @@ impl By {
                     Plain { model, reading: reading(initial) }.check(history, budget)
                 }
             },
-            // elle-cli has a check of its own under this name, whose reads are of another shape.
+            // In elle-cli, `sequential` names a workload check, which is recognized by the shape of its reads.
             By::Any(Some(model), _) if model.name == SEQUENTIAL && Subkeys::fits(history) => {
                 Subkeys.check(history, budget)
             }

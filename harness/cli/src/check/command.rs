@@ -1,4 +1,4 @@
-//! The command: every file in turn, and one exit code for all.
+//! Runs `squall check` on each file and combines the exit codes.
 
 use std::path::Path;
 
@@ -55,7 +55,7 @@ pub(super) fn by(args: &CheckArgs) -> Result<Option<By>, Refused> {
     Ok(Some(if args.certificate.is_some() { by.with_certificate() } else { by }))
 }
 
-/// Writes the proof. A verdict without one leaves no file, and says so.
+/// Writes the certificate, or prints a notice if the verdict has none.
 fn keep(path: &Path, certificate: Option<&Certificate>) -> anyhow::Result<()> {
     match certificate {
         None => say("squall: this verdict has no certificate"),

@@ -17,7 +17,7 @@ use super::{folder, functions, infer};
 use crate::args::CheckArgs;
 use crate::timer::Timer;
 
-/// An answer, with its proof if there is any.
+/// The result of checking a file, with its certificate if there is one.
 pub(crate) type Judged = Result<(Answer, Option<Certificate>), Unreadable>;
 
 /// Checks one file. Without a model, infers one from the operations.
@@ -29,7 +29,8 @@ pub(crate) fn check_file(path: &Path, by: Option<&By>, args: &CheckArgs) -> Judg
     }
 }
 
-/// Values that may be `[key value]` tuples or not do not matter if the verdict is the same both ways.
+/// Checks an ambiguous history both with plain values and with `[key value]` tuples. Succeeds if the verdicts agree or
+/// only one interpretation can be checked.
 fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, error: String) -> Judged {
     let refuse = || unreadable(path, Problem::Refused(error.clone()));
     if path.as_os_str() == "-" {
@@ -209,7 +210,7 @@ struct Read {
     format: Option<Format>,
     operations: u64,
     warnings: Vec<String>,
-    // When it began and ended.
+    // When reading began and ended.
     read: (Instant, Instant),
 }
 

@@ -1,7 +1,7 @@
-//! `squall check`: judges histories from anywhere.
+//! `squall check`: checks recorded histories, including those of other tools.
 //!
-//! One file after the other in one process; each is read whole, judged, and answered in a line (JSON) or a
-//! few (for people). A file that cannot be read as a history is never given a verdict.
+//! Files are read in full and checked one at a time. Each result is printed as one line of JSON or as text. A file that
+//! cannot be read as a history never gets a verdict.
 
 mod answer;
 mod checker;

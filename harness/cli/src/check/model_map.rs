@@ -8,7 +8,7 @@ use serde_json::{Map, Value as Json};
 /// The line width for lists of names.
 const LINE_WIDTH: usize = 110;
 
-/// The map as lines, each with a line feed before it; nothing where a verdict has no map.
+/// Renders the results per model, with a newline before each line. Empty if `details` has no such results.
 pub(super) fn render(details: &Map<String, Json>) -> String {
     let Some(models) = details.get("models").and_then(Json::as_object) else { return String::new() };
     let names = |key: &str| -> Vec<&str> {
@@ -47,7 +47,7 @@ pub(super) fn render(details: &Map<String, Json>) -> String {
     out
 }
 
-/// A heading and names, broken into lines.
+/// Appends a heading and a wrapped list of names, unless the list is empty.
 fn group(heading: &str, names: &[&str], out: &mut String) {
     if names.is_empty() {
         return;

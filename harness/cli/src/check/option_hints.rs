@@ -2,7 +2,7 @@
 
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
-/// Long and short form, and what to do instead.
+/// Options of other tools: long form, short form and the hint to print.
 const OPTIONS: [(&str, &str, &str); 15] = [
     ("--algorithm", "", "omit this option: squall picks the fastest algorithm that can decide the history"),
     ("--anomalies", "-a", "squall looks for and reports all anomalies that --consistency forbids"),

@@ -16,7 +16,7 @@ use crate::suggest::{hint, nearest};
 pub(super) struct Bounds<'a> {
     /// Signals the time limit.
     pub budget: &'a Budget,
-    /// Resident memory that may not be passed, if any.
+    /// The limit on resident memory in bytes, if any.
     pub memory: Option<u64>,
 }
 

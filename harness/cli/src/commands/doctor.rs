@@ -1,4 +1,4 @@
-//! `squall doctor`: what this machine allows, and what to do about the rest.
+//! `squall doctor`: reports which capabilities and targets are available, and how to get the missing ones.
 
 use std::fmt::Write;
 
@@ -23,14 +23,14 @@ struct Document {
     targets: Vec<Found>,
 }
 
-/// Whether a target has what it needs.
+/// The availability of one target.
 #[derive(Serialize)]
 struct Found {
     name: &'static str,
     available: bool,
-    /// Its version, or what is missing and how to get it.
+    /// The target's version, or what is missing and how to get it.
     finding: String,
-    /// Nothing is missing on the machine, but it cannot be used without an option.
+    /// Whether the target has a required option, so that it could not be probed.
     #[serde(skip)]
     asks: bool,
 }
@@ -97,6 +97,6 @@ fn text(document: &Document) -> String {
         false => "Not ready: nodes cannot be created; see above.\n",
     };
     out.push_str(verdict);
-    // Versions come from programs that we did not write.
+    // Escape the text, because version strings come from external programs.
     inert_lines(&out) + "\n"
 }

@@ -19,14 +19,14 @@ struct Document {
     items: Vec<Item>,
 }
 
-/// One thing that can be named.
+/// A target, workload, fault or model in a listing.
 #[derive(Clone, Serialize)]
 pub(super) struct Item {
     pub name: &'static str,
     pub summary: &'static str,
-    /// What it needs of the machine or of what it is used with; empty if nothing.
+    /// The item's requirements, such as capabilities or operations; empty if it has none.
     pub needs: &'static str,
-    /// Of models: what they are models of. Of workloads: whose names and options they have.
+    /// The heading that a model or workload is listed under.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kind: Option<&'static str>,
     /// Other names that are accepted.
@@ -40,7 +40,7 @@ impl Item {
     }
 }
 
-/// Lists what was asked for.
+/// Prints the requested list, or the details of one item.
 pub fn list(registry: &Registry, args: &ListArgs) -> anyhow::Result<Exit> {
     let items = match args.what {
         Listed::Targets => items(registry.targets()),
@@ -66,7 +66,7 @@ fn items<T: ?Sized>(kinds: &[Kind<T>]) -> Vec<Item> {
     kinds.iter().map(|k| Item::new(k.name, k.summary, k.needs)).collect()
 }
 
-/// Squall's own first, then those that Maelstrom has, too.
+/// Lists squall's own workloads, then Maelstrom's.
 fn workloads(registry: &Registry) -> Vec<Item> {
     let known: Vec<_> = squall_maelstrom::workloads().into_iter().chain([lin_kv()]).collect();
     let of_maelstrom = |name: &str| known.iter().any(|kind| kind.name == name);
@@ -79,7 +79,7 @@ fn workloads(registry: &Registry) -> Vec<Item> {
     own.into_iter().chain(theirs).map(kind).collect()
 }
 
-/// What `--model` can name, then what `consistency` can.
+/// Lists the data models, then the workload checks, then the consistency models.
 fn models() -> Vec<Item> {
     let of = |kind, item: Item| Item { kind: Some(kind), ..item };
     let specifications =

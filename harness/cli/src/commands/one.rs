@@ -20,7 +20,7 @@ struct Document<'a> {
     #[serde(flatten)]
     item: &'a Item,
     options: Vec<Setting>,
-    /// A part of a campaign.
+    /// An example snippet for a campaign file.
     #[serde(skip_serializing_if = "Option::is_none")]
     example: Option<&'static str>,
 }
@@ -83,7 +83,7 @@ fn text(item: &Item, help: Option<&Help>, columns: usize) -> String {
     out
 }
 
-/// The flag that means the same as a campaign of a single key.
+/// Converts an example with a single campaign key into the equivalent flag and value.
 fn flag(example: &str) -> Option<(&'static str, String)> {
     let flags = [("targets: [", "target"), ("workloads: [", "workload"), ("faults: [", "faults")];
     let (flag, rest) = flags.iter().find_map(|(key, flag)| Some((*flag, example.strip_prefix(key)?)))?;

@@ -1,4 +1,4 @@
-//! `squall doctor TARGET`: starts a target once, lets its clients act for a moment, and says what is wrong.
+//! `squall doctor TARGET`: starts a target, runs a short workload without faults and reports problems.
 
 use std::fmt::Write as _;
 use std::time::{Duration, Instant};
@@ -25,16 +25,15 @@ use crate::{Exit, Refused, Registry};
 struct Document {
     schema_version: u32,
     target: String,
-    /// Whether it can be tested as it is.
+    /// Whether the trial found no problems.
     ready: bool,
     version: String,
-    /// What its clients were asked to do.
+    /// The name of the workload that was run.
     workload: String,
     seconds: f64,
     operations: Counts,
-    /// Who was seen to lead, in order.
+    /// The observed leader changes, in order.
     leaders: Vec<String>,
-    /// What is wrong.
     problems: Vec<String>,
 }
 
@@ -48,7 +47,7 @@ struct Counts {
 const NODES: usize = 3;
 const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 
-/// Exit code 1 if something is wrong.
+/// Runs the trial. Exit code 1 if it finds a problem.
 pub fn trial(registry: &Registry, cell: &Cell, args: &DoctorArgs) -> anyhow::Result<Exit> {
     let target = registry.make_target(&cell.name, &cell.options)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
@@ -136,7 +135,7 @@ async fn tell_what_is_awaited(progress: Progress, begun: Instant) {
     }
 }
 
-/// What is wrong if a function was tried and never succeeded.
+/// An error message if the operation `f` returned errors and never succeeded.
 fn never_ok(history: &History, f: &str) -> Option<String> {
     let tried = || history.ops().filter(|op| op.f == f);
     if tried().any(|op| op.outcome == Outcome::Ok) {
@@ -149,7 +148,8 @@ fn never_ok(history: &History, f: &str) -> Option<String> {
     ))
 }
 
-/// What the log says. `needed` are the functions without which a run would prove nothing.
+/// Adds the history's operation counts, leaders and problems to `document`. `needed` lists the operations that must
+/// succeed for a run to be meaningful.
 fn look(history: &History, needed: &[&str], document: &mut Document) {
     let counts = &mut document.operations;
     let mut error = None;

@@ -24,19 +24,19 @@ use crate::{Exit, Refused, Registry};
 #[derive(Serialize)]
 struct Document {
     schema_version: u32,
-    /// Whether no mistake was found.
+    /// Whether no check failed.
     valid: bool,
     client: String,
     supports: Vec<String>,
     findings: Vec<Finding>,
 }
 
-/// Tries a client program out, for squall's own workloads. Exit code 1 if it makes a mistake.
+/// Tests a client program, allowing the operations of the built-in workloads. Exit code 1 if a check fails.
 pub fn check_client(args: &CheckClientArgs) -> anyhow::Result<Exit> {
     check_client_for(&Registry::default(), args)
 }
 
-/// Tries a client program out, for the workloads of this registry. Exit code 1 if it makes a mistake.
+/// Like [`check_client`], but with the workloads of `registry`.
 pub fn check_client_for(registry: &Registry, args: &CheckClientArgs) -> anyhow::Result<Exit> {
     let known = operations(registry);
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();

@@ -16,7 +16,7 @@ use super::server::{Mode, Server};
 const REPLY_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long to watch the client while the server does not reply.
 const SILENCE: Duration = Duration::from_secs(6);
-/// Operations in a row.
+/// The total number of operations in the concurrency check.
 const MANY: usize = 200;
 
 /// The result of one check.
@@ -35,7 +35,7 @@ pub(super) enum Mark {
     Skipped,
 }
 
-/// The programs of a client that has one for each process.
+/// State for a client that runs a separate program for each process.
 pub(super) struct PerProcess<'a> {
     pub host: &'a Host,
     pub spec: &'a Spec,
@@ -49,7 +49,7 @@ pub(super) struct Exam<'a> {
     pub server: &'a Server,
     /// The address that processes connect from.
     pub bind: IpAddr,
-    /// Whether a real system stands behind the server.
+    /// Whether the test server forwards to a real one, given by `--server`.
     pub real: bool,
     /// How many requests a write needs. The last one makes it take effect.
     pub requests: usize,
@@ -120,7 +120,7 @@ impl Exam<'_> {
         }
     }
 
-    /// An operation that changes something, of a kind that the client knows.
+    /// A mutating operation that the client supports, if any.
     fn change(&self) -> Option<Operation> {
         let key = || Value::Int(1);
         let append = Value::list([Value::list([Value::str("append"), key(), key()])]);
@@ -134,7 +134,7 @@ impl Exam<'_> {
         known.into_iter().find(|(f, _)| self.program.supports.iter().any(|s| s == f)).map(|(_, op)| op)
     }
 
-    /// Many operations of several processes at once: every one must be answered, under its own number.
+    /// Runs operations from several processes concurrently. Each must get a reply with its own ID.
     async fn many(&mut self) {
         let Some(op) = self.change().filter(|_| self.real) else {
             let text = "needs a running server (--server) and `supports` in the client's hello";
@@ -164,8 +164,8 @@ impl Exam<'_> {
         self.found("numbers", if answered == MANY { Mark::Pass } else { Mark::Fail }, text);
     }
 
-    /// Counts the requests of a change. A transaction that was not committed may fail: only its last request can leave
-    /// anything open. A process may look something up before its first change, so the second one counts.
+    /// Counts the requests that `op` sends. Only the last one can make the outcome indeterminate, because an
+    /// uncommitted transaction may safely fail. Measures the second invocation, since the first may include lookups.
     async fn count(&mut self, client: &mut ExternalClient, op: &Operation) {
         if self.real {
             for _ in 0..2 {
@@ -176,7 +176,7 @@ impl Exam<'_> {
         }
     }
 
-    /// The server takes a request and keeps silent. Others must not have to wait for it.
+    /// Checks that a request without a reply gives neither `ok` nor `fail`, and does not block other processes.
     async fn silence(&mut self, mut client: ExternalClient) {
         let Some(op) = self.change() else {
             let text = "`supports` in the client's hello lists no operation that this check can use: write, \
@@ -186,7 +186,7 @@ impl Exam<'_> {
         self.count(&mut client, &op).await;
         self.server.behave(Mode::Silent, self.requests - 1);
         let asked = tokio::spawn(async move { tokio::time::timeout(SILENCE, client.invoke(&op)).await });
-        // The others are asked only once this one waits.
+        // Wait until the server holds this request before testing another process.
         let begun = tokio::time::Instant::now();
         while !self.server.has_held() && !asked.is_finished() && begun.elapsed() < REPLY_TIMEOUT {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -213,7 +213,7 @@ impl Exam<'_> {
         self.found("silence", mark, text);
     }
 
-    /// One process waits; another, whose node refuses connections, must be answered all the same.
+    /// Checks that a blocked process does not delay the reply to another one, whose connection is refused.
     async fn apart(&mut self) {
         if self.per_process.is_some() {
             return self.found("apart", Mark::Skipped, "target.yaml starts one client program per process");
@@ -239,7 +239,8 @@ impl Exam<'_> {
         }
     }
 
-    /// The server hangs up once the request is in: it may have happened, and must not be sent again.
+    /// Closes the connection after a request. It may have taken effect, so the client must return `info` and must not
+    /// retry.
     async fn hang_up(&mut self) {
         self.server.behave(Mode::Pass, 0);
         let opened = self.open().await;

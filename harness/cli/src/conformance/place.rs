@@ -1,5 +1,5 @@
-//! Where a client that is tried out runs: on the clients' host of a cluster of its own, with the files, the environment
-//! and the network that it has in a run.
+//! Runs the client under test on the client host of a temporary cluster, so that it has the same files, environment and
+//! network as in a real run.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
@@ -20,12 +20,12 @@ pub(super) struct Place {
     /// Why the client runs without isolation, if it does.
     pub outside: Option<String>,
     cluster: Option<Cluster>,
-    /// Has the client's log.
+    /// The temporary folder that holds the client's log.
     _dir: TempDir,
 }
 
 impl Place {
-    /// Makes the place, and a listener that the client can connect to.
+    /// Creates the environment and a listener that the client can connect to.
     pub async fn make(spec: &Spec) -> anyhow::Result<(Place, TcpListener)> {
         let dir = tempfile::tempdir().context("cannot create a temporary directory")?;
         match inside(dir.path().join("run"), spec).await {

@@ -1,4 +1,4 @@
-//! The command: reads a history from wherever it is, writes it in the form that was asked for.
+//! `squall export`: reads a history from a run or a file and writes it in the requested format.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};

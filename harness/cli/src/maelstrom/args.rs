@@ -177,7 +177,7 @@ pub struct UnusedArgs {
     pub logging_json: bool,
 }
 
-/// The command line as it was meant: word processors and web pages turn the dashes of `--nemesis` into a longer one.
+/// Restores ASCII dashes in flags, because word processors and web pages turn `--` into a typographic dash.
 pub(crate) fn with_plain_dashes(args: Vec<OsString>) -> Vec<OsString> {
     const LONG: [char; 3] = ['\u{2013}', '\u{2014}', '\u{2212}'];
     let mut rest = false;
@@ -193,7 +193,7 @@ pub(crate) fn with_plain_dashes(args: Vec<OsString>) -> Vec<OsString> {
     args.into_iter().map(plain).collect()
 }
 
-/// `20`, `0.5`, or with a unit: `5min`.
+/// Parses a positive duration in seconds (`20`, `0.5`) or with a unit (`5min`).
 fn seconds(text: &str) -> Result<Duration, String> {
     let plain = text.parse::<f64>().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
     let time = plain.map_or_else(|| parse_duration(text), Ok)?;

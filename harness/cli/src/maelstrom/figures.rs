@@ -1,4 +1,4 @@
-//! Figures that people who know Maelstrom look for at the end of a test.
+//! Prints the message and latency statistics that Maelstrom users expect after a test.
 
 use std::path::Path;
 
@@ -10,8 +10,8 @@ use crate::store::{self, MANIFEST, find_run};
 /// The number of message types to list.
 const TYPES: usize = 8;
 
-/// Prints the figures of the newest test with this seed, since other tests may end at the same time. Repeated tests
-/// have them only in their reports.
+/// Prints the statistics of the newest test with `seed`, which distinguishes it from concurrent tests. Prints nothing
+/// for a repeated test, whose statistics are only in its reports.
 pub(super) fn tell(folder: &Path, seed: u64) {
     let entries = std::fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let mut tests: Vec<_> = entries.map(|entry| entry.path()).collect();

@@ -1,4 +1,4 @@
-//! `maelstrom`: what people know from Maelstrom's command line, done by campaigns.
+//! `squall maelstrom`: Maelstrom's command line, implemented with campaigns.
 
 mod args;
 mod demo;
@@ -13,7 +13,7 @@ pub(crate) use squall_campaign::lin_kv;
 
 use crate::{Exit, Registry, serve};
 
-/// Does what the arguments say.
+/// Runs the selected subcommand.
 pub fn maelstrom(registry: &Registry, args: &MaelstromArgs) -> anyhow::Result<Exit> {
     match &args.command {
         MaelstromCommand::Test(args) => test::test(registry, args),

@@ -14,7 +14,7 @@ macro_rules! example {
     };
 }
 
-/// Files by name, the library that they share first.
+/// The name and contents of each example file, starting with the shared library.
 const FILES: [(&str, &str); 9] = [
     example!("node.py"),
     example!("echo.py"),
@@ -36,15 +36,15 @@ macro_rules! begin {
 /// The starter files for a user's node, and how to run it.
 pub(crate) struct Beginning {
     files: &'static [(&'static str, &'static str)],
-    /// The program.
+    /// The file name of the node's executable.
     pub bin: &'static str,
     /// Its argument, if it needs one.
     pub arg: Option<&'static str>,
-    /// What has to be done first, if anything.
+    /// The build command, if one is needed.
     pub build: Option<&'static str>,
 }
 
-/// The beginning in a language.
+/// The starter files for `language`.
 pub(crate) fn beginning(language: Language) -> Beginning {
     match language {
         Language::Python => Beginning {
@@ -69,7 +69,7 @@ pub(crate) fn beginning(language: Language) -> Beginning {
 }
 
 impl Beginning {
-    /// Writes its files into a folder that is there.
+    /// Writes the starter files into an existing folder.
     pub(crate) fn write(&self, folder: &Path) -> anyhow::Result<()> {
         self.files
             .iter()
@@ -91,12 +91,12 @@ pub(super) const SERVES: [(Suite, &str); 10] = [
     (Suite::Kafka, "kafka.py"),
 ];
 
-/// Writes all of them into a folder that is there.
+/// Writes all example nodes into an existing folder.
 pub(super) fn write(folder: &Path) -> anyhow::Result<()> {
     FILES.iter().try_for_each(|(name, text)| put(folder, name, text))
 }
 
-/// Writes a file; one that names its interpreter is a program.
+/// Writes a file, and makes it executable if it starts with a shebang.
 fn put(folder: &Path, name: &str, text: &str) -> anyhow::Result<()> {
     let path = folder.join(name);
     std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;

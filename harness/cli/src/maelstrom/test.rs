@@ -1,4 +1,4 @@
-//! `maelstrom test`: its flags as a campaign with one run.
+//! `maelstrom test`: converts the flags into a campaign and runs it.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::output::say;
 use crate::run::run_campaign;
 use crate::{Exit, Refused, Registry};
 
-/// Runs it.
+/// Runs the test and prints its statistics.
 pub(super) fn test(registry: &Registry, args: &TestArgs) -> anyhow::Result<Exit> {
     let campaign = campaign(args)?;
     let (folder, seed) = (campaign.store.join(&campaign.name), campaign.seed);
@@ -22,7 +22,7 @@ pub(super) fn test(registry: &Registry, args: &TestArgs) -> anyhow::Result<Exit>
     Ok(exit)
 }
 
-/// The campaign that these flags mean.
+/// Builds a campaign from the flags.
 pub(super) fn campaign(args: &TestArgs) -> Result<Campaign, Refused> {
     let how = &args.how;
     let rate = how.rate.unwrap_or(5.0);
@@ -44,7 +44,7 @@ pub(super) fn campaign(args: &TestArgs) -> Result<Campaign, Refused> {
         rate: Rate(Some(rate).filter(|rate| *rate > 0.0)),
         warm_up: Duration::ZERO,
         time_limit: how.time_limit.unwrap_or(Duration::from_secs(60)),
-        // Nodes in any language are given the time that they need to begin, all on the same processors.
+        // Allow more startup time for more nodes: they share the CPUs, and some language runtimes start slowly.
         ready_limit: Duration::from_secs(20 + u64::from(nodes)),
         op_timeout: (args.workload == Suite::LinKv).then_some(slow),
         provider: json!({ "maelstrom": { "names": names } }).to_string().parse().map_err(Refused)?,
@@ -64,7 +64,7 @@ pub(super) fn campaign(args: &TestArgs) -> Result<Campaign, Refused> {
     })
 }
 
-/// What nodes are called; nothing if they are counted.
+/// The node names from the flags; empty if `--node-count` is given.
 fn names(how: &HowArgs) -> Result<Vec<String>, Refused> {
     let names = match (&how.nodes_file, &how.node[..]) {
         _ if how.node_count.is_some() => Vec::new(),
@@ -84,12 +84,12 @@ fn names(how: &HowArgs) -> Result<Vec<String>, Refused> {
     Ok(names)
 }
 
-/// A value of a flag as it is written.
+/// The command-line spelling of an enum value.
 pub(super) fn word(value: impl clap::ValueEnum) -> String {
     value.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
 }
 
-/// Clients and services have names of their own.
+/// Rejects node names that are malformed, duplicated or reserved for clients and services.
 fn check_names(names: &[String]) -> Result<(), Refused> {
     let taken = |name: &String| {
         let client = name.strip_prefix('c').is_some_and(|rest| rest.parse::<u64>().is_ok());
@@ -159,7 +159,7 @@ fn workload(args: &TestArgs, name: &str) -> Choice {
     Choice { options, ..Choice::named(name) }
 }
 
-/// The faults of `--nemesis`. Its partitions are between nodes: clients reach their own node all the time.
+/// Parses `--nemesis`. The default partitions only separate nodes, so clients can always reach their node.
 fn faults(nemesis: &str, nodes: u32) -> Result<Vec<Choice>, Refused> {
     let mut faults = Choice::parse_list(nemesis).map_err(|e| Refused(format!("--nemesis: {e}")))?;
     faults.retain(|fault| fault.name != "none");

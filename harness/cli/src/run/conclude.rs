@@ -22,7 +22,7 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
         for run in document.runs.iter().filter(|run| run.outcome != RunOutcome::Pass) {
             verdict(&format!("  {}: ", run.name), run, &squall_reports::terminal::headline(run));
         }
-        // Where there is nothing to compare with, everything is new.
+        // Skip the comparison if all anomalies are new, as in a campaign's first execution.
         if past.signatures.iter().any(|s| s.state != State::New) {
             say(squall_reports::terminal::triage(&past.signatures).trim_end());
         }
@@ -45,7 +45,7 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
 /// Writes annotations and the job summary under GitHub Actions. A write error does not change the verdict.
 fn report_to_github(document: &Document, signatures: &[squall_reports::Signature]) {
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true") {
-        // Commands are read from standard error as well, and standard output belongs to documents.
+        // GitHub also reads workflow commands from standard error, which keeps standard output free for JSON.
         let text = squall_reports::annotations(document);
         if !text.is_empty() {
             say(text.trim_end());

@@ -11,7 +11,7 @@ use crate::look::{clear_progress, is_live, is_quiet, show_progress};
 
 const REDRAW_EVERY: Duration = Duration::from_millis(200);
 const LINE_EVERY: Duration = Duration::from_secs(5);
-/// The answer to a probe can be a whole page.
+/// The maximum length of the "waiting for" text, since a probe's response can be a whole web page.
 const AWAITED_CHARS_MAX: usize = 120;
 
 /// Shows progress on standard error until dropped.
@@ -53,12 +53,12 @@ struct Meter {
     place: String,
     /// How long warm-up and main phase last.
     phases: (Duration, Duration),
-    /// The phase, and since when.
+    /// The current phase and when it was first observed.
     phase: Option<(String, Instant)>,
 }
 
 impl Meter {
-    /// How long clients will still act, in the phases whose length is known.
+    /// The time until the main phase ends; `None` outside the warm-up and the main phase.
     fn left(&mut self, phase: &str) -> Option<Duration> {
         if self.phase.as_ref().is_none_or(|(name, _)| name != phase) {
             self.phase = Some((phase.to_owned(), Instant::now()));

@@ -8,7 +8,7 @@ use tokio::task::JoinHandle;
 use crate::Exit;
 use crate::output::{hurry, say};
 
-/// Runs `work` with a stop that signals raise. The exit is [`Exit::Interrupted`] if one did.
+/// Runs `work` with a `Stop` that a signal raises. Returns [`Exit::Interrupted`] if a signal arrived.
 pub(crate) async fn interruptible(
     work: impl AsyncFnOnce(&Stop) -> anyhow::Result<Exit>,
 ) -> anyhow::Result<Exit> {
@@ -18,17 +18,17 @@ pub(crate) async fn interruptible(
     Ok(if is_interrupted(&stop) { Exit::Interrupted } else { exit })
 }
 
-/// The signals by which people and supervisors end a command.
+/// Listeners for the termination signals SIGINT, SIGTERM and SIGHUP.
 #[derive(Debug)]
 pub(crate) struct Endings {
     interrupt: Signal,
     terminate: Signal,
-    /// None where it is ignored, as `nohup` asks for.
+    /// `None` if SIGHUP is ignored, as under `nohup`.
     hangup: Option<Signal>,
 }
 
 impl Endings {
-    /// Catches them from now on. Must be made inside the runtime.
+    /// Installs the signal handlers. Must be called inside the Tokio runtime.
     pub(crate) fn watch() -> std::io::Result<Endings> {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
         let hangup = if ignores_hangup(&status) { None } else { Some(signal(SignalKind::hangup())?) };
@@ -36,7 +36,7 @@ impl Endings {
         Ok(Endings { interrupt, terminate, hangup })
     }
 
-    /// Waits for the next.
+    /// Waits for the next signal.
     pub(crate) async fn next(&mut self) {
         let hangup = async {
             match &mut self.hangup {
@@ -58,7 +58,7 @@ fn ignores_hangup(status: &str) -> bool {
     mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok()).is_some_and(|mask| mask & 1 == 1)
 }
 
-/// Watches until dropped. Must be made inside the runtime.
+/// Handles termination signals until dropped. Must be created inside the Tokio runtime.
 #[derive(Debug)]
 pub(crate) struct Signals(JoinHandle<()>);
 
@@ -76,7 +76,7 @@ impl Signals {
             });
             endings.next().await;
             drop(notice);
-            // The keeper sees this process go and takes every node down.
+            // The keeper process detects this exit and shuts down every node.
             std::process::exit(i32::from(squall_reports::exit::INTERRUPTED));
         })))
     }

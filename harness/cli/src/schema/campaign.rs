@@ -1,4 +1,4 @@
-//! The campaign file, for editors.
+//! The JSON Schema of campaign files, for use in editors.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,7 @@ use crate::Registry;
 use crate::campaign::{ALL, Campaign, NONE, OWN};
 use crate::providers::all;
 
-/// The schema, with the names that this registry has (any name will do where it has none) and the defaults
-/// of everything.
+/// The campaign schema, with defaults and the registry's names. A category without entries accepts any name.
 pub fn campaign(registry: &Registry) -> Json {
     let mut schema = without_null::<Campaign>();
     let of = |kinds: Vec<(&'static str, Json)>| named(&kinds.into_iter().collect());
@@ -68,7 +67,7 @@ fn providers() -> Json {
     one_of(&names, options.collect())
 }
 
-/// One of these names, or one with its options.
+/// A schema that accepts one of `names`, or a map from one name to its options.
 fn one_of(names: &[&str], options: serde_json::Map<String, Json>) -> Json {
     json!({ "anyOf": [
         { "type": "string", "enum": names },
@@ -82,7 +81,7 @@ fn one_of(names: &[&str], options: serde_json::Map<String, Json>) -> Json {
     ] })
 }
 
-/// A name, or a name with its options; any name where none is known.
+/// The schema for choosing one of `kinds`. Accepts any name if `kinds` is empty.
 fn named(kinds: &BTreeMap<&str, Json>) -> Json {
     if kinds.is_empty() {
         let any = json!({ "type": "object", "minProperties": 1, "maxProperties": 1 });
@@ -93,7 +92,7 @@ fn named(kinds: &BTreeMap<&str, Json>) -> Json {
     one_of(&names, options.collect())
 }
 
-/// What a key means that is not there, where that is a word or a number. The seed is drawn, so it has none.
+/// Adds the string and number defaults to the schema, except for `name` and the random `seed`.
 fn put_defaults(schema: &mut Json) {
     let defaults = serde_json::to_value(Campaign::default()).expect("a campaign has text keys only");
     for (key, default) in defaults.as_object().expect("a campaign is a map") {

@@ -1,7 +1,7 @@
 //! JSON Schemas (draft-07) of what squall reads and writes.
 //!
-//! Those of a history's line and of the protocol of clients stand in `docs`. The others are derived from structures that only describe (what reads and writes is elsewhere, with better
-//! errors than a schema could give), and tests hold the two together: every key, every default, every example.
+//! The history and client protocol schemas are files in `docs`. The others are generated from Rust types. Parsing does
+//! not use the schemas, so that it can give better errors; tests check that both agree on keys, defaults and examples.
 
 mod campaign;
 mod documents;

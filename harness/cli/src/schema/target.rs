@@ -1,4 +1,4 @@
-//! The description of a target, for editors.
+//! The JSON Schema of target descriptions, for use in editors.
 
 use serde_json::Value as Json;
 use squall_targets::declared::Definition;

@@ -22,7 +22,7 @@ const HEADERS: [(HeaderName, &str); 4] = [
     (header::CACHE_CONTROL, "no-store"),
 ];
 
-/// An answer with a body of this type.
+/// Builds a response with the content type `kind` and the security headers.
 pub(super) fn with(status: StatusCode, kind: &'static str, body: Either<Full<Bytes>, FileBody>) -> Answer {
     let mut answer = Response::new(body);
     *answer.status_mut() = status;
@@ -52,7 +52,7 @@ pub(super) fn not_found() -> Answer {
 pub(super) fn kind_of(path: &Path) -> (&'static str, bool) {
     let parts: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();
     let name = parts.last().map_or("", |name| name);
-    // Below a run's `nodes` lies what the target wrote; the first two folders are a campaign's name and time.
+    // The target wrote the files under a run's `nodes`. Skip the campaign's name and time when looking for it.
     let of_a_target = parts.iter().skip(2).any(|part| part == "nodes");
     match name {
         "report.html" | "messages.html" | "index.html" if !of_a_target => ("text/html; charset=utf-8", false),

@@ -1,7 +1,6 @@
-//! What the list of runs shows of each: read from `results.json` once, and again only when that changes.
+//! Summaries for the list of runs, cached until a run's `results.json` changes.
 //!
-//! It stands at the beginning of the file, before verdicts and figures that may be long, so no more than that is
-//! read as a rule.
+//! The summary fields precede the potentially long verdicts, so usually only the start of the file is read.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -17,7 +16,7 @@ use squall_reports::{Operations, RunOutcome};
 
 use crate::store::RESULTS;
 
-/// A run in short. Unknown keys, the verdicts above all, are skipped over.
+/// A run's summary. Other keys, such as the verdicts, are ignored.
 #[derive(Debug, Deserialize)]
 pub(super) struct Brief {
     pub name: String,
@@ -32,12 +31,12 @@ pub(super) struct Brief {
 
 type Known = HashMap<PathBuf, (SystemTime, u64, Arc<Brief>)>;
 
-/// What was read before.
+/// A cache of summaries, invalidated by the file's modification time and size.
 #[derive(Debug, Default)]
 pub(super) struct Briefs(Mutex<Known>);
 
 impl Briefs {
-    /// A run's results in short, if it has any.
+    /// The summary of a run, or `None` if it has no readable results.
     pub(super) fn of(&self, run: &Path) -> Option<Arc<Brief>> {
         let path = run.join(RESULTS);
         let meta = std::fs::metadata(&path).ok()?;
@@ -54,7 +53,7 @@ impl Briefs {
     }
 }
 
-/// Bytes of a file in which what is wanted stands, as squall writes it.
+/// The number of bytes to read first. They normally contain all summary fields.
 const HEAD: u64 = 4 << 10;
 
 fn read(path: &Path) -> Option<Brief> {
@@ -68,10 +67,10 @@ fn read(path: &Path) -> Option<Brief> {
     serde_json::from_slice(&bytes).ok()
 }
 
-/// A run in short from the beginning of its results, if everything stands there.
+/// Parses a summary from a prefix of the results file. Returns `None` if a field is missing.
 fn early(bytes: &[u8]) -> Option<Brief> {
     let mut seen = Seen::default();
-    // It ends with an error in any case: that there is enough, or that the text does.
+    // An error is expected: the visitor aborts once it has all fields, or the prefix ends mid-document.
     let _ = Early(&mut seen).deserialize(&mut serde_json::Deserializer::from_slice(bytes));
     Some(Brief {
         name: seen.name?,
@@ -105,7 +104,7 @@ impl Seen {
     }
 }
 
-/// Reads until there is enough.
+/// A visitor that stops parsing once it has all summary fields.
 struct Early<'a>(&'a mut Seen);
 
 impl<'de> DeserializeSeed<'de> for Early<'_> {
@@ -173,7 +172,7 @@ mod tests {
         let whole = format!("{}]}}}}", results(&"x".repeat(9_000)));
         std::fs::write(&path, &whole).unwrap();
         assert_eq!(read(&path).map(|b| b.reason.len()), Some(9_000));
-        // Where the beginning does not say everything, the rest must be whole.
+        // If the prefix lacks a field, the whole file must be valid JSON.
         std::fs::write(&path, results(&"x".repeat(9_000))).unwrap();
         assert!(read(&path).is_none());
     }

@@ -1,4 +1,4 @@
-//! The command: binds, says where, answers until it is interrupted.
+//! `squall serve`: binds the address, prints the URL and serves requests until interrupted.
 
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ pub(crate) fn serve(args: &ServeArgs) -> anyhow::Result<Exit> {
         }
         Ok(Exit::Valid)
     });
-    // A slow file must not block other requests.
+    // Exit without waiting for blocking tasks, such as a slow file read.
     runtime.shutdown_background();
     served
 }
@@ -59,7 +59,7 @@ async fn accept(listener: TcpListener, site: Arc<Site>) {
             Ok((stream, _)) => stream,
             Err(e) => {
                 say(&format!("a connection was lost: {e}"));
-                // Out of descriptors, most likely: asking again at once would spin.
+                // Probably out of file descriptors. Back off to avoid a busy loop.
                 tokio::time::sleep(std::time::Duration::from_millis(100)).await;
                 continue;
             }

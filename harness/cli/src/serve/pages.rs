@@ -1,4 +1,4 @@
-//! The pages, folded from the store's folders.
+//! Renders the server's pages from the store.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ use crate::store::{StoredCampaign, StoredRun, earlier, past, stored_campaign, st
 /// Runs on a page of the list.
 const PAGE: usize = 1000;
 
-/// Every run, the newest night first, or those that have every word of `query` in them.
+/// Renders one page of the runs that match every word of `query`, the newest execution first.
 pub(super) fn list(site: &Site, query: &str, page: Option<&str>) -> String {
     let mut all = stored_campaigns(&site.root).unwrap_or_default();
     all.reverse();
@@ -58,14 +58,14 @@ fn place(stored: &StoredCampaign) -> String {
     format!("{}/{}", stored.name, stored.time)
 }
 
-/// A night by `campaign/time`.
+/// Finds a campaign's execution by its path, `campaign/time`.
 fn find(site: &Site, path: &str) -> Option<StoredCampaign> {
     (path.split('/').count() == 2).then_some(())?;
     let stored = stored_campaign(&within(&site.root, path)?).ok()?;
     (place(&stored) == path).then_some(stored)
 }
 
-/// A campaign's page, also while it goes on.
+/// Renders the page of a campaign, which may still be running.
 pub(super) fn night(site: &Site, path: &str) -> Option<String> {
     let stored = find(site, path)?;
     let results = stored.results();
@@ -77,14 +77,14 @@ pub(super) fn night(site: &Site, path: &str) -> Option<String> {
     Some(squall_reports::index(&stored.name, &document, &links, &past(&told)))
 }
 
-/// A run: what is known of it and its files; `now` gives only what changes while it goes on.
+/// Renders a run's page with its status and files. With `now`, renders only the part that updates live.
 pub(super) fn run(site: &Site, path: &str, now: bool) -> Option<String> {
     let (stored, folder) = path.rsplit_once('/')?;
     let stored = find(site, stored)?;
     let run = stored.runs().into_iter().find(|r| r.folder == folder)?;
     let dir = stored.dir.join(folder);
     let going_on = run.results.is_none();
-    // What a run that has ended shows is in its results; its log may be long.
+    // Read the log only for unfinished runs: it can be large, and finished runs have results.
     let log = going_on.then(|| read_log_file(&dir.join(LOG_FILE)).ok()).flatten();
     let state = Now {
         history: log.as_ref().map(|(history, _)| history),

@@ -16,7 +16,7 @@ use super::{pages, paths};
 
 /// State shared by all requests.
 pub(super) struct Site {
-    /// The store, canonical.
+    /// The store's canonical path.
     pub root: PathBuf,
     pub briefs: Briefs,
 }
@@ -54,7 +54,7 @@ pub(super) async fn answer(site: Arc<Site>, request: Request<Incoming>) -> Resul
     })
 }
 
-/// A page by its path.
+/// Renders the page at `path`, or returns `None` if there is none.
 fn render(site: &Site, path: &str, query: &str) -> Option<String> {
     let value = |name| paths::value(query, name);
     let (head, rest) = path.split_once('/').unwrap_or((path, ""));
@@ -67,10 +67,10 @@ fn render(site: &Site, path: &str, query: &str) -> Option<String> {
     }
 }
 
-/// A file of the store.
+/// Serves a file from the store.
 async fn send(site: &Site, relative: &str) -> Answer {
     let Some(path) = paths::within(&site.root, relative) else { return not_found() };
-    // Looked at before it is opened: opening a named pipe waits for somebody to write into it.
+    // Check the file type first, because opening a named pipe blocks until it has a writer.
     if !tokio::fs::metadata(&path).await.is_ok_and(|meta| meta.is_file()) {
         return not_found();
     }

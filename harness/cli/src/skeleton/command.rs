@@ -14,7 +14,7 @@ const FILES: [(&str, &str); 4] = [
     ("campaign.yaml", include_str!("campaign.yaml")),
 ];
 
-/// Makes the folder. One that is there already is left alone.
+/// Creates a folder with starter files for a target. Fails if the folder exists.
 pub fn new_target(args: &NewTargetArgs) -> anyhow::Result<Exit> {
     let name = &args.name;
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');

@@ -8,7 +8,7 @@ use squall_engine::seed::{Rng, Seed};
 
 use super::coverage::Coverage;
 
-/// The stream of random numbers that nothing else draws from.
+/// The random stream reserved for mutations.
 const STREAM: u64 = u64::MAX - 1;
 /// The maximum number of mutations per corpus entry.
 const MAX_MUTATIONS: usize = 12;

@@ -64,7 +64,7 @@ fn in_log(text: &str) -> BTreeSet<u64> {
     counts.into_iter().map(|(what, count)| feature((what, count.ilog2()))).collect()
 }
 
-/// A line without what differs from run to run: words that have a digit.
+/// Hashes a line, masking words with digits because they vary between runs.
 fn shape(line: &str) -> u64 {
     let words = line.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     feature(
@@ -74,7 +74,7 @@ fn shape(line: &str) -> u64 {
     )
 }
 
-/// Which fault began while which others were there.
+/// One feature per fault: its kind and the kinds that were active when it began.
 fn fault_overlaps(faults: &[FaultResult]) -> BTreeSet<u64> {
     let there = |fault: &FaultResult, at: f64| {
         fault.start_seconds < at && fault.end_seconds.is_none_or(|end| end > at)

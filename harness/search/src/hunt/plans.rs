@@ -1,4 +1,4 @@
-//! The run of each seed.
+//! Chooses the run plan for each seed of a hunt.
 
 use squall_campaign::campaign::{Campaign, Choice, Expect, ProviderChoice, RunPlan, drawn};
 use squall_campaign::registry::suits;
@@ -48,14 +48,14 @@ pub(super) struct Plans {
 }
 
 impl Plans {
-    /// The combinations of a campaign, which was resolved without drawing faults.
+    /// `combinations` must be resolved with swarm mode off, because it is applied here for each seed.
     pub fn new(combinations: Vec<RunPlan>, swarm: bool) -> Plans {
         // A hunt reports every anomaly, even one that the campaign expects.
         let plain = |plan| RunPlan { expect: Expect::Valid, warnings: Vec::new(), ..plan };
         Plans { combinations: combinations.into_iter().map(plain).collect(), swarm }
     }
 
-    /// The run of a seed. Combinations take turns.
+    /// The plan for `seed`. Consecutive seeds cycle through the combinations.
     pub fn of(&self, seed: u64) -> RunPlan {
         let plan = &self.combinations[(seed % self.combinations.len() as u64) as usize];
         let name = format!("{}-seed{seed}", plan.combination);

@@ -17,7 +17,7 @@ use squall_reports::{RunOutcome, RunResult};
 const NAME: &str = "hunt";
 /// The file with the first seed's plan.
 const MANIFEST: &str = "hunt.json";
-/// The lines of its seeds.
+/// The file with one JSON line per seed tried.
 const SEEDS: &str = "seeds.jsonl";
 
 /// The result of one seed.
@@ -33,7 +33,7 @@ pub(super) struct SeedLine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub hash: Option<String>,
     pub operations: u64,
-    /// Why, if it did not pass.
+    /// Why the run did not pass; absent if it passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -62,7 +62,7 @@ pub(super) struct Record {
 }
 
 impl Record {
-    /// A new one. `plan` is the first seed's run.
+    /// Creates a hunt's folder and manifest. `plan` is the first seed's plan.
     pub fn create(root: &Path, time: &str, plan: &RunPlan) -> Result<Record, Error> {
         let dir = Store::create(root, NAME, time)?.dir;
         store::write(&dir.join(MANIFEST), &json(plan)?)?;
@@ -94,7 +94,7 @@ impl Record {
     fn open(dir: PathBuf) -> Result<Record, Error> {
         let path = dir.join(SEEDS);
         let text = fs::read_to_string(&path).unwrap_or_default();
-        // A line that was cut short is a seed to try again.
+        // Skip truncated lines, so that their seeds are tried again.
         let tried =
             text.lines().filter_map(|line| serde_json::from_str::<SeedLine>(line).ok()).map(|l| l.seed);
         let tried = tried.collect();

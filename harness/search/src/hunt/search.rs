@@ -1,4 +1,4 @@
-//! Trying seeds, as many at a time as there are cores.
+//! The hunt's main loop, which tries seeds in parallel.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -63,7 +63,7 @@ impl Tally {
 #[derive(Clone, Debug)]
 pub(super) struct Found {
     pub run: RunResult,
-    /// Whether it was the same run twice.
+    /// Whether rerunning the seed gave an identical run.
     pub same: bool,
 }
 
@@ -108,7 +108,7 @@ impl<'a> Search<'a> {
         self.record.dir.join(".tries")
     }
 
-    /// Removes what runs that were cut short have left.
+    /// Removes the scratch folder, including leftovers of interrupted runs.
     pub fn clear(&self) -> Result<(), Error> {
         let dir = self.scratch();
         match std::fs::remove_dir_all(&dir) {
@@ -152,7 +152,7 @@ impl<'a> Search<'a> {
                 let Some((plan, like)) = self.next(&mut seeds) else { break };
                 left -= 1;
                 let (job, halt) = (self.job(&plan, &scratch)?, halt.clone());
-                // A fault that is moved may meet nodes that are down.
+                // A mutated fault may hit nodes that are down, so do not require it to have an effect.
                 let job = if like.is_some() { job.with_any_faults() } else { job };
                 running.spawn(async move {
                     let look =

@@ -25,11 +25,11 @@ pub struct HuntSummary {
     pub exit: Exit,
     /// Elapsed time, including shrinking.
     pub seconds: f64,
-    /// The run that failed, as `run` has it; null if none did.
+    /// The result of the failing run, in the format of `squall run`; null if no seed failed.
     pub run: Option<RunResult>,
-    /// Whether it was the same run twice.
+    /// Whether rerunning the failing seed gave an identical run.
     same: Option<bool>,
-    /// The smallest campaign that still fails.
+    /// The path of the smallest campaign that still fails.
     smallest: Option<String>,
 }
 

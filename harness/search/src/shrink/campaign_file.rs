@@ -46,7 +46,7 @@ pub(crate) fn campaign(
         file.remove("schedule");
     }
     if plan.provider.make().map_err(Refused::from)?.is_deterministic() {
-        // Elsewhere the seed would not give the same run.
+        // Record the provider, because the seed reproduces the run only on this one.
         file.insert("provider".into(), json!(plan.provider));
     }
     let yaml = serde_yaml::to_string(&file).context("a campaign cannot be written as YAML")?;

@@ -1,4 +1,4 @@
-//! Candidates that are smaller than a run, the most promising first. Pure: nothing is tried here.
+//! Generates smaller variants of a run, the most promising first, without executing them.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,15 +10,15 @@ use squall_campaign::campaign::{RunPlan, StepPlan};
 /// A smaller run and a description of the change.
 #[derive(Debug)]
 pub(crate) struct Candidate {
-    /// For people.
+    /// A description of the change, for progress output.
     pub what: String,
-    /// The run.
+    /// The smaller plan.
     pub plan: RunPlan,
 }
 
-/// No fault is made shorter than this, and no run ends sooner after its last fault.
+/// The lower bound when shortening a fault, the main phase or the time before the first fault.
 const SHORTEST: Duration = Duration::from_millis(500);
-/// Anomalies show within this time after the last fault, or hardly at all.
+/// The time to keep after the last fault. Anomalies rarely appear later.
 const TAIL: Duration = Duration::from_secs(2);
 
 /// All candidates that are valid with this registry.
@@ -42,7 +42,7 @@ fn push(all: &mut Vec<Candidate>, what: String, plan: RunPlan) {
     all.push(Candidate { what, plan });
 }
 
-/// Without a half, a quarter, … of the faults (Zeller and Hildebrandt's delta debugging, 2002).
+/// Removes chunks of a half, a quarter, … of the faults (Zeller and Hildebrandt's delta debugging, 2002).
 fn fewer_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {
     let count = plan.schedule.len();
     let mut chunk = count.div_ceil(2);
@@ -92,7 +92,7 @@ fn fewer_nodes(plan: &RunPlan, all: &mut Vec<Candidate>) {
     }
 }
 
-/// A step for fewer nodes: those that are not there are left out, and no step may be left with none.
+/// Adapts a step to a smaller cluster by dropping the removed nodes. Returns `None` if it cannot be adapted.
 fn fitted(step: &StepPlan, nodes: usize) -> Option<StepPlan> {
     let mut step = step.clone();
     for name in ["nodes", "order", "exact"] {
@@ -109,7 +109,7 @@ fn fitted(step: &StepPlan, nodes: usize) -> Option<StepPlan> {
             }
         }
     }
-    // Of a partition: how many of `order` are on its first side. Some must be on the other.
+    // A partition's `size` is the number of nodes on its first side. Leave at least one for the other side.
     if let Some(size) = step.plan.get("size").and_then(Json::as_u64) {
         let most = (nodes as u64).saturating_sub(1).max(1);
         step.plan.insert("size".into(), size.min(most).into());
@@ -128,7 +128,7 @@ fn fewer_clients(plan: &RunPlan, all: &mut Vec<Candidate>) {
     }
 }
 
-/// Many workloads have an option `keys`; those that have not refuse it, and the candidate is left out.
+/// Lowers the workload's `keys` option. If it has no such option, the candidate fails validation later.
 fn fewer_keys(plan: &RunPlan, all: &mut Vec<Candidate>) {
     let now = plan.workload.options["keys"].as_u64();
     for keys in [1, 2, 4].into_iter().filter(|keys| now.is_none_or(|now| *keys < now)) {
@@ -169,7 +169,7 @@ mod tests {
     fn everything_gets_smaller_one_thing_at_a_time() {
         let plan = plan(FIVE);
         let said: Vec<String> = candidates(&plan, &Registry::default()).into_iter().map(|c| c.what).collect();
-        // A plan that names the fifth node does not fit three.
+        // A step targets the fifth node, so there is no candidate with fewer nodes.
         for what in [
             "without kill",
             "without pause",

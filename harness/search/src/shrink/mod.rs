@@ -1,9 +1,9 @@
 //! Finds the smallest campaign that still shows a run's anomaly.
 //!
-//! The run's injections become a fixed schedule, and everything is made smaller in turn as long as the same
-//! anomaly still appears: fewer faults, less time, fewer nodes, fewer clients, fewer keys, shorter faults. Real
-//! clusters do not fail alike each time, so each candidate is tried several times, and is taken if it fails at
-//! least half as often as the run itself.
+//! The run's injections become a fixed schedule. The plan is then reduced one change at a time while the anomaly still
+//! appears: fewer faults, less time, fewer nodes, fewer clients, fewer keys, shorter faults. Real clusters fail
+//! intermittently, so each candidate runs several times and is accepted if it fails at least half as often as the
+//! original.
 
 pub(crate) mod campaign_file;
 mod candidates;
@@ -49,13 +49,13 @@ impl ShrinkOptions {
 pub struct ShrinkSummary {
     schema_version: u32,
     run: String,
-    /// The campaign that was written; null if the failure did not come again.
+    /// The path of the written campaign; null if the failure was not reproduced.
     file: Option<String>,
     anomalies: Vec<String>,
     /// How many of the `times` runs of the final campaign failed.
     pub found: u32,
     times: u32,
-    /// Runs that it took.
+    /// The total number of runs executed while shrinking.
     runs: u32,
     steps: usize,
     nodes: u32,
@@ -115,7 +115,7 @@ impl<'a> Shrinking<'a> {
         Shrinking { registry, runs, goal: stored.findings(), until, times, tried: 0 }
     }
 
-    /// Writes the smallest campaign to this file, unless the failure did not come again at all.
+    /// Shrinks the run and writes the campaign to `file`. Writes nothing if the failure cannot be reproduced.
     pub async fn run(&mut self, stored: &Stored, file: &Path) -> anyhow::Result<Tried> {
         let plan = RunPlan { schedule: stored.steps(false)?, faults: Vec::new(), ..stored.plan.clone() };
         let first = match self.runs.is_deterministic() {
@@ -139,7 +139,8 @@ impl<'a> Shrinking<'a> {
         Ok(best)
     }
 
-    /// Makes it smaller until nothing helps or time is up.
+    /// Repeatedly accepts the first smaller candidate that still fails often enough. Stops when there is none, at the
+    /// time limit or on an interrupt.
     async fn reduce(&mut self, mut best: Tried) -> anyhow::Result<Tried> {
         let enough = best.found.div_ceil(2);
         'again: loop {

@@ -1,5 +1,5 @@
-//! What nodes of Maelstrom's protocol and the network between them reach. The nodes are this executable, so that the
-//! figures are those of the harness and not of a language.
+//! Benchmarks Maelstrom tests and their network. This executable acts as the nodes, so that the results measure the
+//! harness and not a language runtime.
 
 mod nodes;
 mod wire;
@@ -13,10 +13,10 @@ use anyhow::{Context as _, ensure};
 
 use super::Row;
 
-/// The names under which this executable plays a node.
+/// The `bench` arguments that run this executable as a node.
 pub(super) const NODES: [&str; 3] = [nodes::ECHO, nodes::BROADCAST, nodes::FLOOD];
 
-/// Plays the node of this name until its standard input ends.
+/// Runs as the named node until standard input closes.
 pub(super) fn play(name: &str) -> std::io::Result<()> {
     nodes::play(name)
 }
@@ -44,7 +44,7 @@ fn test(store: &Path, workload: &str, node: &str, flags: &[&str]) -> anyhow::Res
     Ok(command)
 }
 
-/// From the command to the first answer of any node, in milliseconds. The test must then pass.
+/// Measures the milliseconds from starting a test to the first echo reply. Fails if the test does not pass.
 fn first_answer(store: &Path, count: u32) -> anyhow::Result<Row> {
     let count = count.to_string();
     let flags = ["--node-count", &count, "--rate", "1000", "--time-limit", "1", "--log-net-recv"];
@@ -63,7 +63,7 @@ fn first_answer(store: &Path, count: u32) -> anyhow::Result<Row> {
     Ok(Row::new(format!("maelstrom/first answer of {count} nodes"), took.as_secs_f64() * 1e3, "ms"))
 }
 
-/// How long a test of 20 seconds takes to be judged and reported: what `analyze` does again.
+/// Measures checking and reporting a 20-second test, by timing `squall analyze` on it.
 fn verdict(store: &Path) -> anyhow::Result<Row> {
     let flags = ["--rate", "100", "--time-limit", "20"];
     let status = test(store, "broadcast", nodes::BROADCAST, &flags)?.stderr(Stdio::null()).status();

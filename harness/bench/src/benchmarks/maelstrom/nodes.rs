@@ -1,4 +1,4 @@
-//! Nodes that do as little as their workload allows.
+//! Minimal Maelstrom nodes for benchmarks.
 
 use std::collections::BTreeSet;
 use std::io::{self, BufRead as _, Read as _, Write as _};
@@ -9,10 +9,10 @@ pub(super) const ECHO: &str = "maelstrom-echo";
 pub(super) const BROADCAST: &str = "maelstrom-broadcast";
 pub(super) const FLOOD: &str = "maelstrom-flood";
 
-/// Messages that a flooding node has on their way.
+/// The number of messages in flight per flooding node.
 const AFLOAT: usize = 64;
 
-/// Plays the node of this name until its standard input ends.
+/// Runs as the named node until standard input closes.
 pub(super) fn play(name: &str) -> io::Result<()> {
     match name {
         ECHO => serve(|_, body| vec![(None, json!({ "type": "echo_ok", "echo": body["echo"] }))]),
@@ -24,10 +24,10 @@ pub(super) fn play(name: &str) -> io::Result<()> {
     }
 }
 
-/// What a node says to a message: bodies for others, or for whoever asked.
+/// Outgoing messages as (destination, body). A destination of `None` means a reply to the sender.
 type Said = Vec<(Option<String>, Json)>;
 
-/// A node whose handler gets the names of the others.
+/// Runs a node's message loop. `handler` receives the other nodes' names and the message body.
 fn serve(mut handler: impl FnMut(&[String], &Json) -> Said) -> io::Result<()> {
     let (mut id, mut others) = (Json::Null, Vec::new());
     let mut out = io::stdout().lock();
@@ -75,7 +75,7 @@ fn broadcast(seen: &mut BTreeSet<i64>, others: &[String], body: &Json) -> Said {
     }
 }
 
-/// Sends on to the next node as many messages as it gets.
+/// Sends an initial burst to the next node in the ring, then one message for each one received.
 fn flood() -> io::Result<()> {
     let (mut input, mut out) = (io::stdin().lock(), io::stdout().lock());
     let mut first = String::new();

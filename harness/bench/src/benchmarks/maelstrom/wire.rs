@@ -1,4 +1,4 @@
-//! The network by itself: how many messages it carries, and what it adds to one.
+//! Benchmarks the Maelstrom network alone: throughput and added latency per message.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::path::Path;
@@ -32,7 +32,7 @@ pub(super) async fn rows(dir: &Path) -> Result<Vec<Row>, Error> {
     ])
 }
 
-/// Nodes of this executable that have answered `init`.
+/// Starts a cluster with this executable as the nodes, and waits until all have answered `init`.
 async fn cluster(dir: &Path, nodes: usize, node: &str) -> Result<(Cluster, net::Network), Error> {
     let spec = ClusterSpec {
         nodes,
@@ -56,11 +56,11 @@ async fn cluster(dir: &Path, nodes: usize, node: &str) -> Result<(Cluster, net::
     Ok((cluster, network))
 }
 
-/// Messages a second between nodes that do nothing else.
+/// Measures messages per second between flooding nodes.
 async fn carried(dir: &Path) -> Result<f64, Error> {
     let (cluster, network) = cluster(dir, NODES, nodes::FLOOD).await?;
     let count = || network.counts().get("servers.received").copied().unwrap_or_default();
-    // Until it flows evenly.
+    // Warm up until the rate is steady.
     tokio::time::sleep(Duration::from_millis(500)).await;
     let (before, begun) = (count(), Instant::now());
     tokio::time::sleep(LASTING).await;
@@ -85,7 +85,7 @@ async fn through(dir: &Path) -> Result<Duration, Error> {
     Ok(median(took))
 }
 
-/// How long a node takes to answer with nothing between us and it.
+/// The median round-trip time over plain pipes, as a baseline without the network.
 fn direct() -> Result<Duration, Error> {
     let failed = |e| Error::io("speaking to a node", e);
     let myself = std::env::current_exe().map_err(failed)?;

@@ -11,13 +11,13 @@ use super::cluster::{Running, SLOTS};
 use super::peers::{Store, Talk, VALUE_BYTES, value};
 use crate::benchmarks::Row;
 
-/// Leaders killed.
+/// How many times the leader is killed.
 const KILLS: usize = 15;
 const ELECTION_TIMEOUT_MS: f64 = 300.0;
 const KEYS: u64 = 1_000_000;
 const WRITERS: usize = 128;
 
-/// Each row is given out as it is measured.
+/// Passes each row to `each` as soon as it is measured.
 pub(in crate::benchmarks) async fn rows(
     mut each: impl FnMut(Row) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
@@ -34,7 +34,7 @@ pub(in crate::benchmarks) async fn rows(
     measured
 }
 
-/// From the kill of the leader until one of the others has acknowledged a write.
+/// Measures the time from killing the leader until another node acknowledges a write.
 async fn failover(running: &Running) -> Result<Vec<Row>, Error> {
     let mut millis = Vec::new();
     for kill in 0..KILLS {
@@ -45,7 +45,7 @@ async fn failover(running: &Running) -> Result<Vec<Row>, Error> {
             others.push(connect(running, index, 0).await?);
         }
         let mut talk = others.swap_remove(kill % 2);
-        // Not in step with its heartbeats.
+        // Vary the delay, so that kills are not synchronized with the leader's heartbeats.
         tokio::time::sleep(Duration::from_millis(200 + 17 * kill as u64)).await;
         running.cluster.nodes[leader].kill().await?;
         let begun = Instant::now();
@@ -68,8 +68,8 @@ async fn failover(running: &Running) -> Result<Vec<Row>, Error> {
     Ok(vec![row("p50", millis[KILLS / 2]), row("max", millis[KILLS - 1])])
 }
 
-/// A million keys while one node is down: their memory, the restart of a node that has them, and how soon the
-/// one that has none of them catches up.
+/// Writes a million keys while one node is down. Measures the write rate, the leader's memory, the catch-up time of
+/// that node and the restart time of an up-to-date node.
 async fn million(running: &Running, each: &mut impl FnMut(Row) -> anyhow::Result<()>) -> anyhow::Result<()> {
     let leader = running.leader().await?;
     let (absent, other) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -111,7 +111,7 @@ async fn fill(running: &Running, leader: usize) -> Result<(), Error> {
         let mut talk = connect(running, leader, writer % SLOTS).await?;
         tasks.push(tokio::spawn(async move {
             for n in (writer as u64..KEYS).step_by(WRITERS) {
-                // A full queue is answered as busy; nothing was done then.
+                // A node with a full queue replies "busy" without applying the write, so retry.
                 let mut tries = 0;
                 while let Err(why) = talk.write(&format!("key-{n:07}"), &value(writer, n)).await {
                     tries += 1;
@@ -156,7 +156,7 @@ async fn applied(running: &Running, index: usize) -> Option<u64> {
     status["applied"].as_u64()
 }
 
-/// Memory of a node's server that is in use.
+/// The resident memory of a node's server process.
 pub(super) fn resident_bytes(running: &Running, index: usize) -> Result<u64, Error> {
     let ProgramState::Running { pid } = running.cluster.nodes[index].state("raftkv") else {
         return Err(Error::Target(format!("node {index} does not run")));

@@ -11,12 +11,12 @@ use squall_engine::Error;
 use squall_engine::protocol::{Layout, NodeLayout, Target, TargetKind, Via};
 use squall_local::LocalProvider;
 
-/// Client addresses: connections share them.
+/// The number of client addresses, which connections share.
 pub(super) const SLOTS: usize = 16;
-/// How long a cluster may take until it serves.
+/// The timeout for a node to become ready or a leader to be elected.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Nodes that run a target and serve.
+/// A cluster with the target running on its nodes.
 #[derive(Debug)]
 pub(super) struct Running {
     pub(super) target: Arc<dyn Target>,
@@ -85,7 +85,7 @@ impl Running {
         }
     }
 
-    /// The node that leads, once there is one; nodes that do not answer do not.
+    /// Waits until a node reports that it is the leader, and returns its index.
     pub(super) async fn leader(&self) -> Result<usize, Error> {
         let status = self.target.status();
         let status = status.ok_or_else(|| Error::Target("the target does not report its leader".into()))?;

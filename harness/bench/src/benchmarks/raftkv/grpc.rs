@@ -1,7 +1,7 @@
-//! A unary gRPC call: one HTTP/2 request with a length-prefixed message, and the trailer that says how it went.
+//! A minimal unary gRPC client: one HTTP/2 request with a length-prefixed message, and a status trailer.
 //!
-//! Only what measuring etcd takes: its `Put` and `Range`, messages written by hand from its published interface,
-//! without the generator of code and without TLS, streams or retries.
+//! It supports only etcd's `Put` and `Range`, with messages transcribed from etcd's published API. There is no code
+//! generation, TLS, streaming or retrying.
 
 use std::net::SocketAddr;
 
@@ -54,7 +54,7 @@ impl Grpc {
     }
 }
 
-/// Not compressed, then the length, then the message.
+/// Encodes a gRPC frame: the compression flag (0), the length and the message.
 fn framed(message: &impl Message) -> Bytes {
     let length = message.encoded_len();
     let mut frame = BytesMut::with_capacity(5 + length);
@@ -119,7 +119,7 @@ mod tests {
         let put = PutRequest { key: "k".into(), value: "v".into() };
         assert_eq!(&framed(&put)[..], b"\0\0\0\0\x06\x0a\x01k\x12\x01v");
         assert_eq!(RangeRequest { key: "k".into() }.encode_to_vec(), b"\x0a\x01k");
-        // A field that is not listed (create_revision) is passed over.
+        // The undeclared field `create_revision` is skipped.
         let answer = RangeResponse::decode(&b"\x12\x08\x0a\x01k\x10\x07\x2a\x01v\x20\x01"[..]).unwrap();
         assert_eq!((&answer.kvs[0].key[..], &answer.kvs[0].value[..]), (&b"k"[..], &b"v"[..]));
     }

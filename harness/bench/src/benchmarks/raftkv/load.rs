@@ -1,4 +1,4 @@
-//! Closed load: every client has one request under way, for as long as the turn lasts.
+//! Closed-loop load: each client keeps one request in flight during a measurement interval (a turn).
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -10,20 +10,20 @@ use squall_engine::Error;
 use super::cluster::SLOTS;
 use super::peers::{Store, Talk, value};
 
-/// Keys that each client writes, in turn.
+/// The number of keys that each client cycles through.
 const KEYS: u64 = 100;
 
-/// What clients do.
+/// The type of request that clients send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Do {
     Write,
     Read,
 }
 
-/// What one or more turns came to.
+/// Latencies, errors and elapsed time of one or more measurement intervals.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
-    /// How long each request took that succeeded, in microseconds.
+    /// The latency of each successful request, in microseconds.
     pub(super) micros: Vec<u32>,
     pub(super) seconds: f64,
     pub(super) errors: usize,
@@ -42,7 +42,7 @@ impl Tally {
         self.micros.len() as f64 / self.seconds
     }
 
-    /// In milliseconds.
+    /// The latency at the quantile `share`, in milliseconds.
     pub(super) fn quantile(&mut self, share: f64) -> f64 {
         self.micros.sort_unstable();
         let last = self.micros.len().saturating_sub(1);
@@ -51,7 +51,7 @@ impl Tally {
     }
 }
 
-/// Clients with a connection each to one node.
+/// Clients that each have their own connection to the same node.
 #[derive(Debug)]
 pub(super) struct Clients {
     talks: Vec<Client>,
@@ -65,7 +65,7 @@ struct Client {
 }
 
 impl Clients {
-    /// Connects, and writes every key once, so that reads find something.
+    /// Connects the clients. Each writes two keys, so that reads find a value.
     pub(super) async fn connect(
         store: Store,
         net: &Arc<dyn ClientNet>,
@@ -92,7 +92,7 @@ impl Clients {
         }
     }
 
-    /// One turn.
+    /// Runs all clients for one measurement interval.
     pub(super) async fn turn(&mut self, what: Do, lasting: Duration) -> Result<Tally, Error> {
         let begun = Instant::now();
         let until = begun + lasting;

@@ -1,8 +1,8 @@
-//! Raft KV's figures: beside a peer on the same machine, fabric and disk, and alone.
+//! Benchmarks Raft KV alone, and against etcd on the same machine, network and disk.
 //!
-//! The peer's cluster and ours are both up, and every measurement alternates between them in short turns: what
-//! else the machine does in a second then falls on both. Clients of both are tasks of this process, one
-//! connection each, and all of them talk to the node that leads, which is the shortest way for either.
+//! Both clusters stay up, and measurements alternate between them in short intervals, so that background load affects
+//! both. Clients are tasks in this process with one connection each. They connect to the leader, which is the fastest
+//! path for both stores.
 
 mod alone;
 mod cluster;

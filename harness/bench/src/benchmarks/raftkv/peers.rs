@@ -12,7 +12,7 @@ use tokio::net::TcpStream;
 
 use super::grpc::{Grpc, PutRequest, PutResponse, RangeRequest, RangeResponse};
 
-/// Bytes of a value as the store keeps it.
+/// The size of a stored value.
 pub(super) const VALUE_BYTES: usize = 256;
 
 /// Which store a client talks to.
@@ -56,7 +56,7 @@ impl Talk {
         Ok(Talk::Http { send, host: to.to_string() })
     }
 
-    /// Returns when a majority has it on disk.
+    /// Writes a value. Returns once a majority of nodes has it on disk.
     pub(super) async fn write(&mut self, key: &str, value: &str) -> Result<(), String> {
         match self {
             Talk::Http { send, host } => {
@@ -73,7 +73,7 @@ impl Talk {
         }
     }
 
-    /// What a path of Raft KV answers.
+    /// Sends an HTTP GET to Raft KV and returns the response body.
     pub(super) async fn get(&mut self, path: &str) -> Result<Bytes, String> {
         match self {
             Talk::Http { send, host } => http(send, host, Method::GET, path, Bytes::new()).await,
@@ -114,7 +114,7 @@ async fn http(
     if status == 200 { Ok(body) } else { Err(String::from_utf8_lossy(&body).into_owned()) }
 }
 
-/// The JSON string of 256 bytes, quotes included, that client `client` writes as its `n`th.
+/// The `n`th value that `client` writes: a JSON string of 256 bytes, including the quotes.
 pub(super) fn value(client: usize, n: u64) -> String {
     let digits = VALUE_BYTES - 2;
     format!("\"{:0>digits$}\"", format!("{client}-{n}"))

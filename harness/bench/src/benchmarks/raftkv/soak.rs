@@ -1,4 +1,4 @@
-//! A long run at a low rate: whether memory stays where it is.
+//! A soak test: measures memory growth over a long run at a low request rate.
 
 use std::time::{Duration, Instant};
 
@@ -15,10 +15,10 @@ const CLIENTS: usize = 8;
 const KEYS: u64 = 20_000;
 const PAUSE: Duration = Duration::from_millis(20);
 
-/// The memory of three nodes over `lasting`: after its first tenth, at the end, and the most.
+/// Measures the memory of three nodes: after a tenth of `lasting`, at the end and at its peak.
 pub(in crate::benchmarks) async fn soak(lasting: Duration) -> Result<Vec<Row>, Error> {
     let dir = tempfile::tempdir().map_err(|e| Error::io("cannot create a temporary folder", e))?;
-    // Snapshots come every 20,000 entries, so that many fall into the time.
+    // Snapshot often, so that the run covers many snapshots.
     let options = json!({"snapshot_entries": 20_000});
     let running = Running::start("raftkv", &options, 3, dir.path()).await?;
     let measured = watch(&running, lasting).await;
@@ -68,7 +68,7 @@ async fn watch(running: &Running, lasting: Duration) -> Result<Vec<Row>, Error> 
     ])
 }
 
-/// A write, a read of it, a rest.
+/// Repeatedly writes a key, reads it back and pauses. Returns the counts of successes and failures.
 async fn work(mut talk: Talk, client: usize, until: Instant) -> (u64, u64) {
     let (mut done, mut failed, mut n) = (0, 0, 0);
     while Instant::now() < until {

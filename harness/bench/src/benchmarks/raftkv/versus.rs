@@ -12,13 +12,13 @@ use super::peers::{Store, VALUE_BYTES};
 use crate::benchmarks::Row;
 
 const CLIENTS: [usize; 4] = [1, 16, 64, 256];
-/// Turns of either store for each figure, alternating.
+/// The number of intervals per store in each measurement. The stores alternate.
 const TURNS: usize = 3;
 const TURN: Duration = Duration::from_millis(1300);
-/// Not counted.
+/// The duration of the unmeasured load before each measurement.
 const WARM_UP: Duration = Duration::from_millis(300);
 
-/// Rows of three and of five nodes, each given out as it is measured.
+/// Compares clusters of three and five nodes. Passes each row to `each` as soon as it is measured.
 pub(in crate::benchmarks) async fn versus(
     mut each: impl FnMut(Row) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
@@ -40,7 +40,7 @@ pub(in crate::benchmarks) async fn versus(
     Ok(())
 }
 
-/// What one flush of this disk takes: neither store can acknowledge a write sooner.
+/// Measures the disk's flush latency, a lower bound on the write latency of both stores.
 fn flushes(dir: &Path) -> Result<Row, Error> {
     use std::io::Write as _;
     let failed = |e| Error::io("flushing a file", e);

@@ -1,11 +1,12 @@
-//! Faults that keep doing something until they end: a task beside the schedule, told to stop and waited for.
+//! Faults that act continuously. Each runs in a background task, which is stopped and joined when the fault
+//! ends.
 
 use async_trait::async_trait;
 use squall_engine::protocol::{Evidence, Injected};
 use squall_engine::{Error, Injection, Stop};
 use tokio::task::JoinHandle;
 
-/// A fault that is on, with a task that does it.
+/// An active fault and its background task.
 pub(crate) struct Background {
     nodes: Vec<usize>,
     description: String,
@@ -14,7 +15,8 @@ pub(crate) struct Background {
 }
 
 impl Background {
-    /// Begins. The task is to undo what it did, and to return its evidence, soon after the flag is raised.
+    /// Spawns the task. Once `Stop` is signalled, the task must promptly undo its changes and return its
+    /// evidence.
     pub(crate) fn start<F>(
         nodes: Vec<usize>,
         description: String,
@@ -54,7 +56,7 @@ impl Injected for Background {
     }
 }
 
-/// Sleeps, unless the flag is raised first: then false.
+/// Sleeps for `time`. Returns false if `stop` is signalled first.
 pub(crate) async fn sleep(stop: &Stop, time: std::time::Duration) -> bool {
     tokio::select! {
         () = tokio::time::sleep(time) => true,

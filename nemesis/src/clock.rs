@@ -1,4 +1,4 @@
-//! Harm to wall clocks: jumps, drifts, strobes, freezes, random walks; each node by itself.
+//! Wall-clock faults, applied per node: jumps, drifts, strobes, freezes and random walks.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -96,7 +96,8 @@ impl Fault for Clock {
         let kind = self.kinds[rng.index(self.kinds.len())];
         let sign = if rng.chance(0.5) { 1.0 } else { -1.0 };
         let offset = rng.log_uniform(self.min_offset.as_secs_f64(), self.max_offset.as_secs_f64());
-        // From a hundred parts per million to five times as fast; slow by as much as leaves it running.
+        // From 100 ppm fast to five times as fast. A slow clock uses the reciprocal, so its rate stays
+        // positive.
         let skew = rng.log_uniform(1e-4, 4.0);
         drawn.insert("kind".into(), serde_json::to_value(kind).expect("a plain enum"));
         match kind {
@@ -139,7 +140,7 @@ impl Fault for Clock {
             while let Some(ended) = walks.try_join_next() {
                 ended.map_err(|e| Error::Broken(format!("a fault's background task failed: {e}")))??;
             }
-            // None may take a step after the clocks were set right.
+            // Stop the walks first, so that none moves a clock after the reset.
             walks.shutdown().await;
             let mut measured = Map::new();
             let mut saw = 0;
@@ -164,11 +165,11 @@ impl Fault for Clock {
     }
 }
 
-/// A walk of so many steps in one direction would come to the largest offset.
+/// The number of maximal steps in one direction that add up to the largest offset.
 const WALK_STEPS: f64 = 20.0;
 
-/// A random walk: steps of up to `most` nanoseconds either way. A function of the plan and of the node, so that the
-/// clocks of two nodes part.
+/// A random walk with steps of up to `most` nanoseconds either way. Seeded by plan and node, so that clocks
+/// diverge.
 #[derive(Debug)]
 struct Walk {
     rng: Rng,
@@ -180,7 +181,7 @@ impl Walk {
     fn new(plan: &Map<String, Json>, node: usize) -> Result<Self, Error> {
         let most = (field::<f64>(plan, "step_seconds")? * 1e9) as i64;
         let period = field::<f64>(plan, "period_seconds")?;
-        // A person may have changed the plan: without a wait, walking would take a processor.
+        // The plan may have been edited, and a zero period would cause a busy loop.
         if most < 1 || !(0.001..3600.0).contains(&period) {
             return Err(Error::Config(
                 "a clock `walk` needs a step of at least 1 ns and a period from 1 ms to 1 h".into(),

@@ -1,8 +1,8 @@
-//! A fault by commands of a cluster's owner: where the cluster is attached to, what harms it is theirs.
+//! Faults on an attached cluster, injected by user-supplied commands.
 //!
-//! The seed decides whom it is aimed at, as with any other fault. The evidence is what the proving command printed
-//! and how it ended, asked while the fault is on: right before its end, or half-way where it ends by itself.
-//! Without that command nothing is proven, and the evidence says so.
+//! The seed selects the victims, as for any fault. The evidence is the output and exit status of the `prove`
+//! command, which runs just before `end`, or half-way through if there is no `end` command. Without `prove`,
+//! the fault is reported as unproven.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use tokio::task::JoinHandle;
 
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, names, resolve};
 
-/// A fault that an owner's commands cause.
+/// A fault injected by commands from the attach file.
 #[derive(Clone, Debug)]
 struct Commanded {
     name: String,
@@ -29,14 +29,15 @@ struct Commanded {
     commands: Commands,
 }
 
-/// What a campaign may say of one.
+/// The options that a campaign can set for such a fault.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Options {
     targets: Option<Vec<Victims>>,
 }
 
-/// The fault of this name of a running cluster, with these options (an object, or null), if its file has it.
+/// Builds the fault `name` with the options `given` (an object or null). Returns `None` if `file` does not
+/// define it.
 pub fn commanded(file: &AttachFile, name: &str, given: &Json) -> Result<Option<Arc<dyn Fault>>, Error> {
     let Some(of) = file.faults.get(name) else { return Ok(None) };
     let own: Vec<Victims> = match of.targets.is_empty() {
@@ -60,7 +61,7 @@ impl Fault for Commanded {
         &self.name
     }
 
-    /// Nothing but the cluster: its means are its own.
+    /// The commands need no provider capabilities.
     fn needs(&self) -> BTreeSet<Capability> {
         BTreeSet::new()
     }
@@ -77,7 +78,7 @@ impl Fault for Commanded {
         for (node, values) in act.turns(&self.of.begin) {
             let what = format!("`begin` of `{}` for {node}", self.name);
             if let Err(e) = self.commands.must(&what, &self.of.begin, values).await {
-                // What was begun is not left on; the first failure is what is told.
+                // Undo the partial injection, but report the original error.
                 let _ = act.end_or_owe(on).await;
                 return Err(e.into());
             }
@@ -122,7 +123,7 @@ fn values(fault: &Commanded, victims: &[usize], on: &Injection) -> Vec<(String, 
     victims.iter().map(of).collect()
 }
 
-/// Whole seconds, rounded up: what outlasts its plan is ended, what falls short would be missing.
+/// Whole seconds, rounded up so that the fault lasts at least as long as planned.
 fn seconds(time: Duration) -> String {
     time.as_secs_f64().ceil().max(1.0).to_string()
 }
@@ -135,7 +136,7 @@ struct Act {
 }
 
 impl Act {
-    /// Whom a command is run for: each victim, or all of them at once.
+    /// The invocations of `command`: one per victim, or one for all victims.
     fn turns(&self, command: &str) -> Vec<(String, &Values)> {
         if FaultOf::is_of_one_node(command) {
             return self.all.iter().map(|(name, values)| (name.clone(), values)).collect();
@@ -144,7 +145,7 @@ impl Act {
         self.all.first().map(|(_, values)| (all, values)).into_iter().collect()
     }
 
-    /// What the proving command said for whom.
+    /// Runs the `prove` command and returns each result with its node names.
     async fn prove(&self) -> Result<Vec<(String, Said)>, ClusterError> {
         let Some(prove) = &self.fault.of.prove else { return Ok(Vec::new()) };
         let mut said = Vec::new();
@@ -155,7 +156,8 @@ impl Act {
         Ok(said)
     }
 
-    /// Ends it everywhere; a failure for one does not leave the others harmed, and names the command that mends it.
+    /// Runs `end` for all victims, continuing after failures. The error includes the commands to run
+    /// manually.
     async fn end(&self) -> Result<(), Error> {
         let Some(end) = &self.fault.of.end else { return Ok(()) };
         let mut failed = Vec::new();
@@ -168,7 +170,7 @@ impl Act {
         if failed.is_empty() { Ok(()) } else { Err(Error::Broken(failed.join("; "))) }
     }
 
-    /// Ends it everywhere; what fails is tried again when the cluster is healed.
+    /// Like `end`, but on failure schedules a retry for when the cluster is healed.
     async fn end_or_owe(&self, on: &Injection) -> Result<(), Error> {
         let ended = self.end().await;
         if ended.is_err() {
@@ -185,7 +187,7 @@ impl Undo for Act {
     }
 }
 
-/// What the command that proves it says of each victim, half-way through.
+/// The task that runs `prove` half-way through the fault.
 type Proving = JoinHandle<Result<Vec<(String, Said)>, ClusterError>>;
 
 struct Begun {
@@ -212,7 +214,7 @@ impl Injected for Begun {
             }
             None => Ok(self.act.prove().await),
         };
-        // Whatever the proof was, the fault is taken off.
+        // End the fault even if `prove` failed.
         self.act.end_or_owe(on).await?;
         Ok(evidence(&self.act.fault.name, &proven??))
     }

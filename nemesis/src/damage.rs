@@ -1,8 +1,8 @@
-//! Harm to what is stored, done once and for good: flipped bits, lost ends of files.
+//! Permanent damage to files: bit flips and truncation.
 //!
-//! The node is killed, its files are damaged, and it is started again when the fault ends, so that it has to
-//! read them. It may refuse to serve from then on: that is what detecting damage means. It must not serve what
-//! was spoilt. Bounded to a minority of nodes over the whole run, unless a campaign says otherwise.
+//! The node is killed, its files are damaged, and it restarts when the fault ends, so that it has to read
+//! them. It may then refuse to serve, but must not serve corrupt data. By default, at most a minority of
+//! nodes is affected over the whole run.
 
 use std::collections::BTreeSet;
 
@@ -130,7 +130,7 @@ impl Fault for Truncate {
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = whose(rng, nodes, &self.targets, self.bounded, &self.files);
-        // Up to what was asked for, so that cuts fall anywhere in a record.
+        // A random length up to the limit, so that cuts fall anywhere in a record.
         drawn.insert("bytes".into(), (1 + rng.below(self.bytes)).into());
         drawn
     }
@@ -150,7 +150,7 @@ fn whose(rng: &mut Rng, nodes: usize, targets: &[Victims], bounded: bool, files:
     drawn
 }
 
-/// Damages files of nodes that are down for it, and stay down until the fault ends.
+/// Kills the victims, damages their files, and keeps them down until the fault ends.
 async fn spoil(
     plan: &Map<String, Json>,
     on: &Injection,

@@ -1,9 +1,9 @@
-//! Harm that stands on disks for a while: flushes that lie, calls that fail, no room, stale blocks, slowness.
+//! Temporary disk faults: lost fsyncs, I/O errors, a full disk, stale reads and delays.
 //!
-//! What all have in common is here; what each does is a [`DiskHarm`], in `disk_harms`. A grave harm is one over
-//! which a program may give up: a node that stops is excused, and started again when the harm ends. Grave harm
-//! is bounded, unless a campaign says otherwise: over the whole run never more than a minority of nodes has a
-//! disk that is harmed gravely or was spoilt. Where it is not bounded and exceeds that, the log says so.
+//! This module has the shared logic; each fault is a [`DiskHarm`] in `disk_harms`. A program may legitimately
+//! exit under a grave fault, and is restarted when the fault ends. By default, grave faults and file damage
+//! together affect at most a minority of nodes over the whole run. If an unbounded fault exceeds that limit,
+//! a note is logged.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -25,35 +25,35 @@ use crate::restarts::serves;
 use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
-/// How long a node that reads its data again may take to serve or to give up.
+/// How long to wait for a restarted node to become ready or exit.
 const REREAD_LIMIT: Duration = Duration::from_secs(2);
 
-/// One way in which a disk is bad.
+/// A kind of disk fault.
 pub(crate) trait DiskHarm:
     DeserializeOwned + JsonSchema + Default + Debug + Send + Sync + 'static
 {
     /// The fault's name.
     const NAME: &'static str;
-    /// Whether a program may give up over it.
+    /// Whether a program may legitimately exit because of this fault.
     const GRAVE: bool;
-    /// Whether the power fails at the end: what is only lied about is not lost before.
+    /// Whether the fault ends with a power loss. A dropped fsync loses no data without one.
     const POWER_FAILS: bool = false;
-    /// Whether the node is restarted before the end, so that it has to read what it holds in memory.
+    /// Whether the node is restarted before the fault ends, to force it to read from disk.
     const REREADS: bool = false;
 
     /// Draws its intensity.
     fn draw(&self, rng: &mut Rng, drawn: &mut Map<String, Json>);
 
-    /// The harm that was drawn.
+    /// Builds the disk fault from the drawn plan.
     fn fault(drawn: &Map<String, Json>) -> Result<DiskFault, Error>;
 
-    /// What it is, in a few words, before whose disk: `slowed the disk of`.
+    /// The words before the node names in the description, such as `slowed the disk of`.
     const DOES: &'static str;
 
-    /// Calls that it harmed.
+    /// The number of calls that the fault affected.
     fn harmed(counters: &DiskCounters) -> u64;
 
-    /// An error for options that make no sense.
+    /// Rejects invalid options.
     fn validate(&self) -> Result<(), Error> {
         Ok(())
     }
@@ -112,18 +112,18 @@ impl<H: DiskHarm> Validate for OnDisk<H> {
     }
 }
 
-/// What the provider must offer.
+/// The provider capabilities that disk faults need.
 pub(crate) fn disks() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Disk].into()
 }
 
-/// What the provider must offer for damage to files, which a real disk can take, too.
+/// The provider capabilities needed to damage files, which also works on a real disk.
 pub(crate) fn damage() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Damage].into()
 }
 
-/// The nodes of a plan, no more than a minority over the whole run if the plan is `bounded`. Says in the log
-/// where that is exceeded.
+/// Resolves the victims. A `bounded` plan is limited to a minority of nodes over the whole run; any other
+/// plan logs a note if it exceeds that limit.
 pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> Result<Vec<usize>, Error> {
     let deployment = &on.deployment;
     let (wanted, all) = (resolve(plan, deployment)?, deployment.nodes.len());
@@ -143,7 +143,7 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     Ok(wanted)
 }
 
-/// What was done to whom, or that there was nobody left to do it to.
+/// Describes the action and its victims, or says that it was skipped if there are none.
 pub(crate) fn done_to(does: &str, nodes: &[usize], deployment: &Deployment) -> String {
     if nodes.is_empty() {
         return "skipped: the limit of faulty nodes (a minority) is reached".into();
@@ -174,7 +174,7 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let deployment = &on.deployment;
-        // What every system must bear on any number of disks is no matter of minorities.
+        // Only grave faults are limited to a minority: a system must tolerate the others on all nodes.
         let nodes = if H::GRAVE { bounded(plan, on, H::NAME)? } else { resolve(plan, deployment)? };
         let fault = H::fault(plan)?;
         let mut before = Vec::new();
@@ -198,13 +198,14 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                 if H::REREADS {
                     deployment.hold_down(on.id, node).await?;
                     deployment.let_up(on.id, node).await?;
-                    // Whether it serves then or gives up is its own affair: either way it has read.
+                    // Ignore the result: the node has read its data whether it serves or exits.
                     serves(deployment, node, REREAD_LIMIT, &deployment.stop).await;
                 }
                 let calls = H::harmed(&disk.counters()) - before;
                 harmed += calls;
                 if calls > 0 && (H::POWER_FAILS || H::REREADS) {
-                    // What it holds is not what it was promised: no protocol that trusts its disk can do with that.
+                    // The node's data may now be corrupt, which a protocol that trusts its disk cannot
+                    // tolerate.
                     deployment.excuses.spoil(node);
                 }
                 deployment.lift_disk(on.id, node).await?;

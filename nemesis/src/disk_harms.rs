@@ -1,5 +1,5 @@
-//! The ways in which disks are bad while a fault stands. Which of them a correct system must survive is said
-//! where faults are documented: no system that trusts its own disk survives flushes that lie.
+//! The kinds of temporary disk fault. The fault documentation says which ones a correct system must survive;
+//! no system that trusts its disk survives lost fsyncs.
 
 use std::time::Duration;
 
@@ -82,7 +82,7 @@ impl Default for SlowDisk {
 }
 
 impl Default for DiskErrors {
-    /// What failing media do: reads, writes and flushes fail, now and then.
+    /// Imitates failing media: reads, writes and flushes fail occasionally.
     fn default() -> Self {
         let calls = vec![DiskCall::Read, DiskCall::Write, DiskCall::Fsync];
         DiskErrors { calls, files: ALL_FILES.into(), error: DiskError::Io, share: 0.05 }

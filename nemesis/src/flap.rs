@@ -1,4 +1,4 @@
-//! Links that come back slowly: up for a moment, down again, up for longer, until they hold.
+//! Flapping links, which stay up for longer after each outage.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,9 +34,9 @@ pub(crate) struct Flap {
     clients: bool,
 }
 
-/// A time up is so many times the one before, and a time down the inverse.
+/// After each flap, the up time is multiplied by this factor and the down time is divided by it.
 const GROWTH: f64 = 1.3;
-/// No time is shorter.
+/// The minimum down time.
 const SHORTEST: Duration = Duration::from_millis(10);
 
 impl Default for Flap {
@@ -84,7 +84,7 @@ impl Fault for Flap {
         let cut = around(&on.deployment, &nodes, Direction::Both, field(plan, "clients")?);
         let description = format!("flapped the links of {}", names(&on.deployment, &nodes));
         let before = dropped(&on.deployment, &cut)?;
-        // Down before anybody is told that it is.
+        // Cut the links before the fault is recorded as begun.
         cut_links(on, &cut).await?;
         let on = on.clone();
         Ok(Background::start(nodes, description, move |stop| async move {

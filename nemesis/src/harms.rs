@@ -1,4 +1,4 @@
-//! The ways in which links are bad. Defaults are Jepsen's: a delay of 50 ms ± 10 ms, a loss of 20 %.
+//! The kinds of link fault. Defaults are Jepsen's: a delay of 50 ms ± 10 ms, a loss of 20 %.
 
 use std::time::Duration;
 
@@ -193,7 +193,7 @@ impl Harm for Reorder {
     }
 
     fn policy(drawn: &Map<String, Json>) -> Result<LinkPolicy, Error> {
-        // There is nothing to overtake where nobody waits.
+        // Reordering needs a delay, because packets can only overtake delayed ones.
         let mean = seconds(drawn, "delay_seconds")?;
         let delay = LinkDelay { mean, jitter: Duration::ZERO, shape: DelayShape::Uniform };
         Ok(LinkPolicy { reorder: field(drawn, "share")?, delay: Some(delay), ..LinkPolicy::default() })

@@ -1,5 +1,5 @@
-//! What every schedule does with faults: whether a target can take one, one injection from its beginning to its
-//! recorded end, and the wait for several that act at once.
+//! Logic shared by all schedules: checking that a target supports a fault, running and recording an
+//! injection, and joining concurrent injections.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -11,8 +11,8 @@ use squall_engine::{Deployment, Error, Injection};
 use squall_history::{Entry, Fault as FaultEntry, FaultPhase};
 use tokio::task::JoinSet;
 
-/// One injection as it was decided. Times count from the beginning of the main phase, in nanoseconds; it ends
-/// with the main phase at the latest.
+/// A planned injection. Times are nanoseconds since the start of the main phase. The injection never outlasts
+/// that phase.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Planned {
     pub id: u32,
@@ -22,7 +22,8 @@ pub(crate) struct Planned {
     pub origin: Origin,
 }
 
-/// Which fault of the campaign an injection is, counted from 0. Its kind does not tell: two may differ in their options.
+/// The campaign entry that an injection comes from, by zero-based index. The fault's name is not enough,
+/// because two entries may differ only in their options.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize, serde::Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Origin {
@@ -32,11 +33,12 @@ pub enum Origin {
     Schedule(usize, usize),
 }
 
-/// A fault that took long to begin is kept on for this long, or for its planned time if that is shorter, so that clients
-/// meet it.
+/// The minimum time that a fault stays active (capped at its planned duration), so that clients observe it
+/// even if it was slow to begin.
 const SEEN_MIN: Duration = Duration::from_millis(200);
 
-/// Begins it, waits until it is to end, ends it, and records both. Says whether it is proven to have taken effect.
+/// Begins the fault, waits for `over`, ends the fault, and records both events. Returns true if the fault
+/// provably took effect or cut only idle links.
 pub(crate) async fn perform(
     fault: &dyn Fault,
     planned: &Planned,
@@ -51,7 +53,7 @@ pub(crate) async fn perform(
     let seen = tokio::time::sleep(lasts.min(SEEN_MIN));
     over.await;
     seen.await;
-    // What proves it is compared with what was before, so both are as of now.
+    // Refresh the measurements, because the evidence compares them with those taken at the start.
     deployment.measure().await?;
     let nodes = injected.nodes();
     let ended = injected.end(&on).await;
@@ -94,7 +96,7 @@ pub(crate) async fn join_all(
     result
 }
 
-/// Refuses a fault that a target cannot take.
+/// Rejects a fault that the target does not support.
 pub(crate) fn fits(fault: &dyn Fault, target: &dyn Target) -> Result<(), Error> {
     if let Some(why) = target.refuses(fault.name()) {
         let (fault, target) = (fault.name(), target.name());
@@ -109,7 +111,7 @@ fn cannot(fault: &dyn Fault, what: &str, e: Error) -> Error {
     Error::Broken(format!("the fault `{}` could not {what}: {e}", fault.name()))
 }
 
-/// In the packet captures, so that they can be read by themselves.
+/// Marks the fault in the packet captures, so that they can be read without the history.
 fn mark(on: &Injection, fault: &dyn Fault, what: &str) {
     if let Ok(links) = on.deployment.links() {
         links.mark(&format!("fault {} ({}) {what}", on.id, fault.name()));

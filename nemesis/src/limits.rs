@@ -1,4 +1,4 @@
-//! Nodes that get less of the machine: processor time, memory.
+//! CPU and memory limits on nodes.
 
 use std::collections::BTreeSet;
 
@@ -105,7 +105,7 @@ impl Fault for Cpu {
             for (&node, before) in nodes.iter().zip(&before) {
                 let used = deployment.limits(node)?.usage().await?.cpu_seconds - before.cpu_seconds;
                 ran += usize::from(deployment.running(node) > 0);
-                // A restarted program begins at zero, and so may its use.
+                // A restart resets the CPU counter, so the difference may be negative.
                 measured.insert(deployment.name(node), json!({ "cpu_share": (used / seconds).max(0.0) }));
                 deployment.limit_cpu(on.id, node, None).await?;
             }

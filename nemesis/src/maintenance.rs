@@ -1,5 +1,5 @@
-//! What operators do to a system while it serves, again and again until the fault ends: compact its history,
-//! defragment its files, save a snapshot. The target says what there is, and does it.
+//! Maintenance tasks such as compaction, defragmentation and snapshots, repeated until the fault ends. The
+//! target lists and implements them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub(crate) struct Maintain {
     targets: Vec<Victims>,
 }
 
-/// How long a node may take for it.
+/// Timeout for one maintenance task.
 const LIMIT: Duration = Duration::from_secs(20);
 
 impl Default for Maintain {
@@ -80,7 +80,7 @@ impl Fault for Maintain {
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
-        // Which of them all is known only once the target is.
+        // Without `kinds`, the choices depend on the target, so store a fraction and resolve it in `begin`.
         let share = rng.unit();
         match self.kinds.get((share * self.kinds.len() as f64) as usize) {
             Some(kind) => drawn.insert("kind".into(), kind.clone().into()),
@@ -127,7 +127,7 @@ impl Fault for Maintain {
     }
 }
 
-/// What the target can be asked for, never empty.
+/// The maintenance tasks that the target supports. Fails if there are none.
 fn offered(target: &dyn Target) -> Result<Vec<String>, Error> {
     match target.maintenance().map(|m| m.kinds()).filter(|kinds| !kinds.is_empty()) {
         Some(kinds) => Ok(kinds),

@@ -1,6 +1,6 @@
-//! Changes of members while the cluster serves: a node is removed, and comes back as a new one without its
-//! data, or as itself with them; it follows without a vote for a while; or whoever leads is asked to remove all
-//! others at once, which it should refuse but for one.
+//! Membership changes on a live cluster. A node is removed and rejoins with or without its data, or is
+//! temporarily demoted to a non-voter. Alternatively, the leader is asked to remove all other nodes at once,
+//! and should accept only one removal.
 
 use std::time::Duration;
 
@@ -44,9 +44,9 @@ pub(crate) struct Membership {
     targets: Vec<Victims>,
 }
 
-/// How long a cluster that other faults harm too may take to let a node go.
+/// Timeout for removing a node, allowing for concurrent faults.
 const REMOVE_LIMIT: Duration = Duration::from_secs(5);
-/// How long it may take to let one in.
+/// Timeout for adding a node.
 const JOIN_LIMIT: Duration = Duration::from_secs(20);
 const WIPE_LIMIT: Duration = Duration::from_secs(30);
 
@@ -104,7 +104,8 @@ impl Fault for Membership {
         let node = resolve_one(plan, deployment)?;
         // A change that is pending is finished before another begins.
         let pending = deployment.roll.is_pending().then_some("an earlier membership change is still pending");
-        // Healthy nodes that are out are no majority to those whose disks are harmed. Shrinking asks for worse.
+        // Removed nodes count towards the same minority limit as faulty disks. `Shrink` ignores the limit on
+        // purpose.
         let too_few = || {
             let none_may = deployment.excuses.within_minority(&[node], deployment.nodes.len()).is_empty();
             (kind != Kind::Shrink && none_may).then_some("the limit of faulty nodes (a minority) is reached")
@@ -188,7 +189,7 @@ impl Injected for Removed {
     }
 }
 
-/// Asks whoever leads (else the node drawn) to remove everyone else at once.
+/// Asks the leader (or `drawn`, if there is none) to remove all other members at once.
 async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error> {
     let deployment = &on.deployment;
     let leader = deployment.leader.now().map_or(drawn, |(leader, _)| leader);
@@ -204,8 +205,8 @@ async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error
     let nodes = others.iter().copied().chain([leader]).collect();
     Ok(held(nodes, description, move |_, on| async move {
         let deployment = &on.deployment;
-        // What was asked for may have been lost, may still happen, or has happened: one by one each is removed for
-        // certain, and comes back.
+        // Each removal may be lost, pending or done. To reach a known state, remove and re-add the nodes one
+        // by one.
         let mut back = 0;
         for &node in &others {
             if membership::remove(deployment, node, REMOVE_LIMIT).await? == Standing::Out {

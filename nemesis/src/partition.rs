@@ -1,4 +1,4 @@
-//! Partitions: cut links, each direction by itself.
+//! Network partitions, as sets of cut directed links.
 
 use std::collections::BTreeSet;
 
@@ -69,7 +69,7 @@ impl Validate for Partition {
 }
 
 impl Shape {
-    /// Whether it cuts anything in a cluster of this size that is not already another shape.
+    /// Whether the cluster is large enough for this shape to cut links and differ from the other shapes.
     fn fits(self, nodes: usize) -> bool {
         match self {
             Shape::Client => nodes >= 1,
@@ -224,7 +224,7 @@ fn links(
                     Shape::Client => false,
                     Shape::MajorityRing => {
                         let apart = i.abs_diff(j).min(nodes - i.abs_diff(j));
-                        // Itself and `reach` on each side are a majority.
+                        // A node and its `reach` neighbours on each side form a majority.
                         let reach = (nodes / 2).div_ceil(2);
                         apart > reach
                     }

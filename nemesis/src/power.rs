@@ -1,9 +1,8 @@
-//! Power that fails, with and without torn writes.
+//! Power loss, with and without torn writes.
 //!
-//! A power loss kills the node's programs, takes back what was not durable, and starts them again later. What
-//! a program flushed survives it, so a system that flushes what it acknowledges must survive every one of them,
-//! on all nodes at once. A node whose programs were down already, or that had everything on disk, loses its power as
-//! well: the disk says what that cost it.
+//! A power loss kills the node's programs, discards unflushed data, and restarts the programs later. A system
+//! that flushes before it acknowledges must survive this, even on all nodes at once. The fault also applies
+//! to nodes that are already down or fully flushed; the disk reports how much was lost.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Harm to processes: kill, pause, restart of everything.
+//! Process faults: kill, pause and full-cluster restart.
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
@@ -107,7 +107,7 @@ impl Fault for RestartAll {
 /// Ends every program of these nodes until the fault ends.
 async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
     let deployment = &on.deployment;
-    // All at once: a cluster that loses its nodes one after the other may still hand over.
+    // Kill concurrently, so that no node has time to hand over to another.
     let mut kills = tokio::task::JoinSet::new();
     for &node in &nodes {
         let (id, deployment) = (on.id, deployment.clone());
@@ -117,7 +117,7 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
     while let Some(killed) = kills.join_next().await {
         ended += killed.map_err(|e| Error::Broken(format!("the task that kills a node failed: {e}")))??;
     }
-    // Whether the process table shows nothing of these nodes right after.
+    // Check that no program of these nodes is still running.
     let gone = nodes.iter().all(|&node| deployment.running(node) == 0);
     let description = format!("killed {}", names(deployment, &nodes));
     Ok(held(nodes, description, move |nodes, on| async move {
@@ -156,8 +156,8 @@ impl Fault for Pause {
         let nodes = resolve(plan, deployment)?;
         for &node in &nodes {
             match deployment.pause(on.id, node).await {
-                // On a busy machine a process may take long to reach the point where it stops. It will, and whether it
-                // did is looked at again at the end.
+                // On a busy machine a process can be slow to stop. Its state is checked again when the fault
+                // ends.
                 Ok(()) | Err(Error::Cluster(ClusterError::Timeout(_))) => {}
                 Err(e) => return Err(e),
             }
@@ -180,7 +180,7 @@ impl Fault for Pause {
     }
 }
 
-/// How many of these nodes the kernel says are stopped. One that is down just now has nothing to stop.
+/// Counts the nodes that the kernel reports as stopped, excluding nodes that are down.
 async fn stopped(deployment: &Deployment, nodes: &[usize]) -> Result<usize, Error> {
     let mut stopped = 0;
     for &node in nodes {

@@ -1,7 +1,7 @@
-//! Harm to the quality of links: everything short of cutting them.
+//! Faults that degrade links without cutting them.
 //!
-//! What all have in common is here: links of some nodes are given a policy, and what the network counted on
-//! them meanwhile is the evidence. What each does is a [`Harm`], in `harms`.
+//! This module has the shared logic: it applies a policy to the victims' links and uses the link counters as
+//! evidence. Each fault is a [`Harm`] in `harms`.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -20,13 +20,13 @@ use crate::held::held;
 use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, draw, field, names, resolve};
 
-/// One way in which a link is bad.
+/// A kind of link fault.
 pub(crate) trait Harm:
     DeserializeOwned + JsonSchema + Default + Debug + Send + Sync + 'static
 {
     /// The fault's name.
     const NAME: &'static str;
-    /// What the evidence counts.
+    /// The name of the counter in the evidence.
     const COUNTED: &'static str;
 
     /// Draws its intensity.
@@ -38,14 +38,14 @@ pub(crate) trait Harm:
     /// The words before "traffic" in its description: `dropped 20 % of`.
     fn describe(drawn: &Map<String, Json>) -> Result<String, Error>;
 
-    /// Packets that it harmed.
+    /// The number of packets that the fault affected.
     fn harmed(counters: &LinkCounters) -> u64;
 
-    /// An error for options that make no sense.
+    /// Rejects invalid options.
     fn validate(&self) -> Result<(), Error>;
 }
 
-/// Which directions between the victims and the others.
+/// The direction of the affected traffic, seen from the victims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Direction {

@@ -1,4 +1,4 @@
-//! Nodes that stop in order, restart one after the other, or crash again and again.
+//! Graceful stops, rolling restarts and crash loops.
 
 use std::time::{Duration, Instant};
 
@@ -19,11 +19,11 @@ use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, se
 
 /// How long a program may take to end when it is asked to.
 const GRACE: Duration = Duration::from_secs(5);
-/// How long a restarted node may take to serve before the next one is restarted all the same.
+/// How long to wait for a restarted node to become ready before moving on to the next.
 const READY_LIMIT: Duration = Duration::from_secs(10);
-/// How long one question whether it serves may take.
+/// Timeout for one readiness probe.
 const ASK_LIMIT: Duration = Duration::from_secs(1);
-/// Between two of them.
+/// Interval between readiness probes.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
 /// Asks programs to end (SIGTERM); they are started again when the fault ends.
@@ -140,7 +140,7 @@ impl Fault for GracefulStop {
     }
 }
 
-/// Waits until a node serves, or until it has had its time, gave up, or somebody says stop.
+/// Waits until a node is ready. Returns false if it exits, `limit` passes or `stop` is signalled.
 pub(crate) async fn serves(deployment: &Deployment, node: usize, limit: Duration, stop: &Stop) -> bool {
     let begun = Instant::now();
     while begun.elapsed() < limit && deployment.running(node) > 0 {
@@ -200,7 +200,7 @@ impl Fault for RollingRestart {
     }
 }
 
-/// Counts as evidence.
+/// Converts named counts to the `measured` map of the evidence.
 pub(crate) fn counts<const N: usize>(all: [(&str, usize); N]) -> Map<String, Json> {
     all.into_iter().map(|(name, count)| (name.to_owned(), count.into())).collect()
 }
@@ -218,7 +218,7 @@ impl Fault for CrashLoop {
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
         drawn.insert("life_seconds".into(), self.life.as_secs_f64().into());
-        // A run of lives, used in turn: what happens between them depends on the run, their lengths do not.
+        // Draw a cycle of lifetimes up front, so that they depend only on the seed.
         let lives: Vec<f64> = (0..8).map(|_| rng.unit()).collect();
         drawn.insert("lives".into(), lives.into());
         drawn

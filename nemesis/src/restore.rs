@@ -1,8 +1,8 @@
-//! A disaster and what operators do about it: when the fault begins a snapshot of one node is saved, and when it ends
-//! every node is killed and set back to that snapshot.
+//! Disaster recovery: a snapshot of one node is saved when the fault begins. When it ends, every node is
+//! killed and restored from that snapshot.
 //!
-//! What was acknowledged in between is lost, which is no fault of the system: a run that is to be sound must not look
-//! at it. What is tested is that all nodes come back, with the same state, and that what was saved is in it.
+//! Writes acknowledged in between are lost by design, so a sound run must not check them. The fault tests
+//! that all nodes come back with the same state, and that this state includes the saved data.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(crate) struct Restore {
     targets: Vec<Victims>,
 }
 
-/// How long a node may take to save a snapshot, and to be made anew from it.
+/// Timeout for saving a snapshot, and for restoring a node from it.
 const LIMIT: Duration = Duration::from_secs(30);
 /// How long the new cluster may take until each node serves.
 const READY_LIMIT: Duration = Duration::from_secs(20);
@@ -76,7 +76,7 @@ impl Fault for Restore {
         let who = deployment.name(from);
         let description = match &saved {
             Ok(bytes) => format!("saved a snapshot of {who}, {} bytes", bytes.len()),
-            // A node that is down or cut off has nothing to give: that happens while other faults act.
+            // Not an error: another fault may have killed or isolated the node.
             Err(why) => format!("could not save a snapshot of {who}: {why}"),
         };
         Ok(held((0..deployment.nodes.len()).collect(), description, move |nodes, on| async move {

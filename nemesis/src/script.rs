@@ -1,12 +1,11 @@
 //! Fixed timelines and triggers: each step says when it begins, what it does and for how long.
 //!
-//! A step at a time may come back every so often. A step that waits for a line in a log may strike the very node
-//! that wrote it: by then it may be known to nobody else who votes or leads.
+//! A timed step can repeat periodically. A step triggered by a log line can target the node that wrote it,
+//! which may be the only node that knows of a vote or a new leader yet.
 //!
-//! A step that waits for an event is armed when the main phase begins, and again after each time that it was
-//! carried out. An event that never comes leaves its step out, and the run's checks then say that the fault was
-//! never injected. What a fault does within a step follows from the seed and the step's place, unless the step
-//! says it.
+//! A triggered step is armed when the main phase begins, and again after each execution. If its event never
+//! occurs, the run's checks report that the fault was never injected. A fault's plan is derived from the seed
+//! and the step's position, unless the step overrides it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Read as _, Seek as _, SeekFrom};
@@ -31,7 +30,7 @@ use crate::victims::{EXACT, INSTEAD};
 pub enum Event {
     /// Another node leads, or the same one in a later term.
     LeaderChange,
-    /// So many more operations were ok.
+    /// This many further operations completed with `ok`.
     OkOperations(u64),
     /// This text is written to a log of any node.
     Log(String),
@@ -40,26 +39,26 @@ pub enum Event {
 /// When a step begins.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum When {
-    /// So long after the main phase began, and then every so often, if it says how often.
+    /// At this offset into the main phase, with an optional repeat interval.
     At(Duration, Option<Duration>),
-    /// So long after an event.
+    /// After an event, with this delay.
     After(Event, Duration),
 }
 
 /// One step. Its faults act together.
 #[derive(Clone, Debug)]
 pub struct Step {
-    /// When it begins.
+    /// The start time or trigger.
     pub when: When,
-    /// What it does.
+    /// The faults to inject.
     pub faults: Vec<Arc<dyn Fault>>,
-    /// For how long.
+    /// How long the faults stay active.
     pub lasts: Duration,
-    /// How often, where it waits for an event.
+    /// The maximum number of executions of a triggered step.
     pub times: u32,
-    /// Parts of what would be drawn otherwise, such as `nodes`.
+    /// Overrides for fields of the randomly drawn plan, such as `nodes`.
     pub plan: Map<String, Json>,
-    /// Whether it strikes the node in whose log the text was, whomever its faults are aimed at.
+    /// Whether to target the node that logged the trigger text, overriding the faults' `targets`.
     pub on_writer: bool,
 }
 
@@ -70,9 +69,9 @@ pub struct Script {
     steps: Vec<Step>,
 }
 
-/// Numbers of injections of a script begin here: those of a storm are beside them, from 0.
+/// The first injection ID of a script. A storm's IDs start at 0, and the ranges must not overlap.
 const FIRST_ID: u32 = 1_000_000;
-/// A step that comes back every so often comes no more often than this.
+/// The maximum number of repetitions of a periodic step.
 const TIMES_MAX: u32 = 100_000;
 
 impl When {
@@ -82,7 +81,7 @@ impl When {
 }
 
 impl Script {
-    /// These steps, each by itself.
+    /// Creates a script whose steps run independently.
     pub fn new(seed: Seed, steps: Vec<Step>) -> Self {
         Script { seed, steps }
     }
@@ -156,7 +155,7 @@ impl Turn {
                     clock.now() + delay.as_nanos() as u64
                 }
             };
-            // What lasts longer than its period leaves out the turns that it covers.
+            // Skip repetitions that are overdue, as happens when a step outlasts its period.
             let missed = step.when.comes_back() && turn > 0 && begin < clock.now();
             if missed {
                 continue;
@@ -177,7 +176,8 @@ impl Turn {
             let id = first + place as u32;
             let mut plan = fault.plan(&mut self.seed.fault(u64::from(id)), self.deployment.nodes.len());
             plan.extend(step.plan.clone());
-            // A step strikes whom it says, whatever else harms them.
+            // Scripted steps use no substitute victims, even if another fault already affects the chosen
+            // nodes.
             plan.remove(INSTEAD);
             if let Some(node) = on {
                 plan.insert(EXACT.into(), vec![node].into());
@@ -208,7 +208,8 @@ impl Turn {
         }
     }
 
-    /// Waits for an event; nothing if the main phase ends first. With a text in a log comes the node that wrote it.
+    /// Waits for an event. Returns `None` if the main phase ends first. For a log event, the inner value is
+    /// the node that wrote the text.
     async fn happens(&self, event: &Event) -> Option<Option<usize>> {
         let deployment = &self.deployment;
         let leader = deployment.leader.now();
@@ -244,13 +245,13 @@ impl Turn {
 #[derive(Debug, Default)]
 struct Logs(BTreeMap<PathBuf, u64>);
 
-/// A look at a log takes in no more: what is longer is taken in by the next.
+/// The maximum number of bytes read from a log per poll.
 const LOOK_BYTES_MAX: u64 = 1 << 20;
-/// Between two looks at the logs.
+/// Interval between polls of the logs.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
 impl Logs {
-    /// Passes over what stands there already: that is not waited for.
+    /// Skips the existing log contents, so that only new lines trigger the step.
     fn skip(&mut self, deployment: &Deployment) {
         for path in (0..deployment.nodes.len()).flat_map(|node| logs(deployment, node)) {
             let size = std::fs::metadata(&path).map_or(0, |m| m.len());
@@ -258,7 +259,7 @@ impl Logs {
         }
     }
 
-    /// The first node that wrote this text since the last look. Every log is looked at.
+    /// The first node that logged `text` since the last poll. Advances all logs, even after a match.
     fn writer(&mut self, deployment: &Deployment, text: &str) -> Option<usize> {
         let mut writer = None;
         for node in 0..deployment.nodes.len() {
@@ -271,7 +272,7 @@ impl Logs {
         writer
     }
 
-    /// What was written since the last look. A log that cannot be read has no news.
+    /// The complete lines written since the last poll. Empty if the log cannot be read.
     fn news(&mut self, path: PathBuf) -> String {
         let mut news = Vec::new();
         let Ok(mut file) = std::fs::File::open(&path) else { return String::new() };
@@ -279,7 +280,7 @@ impl Logs {
         let seen = self.0.entry(path).or_default();
         if size > *seen && file.seek(SeekFrom::Start(*seen)).is_ok() {
             file.take(LOOK_BYTES_MAX).read_to_end(&mut news).unwrap_or(0);
-            // A line that is half written is read again, whole.
+            // Leave an incomplete last line for the next poll.
             let whole = news.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1);
             news.truncate(whole);
             *seen += whole as u64;
@@ -298,7 +299,7 @@ fn logs(deployment: &Deployment, node: usize) -> Vec<PathBuf> {
 /// Several nemeses at once.
 #[derive(Debug)]
 pub struct Together(
-    /// All of them.
+    /// The nemeses to run concurrently.
     pub Vec<Box<dyn Nemesis>>,
 );
 

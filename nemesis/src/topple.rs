@@ -1,8 +1,8 @@
-//! Leader after leader falls: each new one is cut off a while after it was elected, and the one before comes back
-//! when its successor has led for a second, or falls in turn.
+//! Isolates each new leader some time after its election. The previous leader is reconnected once its
+//! successor has led for a second or is isolated in turn.
 //!
-//! So several nodes get ends of logs that nobody else has, of different terms, which then compete: the hardest that
-//! can be done to a log with few faults (Figure 8 of the Raft paper). How long each may lead is told in turn.
+//! This leaves several nodes with conflicting, unreplicated log suffixes from different terms (Figure 8 of
+//! the Raft paper). The leaders' times in office cycle through `reigns`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -29,13 +29,13 @@ pub(crate) struct Topple {
     reigns: Vec<String>,
 }
 
-/// Between two looks at who leads; the leader itself is asked a little less often.
+/// Polling interval for the cached leader. The nodes themselves are queried less often.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
-/// When a leader has led for so long, the one before it comes back.
+/// How long a new leader leads before the previous one is reconnected.
 const BACK_AFTER: Duration = Duration::from_secs(1);
 
 impl Default for Topple {
-    /// One that leads for a while, one that falls at once, one that gets a few messages through.
+    /// One leader is isolated at once, one after a few messages, and one after leading for a while.
     fn default() -> Self {
         Topple { reigns: ["0ms", "300ms", "2s"].map(str::to_owned).to_vec() }
     }
@@ -80,7 +80,7 @@ impl Fault for Topple {
     }
 
     fn plan(&self, rng: &mut Rng, _nodes: usize) -> Map<String, Json> {
-        // Whose turn it is when it begins.
+        // The index of the first reign to use.
         let first = rng.index(self.reigns.len());
         [("first".to_owned(), first.into())].into_iter().collect()
     }
@@ -112,7 +112,7 @@ async fn topple(on: Injection, reigns: Vec<Duration>, first: usize, stop: Stop) 
         if !sleep(&stop, alone).await {
             break;
         }
-        // The one before comes back, to catch up or to compete.
+        // Reconnect the previous leader, which will catch up or compete.
         lost += dropped(deployment, &cut)? - before;
         links.lift(on.id).await?;
         (cut, before) = (Vec::new(), 0);

@@ -1,5 +1,5 @@
-//! Rolling upgrades: each node is stopped in order and started with another version or configuration over the
-//! same data, one after the other, each once the one before serves again. It is not undone.
+//! Rolling upgrades: each node is stopped gracefully and restarted on the same data with another version or
+//! configuration, once the previous node is ready. The upgrade is not undone.
 
 use std::sync::Arc;
 use std::time::Duration;

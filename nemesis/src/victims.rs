@@ -1,4 +1,4 @@
-//! Which nodes are harmed: drawn by the seed as far as it can be, resolved when the fault begins.
+//! Victim selection: drawn from the seed where possible, and resolved when the fault begins.
 
 use std::time::Duration;
 
@@ -29,7 +29,7 @@ pub(crate) enum Victims {
 pub(crate) const EVERY_KIND: [Victims; 5] =
     [Victims::One, Victims::Minority, Victims::Majority, Victims::Leader, Victims::All];
 
-/// The plan of a fault that is aimed at nodes: whom it harms.
+/// Draws the victims and returns a new plan that holds them.
 pub(crate) fn draw(rng: &mut Rng, nodes: usize, among: &[Victims]) -> Map<String, Json> {
     let mut drawn = Map::new();
     plan(rng, nodes, among, &mut drawn);
@@ -43,7 +43,7 @@ fn plan(rng: &mut Rng, nodes: usize, among: &[Victims], plan: &mut Map<String, J
     rng.shuffle(&mut order);
     let count = match victims {
         Victims::One | Victims::Leader => 1,
-        // The second takes the place of the first, should that lead.
+        // Draw a spare in case the first node is the leader.
         Victims::Follower => 2,
         // Between one and the largest minority.
         Victims::Minority => 1 + rng.index((nodes - 1) / 2),
@@ -58,21 +58,21 @@ fn plan(rng: &mut Rng, nodes: usize, among: &[Victims], plan: &mut Map<String, J
     }
 }
 
-/// Under this name a plan carries the nodes that take the place of those drawn, in order, where another fault keeps
-/// every one of those from being harmed.
+/// Plan key for the substitute victims, in order. They are used if other faults make all drawn nodes
+/// unavailable.
 pub(crate) const INSTEAD: &str = "instead";
 
-/// Under this name a plan carries the nodes that were harmed when it was carried out before, to be harmed
-/// again whatever their roles are now.
+/// Plan key for fixed victims, such as those of a replayed injection. They are used regardless of their
+/// current roles.
 pub(crate) const EXACT: &str = "exact";
 
-/// The nodes that a plan insists on.
+/// The plan's fixed victims, if any.
 pub(crate) fn exact(plan: &Map<String, Json>) -> Result<Option<Vec<usize>>, Error> {
     if plan.contains_key(EXACT) { field(plan, EXACT).map(Some) } else { Ok(None) }
 }
 
-/// The nodes of a plan, as places in the cluster. The leader is asked for now; if nobody leads, the node
-/// drawn takes its place. Where none of them can be harmed now, others are taken that can, if the plan names any.
+/// Resolves a plan's victims to node indices. `leader` means the current leader, or the drawn node if there
+/// is none. If no victim is available, the plan's substitutes are used.
 pub(crate) fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Vec<usize>, Error> {
     let drawn: Vec<usize> = match exact(plan)? {
         Some(nodes) => nodes,
@@ -81,7 +81,7 @@ pub(crate) fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Resu
             (Victims::Follower, leader) => {
                 let leads = |node: &usize| leader.is_some_and(|(leader, _)| leader == *node);
                 let mut drawn: Vec<usize> = field(plan, "nodes")?;
-                // Alone, a node is struck whatever it does.
+                // In a single-node cluster, use that node even if it leads.
                 let chosen = drawn.iter().position(|node| !leads(node)).unwrap_or(0);
                 drawn.drain(..chosen);
                 drawn.truncate(1);
@@ -103,13 +103,13 @@ pub(crate) fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Resu
     Ok(if free.is_empty() { drawn } else { free })
 }
 
-/// The node of a plan that strikes one node: of several the first.
+/// Like `resolve`, but returns only the first victim.
 pub(crate) fn resolve_one(plan: &Map<String, Json>, deployment: &Deployment) -> Result<usize, Error> {
     let none = || Error::Config("the planned fault names no node".into());
     resolve(plan, deployment)?.first().copied().ok_or_else(none)
 }
 
-/// A part of a plan. Plans are made by this crate, or come from a file that a person may have changed.
+/// Decodes a field of a plan. This can fail, because the plan may come from an edited file.
 pub(crate) fn field<T: serde::de::DeserializeOwned>(
     plan: &Map<String, Json>,
     name: &str,
@@ -124,7 +124,7 @@ pub(crate) fn seconds(plan: &Map<String, Json>, name: &str) -> Result<Duration, 
         .map_err(|e| Error::Config(format!("`{name}` of a planned fault: {e}")))
 }
 
-/// An error for a fault that could be aimed at nobody.
+/// Rejects an empty `targets` list.
 pub(crate) fn aimed(targets: &[Victims], fault: &str) -> Result<(), Error> {
     if targets.is_empty() {
         return Err(Error::Config(format!(
@@ -134,7 +134,7 @@ pub(crate) fn aimed(targets: &[Victims], fault: &str) -> Result<(), Error> {
     Ok(())
 }
 
-/// An error for a fault that strikes one node and could be aimed at others; `why` says what it does with it.
+/// Checks that `targets` selects a single node. `why` gives the reason in the error message.
 pub(crate) fn aimed_at_one(targets: &[Victims], fault: &str, why: &str) -> Result<(), Error> {
     if targets.iter().any(|victims| !matches!(victims, Victims::One | Victims::Leader)) {
         return Err(Error::Config(format!("`{fault}` {why}: its `targets` must be `one` or `leader`")));
@@ -142,7 +142,7 @@ pub(crate) fn aimed_at_one(targets: &[Victims], fault: &str, why: &str) -> Resul
     aimed(targets, fault)
 }
 
-/// Names of nodes, for people.
+/// The node names, comma-separated for display.
 pub(crate) fn names(deployment: &Deployment, nodes: &[usize]) -> String {
     let mut nodes = nodes.to_vec();
     nodes.sort_unstable();

@@ -27,10 +27,10 @@ keyed! {
     reads: f64 = 0.5,
 }
 
-/// Asks for the map of models instead of one of them: nothing that is found early ends such a run.
+/// Selects a search for the strongest model that holds. Such a run is never stopped early by an anomaly.
 const STRONGEST: &str = "strongest";
 
-/// While a run goes on it is judged again after so many transactions at the earliest.
+/// The minimum number of transactions between live checks.
 const LIVE_EVERY: usize = 200;
 
 /// The workload `append`.
@@ -78,7 +78,7 @@ impl Workload for Append {
             }
             Some(model) if model.family == Family::Transactions => {
                 let mut checks: Vec<Box<dyn Check>> = vec![Box::new(ListAppend { model, realtime: true })];
-                // Who promises less may keep more: what remains is worth naming.
+                // A target may provide more than it promises, so also report the strongest model that holds.
                 if !at_least(consistency, "strict-serializable") {
                     let reading = Reading { initial: Value::Nil, realtime: true };
                     checks.push(Box::new(Strongest { reading }));
@@ -93,7 +93,7 @@ impl Workload for Append {
     }
 
     fn live(&self, consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
-        // The map is no verdict that could end a run, and no model.
+        // `strongest` is not a model and cannot end a run early, so it has no live check.
         let model = model(consistency).filter(|m| m.family == Family::Transactions)?;
         Some(Box::new(LiveAppend::new(model, LIVE_EVERY)))
     }

@@ -1,5 +1,5 @@
-//! A bank: money is moved between accounts, and all balances are read together. The total never changes, and
-//! nobody owes.
+//! Bank: transfers between accounts, and reads of all balances. The total must stay constant, and no balance
+//! may be negative.
 
 use std::sync::Arc;
 
@@ -114,7 +114,7 @@ impl Generator for Traffic {
             Operation::read(&self.read, Value::Nil, self.opened.clone())
         } else {
             let from = ctx.rng.below(o.accounts as u64) as i64;
-            // Any but the first.
+            // Any account except `from`.
             let to = (from + 1 + ctx.rng.below(o.accounts as u64 - 1) as i64) % o.accounts;
             let amount = 1 + ctx.rng.below(o.amount_max) as i64;
             let pairs = [("from", from), ("to", to), ("amount", amount), ("opening", o.opening)];

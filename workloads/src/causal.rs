@@ -1,9 +1,9 @@
-//! Reads and unique writes by which knowledge travels, in two shapes.
+//! Two workloads of reads and unique writes that create causal dependencies.
 //!
-//! `causal`: every worker reads one key and writes another, in turn, so that what it writes depends on what it
-//! read, across keys and nodes; judged by causal consistency. `session`: every worker moves from node to node
-//! and reads and writes as it goes; judged by the session guarantees. Where a store promises less than that, by
-//! what it promises.
+//! `causal`: each worker alternately reads one key and writes another, creating dependencies across keys and
+//! nodes; checked for causal consistency. `session`: each worker reads and writes while moving from node to
+//! node; checked for the session guarantees. A store that promises a weaker model is checked against that
+//! model.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ keyed! {
     stay: u64 = 2,
 }
 
-/// How knowledge travels.
+/// The access pattern: `Chains` for `causal`, `Moves` for `session`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Chains,
@@ -128,7 +128,7 @@ impl Generator for Traffic {
         };
         let op = match self.shape {
             Shape::Chains => op,
-            // Round all nodes, each worker from its own.
+            // Round-robin over the nodes, offset by worker.
             Shape::Moves => op.at((ctx.worker + (ctx.index / self.stay) as usize) % self.nodes),
         };
         Next::Op(op, ctx.due)

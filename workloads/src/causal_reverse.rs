@@ -1,5 +1,5 @@
-//! Causal reverse: unique elements are added to sets one after the other, and whole sets are read. Whoever sees an
-//! element sees all whose adds were completed before its own began.
+//! Causal reverse: unique elements are added to sets, and whole sets are read. A read that sees an element
+//! must also see every add that completed before that element's add began.
 
 use std::sync::Arc;
 

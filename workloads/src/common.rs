@@ -41,8 +41,8 @@ impl Generator for Elements {
     }
 }
 
-/// Refuses options by which no key would live, or nothing would ever be written: `share` is the part of the operations
-/// that only reads or takes out.
+/// Rejects invalid key options, and mixes that never write. `share` is the fraction of operations that only
+/// read or remove.
 pub(crate) fn can_live(
     workload: &str,
     has_keys: bool,
@@ -56,7 +56,7 @@ pub(crate) fn can_live(
     )))
 }
 
-/// What a store promises for single operations, said of transactions.
+/// Maps a single-operation consistency model to its transactional counterpart.
 pub(crate) fn of_transactions(promised: &str) -> String {
     match promised {
         "linearizable" => "strict-serializable",
@@ -71,7 +71,7 @@ pub(crate) fn at_least(consistency: &str, needed: &str) -> bool {
     model(consistency).is_some_and(|m| implied(m).iter().any(|weaker| weaker.name == needed))
 }
 
-/// The promise itself, but no more than `most`: for workloads that ask for one model and no other.
+/// The promised model, capped at `most`. For workloads that test one particular model.
 pub(crate) fn at_most(promised: &str, most: &str) -> String {
     if at_least(promised, most) { most.to_owned() } else { promised.to_owned() }
 }
@@ -85,7 +85,7 @@ pub(crate) fn known(workload: &str, consistency: &str) -> Result<&'static Consis
     })
 }
 
-/// The check of plain reads and writes, absent at first, by this consistency.
+/// The checks of plain reads and writes against `consistency`. Keys are initially absent.
 pub(crate) fn plain(workload: &str, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
     let model = known(workload, consistency)?;
     Ok(vec![Box::new(ReadWriteCheck { model, reading: Reading { initial: Value::Nil, realtime: true } })])
@@ -112,7 +112,7 @@ pub(crate) mod testing {
 
     pub(crate) const SETTING: Setting = Setting { seed: Seed(7), workers: 4, nodes: 3 };
 
-    /// What worker `w` is given as its `i`-th operation, 10 ms apart.
+    /// Generates up to `count` operations per worker, 10 ms apart, as (worker, operation) pairs.
     pub(crate) fn drawn(workload: &dyn Workload, count: u64) -> Vec<(usize, Operation)> {
         let mut generator = workload.generator(&SETTING);
         let mut all = Vec::new();
@@ -148,7 +148,7 @@ pub(crate) mod testing {
         }
     }
 
-    /// The verdicts on operations that got these answers, one after the other.
+    /// Runs the workload's checks on a sequential history of these operations and results.
     pub(crate) fn judged(
         workload: &dyn Workload,
         answered: impl IntoIterator<Item = (Operation, Value)>,
@@ -163,7 +163,7 @@ pub(crate) mod testing {
         checks.iter().map(|check| check.check(&history, &Budget::default())).collect()
     }
 
-    /// The same seed gives the same operations, another one others.
+    /// Asserts that equal seeds give equal operations, and different seeds different ones.
     pub(crate) fn is_decided_by_its_seed(workload: &dyn Workload) {
         assert_eq!(drawn(workload, 40), drawn(workload, 40));
         let mut other = workload.generator(&Setting { seed: Seed(8), ..SETTING });
@@ -171,7 +171,8 @@ pub(crate) mod testing {
         let draw = |generator: &mut dyn Generator, seed: u64| -> Vec<_> {
             (0..40u64)
                 .filter_map(|i| {
-                    // In turn: workers may have parts of their own, and not all parts draw.
+                    // Cycle through the workers: they may have different roles, and not every role uses
+                    // randomness.
                     let worker = i as usize % SETTING.workers;
                     let mut ctx =
                         Context::new(Seed(seed), worker, SETTING.workers, worker as u32, i, i * 10_000_000);

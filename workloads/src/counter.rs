@@ -93,7 +93,7 @@ impl Workload for Counter {
     }
 }
 
-/// While a run goes on it is judged again after so many operations at the earliest.
+/// The minimum number of operations between live checks.
 const LIVE_EVERY: usize = 200;
 
 #[derive(Debug)]

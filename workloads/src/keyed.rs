@@ -1,6 +1,7 @@
 //! Options of workloads whose keys are in use for a while, and are then replaced by new ones.
 
-/// Declares them: `keys`, `life_min` and `life_max`, and those that the workload has beside them, all with their defaults.
+/// Defines an options struct with `keys`, `life_min`, `life_max` and the workload's own fields, all with
+/// defaults.
 macro_rules! keyed {
     (
         $(#[$about:meta])*

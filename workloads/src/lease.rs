@@ -1,8 +1,8 @@
 //! Leases: a key is written under a lease that nobody renews, and read until long after it should have ended.
 //!
-//! A store may keep a lease somewhat longer than was asked for, since it looks now and then, which `grace` allows. A new
-//! leader gives every lease its whole time again, so its time to live counts from the last change of leader that the
-//! run's log knows. No store may end a lease before its time.
+//! `grace` allows a lease to expire late, because stores check for expiry only periodically. A new leader
+//! resets every lease, so the time to live counts from the last recorded leader change. A lease must never
+//! expire early.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -44,7 +44,7 @@ pub(crate) struct Lease {
 }
 
 const ON: &str = "lease";
-/// A lease is granted so often, each on a key of its own.
+/// Interval between lease grants. Each lease has its own key.
 const EVERY_NANOS: u64 = 1_000_000_000;
 
 impl Lease {
@@ -106,7 +106,7 @@ impl Generator for Traffic {
                 ctx.due,
             );
         }
-        // Any lease that may still be there, or should no longer be.
+        // Pick a lease that is still live or should have expired recently.
         let span = 2 * (self.options.time_to_live + self.options.grace).as_secs();
         let key = now.saturating_sub(ctx.rng.below(span.min(now) + 1)) as i64;
         Next::Op(Operation::read(&"read".into(), key.into(), Value::Nil).on(ON), ctx.due)
@@ -139,14 +139,15 @@ impl Check for Expiry {
             judged += 1;
             let there = !read.output.is_nil();
             let kind = match there {
-                // Granted at its latest when the grant was answered, and read at its earliest when it was asked.
+                // Be conservative: assume that the grant took effect at its completion, and the read at its
+                // invocation.
                 true if read.start > counted_from(grant.end, read.start, &elections) + lives + grace => {
                     "outlived"
                 }
                 false if read.start >= grant.end && read.end < grant.start + lives => "expired-early",
                 _ => continue,
             };
-            // The last that outlived says most, the first that was gone too.
+            // Keep the most telling read: the last for `outlived`, the first for `expired-early`.
             if kind == "outlived" || !found.contains_key(&(kind, read.key)) {
                 found.insert((kind, read.key), self.anomaly(kind, grant, &read));
             }
@@ -160,10 +161,11 @@ impl Check for Expiry {
     }
 }
 
-/// When a leader was elected: after the first time and before the second, in nanoseconds.
+/// Lower and upper bounds on the time of an election, in nanoseconds.
 type Election = (u64, u64);
 
-/// The elections that the log knows. A log that only says when a leader was first seen leaves open when it was elected.
+/// The recorded elections. Without `elected_after_nanos`, the lower bound is the time of the previous leader
+/// note.
 fn elections(history: &History) -> Vec<Election> {
     let mut before = 0;
     let election = |note: &Note| {
@@ -174,7 +176,8 @@ fn elections(history: &History) -> Vec<Election> {
     history.notes.iter().filter(|note| note.kind == "leader").map(election).collect()
 }
 
-/// The latest time at which a lease that was granted by `granted` may have been given its time, for a read at `read`.
+/// The latest time at which the lease's timer may have started: at `granted`, or at an election that may
+/// precede `read`.
 fn counted_from(granted: u64, read: u64, elections: &[Election]) -> u64 {
     let may_precede = elections.iter().filter(|(after, _)| *after < read);
     may_precede.map(|(_, seen)| *seen.min(&read)).fold(granted, u64::max)
@@ -219,8 +222,8 @@ mod tests {
         judged_with(at, there, &[])
     }
 
-    /// A lease granted for 4 s at second 1, and a read of it at this second. Each leader was elected after the first
-    /// second and seen in the other.
+    /// Checks a 4 s lease granted at second 1 and read at second `at`. `leaders` holds (elected after, first
+    /// seen) pairs in seconds.
     fn judged_with(at: f64, there: bool, leaders: &[(Option<f64>, f64)]) -> (Valid, Option<String>) {
         let mut builder = Builder::new(Order::ByTime);
         let read = if there { Value::Int(4) } else { Value::Nil };

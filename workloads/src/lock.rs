@@ -1,11 +1,11 @@
 //! Locks: each worker takes a lock, does something under it for a while, and gives it back.
 //!
-//! While it holds the lock it renews its lease. One whose renewals get no answer goes on, as users do who do not
-//! watch for that; one who is told that the lease has ended gives up. So a holder that is cut off from its
-//! lease's keeper for longer than the lease still believes, and somebody else is given the lock: without a fence
-//! that breaks mutual exclusion, whatever the store is. `fenced: true` has every holder write to a resource that
-//! compares the token, and judges what that let through instead. There some holders fall asleep, as a paused process
-//! does: they neither renew nor look, and write with their old token when they wake.
+//! A holder keeps renewing its lease. Like a careless application, it continues if renewals go unanswered,
+//! and gives up only when told that the lease has expired. A holder that is partitioned for longer than its
+//! lease therefore overlaps with the next one: without fencing, this breaks mutual exclusion on any store.
+//! With `fenced: true`, holders write to a resource that checks their token, and the accepted writes are
+//! checked instead. Some holders then sleep without renewing, like a paused process, and write with their
+//! stale token when they wake.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -65,7 +65,7 @@ impl Default for Options {
     }
 }
 
-/// While a run goes on it is judged again after so many operations at the earliest.
+/// The minimum number of operations between live checks.
 const LIVE_EVERY: usize = 50;
 
 const ON: &str = "lock";
@@ -114,7 +114,7 @@ impl Workload for Lock {
         Box::new(Traffic { options: self.options.clone(), workers: setting.workers, holds: BTreeMap::new() })
     }
 
-    /// A lock is exclusive or it is not: nothing weaker is of use to anybody.
+    /// Always linearizable, because a weaker lock gives no mutual exclusion.
     fn consistency(&self, _promised: &str) -> String {
         "linearizable".to_owned()
     }
@@ -139,17 +139,16 @@ impl Workload for Lock {
     }
 }
 
-/// What a worker is about.
+/// The state of a worker that holds a lock.
 #[derive(Clone, Debug)]
 struct Hold {
     key: Value,
     token: Value,
     lease: Value,
-    // Nanoseconds, as the generator's context counts; nothing until the worker has asked since it was given
-    // the lock.
+    // Release time in nanoseconds on the generator's clock. `None` until the first `next` after the acquire.
     until: Option<u64>,
     renew_at: u64,
-    // Until when it sleeps, if it has yet to.
+    // Wake-up time, if a sleep is pending.
     asleep: Option<u64>,
     over: bool,
 }
@@ -179,7 +178,7 @@ impl Generator for Traffic {
         let length = ctx.rng.log_uniform(o.hold_min.as_nanos() as f64, o.hold_max.as_nanos() as f64) as u64;
         let sleeps = o.fenced && ctx.rng.chance(o.sleepers);
         let until = *hold.until.get_or_insert_with(|| {
-            // For longer than the lease, so that somebody else gets the lock and writes.
+            // Sleep past the lease's expiry, so that another worker takes the lock and writes.
             hold.asleep = sleeps.then_some(ctx.time + 6 * beat);
             let begin = hold.asleep.unwrap_or(ctx.time);
             hold.renew_at = begin + beat;
@@ -191,7 +190,7 @@ impl Generator for Traffic {
         } else if let Some(wakes) = hold.asleep.take() {
             ("write", hold.token.clone(), wakes.max(ctx.time))
         } else {
-            // Under a fence it writes four times a renewal.
+            // With fencing, write four times per renewal interval.
             let next = if o.fenced { hold.renew_at.min(ctx.time + beat / 4) } else { hold.renew_at };
             match next.max(ctx.time) {
                 at if at >= until => ("release", release, until.max(ctx.time)),
@@ -204,7 +203,7 @@ impl Generator for Traffic {
         };
         hold.over |= f == "release";
         let op = Operation::new(&f.into(), hold.key.clone(), value).on(ON);
-        // A renewal changes nothing that anybody reads: without an answer the process goes on.
+        // Treat renewals as read-only, so that the process continues after an unanswered one.
         Next::Op(Operation { read_only: f == "renew", ..op }, at)
     }
 
@@ -221,7 +220,7 @@ impl Generator for Traffic {
                     Hold { key, token, lease, until: None, renew_at: 0, asleep: None, over: false },
                 );
             }
-            // It is not tried again: an unreleased lock ends with its lease.
+            // No retry is needed: an unreleased lock expires with its lease.
             ("release", _) | (_, EventKind::Info) => drop(self.holds.remove(&worker)),
             (_, EventKind::Ok) if matches!(event.value.as_str(), Some("lost" | "refused")) => {
                 if let Some(hold) = self.holds.get_mut(&worker) {
@@ -247,7 +246,8 @@ mod tests {
         generator.update(&Event { kind, process: 1, time: 0, intended: 0, f, key, value, meta: None });
     }
 
-    /// One hold of worker 1, in which every renewal gets this answer: its functions and when each was due.
+    /// Simulates one hold by worker 1, giving `answer` to every renewal. Returns each function and its due
+    /// time.
     fn hold(options: Options, kind: EventKind, answer: &str) -> Vec<(String, u64)> {
         let lock = Lock { options };
         let mut generator = lock.generator(&SETTING);

@@ -1,8 +1,9 @@
-//! Several workloads at once on one cluster: each has workers of its own, on every node, and is judged by itself.
+//! Runs several workloads at once on one cluster. Each has its own workers on every node and is checked
+//! separately.
 //!
-//! Where nobody knows what is wrong, one run looks for everything. Each part sees only its own operations, told apart
-//! by their process; what its checks say is told with the part's name before it, and with the numbers that operations
-//! have in the whole history. Certificates are left out: they would speak of the part.
+//! This lets one run look for many kinds of bug. Each part sees only the operations of its own processes. Its
+//! verdicts are prefixed with its name and use the operation indices of the full history. Certificates are
+//! omitted, because they would refer to the sub-history.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -26,16 +27,16 @@ pub(crate) struct Options {
     shares: Vec<usize>,
 }
 
-/// Shares are small numbers: there must be as many workers as they come to.
+/// Shares must be small, because a run needs at least as many workers as their sum.
 const MAX_SHARE: usize = 100;
 
 /// The workload `mix`.
 #[derive(Debug)]
 pub(crate) struct Mix {
     parts: Vec<Arc<dyn Workload>>,
-    // Parts in turn, each as often as its share says.
+    // Part indices, each repeated according to its share.
     turns: Arc<[usize]>,
-    // Known once the run has begun: live checks are made before.
+    // Set when the run begins, which is after the live checks are created.
     places: Arc<OnceLock<Places>>,
 }
 
@@ -57,7 +58,7 @@ impl Mix {
     }
 }
 
-/// Each part as often as its share says.
+/// Lists the part indices, each repeated according to its share.
 fn turns(shares: &[usize], parts: usize) -> Result<Arc<[usize]>, Error> {
     if shares.is_empty() {
         return Ok((0..parts).collect());
@@ -84,7 +85,7 @@ fn part(cell: &Json) -> Result<Arc<dyn Workload>, Error> {
     (kind.build)(options)
 }
 
-/// Workloads that act on the same keys of a target.
+/// The key space of a workload. Workloads that use the same keys map to the same name.
 fn keys(name: &str) -> &str {
     match name {
         "causal" | "session" => "register",
@@ -96,7 +97,7 @@ fn keys(name: &str) -> &str {
     }
 }
 
-/// Which part each worker belongs to: `nodes` workers in a row have one on every node.
+/// Assigns workers to parts in blocks of `nodes`, so that each block has a worker on every node.
 #[derive(Clone, Debug)]
 struct Places {
     // For each worker its part and its place within it.
@@ -120,7 +121,7 @@ impl Places {
         self.of[process as usize % self.of.len().max(1)].0
     }
 
-    /// The process as its part numbers it.
+    /// Converts a global process ID to the ID within its part.
     fn within(&self, process: ProcessId) -> ProcessId {
         let workers = self.of.len().max(1);
         let (part, place) = self.of[process as usize % workers];
@@ -196,7 +197,7 @@ impl Mix {
 #[derive(Debug)]
 struct Traffic {
     places: Places,
-    // Nothing for a part that has nothing to do.
+    // `None` for a part that has no generator in this phase.
     inner: Vec<Option<Box<dyn Generator>>>,
 }
 
@@ -260,7 +261,7 @@ impl Check for Part {
     }
 }
 
-/// The operations of some processes as a history of their own, with the number that each has in the whole.
+/// Extracts the sub-history of the selected processes, with each operation's index in the full history.
 fn split(
     history: &History,
     mine: impl Fn(ProcessId) -> bool,
@@ -281,7 +282,7 @@ fn split(
     Ok((builder.finish()?, numbers))
 }
 
-/// A text with its `#12` numbered as in the whole history.
+/// Rewrites references such as `#12` to the indices of the full history.
 fn renumbered(text: &str, numbers: &[u32]) -> String {
     let mut parts = text.split('#');
     let mut told = parts.next().unwrap_or_default().to_owned();
@@ -404,7 +405,7 @@ mod tests {
             let (f, key, intended, meta) = (f.into(), 7.into(), time, None);
             live.push(Event { kind, process, time, intended, f, key, value, meta });
         };
-        // A write of a lock's holder is none of the register's business.
+        // The register check must not see the lock holder's write.
         push(2, "write", EventKind::Invoke, 1, 5.into());
         push(2, "write", EventKind::Ok, 2, 5.into());
         push(0, "read", EventKind::Invoke, 3, Value::Nil);

@@ -119,7 +119,7 @@ impl Generator for Traffic {
     }
 }
 
-/// Times that one queue is asked again after something went wrong.
+/// The maximum number of retries per queue.
 const TRIES_MAX: u32 = 30;
 
 /// Empties every queue: each by one worker, until it is seen to be empty.
@@ -127,7 +127,7 @@ const TRIES_MAX: u32 = 30;
 struct Emptying {
     keys: KeyPool,
     left: Option<VecDeque<Key>>,
-    // What each worker empties, and how often something went wrong with that.
+    // Per worker: the queue being drained and its error count.
     busy: BTreeMap<usize, (Key, u32)>,
     workers: usize,
     dequeue: Arc<str>,

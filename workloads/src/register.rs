@@ -1,8 +1,8 @@
 //! Registers: reads, writes and compare-and-set over keys that come and go.
 //!
-//! Written values are unique over the run, so that a read names its write. What a cas expects depends on the
-//! run: the value of its key that was last seen by anyone; all else is a function of the seed. A delete is a write
-//! of nothing: absence is a state like any other, only one that is written more than once.
+//! Written values are unique over the run, so each read identifies its write. A cas expects the value last
+//! observed for its key by any worker; everything else is derived from the seed. A delete is a write of nil,
+//! the only value that is written more than once.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -71,9 +71,9 @@ impl Register {
 }
 
 impl Register {
-    /// Models that are not about real time, or about less of it. They know reads and writes only.
+    /// Checks for models weaker than linearizability, which cover only reads and writes.
     fn weaker(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
-        // On the map a history with compare-and-set has a place too, if only as linearizable or not.
+        // `strongest` accepts compare-and-set, because it can at least decide linearizability.
         if self.options.cas > 0.0 && consistency != "strongest" {
             return Err(Error::Config(format!(
                 "`{consistency}` covers only reads and writes; use `{{register: {{cas: 0}}}}` to check it"
@@ -138,7 +138,7 @@ impl Workload for Register {
         let options = LinearOptions::new(ModelName::CasRegister);
         match consistency {
             "linearizable" => Some(Box::new(Incremental::new(options))),
-            // The map is no verdict that could end a run.
+            // `strongest` cannot end a run early, so it has no live check.
             "strongest" => None,
             other => {
                 let check = self.weaker(other).ok()?.pop()?;
@@ -152,14 +152,14 @@ impl Workload for Register {
     }
 }
 
-/// What a target must be able to do; in the history it is a write of nothing.
+/// The function that a target must support for deletes. The history records them as writes of nil.
 const DELETE: &str = "delete";
 
-/// While a run goes on, models without an incremental form are judged again after so many operations at the
-/// earliest.
+/// The minimum number of operations between live checks, for models without an incremental checker.
 const LIVE_EVERY: usize = 500;
 
-/// Keys remembered for their last value: those that live, with room for stragglers.
+/// The maximum number of keys whose last value is cached: enough for the active keys and recently retired
+/// ones.
 const SEEN_MAX: usize = 4096;
 
 #[derive(Debug)]
@@ -198,7 +198,7 @@ impl Generator for Traffic {
         }
         let value = match (&*event.f, &event.value) {
             ("cas", Value::List(pair)) => pair[1].clone(),
-            // A mismatch: something else is there, and nobody said what.
+            // A cas mismatch does not reveal the current value.
             ("cas", _) => return,
             (_, value) => value.clone(),
         };

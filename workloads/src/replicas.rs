@@ -1,10 +1,9 @@
-//! Replicas: transactions of several puts, as fast as they go. Now and then a worker asks its own node for the digest
-//! of its state at the last full [`STEP`] of revisions, so that several nodes are asked about the same one and a run
-//! says when they parted; and at the end every node is asked about the last.
+//! Replicas: a stream of multi-put transactions. Workers occasionally ask their node for a digest of its
+//! state at the latest revision that is a multiple of [`STEP`], so that digests are comparable and show when
+//! nodes diverged. At the end, every node is asked for its digest at the final revision.
 //!
-//! For stores in which every node holds everything under one order of revisions. Before a node says its digest it
-//! has to have everything that was acknowledged before it was asked, so a replica that is merely behind is none
-//! that differs.
+//! For fully replicated stores with a single revision order. A node must apply all previously acknowledged
+//! writes before it returns a digest, so lag is not mistaken for divergence.
 
 use std::sync::Arc;
 
@@ -93,7 +92,7 @@ impl Workload for Replicas {
         }))
     }
 
-    /// Replicas that differ for good keep no promise.
+    /// Permanent divergence violates every model, so the model is ignored.
     fn checks(&self, _consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         Ok(vec![Box::new(Agree)])
     }
@@ -107,10 +106,10 @@ impl Workload for Replicas {
     }
 }
 
-/// While a run goes on it is judged again after so many digests at the earliest.
+/// The minimum number of digests between live checks.
 const LIVE_EVERY: usize = 3;
 
-/// Judges digests; of changes the check has nothing to learn.
+/// Passes only digests to the live check, which does not need the changes.
 struct Digests(Watch);
 
 impl IncrementalCheck for Digests {
@@ -125,10 +124,10 @@ impl IncrementalCheck for Digests {
     }
 }
 
-/// Revisions between two that are asked about in the main phase: few enough that nodes that differ are soon found
-/// out, and so many that a node is still asked about the one that another has answered for.
+/// Revisions between digests in the main phase: small enough to detect divergence quickly, and large enough
+/// that several nodes report on the same revision.
 const STEP: i64 = 500;
-/// A revision that every store has: etcd counts from it, empty.
+/// A revision that always exists: an empty etcd starts at 1.
 const FIRST: i64 = 1;
 
 /// The main phase.
@@ -162,7 +161,7 @@ impl Generator for Traffic {
     }
 }
 
-/// What a node has at a revision, asked on that node.
+/// An operation that asks `node` for its digest at `revision`.
 fn digest(f: &Arc<str>, node: usize, revision: i64) -> Operation {
     Operation::read(f, Value::Int(node as i64), revision.into()).on("replica").at(node)
 }
@@ -177,10 +176,11 @@ fn change(f: &Arc<str>, ctx: &mut Context, keys: u64, puts: u64) -> Operation {
     Operation::new(f, Value::Nil, Value::list((0..puts).map(put).collect::<Vec<_>>())).on("watch")
 }
 
-/// Tries to mark the end, and to have a node answer, at most.
+/// The maximum number of attempts at the final change, and at each node's digest.
 const TRIES_MAX: u64 = 50;
 
-/// A last change, by the first worker; then every node is asked, each by a worker of its own as far as there are any.
+/// The final phase: the first worker makes one last change, then the workers collect a digest from every
+/// node.
 #[derive(Debug)]
 struct Last {
     nodes: usize,
@@ -247,7 +247,7 @@ mod tests {
         assert!(refused(serde_json::json!({ "keys": 2 })) && refused(serde_json::json!({ "looks": 1 })));
     }
 
-    /// `change` acknowledged at a revision, or what a node answered.
+    /// An `ok` event for a change or a digest.
     fn told(f: &str, process: u32, key: Value, value: Value) -> Event {
         let (kind, f) = (EventKind::Ok, f.into());
         Event { kind, process, time: 1, intended: 1, f, key, value, meta: None }

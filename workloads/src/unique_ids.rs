@@ -1,4 +1,4 @@
-//! Unique identifiers: everybody asks for one, all the time.
+//! Unique identifiers: all workers request identifiers continuously.
 
 use std::sync::Arc;
 
@@ -42,7 +42,7 @@ impl Workload for UniqueIds {
         Box::new(draw(move |_: &mut Context| Operation::new(&f, Value::Nil, Value::Nil).on("ids")))
     }
 
-    /// An identifier is unique under any model, or it is none.
+    /// Uniqueness does not depend on the consistency model.
     fn checks(&self, _consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         Ok(vec![Box::new(Unique)])
     }

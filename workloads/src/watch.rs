@@ -1,10 +1,10 @@
 //! Watch: writers change keys, and watchers follow everything from a revision on, slice by slice.
 //!
-//! The first workers watch, one for each node (never more than half of the workers); the others put and delete keys,
-//! one at a time or several at one moment. A watcher asks for everything from where it is, is told what comes within
-//! `wait`, and goes on after the last revision that it was told of: on the same node `stay` times, on the same
-//! stream where the client keeps one, then on the next. Now and then it begins again at an earlier revision. At the
-//! end a writer marks the end of the log, and a watcher on every node reads it from the beginning.
+//! The first workers watch, one per node (at most half of the workers); the others put and delete keys,
+//! singly or in atomic batches. A watcher collects events for up to `wait` (a slice), then resumes after the
+//! last revision it received. It takes `stay` slices from one node, reusing the stream if the client keeps
+//! one, then moves to the next node. Occasionally it rewinds to an earlier revision. At the end, a writer
+//! writes an end marker and the whole log is read on every node.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,9 +47,9 @@ impl Default for Options {
 }
 
 const ON: &str = "watch";
-/// While a run goes on it is judged again after so many operations at the earliest.
+/// The minimum number of operations between live checks.
 const LIVE_EVERY: usize = 300;
-/// Keys of one change, at most.
+/// The maximum number of keys in one change.
 const KEYS_MAX: u64 = 3;
 
 /// The workload `watch`.
@@ -99,7 +99,7 @@ impl Workload for Watch {
         }))
     }
 
-    /// What a watcher is told has nothing to do with how reads are done.
+    /// Watch guarantees do not depend on the consistency model of reads.
     fn checks(&self, _consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         Ok(vec![Box::new(Told)])
     }
@@ -118,14 +118,14 @@ fn watchers(workers: usize, nodes: usize) -> usize {
     nodes.min(workers / 2).max(1)
 }
 
-/// What comes from this revision on, within `wait`.
+/// An operation that watches from revision `from` for up to `wait`.
 fn slice(f: &Arc<str>, from: i64, o: &Options) -> Operation {
     let value = Value::list([from.into(), (o.wait.as_millis() as i64).into(), Value::Bool(o.bookmarks)]);
     Operation::read(f, Value::Nil, value).on(ON)
 }
 
-/// From where a watcher goes on after this answer. One that asked for what is compacted goes on with the oldest
-/// that there is.
+/// The revision to resume from after `answer`. After a `compacted` answer, this is the oldest available
+/// revision.
 fn after(answer: &Value) -> Option<i64> {
     let answers = answer.as_list()?;
     if let [first, at] = answers
@@ -141,7 +141,7 @@ fn after(answer: &Value) -> Option<i64> {
 struct Traffic {
     options: Options,
     nodes: usize,
-    /// Of each worker, the first revision that it was not told of.
+    /// Per worker: the first revision not yet received.
     next: Vec<i64>,
     change: Arc<str>,
     watch: Arc<str>,
@@ -151,7 +151,7 @@ impl Generator for Traffic {
     fn next(&mut self, ctx: &mut Context) -> Next {
         self.next.resize(self.next.len().max(ctx.workers), 1);
         let watches = match ctx.workers {
-            // Alone it does both in turn.
+            // A single worker alternates between writing and watching.
             1 => ctx.index % 2 == 1,
             workers => ctx.worker < watchers(workers, self.nodes),
         };
@@ -182,7 +182,7 @@ impl Generator for Traffic {
 }
 
 impl Traffic {
-    /// One put or one delete, or several keys at one moment of which at least one is put.
+    /// A single put or delete, or an atomic batch with at least one put.
     fn writes(&self, ctx: &mut Context) -> Value {
         let several = self.options.keys > 1 && ctx.rng.chance(0.3);
         let count = if several { 2 + ctx.rng.below(KEYS_MAX.min(self.options.keys) - 1) } else { 1 };
@@ -207,7 +207,7 @@ fn put(key: i64, value: Value) -> Value {
     Value::list([Value::list([key.into(), value])])
 }
 
-/// Tries to mark the end, at most.
+/// The maximum number of attempts to write the end marker.
 const MARKS_MAX: u64 = 50;
 
 /// The end is marked, and then the whole log is read on every node.

@@ -26,10 +26,10 @@ keyed! {
     writes: f64 = 0.4,
 }
 
-/// While a run goes on it is judged again after so many transactions at the earliest.
+/// The minimum number of transactions between live checks.
 const LIVE_EVERY: usize = 500;
 
-/// Which transactions.
+/// The transaction pattern: `Across` for `wr`, `Within` for `internal`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Shape {
     Across,
@@ -112,7 +112,7 @@ struct Traffic {
     txn: Arc<str>,
 }
 
-/// Steps that a transaction of the inner shape does on one key.
+/// Writes per key in a `Shape::Within` transaction.
 const WITHIN: u64 = 2;
 
 impl Generator for Traffic {

@@ -63,13 +63,13 @@ impl Workload for WriteSkew {
     }
 }
 
-/// While a run goes on it is judged again after so many operations at the earliest.
+/// The minimum number of operations between live checks.
 const LIVE_EVERY: usize = 200;
 
-/// Hands out pairs: the first who asks gets one table, the next the other.
+/// Generates inserts in pairs: two consecutive requests get the same key and different tables.
 ///
-/// Which worker gets which depends on who asks first, and has to: the two of a pair must meet. What is handed
-/// out is the same in every run.
+/// The assignment to workers depends on timing, because the two inserts must race. The sequence of operations
+/// is the same in every run.
 #[derive(Debug)]
 struct Pairs {
     next: i64,

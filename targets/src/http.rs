@@ -14,7 +14,7 @@ use squall_engine::Error;
 use squall_engine::protocol::Via;
 use tokio::task::JoinHandle;
 
-/// Larger answers are an error: no operation here has any.
+/// The maximum response size, well above what any operation needs.
 const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// One connection.
@@ -26,7 +26,7 @@ pub(crate) struct Http {
     broken: bool,
 }
 
-/// An answer with whatever status.
+/// An HTTP response, successful or not.
 #[derive(Debug)]
 pub(crate) struct Answer {
     pub status: u16,
@@ -45,7 +45,7 @@ impl Http {
         let (send, connection) =
             handshake(TokioIo::new(stream)).await.map_err(|e| Error::Target(format!("{to}: {e}")))?;
         let driver = tokio::spawn(async move {
-            // Its error is the request's error too, which has it.
+            // The request reports the same error.
             let _ = connection.await;
         });
         Ok(Http { send, driver, host: to.to_string(), broken: false })
@@ -68,8 +68,8 @@ impl Http {
         Ok(Answer { status, body })
     }
 
-    /// Sends a request whose answer goes on for as long as somebody reads it: its status, and its body. Nothing
-    /// else can be sent on this connection from then on.
+    /// Sends a request and returns the status and the streaming body. The connection cannot be reused
+    /// afterwards.
     pub(crate) async fn stream(
         &mut self,
         method: Method,

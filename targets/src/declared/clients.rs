@@ -1,5 +1,5 @@
-//! The client programs of a run: started when first needed, replaced when they die, given up on when they cannot
-//! be believed.
+//! The client programs of a run. They start on demand and are restarted if they die. A protocol violation
+//! ends the run.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,10 +16,10 @@ use crate::external::{ExternalClient, Hello, Host, Open, Program, Spec, Trouble}
 
 /// A program that dies this often without ever having answered an operation cannot work.
 const DEATHS_MAX: u32 = 5;
-/// Deaths that are told; a program that keeps dying would fill the report.
+/// The maximum number of exits to report, so that a crash loop does not flood the report.
 const TOLD_MAX: u32 = 10;
 
-/// The program of a node, or of a process where each has its own; held while it is being started.
+/// The slot for the program of a node (or of a process, with `per_process`). Locked while the program starts.
 type Place = Arc<Mutex<Option<Arc<Program>>>>;
 
 /// The client programs of a run.
@@ -57,7 +57,7 @@ impl Clients {
         }
     }
 
-    /// What made the clients unfit to go on.
+    /// The fatal client error, if any.
     pub fn trouble(&self) -> Option<String> {
         self.trouble.lock().unwrap_or_else(std::sync::PoisonError::into_inner).clone()
     }
@@ -86,7 +86,7 @@ impl Clients {
                     program.end().await;
                 }
                 let started = self.start(node, place, spec, hello, via).await;
-                // Many clients connect before they say hello, and cannot while their node is down.
+                // Many clients connect before the handshake, so count a failure only if the node is up.
                 let failed = |e: &Error| {
                     if is_up() {
                         self.count_failure(&e.to_string())
@@ -111,7 +111,7 @@ impl Clients {
         Ok(Box::new(ExternalClient::open(program, &open, self.per_process).await?))
     }
 
-    /// Whether a program can be used; what is wrong with it is told.
+    /// Whether the program is still usable. If not, records its failure.
     fn is_alive(&self, program: &Program) -> bool {
         match program.trouble() {
             None => return true,
@@ -130,7 +130,7 @@ impl Clients {
         false
     }
 
-    /// A program that died without having been of use, or could not even be greeted.
+    /// Counts a failed handshake or an early exit, and gives up after `DEATHS_MAX` in a row.
     fn count_failure(&self, text: &str) {
         if self.barren.fetch_add(1, Ordering::Relaxed) + 1 >= DEATHS_MAX {
             self.give_up(&format!("{text} (the {DEATHS_MAX}th time in a row)"));
@@ -168,7 +168,7 @@ impl Clients {
         Ok(program)
     }
 
-    /// A program that breaks the protocol ends the run at once, not only when somebody opens a process next.
+    /// Stops the run as soon as the program violates the protocol, without waiting for the next `connect`.
     fn watch(&self, program: &Program) {
         let (stop, trouble) = (self.stop.clone(), self.trouble.clone());
         program.on_trouble(move |what| {
@@ -192,7 +192,7 @@ impl Clients {
 fn tell(trouble: &std::sync::Mutex<Option<String>>, stop: &Stop, text: &str) {
     let mut trouble = trouble.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
     if trouble.is_none() {
-        // The run breaks with these words, so they need no note of their own.
+        // This text becomes the run's error, so no separate note is needed.
         stop.stop(text);
         *trouble = Some(text.to_owned());
     }

@@ -1,5 +1,5 @@
-//! What a described target is asked to do while it serves: changes of members, and whatever its operators do. Its own
-//! commands, run on the node that is asked.
+//! Membership changes and maintenance for described targets, done by running the description's commands on a
+//! node.
 
 use std::time::Duration;
 
@@ -12,9 +12,9 @@ use super::definition::{CommandOf, Membership};
 use super::probe;
 use super::target::Declared;
 
-/// How long a command may take; whoever asks gives up at about the same time.
+/// Timeout for a membership command, close to the caller's own timeout.
 const LIMIT: Duration = Duration::from_secs(3);
-/// How long a command of maintenance may take, which may have much to do.
+/// Timeout for a maintenance command, which can be slow.
 const MAINTENANCE_LIMIT: Duration = Duration::from_secs(20);
 
 impl Declared {
@@ -24,7 +24,8 @@ impl Declared {
         self.definition.members.as_ref().ok_or_else(none)
     }
 
-    /// What a command on node `ask` says, where node `member` is the one that comes or goes.
+    /// Runs a membership command on node `ask` and returns its output. `member` is the node being added or
+    /// removed.
     async fn change(
         &self,
         command: &CommandOf,
@@ -40,7 +41,7 @@ impl Declared {
         self.say(ask, Program::new("members", self.definition.on_node(command, &values)), LIMIT).await
     }
 
-    /// What a command on a node says; an error if it does not end with code 0.
+    /// Runs a program on a node and returns its standard output. Fails unless it exits with code 0.
     async fn say(&self, node: usize, program: Program, limit: Duration) -> Result<String, Error> {
         let before = || Error::Broken("cannot run a command before the nodes exist".into());
         let handle = self.nodes.get().and_then(|nodes| nodes.get(node)).ok_or_else(before)?;

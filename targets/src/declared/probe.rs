@@ -1,4 +1,4 @@
-//! Asks a node a question, once.
+//! Probes of a node's state.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use super::target::Declared;
 use super::template::Template;
 use crate::http::Http;
 
-/// What was asked for holds, or why it does not.
+/// Runs the probe once. The error says why it failed.
 pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
     let values = &target.values(node, via.layout);
     match probe {
@@ -61,14 +61,14 @@ pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Vi
     }
 }
 
-/// What an answer must have. Other systems say things in braces, too: where one is no placeholder, the text is meant as
-/// it stands.
+/// Expands the placeholders in a probe's expected text. An invalid template is taken literally, because real
+/// output can contain braces.
 pub(super) fn filled_in<'a>(text: &'a str, values: &BTreeMap<String, String>) -> Cow<'a, str> {
     let known = values.keys().cloned().collect();
     Template::parse(text, &known).map_or(Cow::Borrowed(text), |template| Cow::Owned(template.render(values)))
 }
 
-/// Somebody's output, on one line.
+/// Collapses output to one line and truncates it, for error messages.
 pub(super) fn cut(text: &str) -> String {
     const CHARS_MAX: usize = 300;
     let line: Vec<&str> = text.split_whitespace().collect();

@@ -12,12 +12,12 @@ use super::target::{Declared, files, rendered};
 
 /// How long a step of the set-up, or the bootstrap, may take.
 const STEP_LIMIT: Duration = Duration::from_secs(120);
-/// How long a node may take at least to serve before the next is started, or the bootstrap begins.
+/// The minimum timeout for a node to become ready before the next node or the bootstrap starts.
 const TURN_LIMIT_MIN: Duration = Duration::from_secs(60);
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
 impl Declared {
-    /// Sets a node up and starts its programs. Nodes come here in order.
+    /// Sets a node up and starts its programs. Called for each node in order.
     pub(super) async fn start_first_time(&self, node: usize, deployment: &Deployment) -> Result<(), Error> {
         let d = &self.definition;
         let (early, late): (Vec<_>, Vec<_>) =
@@ -34,7 +34,7 @@ impl Declared {
             for log in &d.logs {
                 let path = deployment.nodes[node].data_dir().join(log.render(&values));
                 let name = path.file_stem().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-                // Looked through and shown like the others, where it is; one that is there already stays.
+                // Link the file into the log directory, so that it is scanned and shown like the other logs.
                 let shown = deployment.nodes[node].log_dir().join(format!("{name}.log"));
                 std::os::unix::fs::symlink(&path, &shown)
                     .map_err(|e| Error::io(format!("adding the log file {}", path.display()), e))?;
@@ -74,7 +74,7 @@ impl Declared {
         output_of(&program, node, on).await
     }
 
-    /// Asks a node until a probe holds, or without one, until it is ready.
+    /// Polls a node until `probe` succeeds or, without a probe, until the node is ready.
     pub(super) async fn wait_for(
         &self,
         probe: Option<&ProbeOf>,
@@ -101,7 +101,7 @@ impl Declared {
     }
 }
 
-/// What a program prints that must succeed.
+/// Runs a program on a node and returns its standard output. Fails unless it exits with code 0.
 pub(super) async fn output_of(program: &Program, node: usize, on: &Deployment) -> Result<Vec<u8>, Error> {
     let (what, name) = (&program.name, on.name(node));
     on.set_awaited(Some(format!("the {what} on {name}")));

@@ -1,4 +1,4 @@
-//! A described target at work.
+//! The `Target` implementation for described targets.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -38,7 +38,7 @@ pub struct Declared {
     terms: Terms,
 }
 
-/// Each time that a node begins to lead counts as a term of its own: few systems say theirs.
+/// Synthetic terms, because few systems report theirs. A new term starts whenever a node becomes leader.
 #[derive(Debug, Default)]
 struct Terms {
     last: AtomicU64,
@@ -56,7 +56,7 @@ impl Terms {
     }
 }
 
-/// The path that an option names if it begins with `{dir}/`. Other braces in an option are the target's own.
+/// Expands a leading `{dir}/` in an option. Other braces are left for the target to interpret.
 fn in_folder(option: &str, dir: &std::path::Path) -> Option<String> {
     option.strip_prefix("{dir}/").map(|rest| format!("{}/{rest}", dir.display()))
 }
@@ -95,7 +95,7 @@ impl Declared {
         })
     }
 
-    /// What placeholders stand for that does not depend on a node.
+    /// The placeholder values shared by all nodes.
     fn common(&self) -> BTreeMap<String, String> {
         let d = &self.definition;
         let mut values = BTreeMap::from([("dir".to_owned(), d.dir.to_string_lossy().into_owned())]);
@@ -108,13 +108,13 @@ impl Declared {
         values
     }
 
-    /// What placeholders stand for on a node.
+    /// The placeholder values for a node.
     pub(super) fn values(&self, node: usize, layout: &Layout) -> BTreeMap<String, String> {
         let all: Vec<usize> = (0..layout.nodes.len()).collect();
         self.values_among(&all, node, layout)
     }
 
-    /// What placeholders stand for on a node, where lists are made of these members alone.
+    /// Like `values`, but list placeholders include only `members`.
     fn values_among(&self, members: &[usize], node: usize, layout: &Layout) -> BTreeMap<String, String> {
         let mut values = self.of_node(node, layout);
         for (name, list) in &self.definition.lists {
@@ -125,7 +125,7 @@ impl Declared {
         values
     }
 
-    /// These programs, on a node of a cluster of these members.
+    /// Renders the programs that run on `node` in a cluster of `members`.
     pub(super) fn rendered_programs(
         &self,
         programs: &[ProgramOf],
@@ -174,7 +174,7 @@ impl Declared {
         values
     }
 
-    /// Makes ready for client programs.
+    /// Stores the node handles and initializes the pool of client programs.
     fn hire(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
         let d = &self.definition;
         self.nodes.get_or_init(|| deployment.nodes.clone());
@@ -198,8 +198,8 @@ impl Declared {
         Error::Missing(format!("`{what}`, which the target `{}` needs, {place}{how}", self.definition.name))
     }
 
-    /// Files below the machine's temporary folders, which nodes have for themselves, that the description's commands
-    /// name in an argument or a variable.
+    /// Paths under the host's temporary directories that appear in commands or environment variables. Nodes
+    /// have private versions of these directories.
     fn named_files(&self) -> Vec<String> {
         let d = &self.definition;
         let common = self.common();
@@ -209,7 +209,7 @@ impl Declared {
         texts.iter().flat_map(|text| temporary_paths(text)).map(str::to_owned).collect()
     }
 
-    /// Executables that are named where they can be told without a node.
+    /// The required executables, as far as they can be determined without a node.
     fn executables(&self) -> Vec<String> {
         let d = &self.definition;
         let common = self.common();
@@ -269,7 +269,7 @@ impl Target for Declared {
         let output = tokio::process::Command::new(&argv[0])
             .args(&argv[1..])
             .current_dir(&d.dir)
-            // It runs on this machine itself, where nothing may be left beside people's modules.
+            // This command runs on the host, so it must not leave bytecode next to the user's modules.
             .env("PYTHONDONTWRITEBYTECODE", "1")
             .stdin(std::process::Stdio::null())
             .kill_on_drop(true)
@@ -429,7 +429,8 @@ impl Status for Declared {
         Ok(NodeStatus { leads, term: self.terms.saw(node, leads), ..NodeStatus::default() })
     }
 
-    /// A command goes on when nobody waits for it any more: another one beside it would only make both slower.
+    /// Waits out a command probe's own timeout. An abandoned command keeps running and would compete with the
+    /// next one.
     fn patience(&self) -> Duration {
         match &self.definition.leader {
             Some(ProbeOf::Command { limit, .. }) => *limit + LEADER_PATIENCE,
@@ -437,7 +438,7 @@ impl Status for Declared {
         }
     }
 
-    /// A command can cost much processor time, which the nodes need themselves.
+    /// Backs off after slow command probes, which take CPU time from the nodes.
     fn pause(&self, took: Duration) -> Duration {
         match &self.definition.leader {
             Some(ProbeOf::Command { .. }) => (took * 4).clamp(LEADER_PAUSE_MIN, LEADER_PAUSE_MAX),

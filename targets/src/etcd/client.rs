@@ -1,5 +1,5 @@
-//! A client of etcd: registers, sets and identifiers by one request an operation. What else there is is made of
-//! several (see [`super::lock`] and the recipes).
+//! The etcd client. Operations on registers, sets and identifiers take one request each; others take several
+//! (see [`super::lock`] and the recipes).
 
 use async_trait::async_trait;
 use hyper::Method;
@@ -22,7 +22,7 @@ use crate::recipes;
 pub(super) struct EtcdClient {
     pub(super) http: Http,
     pub(super) serializable: bool,
-    /// Takes the whole connection while it is open.
+    /// The open watch stream, which occupies the connection.
     watching: Option<watch::Stream>,
 }
 
@@ -72,7 +72,7 @@ fn request_for(op: &Operation, serializable: bool) -> Result<(&'static str, Stri
                 json!({ "key": from, "range_end": to, "serializable": serializable, "keys_only": true });
             Ok(("/v3/kv/range", body.to_string()))
         }
-        // Every change has a revision of its own, whatever it changes.
+        // Every put gets a new revision, which serves as the identifier.
         ("ids", "generate") => Ok(("/v3/kv/put", json!({ "key": base64("ids"), "value": "" }).to_string())),
         ("lease", "read") => Ok(("/v3/kv/range", range(&lease::key(op), serializable))),
         ("register", "read") => Ok(("/v3/kv/range", range(&key, serializable))),

@@ -29,7 +29,7 @@ pub(super) async fn invoke(http: &mut Http, op: &Operation) -> Completion {
 struct LeaseReply {
     #[serde(rename = "ID", default)]
     id: String,
-    /// Left out where it is 0: the lease has ended.
+    /// Omitted if 0, which means that the lease has expired.
     #[serde(rename = "TTL", default)]
     ttl: String,
 }
@@ -48,7 +48,7 @@ struct Response {
 async fn acquire(http: &mut Http, op: &Operation) -> Result<Completion, Completion> {
     let millis = op.value.as_int().unwrap_or(2000);
     let grant = json!({ "TTL": (millis.max(1) as u64).div_ceil(1000).to_string() }).to_string();
-    // A lease by itself locks nothing: until the transaction is sent, whatever goes wrong is a failure.
+    // A lease alone locks nothing, so any error before the transaction is sent is a definite failure.
     let answer = http.request(Method::POST, "/v3/lease/grant", grant).await;
     let answer = answer.map_err(|e| Completion::fail("lease-step", e))?;
     let lease = serde_json::from_slice::<LeaseReply>(&answer.body).ok().and_then(|r| r.id.parse().ok());

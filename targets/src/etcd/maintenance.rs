@@ -1,4 +1,4 @@
-//! What operators do to etcd while it serves: compact its history, defragment a node's file, save a snapshot.
+//! Maintenance tasks for etcd: compaction, defragmentation and snapshots.
 
 use async_trait::async_trait;
 use http_body_util::BodyExt as _;
@@ -13,9 +13,9 @@ use super::target::{CLIENT_PORT, Etcd};
 use super::wire::{RangeReply, range, unbase64};
 use crate::http::Http;
 
-/// Revisions that a compaction leaves: who watches is not far behind, but may be.
+/// Revisions kept by a compaction, so that slightly lagging watchers can continue.
 const KEPT: i64 = 20;
-/// etcd's file consists of pages, and a saved snapshot of the file and a SHA-256 of it.
+/// A snapshot is a whole number of pages followed by their SHA-256.
 const PAGE: usize = 512;
 const SHA_256: usize = 32;
 
@@ -41,7 +41,7 @@ impl Maintenance for Etcd {
     }
 }
 
-/// Everything but the last revisions, on disk before it is answered.
+/// Compacts all but the last `KEPT` revisions, and waits for the compaction to reach the disk.
 async fn compact(node: usize, via: Via<'_>) -> Result<String, Error> {
     let now =
         post(node, "/v3/kv/range", serde_json::from_str(&range("ready", false)).unwrap_or_default(), via)
@@ -57,7 +57,7 @@ async fn compact(node: usize, via: Via<'_>) -> Result<String, Error> {
     Ok(format!("everything before revision {revision} was compacted"))
 }
 
-/// A part of a snapshot, as the gateway has it.
+/// One chunk of the gateway's snapshot stream.
 #[derive(Deserialize)]
 struct Line {
     result: Option<Part>,
@@ -70,7 +70,7 @@ struct Part {
     blob: String,
 }
 
-/// Reads a whole snapshot. That it is whole shows by its size, and by where it ends.
+/// Downloads a snapshot and checks that it is complete.
 pub(super) async fn read_snapshot(node: usize, via: Via<'_>) -> Result<Vec<u8>, Error> {
     let mut http = Http::connect(node, CLIENT_PORT, via).await?;
     let (status, mut body) =

@@ -28,7 +28,7 @@ struct Member {
     peer_urls: Vec<String>,
 }
 
-/// One request of an operator; its answer, if that is a 200.
+/// Posts an admin request to node `ask` and returns the body. Any status but 200 is an error.
 pub(super) async fn post(ask: usize, path: &str, body: Json, via: Via<'_>) -> Result<Vec<u8>, Error> {
     let mut http = Http::connect(ask, CLIENT_PORT, via).await?;
     let answer = http.request(Method::POST, path, body.to_string()).await.map_err(Error::Target)?;
@@ -78,7 +78,7 @@ impl Members for Etcd {
         post(ask, "/v3/cluster/member/add", json!({ "peerURLs": [url] }), via).await.map(drop)
     }
 
-    /// A server that joins names exactly the members that there are, and that they exist already.
+    /// A joining server must list exactly the current members and use the cluster state `existing`.
     fn joining(&self, node: usize, members: &[usize], layout: &Layout) -> Vec<Program> {
         let all = initial_cluster(members.iter().copied(), layout);
         let mut programs = self.programs(node, layout);

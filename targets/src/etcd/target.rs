@@ -1,4 +1,4 @@
-//! etcd as squall starts and watches it.
+//! Starts and monitors etcd.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -75,7 +75,7 @@ impl Etcd {
         Ok(Arc::new(Etcd { options, given: given.clone(), binary }))
     }
 
-    /// Where an executable that was named lies.
+    /// The directory of the etcd executable, if the options give its path.
     pub(super) fn beside(&self) -> Option<PathBuf> {
         self.options.binary.as_deref().or(self.options.version.as_deref().filter(|v| v.contains('/')))?;
         Some(self.find().ok()?.parent()?.to_owned())

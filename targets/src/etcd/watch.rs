@@ -1,9 +1,9 @@
-//! Changes of watched keys, and watching them: one stream of answers for as long as the connection lasts and its
-//! process goes on where it was, cut into slices.
+//! Writes to watched keys, and watches. Each watch operation reads one slice of a stream, which is reused
+//! while the connection lasts and the process resumes where it stopped.
 //!
-//! A slice waits for something to be told, up to its limit, and then takes what comes at once. A stream that is
-//! open takes the whole connection, which ends with it. What etcd answers when a watch begins before what is
-//! compacted (`canceled`, with `compact_revision`) is an answer; whatever else ends a stream is a failure.
+//! A slice waits up to its time limit for the first event, then collects those that follow immediately. A
+//! stream occupies its connection, and both close together. A cancellation due to compaction (`canceled` with
+//! `compact_revision`) is a valid result; any other end of the stream is a failure.
 
 use std::time::Duration;
 
@@ -20,13 +20,13 @@ use super::refusal::failed;
 use super::wire::{Header, Kv, TxnReply, answer_text, base64, encode, unbase64};
 use crate::http::Http;
 
-/// Keys are below this.
+/// The prefix of all watched keys.
 const PREFIX: &str = "w/";
-/// The byte after the prefix's last.
+/// The exclusive end of the prefix's key range.
 const PREFIX_END: &str = "w0";
-/// Once something was told, how much longer a slice waits for more.
+/// How long a slice waits for more events after the first.
 const LINGER: Duration = Duration::from_millis(10);
-/// Events of a slice, at most, rounded up to a whole answer.
+/// The maximum number of events per slice. Responses are never split, so the last may exceed it.
 const EVENTS_MAX: usize = 2000;
 
 /// A watch that is open.
@@ -34,7 +34,7 @@ const EVENTS_MAX: usize = 2000;
 pub(super) struct Stream {
     body: Incoming,
     read: Vec<u8>,
-    /// The first revision that was not told yet.
+    /// The first revision not yet received.
     next: i64,
 }
 
@@ -84,7 +84,7 @@ fn change_request(op: &Operation) -> Option<String> {
     Some(json!({ "success": steps }).to_string())
 }
 
-/// The revision that it made; nil if there was nothing to delete.
+/// Parses the reply to a change. The result is the new revision, or nil if there was nothing to delete.
 fn changed(body: &[u8]) -> Option<Completion> {
     let reply: TxnReply<Response> = serde_json::from_slice(body).ok()?;
     let revision: i64 = reply.header.revision.parse().ok()?;
@@ -103,7 +103,7 @@ async fn watch(
     let (from, wait) = (from.as_int().ok_or_else(bad)?, wait.as_int().ok_or_else(bad)?);
     let bookmarks = bookmarks.as_bool().ok_or_else(bad)?;
     let until = Instant::now() + Duration::from_millis(wait.max(0) as u64);
-    // A stream that is elsewhere, or that breaks on the way, is of no further use.
+    // Take the stream, so that it is dropped if it fails or is at the wrong revision.
     let mut open = match stream.take() {
         Some(open) if open.next == from => open,
         Some(_) => return Err(Completion::fail("elsewhere", "the connection watches from another revision")),
@@ -118,14 +118,14 @@ async fn watch(
     }
 }
 
-/// What came of a slice.
+/// The result of reading one slice.
 enum Slice {
     Told(Vec<Value>),
-    /// What it asked for is compacted; from here on there is something.
+    /// The requested revision was compacted. Holds the oldest available one.
     Compacted(i64),
 }
 
-/// What a stream begins with: what is watched, and perhaps the wish to be told how far it is.
+/// The request that creates a watch, followed by a progress request if `bookmark` is set.
 fn watch_request(from: i64, bookmark: bool) -> String {
     let (key, range_end) = (base64(PREFIX), base64(PREFIX_END));
     let create =
@@ -152,7 +152,7 @@ impl Stream {
             let line = match tokio::time::timeout_at(until, self.line()).await {
                 Ok(Ok(line)) => line,
                 Err(_) => break,
-                // What was told before the stream ended was told; that it ended is seen next time.
+                // Return the events received so far. The next slice will report the end of the stream.
                 Ok(Err(_)) if !answers.is_empty() => break,
                 Ok(Err(why)) => return Err(Completion::fail("stream-ended", why)),
             };
@@ -173,7 +173,7 @@ impl Stream {
         Ok(Slice::Told(answers))
     }
 
-    /// The next line, whole. What was read of it is kept if nobody waits for the rest.
+    /// Reads the next complete line. Cancel-safe: partial input stays buffered.
     async fn line(&mut self) -> Result<Vec<u8>, String> {
         loop {
             if let Some(end) = self.read.iter().position(|byte| *byte == b'\n') {
@@ -216,9 +216,9 @@ struct Event {
     prev_kv: Option<Kv>,
 }
 
-/// What an answer of a stream says.
+/// A parsed watch response.
 enum Answered {
-    /// That the watch began.
+    /// The watch was created; there are no events.
     Nothing,
     Told(Events),
     Compacted(i64),

@@ -1,4 +1,4 @@
-//! One process's share of a client program.
+//! Adapts a client program to the `Client` trait.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use squall_engine::{Completion, Error, Operation, Outcome};
 use super::message::{Open, Question};
 use super::program::{Program, Reply};
 
-/// One process's share of a client program.
+/// One process's handle to a possibly shared client program.
 #[derive(Debug)]
 pub struct ExternalClient {
     program: Arc<Program>,
@@ -21,7 +21,7 @@ pub struct ExternalClient {
 impl ExternalClient {
     /// Opens a process. With `owns` the program is the process's own, and ends with it.
     pub async fn open(program: Arc<Program>, open: &Open, owns: bool) -> Result<Self, Error> {
-        // Made first: one that is given up on half-way says goodbye all the same.
+        // Create the client first, so that its `Drop` closes the process if this future is cancelled.
         let client = ExternalClient { process: program.process(), program, usable: true, owns };
         match client.program.ask(client.process, &Question::Open(open)).await {
             Reply::Ok(..) => Ok(client),
@@ -56,8 +56,8 @@ impl Client for ExternalClient {
                 self.usable = !closed;
                 Completion { outcome: Outcome::Fail, meta: Some(meta) }
             }
-            // A read that may not have been answered changed nothing, but what comes next on its connection may
-            // be its late answer.
+            // An indeterminate read changed nothing, so it counts as failed. Discard the connection, because
+            // a late response may still arrive on it.
             Reply::Info(meta) if op.read_only => {
                 self.usable = false;
                 Completion { outcome: Outcome::Fail, meta: Some(meta) }
@@ -84,7 +84,7 @@ impl Drop for ExternalClient {
         self.program.close(self.process);
         if self.owns {
             let program = self.program.clone();
-            // Without a runtime everything is on its way down, this program too.
+            // No runtime means that squall is shutting down, which also ends the program.
             if let Ok(runtime) = tokio::runtime::Handle::try_current() {
                 runtime.spawn(async move { program.end().await });
             }

@@ -12,28 +12,28 @@ use squall_engine::Error;
 use tokio::process::Child;
 use tokio::sync::Mutex;
 
-/// A client program as data.
+/// How to start a client program.
 #[derive(Clone, Debug)]
 pub struct Spec {
-    /// Names its log.
+    /// The base name of the log file.
     pub name: String,
     /// The executable and its arguments.
     pub argv: Vec<OsString>,
     /// Environment beside what the host sets.
     pub env: BTreeMap<String, String>,
-    /// Where it runs.
+    /// The working directory.
     pub cwd: PathBuf,
 }
 
 impl Spec {
-    /// As a person would write it.
+    /// The command line, for display.
     pub fn command(&self) -> String {
         let parts: Vec<_> = self.argv.iter().map(|a| a.to_string_lossy()).collect();
         parts.join(" ")
     }
 
-    /// Files of this machine that it needs wherever it runs, as far as they are there: its folder, its executable, and
-    /// what it names of temporary folders.
+    /// The existing host paths that the program needs: its working directory, its executable, and any
+    /// temporary paths in its arguments or environment.
     pub fn uses(&self) -> Vec<PathBuf> {
         let texts =
             self.argv.iter().map(|part| part.to_string_lossy()).chain(self.env.values().map(Into::into));
@@ -48,8 +48,8 @@ impl Spec {
 /// The machine's temporary folders, of which every node has its own.
 const TEMPORARY: [&str; 3] = ["/tmp/", "/run/", "/dev/shm/"];
 
-/// Paths below the machine's temporary folders in an argument or a variable: `--config=/path`, `PATH` and a shell's
-/// text hold them among other things.
+/// Extracts paths under the temporary directories from text such as `--config=/path`, a `PATH` value or a
+/// shell command.
 pub(crate) fn temporary_paths(text: &str) -> impl Iterator<Item = &str> {
     let breaks = |c: char| c.is_whitespace() || "=:;,'\"()<>|&".contains(c);
     let temporary = |part: &&str| TEMPORARY.iter().any(|t| part.starts_with(t) && part.len() > t.len());
@@ -65,14 +65,14 @@ pub enum Host {
     Machine(PathBuf),
 }
 
-/// How a program that was started can be ended and asked about.
+/// A handle for stopping a program and reading its exit status.
 #[derive(Debug)]
 pub(super) enum Handle {
     Node(Arc<dyn Node>, String),
     Child(Mutex<Child>),
 }
 
-/// How long a program that closed its output may take to end before that is not waited for.
+/// How long to wait for a program to exit after it closes its output.
 const LAST_BREATH: Duration = Duration::from_millis(500);
 
 impl Host {
@@ -131,9 +131,9 @@ impl Host {
 }
 
 impl Handle {
-    /// Ends the program, whatever it does.
+    /// Kills the program.
     pub async fn end(&self) {
-        // What cannot be ended now goes with its cluster, or with this process.
+        // Ignore errors: a surviving program ends with its cluster or with this process.
         match self {
             Handle::Node(node, name) => drop(node.stop(name, Duration::ZERO).await),
             Handle::Child(child) => {
@@ -143,7 +143,7 @@ impl Handle {
         }
     }
 
-    /// How it ended, for people; it has closed its output.
+    /// Describes the exit status. Called after the program has closed its output.
     pub async fn exit(&self) -> String {
         let begun = Instant::now();
         loop {

@@ -4,9 +4,9 @@
 //! harness's side. One program a node serves many processes, told apart by number, or (`per_process`) each
 //! process has a program of its own. Nothing here knows what is on the other end of the client.
 //!
-//! Invariants: a question has one answer; one that never came is `info` (a read's is `fail`); an operation that
-//! was not written to the program is `fail`. A program that answers what was not asked, or something that cannot
-//! be read, is not believed any more: it is ended, and [`Program::trouble`] says what was seen.
+//! Invariants: each request has one response. An unanswered operation is `info` (`fail` for a read), and one
+//! that was never sent is `fail`. A program that sends an unsolicited or malformed response is killed, and
+//! [`Program::trouble`] gives the reason.
 
 mod client;
 #[cfg(any(test, fuzzing))]

@@ -1,4 +1,4 @@
-//! A client program that runs: questions go out, answers come back, each to who asked.
+//! A running client program: sends requests and routes each response to its caller.
 
 use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
@@ -18,16 +18,16 @@ use super::host::{Handle, Host, Spec};
 use super::log::{cut, flooded, last_words};
 use super::message::{Answer, Hello, Kind, Question, hello_line, quote, write_close};
 
-/// A longer line is no answer.
+/// The maximum length of a response line.
 const LINE_BYTES_MAX: usize = 1 << 20;
-/// What a program that does not read may leave waiting.
+/// The maximum number of bytes buffered for a program that does not read its input.
 const UNREAD_BYTES_MAX: usize = 4 << 20;
 /// How long a program may take to say hello: an interpreter with its libraries takes seconds on a busy machine.
 const HELLO_LIMIT: Duration = Duration::from_secs(30);
-/// Questions given up on whose answers may still come; older ones are forgotten.
+/// The maximum number of cancelled requests tracked for late responses. Older ones are forgotten.
 const EXPIRED_MAX: usize = 1 << 16;
 
-/// What a program did that ends the trust in it, or that it died.
+/// Why a program is no longer usable.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trouble {
     /// It ended, or was ended.
@@ -37,7 +37,7 @@ pub enum Trouble {
 }
 
 impl Trouble {
-    /// For people.
+    /// The error message.
     pub fn text(&self) -> &str {
         match self {
             Trouble::Died(text) | Trouble::Broke(text) => text,
@@ -45,14 +45,14 @@ impl Trouble {
     }
 }
 
-/// What was answered.
+/// The outcome of a request.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Reply {
     Ok(Option<Value>, Option<Box<Meta>>),
-    /// With whether the process's connection is of no further use.
+    /// A definite failure. The flag is true if the process's connection is no longer usable.
     Fail(Box<Meta>, bool),
     Info(Box<Meta>),
-    /// Nothing, and nothing will come.
+    /// No response arrived, and none will.
     Lost(String),
     /// The question was not sent, so certainly nothing happened.
     Unsent(String),
@@ -64,7 +64,7 @@ pub struct Program {
     shared: Arc<Shared>,
     tasks: Vec<JoinHandle<()>>,
     next_process: AtomicU64,
-    /// What it said of itself.
+    /// The client's self-description from the handshake.
     pub client: String,
     /// Functions that it says it can do; empty if it does not say.
     pub supports: Vec<String>,
@@ -75,13 +75,14 @@ struct Shared {
     state: Mutex<State>,
     written: Notify,
     handle: Handle,
-    /// Whether it has been ended. Its name may be another program's afterwards, which a second try would end.
+    /// Ensures that the program is stopped only once: a second stop could hit a new program with the same
+    /// name.
     ended: OnceCell<()>,
     called: String,
     log: PathBuf,
 }
 
-/// Who is told of the first trouble.
+/// The callback for the program's first failure.
 struct Told(Box<dyn FnOnce(&Trouble) + Send>);
 
 impl std::fmt::Debug for Told {
@@ -94,9 +95,9 @@ impl std::fmt::Debug for Told {
 struct State {
     next: u64,
     out: Vec<u8>,
-    /// Its standard input, until it is let go.
+    /// The program's standard input; `None` once closed.
     pipe: Option<Arc<Sender>>,
-    /// Whether the writer has taken what was in `out`, and may still be at it.
+    /// Whether the writer task may still be writing data that it took from `out`.
     writing: bool,
     waiting: HashMap<u64, Waiting>,
     expired: BTreeSet<u64>,
@@ -107,7 +108,7 @@ struct State {
 }
 
 impl State {
-    /// Writes what waits, if the pipe takes all of it at once.
+    /// Writes buffered output without blocking. Returns true if all of it was written.
     fn write_now(&mut self) -> bool {
         let Some(pipe) = &self.pipe else { return false };
         if let Ok(count) = pipe.try_write(&self.out) {
@@ -129,12 +130,13 @@ impl Shared {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Ends the program, once; whoever comes later waits until that is done.
+    /// Kills the program once. Concurrent callers wait for that to finish.
     async fn end(&self) {
         self.ended.get_or_init(|| self.handle.end()).await;
     }
 
-    /// Everybody who waits is told that nothing will come. The first trouble stays.
+    /// Marks the program as failed and completes all pending requests with `Lost`. Only the first failure is
+    /// kept.
     fn fall(&self, trouble: Trouble) {
         let (waiting, told) = {
             let mut state = self.state();
@@ -146,7 +148,7 @@ impl Shared {
             (told.0)(&trouble);
         }
         for (_, waiting) in waiting {
-            // Nobody may wait any more.
+            // The caller may have stopped waiting.
             waiting.answer.send(Reply::Lost(trouble.text().to_owned())).ok();
         }
         self.written.notify_one();
@@ -154,7 +156,7 @@ impl Shared {
 }
 
 impl Program {
-    /// Starts a program and hears its hello. `called` is what people call it: `the client of n1`.
+    /// Starts a program and performs the handshake. `called` names it in messages, as in `the client of n1`.
     pub async fn start(host: &Host, spec: &Spec, called: &str, hello: &Hello) -> Result<Self, Error> {
         let (conversation, handle) = host.start(spec).await?;
         let called = format!("{called} (`{}`)", spec.command());
@@ -192,17 +194,17 @@ impl Program {
         Err(Error::Target(format!("{called} {problem}{}", last_words(&log))))
     }
 
-    /// A number for a process that begins.
+    /// Allocates a process ID.
     pub(super) fn process(&self) -> u64 {
         self.next_process.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// What it did, if it is of no more use.
+    /// Why the program is unusable, or `None` if it is healthy.
     pub fn trouble(&self) -> Option<Trouble> {
         self.shared.state().trouble.clone()
     }
 
-    /// Has somebody told when it falls into trouble, at once if it has already.
+    /// Registers a failure callback. Calls it immediately if the program has already failed.
     pub fn on_trouble(&self, tell: impl FnOnce(&Trouble) + Send + 'static) {
         let mut state = self.shared.state();
         match state.trouble.clone() {
@@ -219,13 +221,13 @@ impl Program {
         self.shared.state().answered
     }
 
-    /// Ends it.
+    /// Fails all pending requests and kills the program.
     pub async fn end(&self) {
         self.shared.fall(Trouble::Died(format!("{} was stopped", self.shared.called)));
         self.shared.end().await;
     }
 
-    /// Asks, and waits for the answer. Giving up half-way is fine: a late answer is let pass.
+    /// Sends a request and waits for the response. Cancel-safe: a late response is ignored.
     pub(super) async fn ask(&self, process: u64, question: &Question<'_>) -> Reply {
         let (id, answer) = match self.put(process, question) {
             Ok(sent) => sent,
@@ -257,7 +259,8 @@ impl Program {
         state.waiting.insert(id, Waiting { process, needs_value, answer: sender });
         let idle = state.out.is_empty();
         question.write(process, id, &mut state.out);
-        // While many ask, what they ask is written together. One alone need not wait for another task's turn.
+        // The writer task batches concurrent requests. A lone request is written directly to save a task
+        // switch.
         let alone = idle && !state.writing && state.waiting.len() == 1;
         let sent = alone && state.write_now();
         drop(state);
@@ -267,7 +270,7 @@ impl Program {
         Ok((id, receiver))
     }
 
-    /// Says goodbye to a process. It has no answer.
+    /// Sends `close` for a process. This message has no response.
     pub(super) fn close(&self, process: u64) {
         let mut state = self.shared.state();
         if state.trouble.is_none() && state.out.len() <= UNREAD_BYTES_MAX {
@@ -279,7 +282,7 @@ impl Program {
 }
 
 impl Program {
-    /// Closes its standard input, which is how it knows that nothing more will come.
+    /// Closes the program's standard input to signal that no more requests will come.
     pub fn let_go(&self) {
         self.shared.state().pipe = None;
         self.tasks.iter().for_each(JoinHandle::abort);
@@ -292,7 +295,7 @@ impl Drop for Program {
     }
 }
 
-/// A question that is given up on has its late answer expected.
+/// Marks a cancelled request as expired on drop, so that a late response is not a protocol error.
 struct Guard<'a> {
     shared: &'a Shared,
     id: Option<u64>,
@@ -328,7 +331,7 @@ async fn write(shared: Arc<Shared>, pipe: Arc<Sender>) {
         if batch.is_empty() {
             shared.written.notified().await;
         } else if write_all(&pipe, &batch).await.is_err() {
-            // The reader sees its end too, and says what there is to say.
+            // The reader task also notices the program's exit, and reports it.
             return;
         }
     }
@@ -374,7 +377,7 @@ async fn watch(shared: Arc<Shared>) {
     cut(&shared.log);
 }
 
-/// Gives an answer to who waits for it; the error says what is wrong with it.
+/// Delivers a response to its caller. An error describes a protocol violation.
 fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
     let answer = parse(line)?;
     let (Some(process), Some(id)) = (answer.process, answer.id) else {
@@ -428,7 +431,7 @@ fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
         }
         Kind::Info | Kind::Hello => Reply::Info(noted(answer)),
     };
-    // Whoever asked may have given up just now.
+    // The caller may just have stopped waiting.
     waiting.answer.send(reply).ok();
     Ok(())
 }
@@ -465,7 +468,7 @@ enum Heard {
     Nonsense(String),
 }
 
-/// Lines of a pipe, without a copy each.
+/// Reads lines from a pipe without copying each one.
 struct Lines {
     stdout: Receiver,
     buffer: Vec<u8>,

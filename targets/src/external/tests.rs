@@ -8,7 +8,7 @@ use squall_history::Value;
 
 use super::*;
 
-/// What a shell script says: its hello, then whatever a test is about.
+/// Starts a shell script as a client program.
 async fn start(script: &str) -> (tempfile::TempDir, Result<Program, Error>) {
     let dir = tempfile::tempdir().unwrap();
     let spec = Spec {
@@ -40,7 +40,7 @@ fn read() -> Operation {
     Operation::read(&"read".into(), 1.into(), Value::Nil)
 }
 
-/// Two processes of a program that goes on with this script.
+/// Starts a program that opens two processes and then runs `script`.
 async fn two(script: &str) -> (tempfile::TempDir, Arc<Program>, ExternalClient, ExternalClient) {
     let (dir, program) = start(&format!("{HELLO}{TWO}{script}")).await;
     let program = Arc::new(program.unwrap());
@@ -70,7 +70,7 @@ async fn answers_find_who_asked_in_any_order() {
         echo '{"type":"fail","process":1,"id":3,"error":"read only"}'; read -r end"#;
     let (_dir, program, mut a, mut b) = two(script).await;
     let (write, read) = (write(), read());
-    // Joined futures are first asked in this order, so the questions are 3 and 4.
+    // `join!` first polls in this order, so the request IDs are 3 and 4.
     let (first, second) = tokio::join!(a.invoke(&write), b.invoke(&read));
     assert_eq!((first.outcome.clone(), error(&first)), (Outcome::Fail, "read only"));
     assert_eq!(second.outcome, Outcome::Ok(Value::Nil), "null is an answer");
@@ -110,7 +110,7 @@ async fn a_program_that_dies_leaves_info_and_its_last_words() {
     assert!(matches!(trouble(&program).await, Trouble::Died(_)));
 }
 
-/// What breaks the protocol, and what must be quoted of it.
+/// Each case is a protocol violation and the fragments that its error must contain.
 #[tokio::test]
 async fn nonsense_is_quoted_and_ends_the_trust() {
     let cases = [
@@ -187,7 +187,7 @@ async fn a_program_that_does_not_read_is_not_written_to_for_ever() {
 
 #[tokio::test]
 async fn a_flood_on_standard_error_ends_the_program_and_is_cut() {
-    // The shell writes by itself: what another program had yet to write would follow after the cut.
+    // Use shell builtins only: a child process could keep writing after the log is truncated.
     let flood =
         r#"mega=$(printf '%1000000s'); i=0; while [ $((i += 1)) -le 80 ]; do printf %s "$mega"; done >&2"#;
     let (dir, program, _a, _b) = two(&format!("{flood}; sleep 100")).await;
@@ -209,7 +209,7 @@ async fn a_program_ends_when_the_harness_lets_go() {
     let mark = dir.path().join("ended");
     let script = format!("{HELLO} read -r more || echo > {}", mark.display());
     let (_dir, program) = start(&script).await;
-    // Its standard input closes, and nothing else happens to it.
+    // Only close standard input; do not kill the program.
     let program = program.unwrap();
     program.let_go();
     for _ in 0..1000 {
@@ -221,7 +221,7 @@ async fn a_program_ends_when_the_harness_lets_go() {
     panic!("it was never told to end");
 }
 
-/// The names of the object's keys, and that those which the schema asks for are there.
+/// Checks the keys of `line` against the schema definition `name`, and returns them.
 fn fits(schema: &serde_json::Value, name: &str, line: &[u8]) -> std::collections::BTreeSet<String> {
     let line: serde_json::Value = serde_json::from_slice(line).unwrap();
     let described = &schema["definitions"][name];
@@ -236,7 +236,7 @@ fn fits(schema: &serde_json::Value, name: &str, line: &[u8]) -> std::collections
     keys
 }
 
-/// What is written has every key that the published schema describes, and no other.
+/// Requests have exactly the keys in the published schema.
 #[test]
 fn questions_are_as_their_schema_says() {
     use super::message::{Question, hello_line, write_close};
@@ -266,7 +266,7 @@ fn questions_are_as_their_schema_says() {
     assert_eq!(fits(&schema, "Close", &line), described("Close"));
 }
 
-/// What the reader knows is what the schema describes: every kind of answer, every key with its type.
+/// The parser handles every response type and key in the published schema.
 #[test]
 fn answers_are_as_their_schema_says() {
     use super::message::Answer;
@@ -283,7 +283,7 @@ fn answers_are_as_their_schema_says() {
             read(serde_json::json!({"type": kind, "process": 1, "id": 1})).unwrap();
         }
         for (key, property) in properties {
-            // A list is wrong for each but `supports` and `value`: a key that is not read would let it pass.
+            // Give each key a value of the wrong type, which the parser would accept if it ignored the key.
             let wrong = if key == "supports" { serde_json::json!(7) } else { serde_json::json!([[]]) };
             let mut line =
                 serde_json::json!({"type": properties["type"].get("const").cloned().unwrap_or("ok".into())});

@@ -1,6 +1,7 @@
-//! A client of Raft KV: one request an operation where the store has what is asked for, else a recipe.
+//! The Raft KV client. Natively supported operations take one request; the others use a recipe.
 //!
-//! It keeps the greatest version that it has seen: a session read names it, and whoever takes over goes on from it.
+//! The client tracks the highest version it has seen. Session reads send that version, and a replacement
+//! client inherits it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,13 +29,13 @@ pub(super) struct KvClient {
     session: Option<(u64, u64)>,
 }
 
-/// What clients of one run share and do alike.
+/// Session state and settings shared by the clients of a run.
 #[derive(Clone, Debug)]
 pub(super) struct Sessions {
-    /// The greatest version that any client was told of, if they tell each other.
+    /// The highest version seen by any client, if sharing is enabled.
     pub shared: Option<Arc<AtomicU64>>,
-    /// Whether changes carry a session and a number, so that one sent twice is done once. Changes of several
-    /// requests do not.
+    /// Whether writes carry a session and sequence number for deduplication. Multi-request operations never
+    /// do.
     pub numbered: bool,
 }
 
@@ -43,7 +44,7 @@ impl KvClient {
         KvClient { http, consistency, seen: 0, sessions, session: None }
     }
 
-    /// How a read is asked for.
+    /// The query string that selects the read consistency.
     pub(super) fn query(&self) -> String {
         match self.consistency {
             "session" => {
@@ -54,7 +55,7 @@ impl KvClient {
         }
     }
 
-    /// A request, whose answer may tell of a newer version than any before.
+    /// Sends a request and updates the highest seen version from the response.
     pub(super) async fn request(
         &mut self,
         method: Method,
@@ -72,7 +73,7 @@ impl KvClient {
     }
 }
 
-/// What an answer says of versions, whatever else it says.
+/// The version fields of any response.
 #[derive(Deserialize)]
 struct Told {
     #[serde(default)]
@@ -133,7 +134,7 @@ impl Client for KvClient {
             Ok(answer) => {
                 let done = complete(op, &answer);
                 if done.meta.as_ref().is_some_and(|m| m.row.as_deref() == Some("no_session")) {
-                    // Forgotten: the next change opens another.
+                    // The server no longer knows the session. The next write opens a new one.
                     self.session = None;
                 }
                 done
@@ -276,11 +277,11 @@ pub(super) struct TxnReply {
 pub(super) struct StepReply {
     #[serde(default)]
     value: Value,
-    /// Of a delete: whether there was something.
+    /// For a delete: whether the key existed.
     pub existed: Option<bool>,
 }
 
-/// The transaction with what its reads saw.
+/// Completes a transaction by filling in its read results from the response.
 fn transaction(op: &Operation, body: &[u8]) -> Option<Completion> {
     let reply: TxnReply = serde_json::from_slice(body).ok()?;
     let micros = op.value.as_list()?;

@@ -51,7 +51,7 @@ pub(super) async fn invoke(client: &mut KvClient, op: &Operation) -> Completion 
 /// The value is the time to live in milliseconds. `[token, lease]` if it was taken.
 async fn acquire(client: &mut KvClient, op: &Operation) -> Result<Completion, Completion> {
     let body = json!({ "ttl_ms": op.value.as_int().unwrap_or(2000) }).to_string();
-    // A lease by itself locks nothing: until the lock is asked for, whatever goes wrong is a failure.
+    // A lease alone locks nothing, so any error before the lock request is a definite failure.
     let answer = client.http.request(Method::POST, "/lease", body).await;
     let answer = answer.map_err(|e| Completion::fail("lease-step", e))?;
     let Ok(LeaseReply { lease }) = serde_json::from_slice(&answer.body) else {

@@ -1,4 +1,5 @@
-//! Changes of members of Raft KV: one at a time, through the leader; a new node learns first and votes later.
+//! Membership changes for Raft KV, one at a time through the leader. A new node joins as a learner and is
+//! promoted later.
 
 use async_trait::async_trait;
 use hyper::Method;
@@ -27,7 +28,7 @@ async fn status(ask: usize, via: Via<'_>) -> Result<StatusReply, Error> {
         .map_err(|e| Error::Target(format!("cannot parse the status response: {e}")))
 }
 
-/// What a node made of a change that it was asked for.
+/// A node's response to a membership change.
 enum Answered {
     Done,
     /// The leader refuses it as things stand.
@@ -47,7 +48,7 @@ async fn change(ask: usize, change: Json, via: Via<'_>) -> Result<Answered, Erro
     }
 }
 
-/// For changes that are to be made now or not at all.
+/// Treats a refusal as an error.
 fn made(answered: Answered) -> Result<(), Error> {
     match answered {
         Answered::Done => Ok(()),
@@ -58,7 +59,7 @@ fn made(answered: Answered) -> Result<(), Error> {
 #[async_trait]
 impl Members for RaftKv {
     async fn members(&self, ask: usize, via: Via<'_>) -> Result<Vec<String>, Error> {
-        // Of what may still be undone nobody says anything, and whoever lags behind is made to catch up first.
+        // Make a lagging node catch up first, and report only a committed configuration.
         self.ready(ask, via).await?;
         let status = status(ask, via).await?;
         match status.members_index <= status.commit {
@@ -74,8 +75,8 @@ impl Members for RaftKv {
     async fn add(&self, ask: usize, node: usize, via: Via<'_>) -> Result<(), Error> {
         let id = &via.layout.nodes[node].name;
         if status(ask, via).await?.learners.contains(id) {
-            // A learner that lacks too much is refused its vote by the leader; it is asked for again. Who does
-            // not lead has decided nothing: another node is to be asked.
+            // The leader refuses to promote a lagging learner; the caller retries later. A reply from a
+            // non-leader is an error, so that the caller tries another node.
             return change(ask, json!({ "promote": { "id": id } }), via).await.map(drop);
         }
         let address = via.layout.socket(node, PEER_PORT).to_string();

@@ -1,4 +1,4 @@
-//! Raft KV as squall starts and watches it.
+//! Starts and monitors Raft KV.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -36,12 +36,12 @@ enum Reads {
     Session,
     /// Whatever the node has applied.
     Local,
-    /// Of three clients one reads by index, one by lease, and one as sessions that tell each other what they saw.
+    /// Each connection randomly uses read-index, lease, or session reads with a shared token.
     Mixed,
 }
 
 impl Reads {
-    /// The server's word for it.
+    /// The value of the server's `consistency` parameter.
     fn consistency(self) -> &'static str {
         match self {
             Reads::ReadIndex => "linearizable",
@@ -110,7 +110,7 @@ pub(crate) struct Options {
 pub(crate) struct RaftKv {
     options: Options,
     given: Json,
-    /// The greatest index that any client was told of.
+    /// The highest index seen by any client.
     token: Arc<AtomicU64>,
     /// Connections made so far.
     connections: AtomicU64,
@@ -188,7 +188,7 @@ impl Target for RaftKv {
         let http = Http::connect(node, CLIENT_PORT, via).await?;
         let o = &self.options;
         let shares = o.shared_token || o.reads == Reads::Mixed;
-        // Drawn: by turns, each part of a mixed workload would have its own way.
+        // Choose randomly: round-robin would tie each part of a mixed workload to one mode.
         let mut drawn = Seed(0).key(self.connections.fetch_add(1, Ordering::Relaxed), 0);
         let consistency = match o.reads {
             Reads::Mixed => [Reads::ReadIndex, Reads::Lease, Reads::Session][drawn.index(3)].consistency(),
@@ -211,7 +211,7 @@ impl Target for RaftKv {
     fn promises(&self) -> &str {
         match self.options.reads {
             Reads::ReadIndex | Reads::Lease | Reads::Mixed => "linearizable",
-            // It stands for everything that was completed before.
+            // The shared token covers every previously completed operation.
             Reads::Session if self.options.shared_token => "linearizable",
             Reads::Session => "sequential",
             Reads::Local => "serializable",

@@ -1,4 +1,4 @@
-//! Changes of watched keys, and watching them: each slice is one question that waits for its answer.
+//! Writes to watched keys, and watches. Each watch operation is one long-poll request.
 
 use hyper::Method;
 use serde::Deserialize;
@@ -8,7 +8,7 @@ use squall_history::Value;
 
 use super::client::{KvClient, TxnReply, answer_text, refused};
 
-/// Keys are below this.
+/// The prefix of all watched keys.
 const PREFIX: &str = "w/";
 
 /// Does an operation on watched keys.
@@ -73,11 +73,11 @@ struct Refusal {
 
 async fn watch(client: &mut KvClient, op: &Operation) -> Result<Completion, Completion> {
     let bad = || Completion::fail("not-asked", "a watch takes [from, milliseconds, bookmarks]");
-    // Bookmarks are a thing of streams; here every answer says from where to go on.
+    // Ignore the bookmark flag, which applies only to streams.
     let Some([from, wait, ..]) = op.value.as_list() else { return Err(bad()) };
     let (from, wait) = (from.as_int().ok_or_else(bad)?, wait.as_int().ok_or_else(bad)?);
     let path = format!("/watch?after={}&prefix={PREFIX}&timeout_ms={}", (from - 1).max(0), wait.max(0));
-    // Not through the client's own request: `next` of an answer says nothing of what was read.
+    // Bypass `KvClient::request`, because a watch response must not advance the session token.
     let answer = client.http.request(Method::GET, &path, String::new()).await;
     let answer = answer.map_err(|e| Completion::fail("connection-broke", e))?;
     match answer.status {
@@ -88,7 +88,7 @@ async fn watch(client: &mut KvClient, op: &Operation) -> Result<Completion, Comp
     .ok_or_else(|| Completion::fail("not-understood", answer_text(&answer)))
 }
 
-/// A list of answers: the one that came, if anything happened.
+/// Parses a watch response into a list with one batch of events, or an empty list if there are none.
 fn told(body: &[u8]) -> Option<Completion> {
     let reply: WatchReply = serde_json::from_slice(body).ok()?;
     if reply.events.is_empty() {
@@ -102,7 +102,7 @@ fn told(body: &[u8]) -> Option<Completion> {
     Some(Completion::ok(Value::list([Value::list(events)])))
 }
 
-/// `["compacted", revision]`: from there on there is something.
+/// Parses a compaction error into `["compacted", oldest available revision]`.
 fn compacted(body: &[u8]) -> Option<Completion> {
     let refusal: Refusal = serde_json::from_slice(body).ok()?;
     let after = refusal.message.split_whitespace().find_map(|word| word.parse::<i64>().ok());

@@ -1,5 +1,5 @@
-//! Accounts: the balance under a key of its own. An account that was never written has the balance with which
-//! it was opened, which every operation names: so nobody has to open them first.
+//! Accounts, with one key per balance. An absent key has the opening balance, which every operation carries,
+//! so no set-up is needed.
 
 use squall_engine::{Completion, Operation};
 use squall_history::Value;

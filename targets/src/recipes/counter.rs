@@ -10,7 +10,7 @@ fn name(counter: &Value) -> String {
     format!("c{counter}")
 }
 
-/// One counter, or several at one moment where the argument lists them.
+/// Reads one counter, or several atomically if the argument is a list.
 pub(super) async fn read(store: &mut dyn Guarded, op: &Operation) -> Result<Completion, Completion> {
     let counters = match op.value.as_list() {
         Some(several) => several.to_vec(),

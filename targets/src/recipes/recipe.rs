@@ -1,4 +1,4 @@
-//! Which recipe an operation asks for.
+//! Dispatches operations to their recipes.
 
 use squall_engine::{Completion, Operation};
 
@@ -21,7 +21,7 @@ pub(crate) async fn invoke(store: &mut dyn Guarded, op: &Operation) -> Completio
     done.unwrap_or_else(|completion| completion)
 }
 
-/// Whether clients of both kinds of store can do this function: by a recipe, or each by its own means.
+/// Whether both the etcd and Raft KV clients support this function, natively or through a recipe.
 pub(crate) fn is_known(f: &str) -> bool {
     const FUNCTIONS: [&str; 20] = [
         "read",

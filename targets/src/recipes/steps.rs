@@ -1,16 +1,16 @@
-//! Steps that all recipes share: look at keys, then write guarded by what was seen.
+//! Steps shared by all recipes: read keys, then write if their versions are unchanged.
 
 use squall_engine::{Completion, Operation};
 use squall_history::Value;
 
 use super::{Change, Guarded, Held};
 
-/// An operation that cannot be asked for as it stands.
+/// Fails an invalid operation without sending it.
 pub(super) fn not_asked(why: impl Into<String>) -> Completion {
     Completion::fail("not-asked", why)
 }
 
-/// Writes what was decided, guarded by everything that was seen; then the answer is `answer`.
+/// Writes `changes` if no key in `seen` has changed, and completes with `answer`.
 pub(super) async fn commit(
     store: &mut dyn Guarded,
     op: &Operation,
@@ -25,7 +25,7 @@ pub(super) async fn commit(
     }
 }
 
-/// Reads some keys on the way to a change, each with its name.
+/// Reads keys in preparation for a write. Returns each key with its state.
 pub(super) async fn look(
     store: &mut dyn Guarded,
     keys: Vec<String>,

@@ -39,7 +39,7 @@ fn micros(op: &Operation) -> Option<Vec<Micro>> {
     op.value.as_list()?.iter().map(micro).collect()
 }
 
-/// Each key once, in the order of its name.
+/// The distinct keys, sorted.
 fn keys(micros: &[Micro]) -> Vec<String> {
     let mut keys: Vec<String> = micros.iter().map(|m| m.key.clone()).collect();
     keys.sort_unstable();

@@ -23,7 +23,7 @@ use crate::protocol::{Layout, Target, Via};
 use crate::recorder::Recorder;
 use crate::stop::Stop;
 
-/// A target on its cluster, with what every active fault wants of it.
+/// A deployed target, with the state of all active faults.
 #[derive(Debug)]
 pub struct Deployment {
     /// The nodes.
@@ -44,7 +44,7 @@ pub struct Deployment {
     pub leader: LeaderView,
     /// Which nodes are allowed to exit, and why.
     pub excuses: Excuses,
-    /// Who is a member, and whose membership is pending.
+    /// Each node's membership state.
     pub roll: Standings,
     /// Where foreign client programs run, in the clients' network.
     pub client_host: Option<Arc<dyn Node>>,
@@ -80,9 +80,9 @@ struct Holds {
 /// One injection of a fault, and what it acts on.
 #[derive(Clone, Debug)]
 pub struct Injection {
-    /// Its number in the run.
+    /// The injection's ID, unique within the run.
     pub id: u32,
-    /// What it acts on.
+    /// The deployment that the fault acts on.
     pub deployment: Arc<Deployment>,
     /// How long it is to last: the end of the run may cut it short.
     pub lasts: Duration,
@@ -137,7 +137,7 @@ impl Deployment {
         Deployment { ready_limit, ..self }
     }
 
-    /// What the run waits for, for people.
+    /// A description of what the run is waiting for.
     pub fn awaited(&self) -> Option<String> {
         self.awaited.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -213,8 +213,8 @@ impl Deployment {
         Ok(())
     }
 
-    /// Starts again what ended by itself, unless a fault keeps the node down or paused. Says whether anything
-    /// was started.
+    /// Restarts programs that exited, unless a fault keeps the node down or paused. Returns whether any were
+    /// started.
     pub async fn revive(&self, node: usize) -> Result<bool, Error> {
         let holds = self.holds[node].lock().await;
         let ended = self.running(node) < self.programs(node).len();
@@ -310,7 +310,7 @@ impl Deployment {
         Ok(disk.set_faults(&wants.disk_faults()).await?)
     }
 
-    /// Limits a node's share of a processor, or lifts what `id` wanted.
+    /// Limits a node's CPU share. `None` removes the limit that `id` requested.
     pub async fn limit_cpu(&self, id: u32, node: usize, share: Option<f64>) -> Result<(), Error> {
         let limits = self.limits(node)?;
         let mut wants = self.wants[node].lock().await;
@@ -321,7 +321,7 @@ impl Deployment {
         Ok(limits.cpu(wants.share()).await?)
     }
 
-    /// Limits the memory of a node's processes, or lifts what `id` wanted.
+    /// Limits the memory of a node's processes. `None` removes the limit that `id` requested.
     pub async fn limit_memory(&self, id: u32, node: usize, bytes: Option<u64>) -> Result<(), Error> {
         let limits = self.limits(node)?;
         let mut wants = self.wants[node].lock().await;
@@ -433,17 +433,17 @@ impl Deployment {
         nodes.chain((0..self.workers).map(Endpoint::Client)).collect()
     }
 
-    /// Faults that are on, by id, with their descriptions.
+    /// Descriptions of the active faults, by id.
     pub fn active(&self) -> BTreeMap<u32, String> {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Whether any fault was on so far.
+    /// Whether any fault has been active in this run.
     pub(crate) fn was_harmed(&self) -> bool {
         self.harmed.load(Ordering::Relaxed)
     }
 
-    /// Says that a fault is on.
+    /// Marks a fault as active, or as ended if `description` is `None`.
     pub fn set_active(&self, id: u32, description: Option<String>) {
         self.harmed.fetch_or(description.is_some(), Ordering::Relaxed);
         let mut active = self.active.write().unwrap_or_else(PoisonError::into_inner);

@@ -1,4 +1,4 @@
-//! Why a node did not come up, in the words of the nodes' logs.
+//! Errors for nodes that failed to start, with excerpts from their logs.
 
 use std::fs::File;
 use std::io::BufReader;

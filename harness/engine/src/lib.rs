@@ -1,9 +1,8 @@
 //! The engine: the protocols in which targets, workloads and faults meet, generators, the scheduler, the
 //! recorder, and the life of a run.
 //!
-//! A value's way: workload → generator → client → target, and back: completion → recorder → history. It
-//! flows one way; nothing downstream reaches back, but for [`generator::Generator::update`], which only ever
-//! fills in arguments.
+//! Data flows in one direction: workload → generator → client → target → completion → recorder → history. The
+//! only feedback is [`generator::Generator::update`], which supplies arguments for later operations.
 
 pub mod failed_start;
 pub mod generator;

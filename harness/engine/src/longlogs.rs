@@ -1,8 +1,8 @@
 //! Caps the size of node logs, so that a verbose target cannot fill the disk. A log keeps its head and tail; the
 //! middle is scanned for errors and discarded.
 //!
-//! The program goes on appending meanwhile, so the middle becomes a hole first, which moves nothing. When the programs
-//! have ended the end of the log is moved up.
+//! While the program is still appending, the middle is freed by punching a hole, which preserves offsets.
+//! After the programs exit, the tail is moved up to close the gap.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -24,7 +24,7 @@ const LOG_BYTES_MAX: u64 = 256 << 20;
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 const PIECE: usize = 1 << 20;
 
-/// See the module. Cheap to clone.
+/// Limits the size of a run's node logs. Cheap to clone.
 #[derive(Clone, Debug)]
 pub(crate) struct LongLogs(Arc<Inner>);
 
@@ -106,13 +106,13 @@ impl Inner {
         for (node, folder) in &self.nodes {
             for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
                 let path = entry.path();
-                // A link leads to a file of the target's own.
+                // Skip symlinks, which point to the target's own files.
                 let log = path.extension().is_some_and(|e| e == "log");
                 if let Ok(meta) = entry.metadata()
                     && log
                     && meta.is_file()
                 {
-                    // What cannot be read or changed stays as it is; the run ends while there is room for its own log.
+                    // Ignore errors: the free-space monitor stops the run before the disk fills up.
                     self.shorten(node, path, meta.len(), &mut middles).ok();
                 }
             }
@@ -139,7 +139,7 @@ impl Inner {
             Some(middle) => (middle.from, middle.to),
             None => {
                 reader.seek(SeekFrom::Start(head))?;
-                // To the end of this line, which stays.
+                // Extend the head to the end of the current line.
                 let at = head + look_through(&mut reader, &[], 1, |_, _| {})?;
                 (at, at)
             }
@@ -153,7 +153,7 @@ impl Inner {
             }
         })?;
         let hole = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
-        // A file system without holes keeps all of it until the programs have ended.
+        // If the file system cannot punch holes, the space is freed only after the programs exit.
         fallocate(&file, hole, from as i64, (to - from) as i64).ok();
         let middle =
             middles.entry(path).or_insert(Middle { node: node.to_owned(), from, to, found: Vec::new() });

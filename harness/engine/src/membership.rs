@@ -1,5 +1,4 @@
-//! Who is a member, as a state machine: a change of members that was asked for and not confirmed is pending
-//! until the cluster itself says what became of it.
+//! The membership state machine. A requested change stays pending until the cluster confirms its outcome.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,7 +10,7 @@ use tokio::task::JoinSet;
 use crate::protocol::Members;
 use crate::{Deployment, Error};
 
-/// A node's place in its cluster.
+/// A node's membership state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Standing {
@@ -34,7 +33,7 @@ pub struct Standings(Mutex<Vec<Standing>>);
 pub type Roll = Standings;
 
 impl Standings {
-    /// All are members.
+    /// Starts with every node as a member.
     pub fn new(nodes: usize) -> Self {
         Standings(Mutex::new(vec![Standing::Member; nodes]))
     }
@@ -44,7 +43,7 @@ impl Standings {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)[node]
     }
 
-    /// Whether it is known to be no member.
+    /// Whether the node's removal is confirmed.
     pub fn is_out(&self, node: usize) -> bool {
         self.standing(node) == Standing::Out
     }
@@ -65,15 +64,15 @@ const TRY_EVERY: Duration = Duration::from_millis(100);
 /// How long one try may take.
 const TRY_LIMIT: Duration = Duration::from_secs(3);
 
-/// Removes a node, or finds out that it could not be done in time. Gives what is known then: `Member` or
-/// `Out`, or `Leaving` if nobody could say.
+/// Tries to remove a node within `limit`. Returns its resulting standing, which is `Leaving` if the outcome
+/// is unknown.
 pub async fn remove(deployment: &Deployment, node: usize, limit: Duration) -> Result<Standing, Error> {
     deployment.roll.set(node, Standing::Leaving);
     settle(deployment, node, limit, None).await
 }
 
-/// Brings a removed node back: asks for it, lets it up from fault `id` as one that joins, and waits until it
-/// takes part with a vote. Gives what is known then: `Member`, or `Joining`.
+/// Re-adds a removed node, releases it from fault `id` with its join configuration, and waits until it is a
+/// voter. Returns `Member`, or `Joining` on timeout.
 pub async fn join(deployment: &Deployment, id: u32, node: usize, limit: Duration) -> Result<Standing, Error> {
     deployment.roll.set(node, Standing::Joining);
     settle(deployment, node, limit, Some(id)).await
@@ -95,7 +94,7 @@ pub async fn follow(deployment: &Deployment, node: usize, limit: Duration) -> Re
     Ok(false)
 }
 
-/// From its next start on a node runs as one that joins those that are members.
+/// Configures a node to join the current members on its next start.
 fn run_joining(deployment: &Deployment, members: &dyn Members, node: usize) {
     let mut all = others(deployment, node);
     all.push(node);
@@ -103,8 +102,8 @@ fn run_joining(deployment: &Deployment, members: &dyn Members, node: usize) {
     deployment.run_instead(node, members.joining(node, &all, &deployment.layout));
 }
 
-/// Asks one node to remove others, all at once and without waiting for any of it; what comes of it is not known.
-/// Says how many requests were agreed to.
+/// Sends concurrent removal requests to `leader`, without confirming their outcome. Returns how many were
+/// accepted.
 pub async fn ask_removals(
     deployment: &Arc<Deployment>,
     leader: usize,
@@ -162,9 +161,9 @@ const FINISH_LIMIT: Duration = Duration::from_secs(15);
 /// An id that no injection has. All faults have released their nodes by the time it is used.
 const NO_INJECTION: u32 = u32::MAX;
 
-/// Finishes what is pending, once everything is healed: a node that was to leave leaves, and comes back where nodes may
-/// with their data; one that was to join joins. What the cluster does not agree to even then is said in the log, and shows as a
-/// cluster that has not recovered.
+/// Completes pending membership changes after healing. A leaving node is removed, and rejoins if the target
+/// lets it keep its data; a joining node joins. A change that still fails is logged and shows up as a failed
+/// recovery.
 pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
     for node in 0..deployment.nodes.len() {
         let was = deployment.roll.standing(node);
@@ -177,7 +176,7 @@ pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
             is = join(deployment, NO_INJECTION, node, FINISH_LIMIT).await?;
         }
         if is == Standing::Out {
-            // It is no part of the cluster any more; a server that goes on would only ask to be let in.
+            // Stop the removed node, which would otherwise keep trying to reach the cluster.
             deployment.nodes[node].kill().await?;
         }
         note(deployment, node, was, is);

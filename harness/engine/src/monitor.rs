@@ -68,7 +68,7 @@ async fn ask(deployment: &Deployment, protocol: &dyn Status, node: usize) -> Opt
     Some(status)
 }
 
-/// Asks every node once more: a leader that was elected in the last moments of a run is in its log, too.
+/// Polls every node once more, so that a leader elected at the very end is also recorded.
 pub(crate) async fn last_look(deployment: &Arc<Deployment>) {
     let mut asked = JoinSet::new();
     for node in 0..deployment.nodes.len() {

@@ -14,8 +14,8 @@ use crate::protocol::{Client, Workload};
 const TRIES: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// The first connection to a node. A node that has just said that it is ready may still answer its first client late,
-/// on a busy machine above all, and that is no reason for a run to break.
+/// Opens the first connection to a node, with retries: a node that just became ready can still be slow,
+/// especially on a busy machine.
 pub(crate) async fn first_connection(deployment: &Deployment, node: usize) -> Result<Box<dyn Client>, Error> {
     let mut tried = 1;
     loop {
@@ -27,7 +27,7 @@ pub(crate) async fn first_connection(deployment: &Deployment, node: usize) -> Re
     }
 }
 
-/// Asks all nodes at once, each for at most `limit`.
+/// Sends the opening operations to all nodes concurrently, with `limit` as the timeout.
 pub(crate) async fn ask_all(
     deployment: &Arc<Deployment>,
     workload: &dyn Workload,

@@ -1,5 +1,5 @@
-//! The protocols in which targets, workloads and faults meet. Small, object-safe, with optional
-//! capabilities: what a target cannot do it simply does not offer, and a run that needs it is refused.
+//! The traits for targets, workloads and faults. They are object-safe and have optional capabilities; a run
+//! that needs a missing capability is rejected.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -18,14 +18,14 @@ use crate::operation::{Completion, Operation};
 use crate::seed::{Rng, Seed};
 use crate::{Deployment, Error, Injection};
 
-/// Where everything of a cluster is, as data.
+/// The names, addresses and data directories of a cluster's nodes.
 #[derive(Clone, Debug)]
 pub struct Layout {
     /// Nodes in order.
     pub nodes: Vec<NodeLayout>,
 }
 
-/// Where one node is.
+/// One node's name, address and data directory.
 #[derive(Clone, Debug)]
 pub struct NodeLayout {
     /// Its name.
@@ -65,17 +65,17 @@ pub trait Target: Send + Sync + Debug {
     /// Its registered name.
     fn name(&self) -> &str;
 
-    /// Finds what it needs on this machine, and says its version. Called before anything starts; the error
-    /// says what to install.
+    /// Checks the target's local dependencies and returns its version. Called before anything starts; the
+    /// error says what to install.
     async fn prepare(&self) -> Result<String, Error>;
 
-    /// Finds what its clients need on this machine, where the servers run already and elsewhere.
+    /// Checks the clients' local dependencies. Used when attaching to a running cluster.
     async fn prepare_clients(&self) -> Result<(), Error> {
         Ok(())
     }
 
-    /// Files and folders of this machine that its programs need, as absolute paths: a node may have a `/tmp`
-    /// of its own, and shows what is named here all the same. Called after [`Target::prepare`].
+    /// Absolute host paths that the programs need. They stay visible even on a node with a private `/tmp`.
+    /// Called after [`Target::prepare`].
     fn uses(&self) -> Vec<PathBuf> {
         Vec::new()
     }
@@ -83,13 +83,14 @@ pub trait Target: Send + Sync + Debug {
     /// What to run on a node. Restarting runs the same again.
     fn programs(&self, node: usize, layout: &Layout) -> Vec<Program>;
 
-    /// Brings a node up for the first time: called for each node in order, before anybody asks whether it
-    /// serves. One that has to be prepared first, or must wait for another, does so here.
+    /// Starts a node for the first time. Called for each node in order, before the readiness probes. Override
+    /// it to set a node up or to wait for another node.
     async fn bring_up(&self, node: usize, deployment: &Arc<Deployment>) -> Result<(), Error> {
         deployment.start(node).await
     }
 
-    /// In place of bringing nodes up, where they run already: called once. Starts nothing on them.
+    /// Called once instead of `bring_up` when attaching to a running cluster. Must not start anything on the
+    /// nodes.
     async fn take_up(&self, _deployment: &Arc<Deployment>) -> Result<(), Error> {
         Ok(())
     }
@@ -102,8 +103,8 @@ pub trait Target: Send + Sync + Debug {
     /// Whether a node serves right now: one try, no retry. The error says what was seen.
     async fn ready(&self, node: usize, via: Via<'_>) -> Result<(), Error>;
 
-    /// Whether a node has recovered after all faults were removed: one try. This may ask for more than that it serves,
-    /// such as that it agrees with the others.
+    /// Probes once whether a node has recovered after healing. This may require more than readiness, such as
+    /// agreement with the other nodes.
     async fn healed(&self, node: usize, via: Via<'_>) -> Result<(), Error> {
         self.ready(node, via).await
     }
@@ -116,57 +117,57 @@ pub trait Target: Send + Sync + Debug {
     /// Opens a client that talks to this node only.
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error>;
 
-    /// Whether its clients can do this function: `read`, `write`, `cas` of registers, else with the kind of
-    /// object before it, `set.add`.
+    /// Whether the clients support `f`. Register functions are `read`, `write` and `cas`; others are prefixed
+    /// with their object type, as in `set.add`.
     fn supports(&self, f: &str) -> bool;
 
     /// The consistency that its documentation claims, as configured: the name of a model.
     fn promises(&self) -> &str;
 
-    /// How a node can be asked for its role, if it can.
+    /// The interface for querying a node's role, if supported.
     fn status(&self) -> Option<&dyn Status> {
         None
     }
 
-    /// How its members can be changed, if they can.
+    /// The interface for membership changes, if supported.
     fn members(&self) -> Option<&dyn Members> {
         None
     }
 
-    /// What operators do to it while it serves, if there is anything.
+    /// The interface for maintenance tasks, if supported.
     fn maintenance(&self) -> Option<&dyn Maintenance> {
         None
     }
 
-    /// How it is made anew from what one of its nodes saved, if it can be.
+    /// The interface for restoring from a snapshot, if supported.
     fn restore(&self) -> Option<&dyn Restore> {
         None
     }
 
-    /// The same target with these options beside its own, as an upgrade makes it: another version or another
-    /// configuration over the same data. `None` if it cannot be upgraded.
+    /// This target with the given options overriding its own, to run another version or configuration on the
+    /// same data. `None` if upgrades are unsupported.
     fn upgraded(&self, _options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {
         Ok(None)
     }
 
-    /// Texts that mean trouble when they appear in its logs.
+    /// Patterns that indicate an error in the target's logs.
     fn log_patterns(&self) -> Vec<LogPattern> {
         vec![LogPattern::new("panicked at"), LogPattern::new("panic: "), LogPattern::new("fatal error: ")]
     }
 
-    /// What made its own clients unfit to go on, if anything did: then the run breaks, whatever was seen.
+    /// A fatal client error, if any. It fails the run regardless of the history.
     fn trouble(&self) -> Option<String> {
         None
     }
 
-    /// Faults that it cannot take, with the reason; asked before anything starts.
+    /// Why the target does not support this fault, or `None` if it does. Called before anything starts.
     fn refuses(&self, _fault: &str) -> Option<String> {
         None
     }
 }
 
-/// Optional: how members are changed while the cluster serves. A try, no more: the caller asks again, and looks
-/// whether it happened.
+/// Optional: membership changes on a live cluster. Each call makes one attempt; the caller retries and checks
+/// the outcome.
 #[async_trait]
 pub trait Members: Send + Sync {
     /// Names of the nodes that take part with a vote, as node `ask` sees it.
@@ -179,48 +180,47 @@ pub trait Members: Send + Sync {
     /// vote.
     async fn add(&self, ask: usize, node: usize, via: Via<'_>) -> Result<(), Error>;
 
-    /// What runs on a node that joins a cluster which serves already. `members` are the places of those that
-    /// are in it, the new one included.
+    /// The programs for a node that joins a running cluster. `members` holds the indices of all members,
+    /// including the new one.
     fn joining(&self, node: usize, members: &[usize], layout: &Layout) -> Vec<Program>;
 
     /// Whether a node that was removed may come back with the data that it had.
     fn keeps_data(&self) -> bool;
 }
 
-/// Optional: what operators do to a system while it serves, such as to compact its history or to defragment its
-/// files.
+/// Optional: maintenance tasks on a live system, such as compaction or defragmentation.
 #[async_trait]
 pub trait Maintenance: Send + Sync {
-    /// What can be asked for.
+    /// The names of the supported tasks.
     fn kinds(&self) -> Vec<String>;
 
-    /// Asks a node, once. The answer says what was seen, for people; the error, what was refused.
+    /// Runs a task once on a node and returns a description of the result.
     async fn maintain(&self, kind: &str, node: usize, via: Via<'_>) -> Result<String, Error>;
 }
 
-/// Optional: how a cluster is made anew from what one of its nodes saved, as operators do after a disaster.
+/// Optional: disaster recovery, which rebuilds a cluster from one node's snapshot.
 #[async_trait]
 pub trait Restore: Send + Sync {
-    /// What is missing on this machine, if anything is.
+    /// Checks that this machine has everything a restore needs.
     fn possible(&self) -> Result<(), Error>;
 
-    /// Everything that a node has, in the target's own form.
+    /// Saves a snapshot of a node, in the target's own format.
     async fn save(&self, node: usize, via: Via<'_>) -> Result<Vec<u8>, Error>;
 
-    /// What makes a node's data anew, as that of a member of the new cluster. It runs to its end on the node, while
-    /// nothing else runs there.
+    /// The program that rebuilds a node's data from `saved` for the new cluster. It runs to completion while
+    /// the node's other programs are stopped.
     fn restoring(&self, node: usize, saved: &[u8], layout: &Layout) -> Result<Program, Error>;
 }
 
-/// A text that means trouble in a log.
+/// A pattern that indicates an error in a log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogPattern {
-    /// Found as it stands, anywhere in a line.
+    /// Matched literally, anywhere in a line.
     pub text: String,
 }
 
 impl LogPattern {
-    /// A pattern.
+    /// A pattern that matches `text` literally.
     pub fn new(text: &str) -> Self {
         LogPattern { text: text.to_owned() }
     }
@@ -232,7 +232,7 @@ pub trait Status: Send + Sync {
     /// Asks one node, once.
     async fn status(&self, node: usize, via: Via<'_>) -> Result<NodeStatus, Error>;
 
-    /// How long an answer may take. A node is not asked again before.
+    /// The timeout for a status request.
     fn patience(&self) -> Duration {
         Duration::from_millis(500)
     }
@@ -243,15 +243,15 @@ pub trait Status: Send + Sync {
     }
 }
 
-/// What a node says of itself.
+/// A node's self-reported status.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct NodeStatus {
     /// Whether it believes to be the leader.
     pub leads: bool,
     /// Its term, or whatever grows with each election.
     pub term: u64,
-    /// The term that it would know after a crash, where the target promises that at most one node leads in a term
-    /// and that no node's term goes back.
+    /// The term that would survive a crash. Set only if the target promises at most one leader per term, and
+    /// that terms never decrease.
     pub durable_term: Option<u64>,
     /// Its wall clock, nanoseconds since 1970, if it says.
     pub wall_clock_unix_nanos: Option<i128>,
@@ -277,8 +277,8 @@ pub trait Client: Send {
         true
     }
 
-    /// The newest version that it has seen, for the next connection of its process: to the same node after a
-    /// break, or to another one that the process moves to.
+    /// The newest version that this client has seen. It is passed to `resume` when the process reconnects or
+    /// moves to another node.
     fn seen(&self) -> Option<u64> {
         None
     }
@@ -290,14 +290,14 @@ pub trait Client: Send {
     async fn close(self: Box<Self>) {}
 }
 
-/// What a generator of a workload may know.
+/// The run parameters available to a workload's generator.
 #[derive(Clone, Copy, Debug)]
 pub struct Setting {
     /// The run's seed.
     pub seed: Seed,
-    /// Workers that act at a time.
+    /// The number of concurrent workers.
     pub workers: usize,
-    /// Nodes.
+    /// The number of nodes.
     pub nodes: usize,
 }
 
@@ -309,8 +309,8 @@ pub trait Workload: Send + Sync + Debug {
     /// Functions that the target must support.
     fn functions(&self) -> Vec<&'static str>;
 
-    /// What every node is asked once before anybody else asks it anything, such as to take in who its neighbours
-    /// are. Not part of the history.
+    /// Set-up operations, such as a topology message, sent once to every node before the clients start. Not
+    /// part of the history.
     fn opening(&self, _nodes: &[String]) -> Vec<Operation> {
         Vec::new()
     }
@@ -328,7 +328,7 @@ pub trait Workload: Send + Sync + Debug {
         promised.to_owned()
     }
 
-    /// What judges its history against that consistency.
+    /// The checks to run on the history for the given consistency model.
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error>;
 
     /// A form of a check that works while operations arrive, if there is one: it can end a run early.
@@ -336,7 +336,7 @@ pub trait Workload: Send + Sync + Debug {
         None
     }
 
-    /// How many ok operations of a function the main phase must have for the run to mean anything.
+    /// The minimum number of `ok` operations per function in the main phase. A run with fewer is vacuous.
     fn floors(&self) -> Vec<(&'static str, u64)>;
 }
 
@@ -354,20 +354,20 @@ pub trait Fault: Send + Sync + Debug {
         "the fault itself"
     }
 
-    /// What the provider must offer: nodes whose programs can be harmed, unless it says otherwise.
+    /// The provider capabilities that the fault needs. Defaults to control over the nodes' programs.
     fn needs(&self) -> BTreeSet<Capability> {
         [Capability::Nodes].into()
     }
 
-    /// What the target must offer beside; an error says what it lacks.
+    /// Checks that the target supports this fault. The error says what is missing.
     fn fits(&self, _target: &dyn Target) -> Result<(), Error> {
         Ok(())
     }
 
-    /// Draws one injection for a cluster of so many nodes.
+    /// Draws a random injection plan for a cluster of `nodes` nodes.
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json>;
 
-    /// Injects it.
+    /// Injects the fault according to `plan`.
     async fn begin(
         &self,
         plan: &Map<String, Json>,
@@ -381,10 +381,10 @@ pub trait Injected: Send + Sync {
     /// The nodes harmed.
     fn nodes(&self) -> Vec<usize>;
 
-    /// What was done, for people.
+    /// A human-readable description of the injection.
     fn description(&self) -> String;
 
-    /// Undoes it and says what it did.
+    /// Ends the fault and returns evidence of its effect.
     async fn end(self: Box<Self>, injection: &Injection) -> Result<Evidence, Error>;
 }
 
@@ -393,7 +393,7 @@ pub trait Injected: Send + Sync {
 pub struct Evidence {
     /// Whether it took effect.
     pub effective: bool,
-    /// What was seen, for people.
+    /// A human-readable description of the observed effect.
     pub description: String,
     /// What was measured.
     pub measured: Map<String, Json>,
@@ -417,15 +417,15 @@ pub trait Nemesis: Send + Sync + Debug {
 pub struct Kind<T: ?Sized> {
     /// Its name.
     pub name: &'static str,
-    /// One line for people.
+    /// A one-line description.
     pub summary: &'static str,
-    /// What it needs of the machine or the provider, for people; empty if nothing.
+    /// Human-readable requirements on the machine or provider; empty if none.
     pub needs: &'static str,
     /// Makes one from its options (an object, or null for the defaults). Unknown options are errors.
     pub build: Build<T>,
 }
 
-/// How a [`Kind`] makes one from its options.
+/// Builds an instance of a [`Kind`] from its options.
 pub type Build<T> = Box<dyn Fn(&Json) -> Result<Arc<T>, Error> + Send + Sync>;
 
 impl<T: ?Sized> Debug for Kind<T> {

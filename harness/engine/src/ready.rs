@@ -45,9 +45,9 @@ pub(crate) fn patience(least: Duration, asked_since: Instant) -> Duration {
     least.max(asked_since.elapsed() / 4)
 }
 
-/// Asks all nodes at once, each for at most `limit`; gives those that do not serve, and why in `last`. Nodes that were
-/// taken out of the cluster are not asked; those whose data was spoilt are left out once they gave up, or once the
-/// caller is `tired` of waiting for them.
+/// Probes all nodes concurrently, each for at most `limit`. Returns those that are not ready, and stores the
+/// reasons in `last`. Removed nodes are skipped. Nodes with corrupted data are ignored once they exit or
+/// `tired` is set.
 pub(crate) async fn ask_all(
     deployment: &Arc<Deployment>,
     limit: Duration,

@@ -41,7 +41,7 @@ pub struct RunSpec {
     pub seed: u64,
     /// Number of nodes.
     pub nodes: usize,
-    /// Processes that act at a time.
+    /// The number of concurrent processes.
     pub workers: usize,
     /// Operations per second over all processes; `None` for no limit.
     pub rate: Option<f64>,
@@ -59,9 +59,9 @@ pub struct RunSpec {
     pub target: Arc<dyn Target>,
     /// What clients do.
     pub workload: Arc<dyn Workload>,
-    /// What harms the cluster.
+    /// The fault schedule.
     pub nemesis: Box<dyn Nemesis>,
-    /// What the run will be judged by.
+    /// The consistency model to check.
     pub consistency: String,
     /// Everything else worth keeping in the log's header.
     pub options: Json,
@@ -71,10 +71,10 @@ pub struct RunSpec {
     pub watchdog: Option<Duration>,
 }
 
-/// What came of a run, beside its log.
+/// The summary of a completed run.
 #[derive(Clone, Debug)]
 pub struct Finished {
-    /// What the target said of its version.
+    /// The version that the target reported.
     pub target_version: String,
     /// Operations of warm-up and main phase.
     pub driven: Driven,
@@ -93,7 +93,7 @@ pub const LOG_FILE: &str = "history.jsonl.zst";
 /// The kind of the note that says how many messages there were.
 pub const MESSAGES: &str = "messages";
 
-/// Refuses what cannot work, before anything starts.
+/// Validates the run's configuration before anything starts.
 pub fn check(spec: &RunSpec) -> Result<(), Error> {
     for f in spec.workload.functions() {
         if !spec.target.supports(f) {
@@ -111,8 +111,8 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
     spec.nemesis.fits(&*spec.target)
 }
 
-/// Runs it. An error means that the harness, the provisioning or the target's set-up broke; what the target
-/// does wrong later is in the log, for the checks.
+/// Executes a run. An error means that the harness, provisioning or the target's set-up failed. Later
+/// misbehaviour of the target is recorded in the log for the checks.
 pub async fn run(
     spec: RunSpec,
     provider: &dyn Provider,
@@ -247,7 +247,7 @@ impl ActiveRun {
         self.background.abort_all();
         for node in &self.deployment.nodes {
             if !self.found {
-                // What cannot be killed now goes with its namespace.
+                // Ignore errors: surviving processes die with their namespace.
                 let _ = node.kill().await;
             }
             if let Err(e) = node.gather_logs().await {
@@ -465,14 +465,14 @@ impl ActiveRun {
                 return None;
             }
             if interrupted {
-                // Nobody waits for a cluster that is about to be thrown away.
+                // The cluster is about to be torn down, so stop waiting for recovery.
                 return None;
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     }
 
-    /// How many messages there were, where the network knows.
+    /// Records the message counts, if the network keeps them.
     fn note_messages(&self) {
         let tally = self.deployment.links().map(|links| links.tally()).unwrap_or_default();
         if tally.is_empty() {

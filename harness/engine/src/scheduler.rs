@@ -26,7 +26,7 @@ use crate::timer::Timer;
 /// and unpaced load would spin on it.
 const PAUSE_AFTER_NO_CONNECTION: Duration = Duration::from_millis(20);
 
-/// A worker whose generator is pending asks again after this time even if nobody told it to.
+/// How often a worker polls a pending generator when it gets no notification.
 const ASK_AGAIN: Duration = Duration::from_millis(5);
 
 /// At the end of a phase, how many operations of one worker that were due but never started are counted.
@@ -57,10 +57,10 @@ pub struct Worker {
     process: u32,
     node: usize,
     index: u64,
-    // Where its process is: elsewhere than at the worker's own node only if the workload moved it.
+    // The process's current node. Differs from `node` only if the workload moved it.
     at: usize,
     client: Option<Box<dyn Client>>,
-    // What the process has seen, over all its connections.
+    // The newest version that the process has seen, across connections.
     seen: Option<u64>,
     announced: bool,
 }
@@ -113,7 +113,7 @@ pub async fn drive(
     drive_while(stage, generator, workers, until, &over).await
 }
 
-/// Runs a generator as [`drive`] does, and starts what is due later, too, until `over` is raised.
+/// Like [`drive`], but continues past `until` as long as `over` has not been signalled.
 pub(crate) async fn drive_while(
     stage: &Stage,
     generator: Box<dyn Generator>,
@@ -226,13 +226,14 @@ impl Task {
         }
     }
 
-    /// False if stopped meanwhile, or if the phase ended before. `over`: whether it is known when it ends.
+    /// Sleeps until `due`. Returns false if the run stops or the phase ends first. `over` says whether the
+    /// `over` flag was already set.
     async fn sleep_until(&mut self, due: u64, over: bool) -> bool {
         let Task { stage, over: flag, until, timer, .. } = self;
         let at = stage.recorder.clock().instant(due);
         let ended = async {
             flag.stopped().await;
-            // What is due before the end is started all the same.
+            // An operation due before `until` must still start.
             if due < *until {
                 std::future::pending::<()>().await;
             }

@@ -1,7 +1,7 @@
-//! Sleeping to within some ten microseconds.
+//! A timer with a precision of tens of microseconds.
 //!
-//! The runtime's own timers tick in milliseconds: too coarse for load that is due at a time, whose latency
-//! counts from that time. A timer descriptor of the kernel has no such grain.
+//! Tokio's timers have millisecond resolution, too coarse when latency is measured from an operation's
+//! scheduled time. This module uses a timerfd instead.
 
 use std::os::fd::{AsFd as _, AsRawFd, RawFd};
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ use crate::Error;
 #[derive(Debug)]
 pub struct Timer(AsyncFd<Raw>);
 
-/// The runtime asks for a raw descriptor, which the timer's type does not give.
+/// Adds the `AsRawFd` implementation that `AsyncFd` needs and `TimerFd` lacks.
 #[derive(Debug)]
 struct Raw(TimerFd);
 

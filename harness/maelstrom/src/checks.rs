@@ -1,4 +1,4 @@
-//! What is told of every run on a network that knows what a message is.
+//! Checks of message counts and availability for runs on the simulated network.
 
 use std::collections::BTreeMap;
 
@@ -56,12 +56,12 @@ impl Check for Messages {
 /// Judges the share of requests that succeeded.
 #[derive(Clone, Copy, Debug)]
 pub struct Answered {
-    /// The least share.
+    /// The minimum share of successful requests.
     pub least: f64,
 }
 
 impl Answered {
-    /// What the options of a run ask for.
+    /// The check configured by the target's `availability` option, if set.
     pub fn asked(history: &History) -> Option<Self> {
         let least = history.run.as_ref()?.options.get("target")?.get("availability")?.as_f64()?;
         Some(Answered { least })
@@ -74,7 +74,7 @@ impl Check for Answered {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        // Clients that are ended on purpose asked for nothing.
+        // `crash` operations end a client on purpose and send no request.
         let asked = || history.ops().filter(|op| op.f != "crash");
         let (all, ok) = (asked().count(), asked().filter(|op| op.outcome == Outcome::Ok).count());
         let share = if all == 0 { 1.0 } else { ok as f64 / all as f64 };

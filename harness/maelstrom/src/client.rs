@@ -1,4 +1,4 @@
-//! A client of a node: operations as messages, and answers as what the checks know.
+//! Translates operations to Maelstrom requests, and replies to completions.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use squall_history::{Meta, Value};
 use crate::errors;
 use crate::net::{Port, whole};
 
-/// See the module.
+/// A client of one Maelstrom node.
 #[derive(Debug)]
 pub struct NodeClient {
     port: Port,
@@ -20,23 +20,23 @@ pub struct NodeClient {
     offsets: BTreeMap<String, i64>,
 }
 
-/// What reads are made on ends so where they are the last ones of a run.
+/// The suffix of an operation's `on` that marks a final read.
 const LAST: &str = ".last";
 
-/// Why an operation has no answer that counts.
+/// Why a request produced no usable result.
 enum Failed {
-    /// The node said so.
+    /// The node replied with an error.
     Told(Completion),
-    /// It said something that is no answer.
+    /// The reply was malformed. Holds what was expected, and the reply.
     Odd(&'static str, Map<String, Json>),
-    /// Its answer has a field that such answers do not have.
+    /// The reply had an unexpected field. Holds its name, and the reply.
     Extra(String, Map<String, Json>),
 }
 
 /// Fields that every answer may have.
 const ALWAYS: [&str; 3] = ["type", "in_reply_to", "msg_id"];
 
-/// The field that an answer to this has besides, under one of its names.
+/// The fields allowed in a reply to `asked`, in addition to `ALWAYS`.
 fn fields(asked: &str) -> &'static [&'static str] {
     match asked {
         "read" => &["value", "messages"],
@@ -58,7 +58,7 @@ impl NodeClient {
         NodeClient { port, node, offsets: BTreeMap::new() }
     }
 
-    /// Asks, and takes the answer only if it is of the right type.
+    /// Sends a request and validates the type and field names of the reply.
     async fn ask(&mut self, op: &Operation, body: Json) -> Answer<Map<String, Json>> {
         let body = body.as_object().cloned().unwrap_or_default();
         let asked = body.get("type").and_then(Json::as_str).unwrap_or_default().to_owned();
@@ -142,7 +142,8 @@ impl NodeClient {
         }
     }
 
-    /// Follows logs: those that it has followed so far from where it was, others from what was committed.
+    /// Assigns logs to this client. Logs that are already assigned keep their offsets; new ones start at the
+    /// committed offset.
     async fn assign(&mut self, op: &Operation) -> Answer<Value> {
         let keys: Vec<String> = op.value.as_list().unwrap_or_default().iter().map(key_text).collect();
         if op.on == "kafka.start" {
@@ -187,7 +188,7 @@ impl NodeClient {
         }
         match self.ask(op, json!({ "type": "commit_offsets", "offsets": last })).await {
             Ok(_) => Ok(value),
-            // What was polled was polled, whether or not that could be committed.
+            // Record the polled messages even though the commit failed.
             Err(Failed::Told(mut completion)) => {
                 let noted = completion.meta.get_or_insert_with(|| Box::new(Meta::default()));
                 noted.more.insert("partial".to_owned(), serde_json::to_value(&value).unwrap_or_default());
@@ -209,7 +210,7 @@ fn key_text(key: &Value) -> String {
 
 type Polled = (Value, BTreeMap<String, i64>);
 
-/// What a poll brought, as a value, and the last offset of each log.
+/// Parses a poll reply into a history value and the last offset of each log.
 fn polled(answer: &Map<String, Json>) -> Option<Polled> {
     let mut last = BTreeMap::new();
     let mut logs = Vec::new();
@@ -222,7 +223,7 @@ fn polled(answer: &Map<String, Json>) -> Option<Polled> {
             *most = offset.max(*most);
             log.push(Value::list([Value::Int(offset), plain(message.clone())]));
         }
-        // As keys of objects are read everywhere.
+        // Numeric object keys become integers, as elsewhere in histories.
         let key =
             key.parse::<i64>().ok().filter(|n| n.to_string() == *key).map_or(Value::str(key), Value::Int);
         logs.push((key, Value::list(log)));
@@ -262,7 +263,7 @@ fn is_list(value: &Value) -> bool {
     value.is_nil() || value.as_list().is_some()
 }
 
-/// A value of any kind. Numbers that are not whole become text, since histories have none.
+/// Converts JSON to a history value. Non-integer numbers become strings, because histories have no floats.
 fn plain(value: Json) -> Value {
     match value {
         Json::Null => Value::Nil,
@@ -294,7 +295,7 @@ impl Client for NodeClient {
 }
 
 impl NodeClient {
-    /// What comes of an operation whose answer has another form than the workload's.
+    /// Logs a malformed reply and completes the operation as `info`.
     fn malformed(&self, op: &Operation, how: &str, answer: Map<String, Json>) -> Completion {
         let answer = Json::Object(answer).to_string();
         self.port.network().complain(self.node, &format!("answered `{}` {how}", op.f), &answer);

@@ -1,5 +1,5 @@
-//! Sees to it that no node outlives the harness, however that ends: a shell that knows the process groups of all nodes
-//! and kills them when its standard input closes, as it does when the harness is gone.
+//! Ensures that no node outlives the harness. A shell tracks the nodes' process groups and kills them when
+//! its standard input closes, which happens however the harness exits.
 
 use std::io::Write as _;
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -21,12 +21,12 @@ done
 for group in $all; do kill -s KILL -- "-$group" 2>/dev/null; done
 "#;
 
-/// See the module.
+/// A handle to the cleanup process.
 #[derive(Debug)]
 pub struct Guard(Mutex<Option<(Child, ChildStdin)>>);
 
 impl Guard {
-    /// Starts it, out of reach of signals that a terminal sends to the harness.
+    /// Starts the cleanup process in its own process group, so that terminal signals do not reach it.
     pub fn start() -> Result<Self, Error> {
         let broken = |e| Error::io("starting the cleanup process for the nodes", e);
         let mut child = Command::new("/bin/sh")
@@ -45,14 +45,14 @@ impl Guard {
         Ok(Guard(Mutex::new(Some((child, stdin)))))
     }
 
-    /// Takes a process group under guard.
+    /// Registers a process group for cleanup.
     pub fn add(&self, group: u32) -> Result<(), Error> {
         self.tell('+', group).map_err(|e| Error::io("registering a node with the cleanup process", e))
     }
 
-    /// A process group that has ended.
+    /// Unregisters a process group that has exited.
     pub fn remove(&self, group: u32) {
-        // Without a guard there is nothing that it could do wrong.
+        // Ignore errors: a dead cleanup process cannot kill the wrong group.
         let _ = self.tell('-', group);
     }
 
@@ -63,7 +63,7 @@ impl Guard {
         }
     }
 
-    /// Has it kill what is left, and waits for its end.
+    /// Makes the cleanup process kill the remaining groups, and waits for it to exit.
     pub fn end(&self) {
         let taken = self.0.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some((mut child, stdin)) = taken {

@@ -122,7 +122,7 @@ impl ProcessNode {
         opened.map_err(|e| Error::io(format!("opening {}", path.display()), e))
     }
 
-    /// Waits for a process in a thread of its own, and tells everybody of its end.
+    /// Waits for the process on a dedicated thread, then cleans up and broadcasts its exit.
     fn watch(&self, program: &Program, mut child: Child) -> Process {
         let (tell, ended) = watch::channel(None);
         let pid = Pid::from_raw(child.id() as i32);
@@ -131,7 +131,7 @@ impl ProcessNode {
         let (network, guard, exits) = (self.network.clone(), self.guard.clone(), self.exits.clone());
         let (node, program) = (self.index, program.name.clone());
         std::thread::spawn(move || {
-            // It stays a zombie for now, so that its number is still its own when its children are killed.
+            // Do not reap it yet, so that its PID cannot be reused before the group is killed.
             let _ = waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT);
             let _ = killpg(pid, Signal::SIGKILL);
             let at = Instant::now();
@@ -145,7 +145,7 @@ impl ProcessNode {
             };
             let expected = *killed.lock().unwrap_or_else(PoisonError::into_inner);
             tell.send_replace(Some(exit));
-            // Nobody may be listening.
+            // It is fine if there are no subscribers.
             let _ = exits.send(ExitEvent { node, program, exit, at, expected });
         });
         process

@@ -18,14 +18,14 @@ use crate::guard::Guard;
 use crate::net::Network;
 use crate::node::ProcessNode;
 
-/// See the module.
+/// The provider that runs nodes as local processes on a simulated network.
 #[derive(Clone, Debug, Default)]
 pub struct Processes {
     /// Names of the nodes, if they are not to be `n0`, `n1` and so on.
     pub names: Vec<String>,
 }
 
-/// Its name.
+/// The provider's name.
 pub const PROVIDER: &str = "maelstrom";
 
 const CAPABILITIES: [Capability; 3] = [Capability::Nodes, Capability::Links, Capability::LinkQuality];
@@ -79,7 +79,7 @@ impl Provider for Processes {
         let names: Vec<String> = (0..spec.nodes).map(name).collect();
         let guard = Arc::new(Guard::start()?);
         let network = Network::start(&names, spec.seed)?;
-        // Only where it is asked for: a program with a clock of its own has a supervisor beside it.
+        // Create per-node clocks only when needed, because each requires a supervisor.
         let skewed = spec.needs.contains(&Capability::Clock);
         let clock =
             || skewed.then(ClockPage::new).transpose().map_err(|e| Error::io("creating a node's clock", e));
@@ -99,7 +99,7 @@ impl Provider for Processes {
     }
 }
 
-/// The network behind what clients are given.
+/// Downcasts a `ClientNet` to the simulated network.
 pub fn network(net: &dyn ClientNet) -> Result<Network, Error> {
     let simulated = net.as_any().and_then(|net| net.downcast_ref::<Simulated>());
     let missing =

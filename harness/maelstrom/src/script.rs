@@ -1,17 +1,17 @@
-//! What the first bytes of a node's program say about how it is started, and why it cannot be.
+//! Inspects the first bytes of a node program to decide how to start it, or to explain why it cannot start.
 
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::Read as _;
 use std::path::Path;
 
-/// The kernel looks at so many bytes.
+/// The number of bytes that the kernel reads to identify an executable.
 const HEAD_BYTES: u64 = 256;
 
-/// The command that runs this file, or why there is none, as the end of a sentence about it.
+/// The command that runs `file`. The error is a phrase meant to follow the file's name.
 pub fn command(file: &Path) -> Result<Vec<OsString>, String> {
     let mut head = Vec::new();
-    // What cannot be read can still be a program.
+    // An unreadable file may still be executable.
     let _ = File::open(file).and_then(|file| file.take(HEAD_BYTES).read_to_end(&mut head));
     if let Some(line) = head.strip_prefix(b"#!") {
         let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();
@@ -25,7 +25,7 @@ pub fn command(file: &Path) -> Result<Vec<OsString>, String> {
             return Err(format!("begins with `#!{}`, but {interpreter} was not found", line.trim()));
         }
     } else if !head.is_empty() && !head.contains(&0) {
-        // Whoever starts a text without such a line has a shell run it, as a Java VM does, too.
+        // Run a script without `#!` through the shell, as the JVM does.
         let kind = file.extension().unwrap_or_default();
         if kind.is_empty() || kind == "sh" {
             return Ok(vec!["/bin/sh".into(), file.into()]);

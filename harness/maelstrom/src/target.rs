@@ -48,7 +48,7 @@ pub(crate) struct Options {
     availability: Option<f64>,
 }
 
-/// See the module.
+/// The target `maelstrom`.
 #[derive(Debug)]
 pub struct Maelstrom {
     options: Options,
@@ -58,7 +58,7 @@ pub struct Maelstrom {
 const PROGRAM: &str = "node";
 
 impl Maelstrom {
-    /// Makes it from its options.
+    /// Builds the target from its options.
     pub fn build(given: &Json) -> Result<Arc<dyn Target>, Error> {
         let options: Options = options("maelstrom", given)?;
         if options.bin.as_os_str().is_empty() {
@@ -104,7 +104,7 @@ impl Target for Maelstrom {
     }
 
     fn programs(&self, _node: usize, _layout: &Layout) -> Vec<Program> {
-        // It was found when the run was prepared.
+        // `prepare` has already checked that the command resolves.
         let command = self.command().unwrap_or_else(|_| vec![self.options.bin.clone().into()]);
         let args = self.options.args.iter().map(Into::into);
         vec![Program::new(PROGRAM, command.into_iter().chain(args))]
@@ -126,7 +126,7 @@ impl Target for Maelstrom {
 
     async fn ready(&self, node: usize, via: Via<'_>) -> Result<(), Error> {
         let network = network(via.net)?;
-        // Whoever asks has little time, and asks again.
+        // Wait only briefly, because the caller has a short timeout and retries.
         let _ = tokio::time::timeout(Duration::from_millis(500), network.serves(node)).await;
         network.stage(node).map_err(|why| Error::Target(why.to_owned()))
     }
@@ -146,7 +146,7 @@ impl Target for Maelstrom {
     }
 
     fn log_patterns(&self) -> Vec<LogPattern> {
-        // What a node prints while it looks for its own mistakes is its own business.
+        // Match only protocol errors, because a node's debug output may contain anything.
         vec![LogPattern::new(COMPLAINT)]
     }
 }

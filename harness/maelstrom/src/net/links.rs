@@ -11,25 +11,25 @@ use squall_link::{Draws, Packet, Policy, Purpose};
 /// The names of the latency distributions, the default first.
 pub const SPREADS: [&str; 3] = ["constant", "uniform", "exponential"];
 
-/// How the delays that every message between servers has are spread around their mean.
+/// The distribution of message latency between servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Spread {
-    /// They are all the same.
+    /// Always the mean.
     #[default]
     Constant,
-    /// Evenly from nothing to twice the mean.
+    /// Uniform from zero to twice the mean.
     Uniform,
-    /// Mostly short, now and then long.
+    /// Exponential with the given mean.
     Exponential,
 }
 
 /// The delay of every message between servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Latency {
-    /// Its mean.
+    /// The mean delay.
     pub mean: Duration,
-    /// How it varies.
+    /// The distribution of delays.
     pub spread: Spread,
 }
 
@@ -43,7 +43,7 @@ impl Latency {
     }
 }
 
-/// Evenly from 0 to 1.
+/// A uniform random number from 0 up to, but excluding, 1.
 fn share(random: &mut Random) -> f64 {
     (random.next() >> 11) as f64 / (1u64 << 53) as f64
 }
@@ -152,7 +152,7 @@ impl LinkTable {
         self.links.get(&(from, to)).map(|link| link.policy).unwrap_or_default()
     }
 
-    /// What a link has done.
+    /// The traffic counters of a link.
     pub fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters {
         self.links.get(&(from, to)).map(|link| link.counters).unwrap_or_default()
     }

@@ -1,5 +1,4 @@
-//! A line as a message: who sent it to whom, and what kind it is. The rest of the body is nobody's business here, and
-//! is passed on as it was written.
+//! Parses a message's source, destination and type. The rest of the body is forwarded unchanged.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -12,16 +11,16 @@ use serde_json::Value as Json;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Envelope<'a> {
-    /// Who sent it.
+    /// The sender.
     #[serde(borrow, default)]
     pub src: Option<Text<'a>>,
-    /// Who is to get it.
+    /// The recipient.
     #[serde(borrow, default)]
     pub dest: Option<Text<'a>>,
-    /// What it says.
+    /// The parsed part of the body.
     #[serde(borrow, default)]
     pub body: Option<Head<'a>>,
-    /// Its number, where a node hands on a message as it came.
+    /// The message ID. Accepted so that a node can forward a message unchanged.
     #[serde(default, rename = "id")]
     _id: Option<IgnoredAny>,
 }
@@ -40,7 +39,7 @@ pub fn reply_to(line: &[u8]) -> Option<Json> {
     Some(message.get_mut("body")?.get_mut("in_reply_to")?.take()).filter(|number| !number.is_null())
 }
 
-/// Whether a line answers something.
+/// Whether the message has an `in_reply_to`.
 pub fn is_reply(line: &[u8]) -> bool {
     #[derive(Deserialize)]
     struct Message {
@@ -53,7 +52,7 @@ pub fn is_reply(line: &[u8]) -> bool {
     serde_json::from_slice::<Message>(line).is_ok_and(|message| message.body.in_reply_to.is_some())
 }
 
-/// A text; empty if there is something else in its place.
+/// A JSON string. Any other type deserializes as the empty string.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Text<'a>(pub Cow<'a, str>);
 
@@ -78,23 +77,23 @@ impl<'a> Envelope<'a> {
         }
     }
 
-    /// Who sent it, once it was read.
+    /// The sender's name.
     pub fn from(&self) -> &str {
         self.src.as_ref().map_or("", |text| &text.0)
     }
 
-    /// Who is to get it.
+    /// The recipient's name.
     pub fn to(&self) -> &str {
         self.dest.as_ref().map_or("", |text| &text.0)
     }
 
-    /// Its type, or nothing.
+    /// The body's `type`, or an empty string.
     pub fn kind(&self) -> &str {
         self.body.as_ref().map_or("", |body| &body.kind.0)
     }
 }
 
-/// The name of a field that a message does not have.
+/// Extracts the field name from serde's "unknown field" error.
 fn unknown_field(error: &serde_json::Error) -> Option<String> {
     let text = error.to_string();
     Some(text.strip_prefix("unknown field `")?.split('`').next()?.to_owned())
@@ -102,7 +101,7 @@ fn unknown_field(error: &serde_json::Error) -> Option<String> {
 
 struct Any;
 
-/// The text, and nothing for everything else.
+/// Keeps strings and maps all other values to the empty string.
 impl<'de> Visitor<'de> for Any {
     type Value = Cow<'de, str>;
 

@@ -1,8 +1,8 @@
 //! The simulated network: nodes print messages, and get what is for them on standard input.
 //!
-//! One thread waits for what nodes print and for the time at which delayed messages arrive. Clients put their
-//! requests in themselves. Whoever holds the lock carries messages as far as they go, so that on the short way nobody
-//! else has to wake up but the one who is spoken to.
+//! One thread waits for node output and for delayed messages to become due. Clients submit requests directly.
+//! The thread that holds the lock also delivers the messages, so an undelayed message wakes only its
+//! recipient.
 
 #[cfg(any(test, fuzzing))]
 pub mod fuzz;
@@ -33,7 +33,7 @@ use peer::Stage;
 use state::State;
 pub use state::Trace;
 
-/// See the module. Cheap to clone.
+/// A handle to the simulated network. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Network(Arc<Inner>);
 
@@ -44,7 +44,7 @@ struct Inner {
     timer: TimerFd,
 }
 
-/// Stands for the timer among the events; the others are a node, which of its starts, and which of its pipes.
+/// The timer's epoll token. Other tokens encode a node, its start count and one of its pipes.
 const TIMER: u64 = u64::MAX;
 const READ_BYTES: usize = 256 << 10;
 
@@ -78,7 +78,8 @@ impl Network {
         self.0.wake(Duration::from_nanos(1));
     }
 
-    /// Takes the pipes of a process that was just started on a node, and greets it. `log` gets complaints.
+    /// Attaches the pipes of a newly started node process and sends `init`. Protocol errors are written to
+    /// `log`.
     pub fn attach(&self, node: usize, stdin: OwnedFd, stdout: OwnedFd, log: File) -> Result<(), Error> {
         for pipe in [&stdin, &stdout] {
             fcntl(pipe, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))
@@ -96,7 +97,7 @@ impl Network {
         Ok(())
     }
 
-    /// Forgets a node's process, which has ended: what is sent to it is lost from now on. What it said before is said.
+    /// Detaches a node's exited process after routing its remaining output. Later messages to it are lost.
     pub fn detach(&self, node: usize) {
         self.0.change(|state| {
             let mut piece = vec![0; READ_BYTES];
@@ -107,7 +108,7 @@ impl Network {
         });
     }
 
-    /// Waits until a node has answered its greetings.
+    /// Waits until a node has answered `init` and all set-up messages.
     pub async fn serves(&self, node: usize) {
         let mut serving = self.0.lock().serving.subscribe();
         while self.0.lock().peers[node].stage != Stage::Serving {
@@ -117,7 +118,7 @@ impl Network {
         }
     }
 
-    /// How far a node has come, for people.
+    /// Succeeds if the node is serving. Otherwise the error says where its startup is stuck.
     pub fn stage(&self, node: usize) -> Result<(), &'static str> {
         match self.0.lock().peers[node].stage {
             Stage::Serving => Ok(()),
@@ -131,7 +132,7 @@ impl Network {
         }
     }
 
-    /// Writes into a node's log what is wrong with something that it said.
+    /// Writes a protocol error and the offending message to a node's log.
     pub fn complain(&self, node: usize, why: &str, said: &str) {
         self.0.lock().complain(node, why, said.as_bytes());
     }
@@ -141,12 +142,12 @@ impl Network {
         self.0.lock().links.latency = latency;
     }
 
-    /// Sets what is printed of messages.
+    /// Selects which messages are printed for debugging.
     pub fn set_trace(&self, trace: Trace) {
         self.0.lock().trace = trace;
     }
 
-    /// Has every node told this at each of its starts to come, after `init`.
+    /// Adds a set-up message that every node receives after `init` on each future start.
     pub fn greet_with(&self, body: &Map<String, Json>) {
         self.0.lock().greet_with(body);
     }
@@ -172,12 +173,12 @@ impl Network {
         self.0.lock().links.policy(from, to)
     }
 
-    /// What a link has done.
+    /// The traffic counters of a link.
     pub fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters {
         self.0.lock().links.counters(from, to)
     }
 
-    /// The last messages of everybody.
+    /// The most recent messages of all participants.
     pub fn said(&self) -> Vec<SaidMessage> {
         self.0.lock().said()
     }
@@ -197,7 +198,8 @@ impl Inner {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Changes the state, has nodes told what came of it, and sets the timer anew if something arrives earlier.
+    /// Applies `change`, flushes pending writes to nodes, and re-arms the timer if the next arrival time
+    /// changed.
     fn change<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let mut state = self.lock();
         let before = state.next_arrival();
@@ -240,7 +242,7 @@ impl Inner {
 
     fn handle(&self, state: &mut State, event: u64, piece: &mut [u8]) {
         if event == TIMER {
-            // It may have been set anew meanwhile, and then has nothing to say yet.
+            // The read can fail harmlessly if the timer was re-armed in the meantime.
             let _ = self.timer.wait();
             state.tick(Instant::now());
             if let Some(next) = state.next_arrival() {
@@ -268,7 +270,7 @@ pub struct Port {
     slot: usize,
     inbox: UnboundedReceiver<Vec<u8>>,
     next: i64,
-    /// Whether it asks for what is read last, again and again until all is there.
+    /// Whether requests are final reads, which are repeated until the node converges.
     pub last: bool,
 }
 
@@ -293,7 +295,7 @@ impl Port {
                     lost.line = None;
                     return body;
                 }
-                // Answers to what was given up, and second answers, are nobody's.
+                // Ignore duplicate replies and replies to abandoned requests.
                 Some(_) => {}
                 None => lost.line = Some(line),
             }
@@ -301,7 +303,8 @@ impl Port {
     }
 }
 
-/// What a client was told that answers nothing, while it waited. If it waits in vain, that was probably the answer.
+/// A message without a valid `in_reply_to`, received during a call. If the call gets no reply, this was
+/// probably meant as one.
 struct Lost {
     network: Network,
     node: usize,
@@ -317,7 +320,7 @@ impl Drop for Lost {
     }
 }
 
-/// A whole number, however it was written.
+/// Reads an integer, also accepting a float such as `1.0`.
 pub fn whole(value: &Json) -> Option<i64> {
     value.as_i64().or_else(|| value.as_f64().filter(|x| x.fract() == 0.0 && x.abs() < 9e15).map(|x| x as i64))
 }

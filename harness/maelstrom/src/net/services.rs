@@ -1,8 +1,8 @@
 //! Services that nodes can build on: key-value stores and a clock, each exactly as weak as it is described.
 //!
-//! `lin-kv` is linearizable. `seq-kv` is sequentially consistent: what changes nothing may be answered from a past
-//! state, as long as nobody goes back behind what they have seen. `lww-kv` is several stores that take turns, tell
-//! each other now and then, and keep what was written last by their own clocks. `lin-tso` counts.
+//! `lin-kv` is linearizable. `seq-kv` is sequentially consistent: a request that changes nothing may see a
+//! past state, but never one older than its client has seen. `lww-kv` has several last-write-wins replicas,
+//! with separate clocks, that merge occasionally. `lin-tso` issues increasing timestamps.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -11,20 +11,20 @@ use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
 use squall_cluster::Random;
 
-/// Which service.
+/// A built-in service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Service {
     /// The linearizable store.
     LinKv,
     /// The sequentially consistent store.
     SeqKv,
-    /// The store of the last write.
+    /// The last-write-wins store.
     LwwKv,
     /// The source of timestamps.
     LinTso,
 }
 
-/// All of them by name.
+/// All services by name.
 pub const SERVICES: [(&str, Service); 4] = [
     ("lin-kv", Service::LinKv),
     ("seq-kv", Service::SeqKv),
@@ -44,7 +44,7 @@ const PAST: usize = 32;
 /// Stores behind `lww-kv`.
 const REPLICAS: usize = 5;
 
-/// Keys as they are written: equal texts are equal keys.
+/// Keys are compared by their JSON text.
 type Key = Arc<str>;
 
 /// The state of all services of a network.
@@ -110,7 +110,7 @@ impl Services {
     }
 }
 
-/// What a request means where the key has this value.
+/// Evaluates a request against the key's `current` value.
 fn effect(current: Option<&Json>, request: &Json) -> Effect {
     let answer = |kind: &str| json!({ "type": kind });
     let error = |code: u32, text: String| Effect {
@@ -153,7 +153,7 @@ struct Sequential {
 }
 
 impl Sequential {
-    /// Without chance, a client is answered from where it is.
+    /// Handles a request. Without `random`, it uses the oldest state that the client may still see.
     fn handle(&mut self, from: &str, key: Key, request: &Json, random: Option<&mut Random>) -> Json {
         let oldest = self.changes - self.undo.len() as u64;
         let seen = self.seen.get(from).copied().unwrap_or(0).max(oldest);
@@ -164,7 +164,7 @@ impl Sequential {
             self.seen.insert(from.to_owned(), state);
             return past.answer;
         }
-        // A change of the past would be one of all that came after it, so it is made now.
+        // Writes apply to the latest state, because changing a past one would invalidate its successors.
         let now = effect(self.now.get(&key), request);
         if let Some(value) = now.write {
             let before = self.now.insert(key.clone(), value);
@@ -186,7 +186,7 @@ impl Sequential {
     }
 }
 
-/// One of the stores that know the last write only.
+/// One replica of `lww-kv`.
 #[derive(Clone, Debug, Default)]
 struct Replica {
     clock: u64,

@@ -1,4 +1,4 @@
-//! Everything that the network knows, and the way of a message through it.
+//! The network's state and message routing.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -25,10 +25,10 @@ const COMPLAINTS_MAX: u32 = 10;
 const GREETER: usize = u32::MAX as usize;
 const LINE_CHARS_MAX: usize = 2000;
 
-/// Who takes part.
+/// A sender or recipient of messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Party {
-    /// A node, by its place.
+    /// A node, by index.
     Node(usize),
     /// A client, by its number, with the slot whose links it uses.
     Client(u64, usize),
@@ -36,7 +36,7 @@ pub enum Party {
     Service(Service),
 }
 
-/// Who gets what is sent to a client.
+/// The destination of messages addressed to a client.
 #[derive(Debug)]
 enum Inbox {
     Task(usize, mpsc::UnboundedSender<Vec<u8>>),
@@ -51,7 +51,7 @@ enum Inbox {
 #[derive(Debug)]
 struct Flight {
     at: Instant,
-    // Of two that arrive at once the first one sent is first.
+    // Breaks ties between equal arrival times by send order.
     number: u64,
     sent: Instant,
     from: Party,
@@ -89,7 +89,7 @@ pub struct Trace {
     pub received: bool,
 }
 
-/// See the module.
+/// The nodes, clients, services and in-flight messages of a network.
 #[derive(Debug)]
 pub struct State {
     /// The nodes.
@@ -103,7 +103,7 @@ pub struct State {
     journal: Journal,
     /// Raised whenever a node has begun to serve.
     pub serving: watch::Sender<u64>,
-    /// Whether everything is over.
+    /// Whether the network has been shut down.
     pub closed: bool,
     // Nodes with something to be written.
     dirty: Vec<usize>,
@@ -112,7 +112,7 @@ pub struct State {
     clients: FxHashMap<u64, Inbox>,
     next_client: u64,
     next_message: u64,
-    // What every node is told at its start, after `init`.
+    // Set-up messages sent to each node after `init`.
     greetings: Vec<Map<String, Json>>,
     flights: BinaryHeap<Reverse<Flight>>,
 }
@@ -146,7 +146,7 @@ impl State {
         self.flights.peek().map(|flight| flight.0.at)
     }
 
-    /// Lets everything arrive whose time has come.
+    /// Delivers all messages that are due.
     pub fn tick(&mut self, now: Instant) {
         while self.flights.peek().is_some_and(|flight| flight.0.at <= now) {
             let Some(Reverse(flight)) = self.flights.pop() else { break };
@@ -154,7 +154,7 @@ impl State {
         }
     }
 
-    /// Writes what waits for nodes.
+    /// Flushes buffered messages to the nodes' standard input.
     pub fn flush(&mut self) {
         for node in std::mem::take(&mut self.dirty) {
             self.peers[node].flush();
@@ -170,13 +170,13 @@ impl State {
         (id, receiver)
     }
 
-    /// A client that wants no more answers.
+    /// Closes a client. Later replies to it are dropped.
     pub fn close(&mut self, client: u64) {
         self.clients.remove(&client);
         self.peers.iter_mut().for_each(|peer| peer.last_reads.give_up(client));
     }
 
-    /// Sends a client's request. `last` says that it is a read at the end of a run, repeated until it shows all.
+    /// Sends a client's request. `last` marks a final read, which is repeated until the node converges.
     pub fn request(&mut self, client: u64, slot: usize, to: usize, body: &Map<String, Json>, last: bool) {
         if last {
             self.peers[to].last_reads.ask(client);
@@ -191,14 +191,14 @@ impl State {
         json!({ "id": self.next_message - 1, "src": from, "dest": to, "body": body }).to_string().into_bytes()
     }
 
-    /// Has every node told this at each of its starts to come.
+    /// Adds a set-up message that every node receives after `init` on each future start.
     pub fn greet_with(&mut self, body: &Map<String, Json>) {
         if !self.greetings.contains(body) {
             self.greetings.push(body.clone());
         }
     }
 
-    /// Begins to talk to a process that was just started.
+    /// Sends startup message number `step` to a node: `init` for 0, then the set-up messages.
     pub fn greet(&mut self, node: usize, step: usize) {
         let mut body = match step.checked_sub(1) {
             None => {
@@ -235,7 +235,7 @@ impl State {
         };
         let expected = format!("{asked}_ok");
         match Envelope::read(line) {
-            // Every greeting is the first request of its client.
+            // Each startup message comes from a new client, so its `msg_id` is 1.
             Ok((_, reply))
                 if reply.kind() == expected && reply_to(line).as_ref().and_then(whole) != Some(1) =>
             {
@@ -263,7 +263,7 @@ impl State {
         }
     }
 
-    /// What a node has printed: one line after the other.
+    /// Routes each line of a node's output as a message.
     pub fn printed(&mut self, node: usize, lines: &[u8]) {
         for line in lines.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii).filter(|line| !line.is_empty())
         {
@@ -274,7 +274,7 @@ impl State {
                     continue;
                 }
             };
-            // A request may be handed on as it came, for somebody else to answer it.
+            // A node may forward a request unchanged, so `src` can be any known participant.
             if envelope.from() != self.peers[node].name && self.find(envelope.from()).is_err() {
                 let why = format!(
                     "sent a message from `{}`, which is not a node, client or service",
@@ -313,7 +313,7 @@ impl State {
         }
     }
 
-    /// Writes into a node's log what is wrong with something that it said.
+    /// Writes a protocol error and the offending message to a node's log.
     pub fn complain(&mut self, node: usize, why: &str, line: &[u8]) {
         let peer = &mut self.peers[node];
         peer.complaints += 1;
@@ -322,7 +322,7 @@ impl State {
         }
         let line: String = String::from_utf8_lossy(line).chars().take(LINE_CHARS_MAX).collect();
         if let Some(log) = &mut peer.log {
-            // Without a log there is nobody to tell.
+            // There is nowhere to report a failed log write.
             let _ = writeln!(log, "{COMPLAINT}{why}: {line}");
         }
     }
@@ -400,7 +400,7 @@ impl State {
                     self.peers[node].last_reads.answer(client);
                 }
                 match self.clients.get(&client) {
-                    // Whoever has gone meanwhile needs no answer.
+                    // Drop the reply if the client has gone.
                     Some(Inbox::Task(_, sender)) => drop(sender.send(line.to_vec())),
                     Some(&Inbox::Greeter { node, start }) => self.greeted(client, node, start, line),
                     None => {}
@@ -418,7 +418,7 @@ impl State {
         if let Some(number) = request["body"].get("msg_id") {
             answer["in_reply_to"] = number.clone();
         }
-        // Whoever asked gets the answer, if that is not who brought the question.
+        // Reply to `src`, which differs from the sender if the request was forwarded.
         let Ok(Some(to)) = self.find(asker) else { return };
         let body = answer.as_object().cloned().unwrap_or_default();
         let line = self.write(service.name(), asker, &body);
@@ -426,7 +426,7 @@ impl State {
         self.send(Party::Service(service), to, kind, &line);
     }
 
-    /// The last messages of everybody, in the order in which they left.
+    /// The most recent messages of all participants, in send order.
     pub fn said(&self) -> Vec<SaidMessage> {
         let name = |party: Party| match party {
             Party::Node(node) => self.peers[node].name.clone(),

@@ -1,4 +1,4 @@
-//! Broadcast: what one node is told, all know in the end.
+//! Broadcast: a message sent to one node must eventually reach all nodes.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -39,7 +39,7 @@ impl Default for Options {
     }
 }
 
-/// See the module.
+/// The workload `broadcast`.
 #[derive(Debug)]
 pub(super) struct Broadcast {
     options: Options,

@@ -1,4 +1,4 @@
-//! A counter whose sum every node knows in the end.
+//! An eventually consistent counter.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -14,7 +14,7 @@ use squall_history::{Event, EventKind, History, Outcome, Value};
 
 use super::settle::{Goal, Learning, Options, Settle, Shared, traffic};
 
-/// See the module.
+/// The counter workload. `signed` allows negative additions.
 #[derive(Debug)]
 pub(super) struct Counter {
     options: Options,
@@ -61,10 +61,10 @@ impl Workload for Counter {
     }
 }
 
-/// Sums that the counter may have: what was acknowledged, with any of what may have been added.
+/// The possible counter values: all acknowledged additions plus any subset of the indeterminate ones.
 #[derive(Clone, Debug)]
 struct Sums {
-    // Ranges with both ends, ascending, with gaps between them.
+    // Inclusive ranges, sorted and non-adjacent.
     ranges: Vec<(i64, i64)>,
 }
 

@@ -18,7 +18,7 @@ use super::names;
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Options {}
 
-/// See the module.
+/// The workload `echo`.
 #[derive(Debug)]
 pub(super) struct Echo;
 
@@ -55,7 +55,7 @@ impl Workload for Echo {
     }
 }
 
-/// Judges `echo`: a wrong answer is wrong, and so is none.
+/// Checks `echo`. Both wrong and missing replies are anomalies.
 #[derive(Clone, Copy, Debug)]
 struct Echoes;
 

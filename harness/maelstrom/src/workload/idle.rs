@@ -1,4 +1,4 @@
-//! Nobody asks anything: nodes are left to themselves, for people who watch an election.
+//! A workload without requests, for observing nodes on their own, such as during an election.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use squall_engine::protocol::{Setting, Workload, options};
 #[serde(deny_unknown_fields, default)]
 pub(super) struct Options {}
 
-/// See the module.
+/// The workload `idle`.
 #[derive(Debug)]
 pub(super) struct Idle;
 

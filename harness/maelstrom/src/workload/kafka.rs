@@ -39,10 +39,10 @@ impl Default for Options {
     }
 }
 
-/// How far logs reach, as acknowledged.
+/// The highest acknowledged offset of each log.
 type Ends = Arc<Mutex<BTreeMap<Value, i64>>>;
 
-/// See the module.
+/// The workload `kafka`.
 #[derive(Debug)]
 pub(super) struct Kafka {
     options: Options,
@@ -50,11 +50,11 @@ pub(super) struct Kafka {
 }
 
 const ON: &str = "kafka";
-/// The same with logs that are read from their beginning.
+/// Like `ON`, but assigned logs are read from offset 0.
 const FROM_START: &str = "kafka.start";
-/// Between assignments of a process, in operations, on average.
+/// The mean number of operations between a process's `assign` operations.
 const ASSIGN_EVERY: f64 = 64.0;
-/// Between two ends of a worker's client.
+/// Interval between deliberate crashes of a worker's client.
 const CRASH_EVERY: Duration = Duration::from_secs(30);
 /// A poll that brought nothing new is repeated after this time.
 const AGAIN: Duration = Duration::from_millis(100);
@@ -106,7 +106,7 @@ impl Workload for Kafka {
     }
 }
 
-/// Where a worker is.
+/// A worker's state in the main phase.
 #[derive(Clone, Copy, Debug, Default)]
 struct Place {
     // The process that has logs assigned.
@@ -135,7 +135,7 @@ impl Generator for Traffic {
         let [send, poll, assign, crash] = &self.names;
         let place = &mut self.places[ctx.worker];
         let apart = CRASH_EVERY.as_nanos() as u64;
-        // Workers lose their clients one after the other.
+        // Stagger the crashes across workers.
         let crashes = (ctx.due + apart * ctx.worker as u64 / ctx.workers as u64) / apart;
         let crashed = place.assigned.is_some() && crashes > place.crashes;
         place.crashes = crashes;
@@ -180,17 +180,17 @@ fn sent(answer: &Value) -> impl Iterator<Item = (Value, i64)> {
     steps.filter_map(|step| Some((step.get(1)?.clone(), step.get(2)?.as_pair()?.0.as_int()?)))
 }
 
-/// A worker at the end.
+/// A worker's state in the final phase.
 #[derive(Clone, Debug, Default)]
 struct Reader {
     step: u8,
     until: u64,
     progress: bool,
-    // What it has not reached yet.
+    // The end offsets of the logs that it has not finished reading.
     ahead: BTreeMap<Value, i64>,
 }
 
-/// Everybody begins anew and polls every log from its beginning, until they have reached every end.
+/// The final phase: each worker polls every log from the start up to the last acknowledged offset.
 #[derive(Debug)]
 struct Catching {
     limit: Duration,
@@ -228,7 +228,7 @@ impl Generator for Catching {
         let workers = self.readers.len();
         let reader = &mut self.readers[event.process as usize % workers];
         if event.kind != EventKind::Ok || &*event.f != "poll" {
-            // A process that is gone took its place in the logs with it.
+            // After `info`, the replacement process has no offsets and must assign the logs again.
             if event.kind == EventKind::Info && reader.step == 2 {
                 reader.step = 1;
             }

@@ -1,4 +1,4 @@
-//! What clients of nodes do that no other workload does: Maelstrom's own, under its names.
+//! The Maelstrom-specific workloads, under Maelstrom's names.
 
 mod broadcast;
 mod counter;

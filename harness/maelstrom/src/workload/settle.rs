@@ -1,5 +1,5 @@
-//! The end of a workload whose nodes agree in the end only: everybody reads until they see all that they should, or
-//! until time is up. What is read last is what counts.
+//! The final phase of eventually consistent workloads: each worker reads until it sees the expected state or
+//! time runs out. Its last read is the one that counts.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use squall_history::{Event, EventKind, Value};
 
 use super::names;
 
-/// Between two reads of one worker.
+/// Interval between one worker's reads.
 const AGAIN: Duration = Duration::from_millis(100);
 
 /// Options of a workload that ends so.
@@ -33,7 +33,7 @@ impl Default for Options {
     }
 }
 
-/// As many reads of everything as additions.
+/// Generates an equal mix of reads and additions.
 pub(super) fn traffic<F: Fn(&mut Context) -> Value + Send>(
     on: &'static str,
     add: &str,
@@ -49,19 +49,19 @@ pub(super) fn traffic<F: Fn(&mut Context) -> Value + Send>(
     })
 }
 
-/// What reads should show.
+/// The expected final state.
 pub(super) trait Goal: std::fmt::Debug + Send {
-    /// Takes in what became of an operation.
+    /// Updates the expectation from an operation's outcome.
     fn learn(&mut self, event: &Event);
 
-    /// Whether a read shows all.
+    /// Whether a read returned the expected state.
     fn is_met(&self, answer: &Value) -> bool;
 }
 
 /// A goal that the main phase and the end share.
 pub(super) type Shared = Arc<Mutex<dyn Goal>>;
 
-/// Operations whose ends are learnt from.
+/// Wraps a generator and passes its events to the goal.
 #[derive(Debug)]
 pub(super) struct Learning<G> {
     pub inner: G,
@@ -84,20 +84,20 @@ impl<G: Generator> Generator for Learning<G> {
     }
 }
 
-/// See the module.
+/// The generator of final reads.
 #[derive(Debug)]
 pub(super) struct Settle {
     read: Operation,
     limit: Duration,
     goal: Shared,
     workers: usize,
-    // For each worker when its last read is due, and whether it has seen all.
+    // Per worker: the deadline for its last read, and whether it has seen the expected state.
     until: Vec<Option<u64>>,
     seen: Vec<bool>,
 }
 
 impl Settle {
-    /// Reads of everything on `on`, whose name ends in `.last`.
+    /// Creates the generator of final reads. `on` must end in `.last`.
     pub(super) fn reads(
         on: &'static str,
         limit: Duration,

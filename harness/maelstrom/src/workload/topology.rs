@@ -1,10 +1,10 @@
-//! Who is whose neighbour.
+//! Topologies that define each node's neighbours.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// Every arrangement by its name, the usual one first.
+/// The topology names, the default first.
 pub const TOPOLOGIES: [&str; 6] = ["grid", "line", "total", "tree2", "tree3", "tree4"];
 
 /// How nodes are arranged.
@@ -14,15 +14,15 @@ pub enum Topology {
     /// In rows and columns of a square: up to four neighbours.
     #[default]
     Grid,
-    /// One after the other.
+    /// A chain: up to two neighbours.
     Line,
-    /// Everybody with everybody.
+    /// Fully connected.
     Total,
     /// A tree with up to two children a node.
     Tree2,
-    /// With up to three.
+    /// A tree with up to three children per node.
     Tree3,
-    /// With up to four.
+    /// A tree with up to four children per node.
     Tree4,
 }
 

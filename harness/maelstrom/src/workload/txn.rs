@@ -1,4 +1,4 @@
-//! Transactions over keys that are left behind once they have had their writes.
+//! Transactions over keys that are retired after a limited number of writes.
 
 use std::sync::Arc;
 
@@ -38,7 +38,7 @@ impl Default for Options {
     }
 }
 
-/// Transactions between two looks at a run that goes on.
+/// The minimum number of transactions between live checks.
 const LIVE_EVERY: usize = 200;
 
 /// What transactions are made of.
@@ -50,7 +50,7 @@ pub(super) enum Form {
     Write,
 }
 
-/// See the module.
+/// The list-append and read-write transaction workloads.
 #[derive(Debug)]
 pub(super) struct Txn {
     options: Options,
@@ -160,8 +160,8 @@ impl Check for By {
     }
 }
 
-/// Keys that come and go by how much is written. Each worker has a share of each key's writes, so that none is written
-/// too often, whoever is faster.
+/// A sliding window of keys. Each worker has a quota of each key's writes, so the limit per key holds
+/// regardless of timing.
 #[derive(Debug)]
 pub(super) struct Keys {
     count: u64,
@@ -186,7 +186,7 @@ impl Keys {
         self.oldest(ctx) + ctx.rng.below(self.count)
     }
 
-    /// Whether this worker may write this key once more. Then it is taken to do so.
+    /// Uses one write from this worker's quota for `key`. Returns false if the quota is exhausted.
     pub(super) fn write(&mut self, ctx: &Context, key: u64) -> bool {
         let worker = ctx.worker as u64;
         let extra = u64::from((worker + key) % self.workers < self.writes_max % self.workers);

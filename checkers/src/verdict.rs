@@ -41,19 +41,19 @@ impl<'de> Deserialize<'de> for Valid {
     }
 }
 
-/// One way in which a history breaks what it was judged by.
+/// A violation found in a history.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Anomaly {
-    /// Its name in the field, such as `nonlinearizable`, `G-single`, `lost`.
+    /// The standard name of the anomaly, such as `nonlinearizable`, `G-single` or `lost`.
     #[serde(rename = "type")]
     pub kind: String,
     /// Stable over runs: check, anomaly, model and shape, never values or indexes.
     pub signature: String,
-    /// Sentences that a person understands; operations are named by index (`#12`).
+    /// A human-readable explanation. Operations are named by index (`#12`).
     pub explanation: String,
     /// Indexes of the operations that prove it, ascending.
     pub operations: Vec<u32>,
-    /// What a picture or a program needs beyond that.
+    /// Additional structured data for diagrams and tools.
     #[serde(default, skip_serializing_if = "Map::is_empty")]
     pub details: Map<String, Json>,
 }
@@ -72,7 +72,7 @@ pub struct Certificate {
 pub struct Verdict {
     /// The check's name.
     pub check: String,
-    /// The answer.
+    /// Whether the history is valid.
     pub valid: Valid,
     /// Why, in a sentence: always for `unknown`, often for the others.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -82,7 +82,7 @@ pub struct Verdict {
     pub algorithm: Option<String>,
     /// What is wrong; empty unless invalid.
     pub anomalies: Vec<Anomaly>,
-    /// Things worth saying that change nothing.
+    /// Warnings, which do not affect validity.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// The check's own figures, under the keys that Jepsen's users know.

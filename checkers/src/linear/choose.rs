@@ -14,11 +14,11 @@ use super::versions;
 use super::zones::{self, Broken, Zones};
 use crate::models::{FencedMutex, FencedOp, Model, Mutex, OwnerMutex, OwnerOp, Register, Rule, Set};
 
-/// What a fast algorithm says.
+/// The result of a specialized algorithm.
 pub(crate) enum Fast<M> {
     /// The algorithm is not complete for these operations.
     NotThisShape,
-    /// There is a legal order: of these history indexes, if that was found as well.
+    /// Linearizable. Holds the algorithm's name and, if it found one, a legal order of history indexes.
     Linearizable(&'static str, Option<Vec<u32>>),
     /// Not linearizable, as these operations alone show.
     Broken(Suspects<M>),
@@ -30,7 +30,7 @@ pub(crate) struct Suspects<M> {
     pub algorithm: &'static str,
     /// What is wrong, in two or three words.
     pub shape: &'static str,
-    /// One sentence.
+    /// A one-sentence explanation.
     pub sentence: String,
     /// By history index, ascending.
     pub operations: Vec<u32>,

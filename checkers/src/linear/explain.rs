@@ -1,4 +1,4 @@
-//! A counterexample in words, for a picture, and as a certificate.
+//! Renders a counterexample as text, diagram data and a certificate.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::problem::Call;
 use super::words::Scene;
 use crate::{Anomaly, Certificate};
 
-/// What a counterexample is about.
+/// The context needed to explain a counterexample.
 #[derive(Clone, Copy)]
 pub(crate) struct About<'a> {
     pub history: &'a History,
@@ -57,7 +57,7 @@ impl About<'_> {
         if let Some(sentence) = plain.as_deref().or(fast) {
             text.push_str(sentence);
             if found.calls.len() == 1 {
-                // That is all there is to say.
+                // No further explanation is needed.
                 return text;
             }
             text.push(' ');
@@ -103,7 +103,7 @@ impl About<'_> {
         format!("#{} {}{weaker}. ", op.index, happened(&op))
     }
 
-    /// What a picture needs: one row a process, times, the last legal states and why each cannot go on.
+    /// Diagram data: one row per process, times, the last legal states and why each is a dead end.
     fn details(&self, found: &Counterexample) -> Map<String, Json> {
         let mut rows: BTreeMap<u32, Vec<Json>> = BTreeMap::new();
         for call in &found.calls {

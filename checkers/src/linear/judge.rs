@@ -23,13 +23,12 @@ use crate::{Anomaly, Budget, Certificate, Check, Exhausted, Valid, Verdict};
 
 pub(super) const NAME: &str = "linearizable";
 const FRONTIER: &str = "frontier";
-/// Operations of one valid history whose order is given as a certificate; more would make a file that nobody
-/// reads.
+/// The maximum number of operations in a linearization certificate, to limit its file size.
 const MAX_CERTIFIED_OPS: usize = 3_000_000;
 /// Limit on configurations when searching for the order of a history known to be linearizable: (base, per
 /// operation).
 const ORDER_SEARCH_LIMIT: (u64, u64) = (250_000, 30);
-/// Below this many operations threads cost more than they bring.
+/// The minimum history length for which parallel checking pays off.
 const PARALLEL: usize = 1000;
 
 /// The check by a built-in model.
@@ -191,7 +190,7 @@ pub(super) struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    /// A judge of this history with another budget.
+    /// A copy of this judge with another budget.
     pub(super) fn within<'b>(self, budget: &'b Budget) -> Judge<'b>
     where
         'a: 'b,
@@ -199,7 +198,7 @@ impl<'a> Judge<'a> {
         Judge { budget, ..self }
     }
 
-    /// By the general search alone.
+    /// Checks the history using only the general search.
     fn model<M: Model>(self, model: &M) -> Verdict {
         self.either(model, |_| Fast::NotThisShape)
     }
@@ -222,7 +221,7 @@ impl<'a> Judge<'a> {
         Verdict::unknown(NAME, why).with("model", self.name)
     }
 
-    /// Judges a history without drains by the general search alone.
+    /// Checks a collection history that contains no drains.
     fn collected(self, history: &History, rule: Rule) -> Verdict {
         let by = Judge { history, ..self };
         by.either(&Collection { rule }, |object| choose::collection(history, object, rule))
@@ -312,7 +311,7 @@ impl<'a> Judge<'a> {
         verdict.with("model", self.name).with("keys", keys).with("widest_frontier", widest)
     }
 
-    /// Judges an object; `problem` is what it was projected to, if it was.
+    /// Checks one object. `problem` is its projection, if already computed.
     fn object<M: Model>(
         self,
         model: &M,
@@ -372,7 +371,7 @@ impl<'a> Judge<'a> {
         self.search(model, &problem, true, most, None).2
     }
 
-    /// The general search, and if it is traced and finds one, a legal order by history index.
+    /// Runs the general search. With `traced`, also returns any legal order found, as history indexes.
     pub(super) fn search<M: Model>(
         self,
         model: &M,

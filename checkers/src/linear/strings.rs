@@ -1,25 +1,26 @@
-//! Strings by key, with no more states than the answers can tell apart.
+//! A model of appendable strings that merges the states that no `get` result can distinguish.
 //!
-//! A string that no answer begins with will never be seen: until somebody puts another one, every `get` is
-//! impossible, whatever is appended. All such strings are one state. The others are the beginnings of answers.
-//! So an answer fixes the order of the appends that it shows, and appends that nobody saw have none.
+//! A string that is not a prefix of any `get` result cannot be observed until the next `put`, whatever is
+//! appended. All such strings share one state; the other states are prefixes of results. A result thus fixes
+//! the order of the appends it shows, and the order of unobserved appends is irrelevant.
 
 use squall_history::{History, Op, Outcome};
 
 use crate::models::{BadOp, Effect, KvAppend, KvOp, Model};
 
-/// The string at one key, as far as it was ever seen.
+/// The model of one key's string, restricted to prefixes of observed results.
 #[derive(Debug)]
 pub(super) struct Strings {
     /// All answers, sorted, each once.
     answers: Vec<String>,
 }
 
-/// The first answer that begins with the string, and how many bytes of it are the string.
+/// A string as (index of the first result it is a prefix of, length in bytes). `None` if there is no such
+/// result.
 type Seen = Option<(u32, u32)>;
 
 impl Strings {
-    /// The answers of this history.
+    /// Collects the `get` results of a history.
     pub(super) fn of(history: &History) -> Self {
         let gets = history.ops().filter(|op| op.f == "get" && op.outcome == Outcome::Ok);
         let mut answers: Vec<String> =
@@ -64,7 +65,7 @@ impl Model for Strings {
             (KvOp::Put(new), _) => Some(self.seen(new)),
             (KvOp::Append(_), None) => Some(None),
             (KvOp::Append(more), Some((answer, length))) => {
-                // The first answer with the longer beginning cannot come before the first with the shorter.
+                // If the current result also matches the longer prefix, it is still the first match.
                 let rest = &self.answers[answer as usize][length as usize..];
                 if rest.starts_with(more.as_str()) {
                     return Some(Some((answer, length + more.len() as u32)));

@@ -1,12 +1,12 @@
-//! What happened, in the first sentence of an anomaly.
+//! The opening sentence of an anomaly's explanation.
 
 use squall_history::{History, Op, Outcome, Value};
 
-/// An object of a history, to look for what explains an answer.
+/// One object of a history, whose operations are searched to explain a result.
 #[derive(Clone, Copy)]
 pub(super) struct Scene<'a> {
     pub history: &'a History,
-    /// Nothing if all operations are on one object.
+    /// The object's key; `None` if the history has only one object.
     pub key: Option<&'a Value>,
 }
 

@@ -13,11 +13,11 @@ pub struct KvAppend;
 /// An operation on a string.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KvOp {
-    /// The string is this afterwards.
+    /// Replaces the string.
     Put(String),
-    /// The string ends with this afterwards.
+    /// Appends to the string.
     Append(String),
-    /// The string was this.
+    /// A read that returned this string.
     Get(String),
 }
 

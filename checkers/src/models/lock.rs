@@ -1,6 +1,7 @@
 //! Locks that know their holder: owner-aware, fenced, and counted (semaphore).
 //!
-//! The owner is the process: one that crashed holds what it held for ever, as its successor is another.
+//! The owner is the process. A crashed process keeps its locks forever, because its replacement has a
+//! different ID.
 
 use squall_history::{Op, ProcessId};
 
@@ -61,7 +62,7 @@ impl Model for OwnerMutex {
     }
 }
 
-/// A lock whose every acquisition answers a greater number than all before: its fencing token.
+/// A lock whose acquisitions return strictly increasing fencing tokens.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct FencedMutex;
 
@@ -74,7 +75,7 @@ pub enum FencedOp {
     Release(ProcessId),
 }
 
-/// Who holds a fenced lock, and the least that the last token can be.
+/// The holder of a fenced lock, and a lower bound on the last token.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Fenced {
     /// The holder.
@@ -122,7 +123,7 @@ impl Model for FencedMutex {
             })
             .collect();
         let holders = OwnerMutex.anywhere(&owners.iter().collect::<Vec<_>>())?;
-        // The least token allows whatever a greater one does.
+        // The smallest token is the most permissive state, so no others need to be tried.
         Some(holders.into_iter().map(|holder| Fenced { holder, token: i64::MIN }).collect())
     }
 
@@ -132,7 +133,7 @@ impl Model for FencedMutex {
     }
 }
 
-/// A number of permits. `acquire` and `release` take how many, one if nothing is said.
+/// A counting semaphore. `acquire` and `release` take a number of permits, 1 by default.
 #[derive(Clone, Copy, Debug)]
 pub struct Semaphore {
     /// The total number of permits.

@@ -12,7 +12,7 @@ use super::{BadOp, Effect, Model, bad_op};
 /// Registers by key.
 #[derive(Clone, Debug, Default)]
 pub struct MultiRegister {
-    /// The value of every key before the first operation; a map has that of each key, and nil for others.
+    /// The initial value of every key. A map gives per-key values, with nil for missing keys.
     pub initial: Value,
     /// Knossos' convention: an ok read of nil carries no information.
     pub nil_reads_unknown: bool,
@@ -97,7 +97,7 @@ impl Model for MultiRegister {
     }
 
     fn heap_bytes(&self, state: &Self::State) -> usize {
-        // Nodes of a tree are at least half full.
+        // An estimate that assumes half-full B-tree nodes.
         state.len() * 4 * size_of::<Value>()
     }
 
@@ -107,7 +107,7 @@ impl Model for MultiRegister {
     }
 }
 
-/// Whether an answer has the accesses that were asked for, in their order, with values for reads alone.
+/// Whether a result has the same accesses as its invocation, in order. Only read values may differ.
 fn fits(asked: &[Value], answered: &[Value]) -> bool {
     let same = |asked: &Value, answered: &Value| match (asked.as_list(), answered.as_list()) {
         (Some([f, key, value]), Some([of, other, seen])) => {

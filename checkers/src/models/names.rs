@@ -22,32 +22,32 @@ pub enum ModelName {
     OwnerMutex,
     /// A lock that hands out growing tokens.
     FencedMutex,
-    /// A number of permits.
+    /// A counting semaphore.
     Semaphore,
-    /// Elements, read whole.
+    /// A set whose reads return all elements.
     Set,
     /// First in, first out.
     FifoQueue,
-    /// Out in any order.
+    /// A queue that dequeues in any order.
     UnorderedQueue,
-    /// The least comes out.
+    /// A queue that dequeues its smallest element.
     PriorityQueue,
     /// Last in, first out.
     Stack,
-    /// A sum.
+    /// A counter with additions and reads.
     Counter,
     /// A string at each key.
     KvAppend,
 }
 
-/// A built-in model and what it is.
+/// A built-in model with its name and description.
 #[derive(Clone, Copy, Debug)]
 pub struct ModelInfo {
     /// The model.
     pub model: ModelName,
-    /// Its name everywhere.
+    /// The name used in campaigns, on the command line and in verdicts.
     pub name: &'static str,
-    /// One line for people.
+    /// A one-line description.
     pub description: &'static str,
 }
 
@@ -73,7 +73,7 @@ static LIST: [ModelInfo; 15] = [
     info(ModelName::KvAppend, "kv-append", "a string at each key: put, append, get"),
 ];
 
-/// All built-in models, in the order in which they are listed to people.
+/// All built-in models, in display order.
 pub fn list() -> &'static [ModelInfo] {
     &LIST
 }
@@ -92,7 +92,7 @@ impl FromStr for ModelName {
 }
 
 impl ModelName {
-    /// Its name everywhere.
+    /// The name used in campaigns, on the command line and in verdicts.
     pub fn as_str(self) -> &'static str {
         LIST.iter().find(|i| i.model == self).map_or("", |i| i.name)
     }

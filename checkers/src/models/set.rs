@@ -11,21 +11,20 @@ use super::{BadOp, Effect, Model, bad_op};
 /// A set, initially empty.
 #[derive(Clone, Debug, Default)]
 pub struct Set {
-    /// If given, reads are looked at as if there were no other elements. A set is linearizable only if it is
-    /// with some elements left out.
+    /// If set, reads ignore all other elements. A violation in this projection is also one of the full set.
     pub only: Option<BTreeSet<Value>>,
 }
 
 /// An operation on a set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum SetOp {
-    /// The element is in it afterwards.
+    /// Adds the element.
     Add(Value),
-    /// The element is not in it afterwards.
+    /// Removes the element.
     Remove(Value),
-    /// Exactly these were in it.
+    /// A read that returned exactly these elements.
     Read(BTreeSet<Value>),
-    /// This was read more than once in one answer, which no set can give.
+    /// A read that contained this element more than once, which is never legal.
     Twice(Value),
 }
 
@@ -80,7 +79,7 @@ impl Model for Set {
     }
 
     fn heap_bytes(&self, held: &BTreeSet<Value>) -> usize {
-        // Nodes of a tree are at least half full.
+        // An estimate that assumes half-full B-tree nodes.
         held.len() * 2 * size_of::<Value>()
     }
 

@@ -1,4 +1,4 @@
-//! What went wrong, grouped: the row of the client's error table that decided, or the raw error without one.
+//! Groups errors by the matching row of the client's error table, or by raw text if no row matches.
 
 use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
@@ -6,7 +6,7 @@ use squall_history::{History, Outcome};
 
 use crate::{Budget, Check, Verdict};
 
-/// Groups that are listed; the rest is counted.
+/// The maximum number of groups to list. The rest are only counted.
 const LISTED: usize = 100;
 /// Errors that match no row of the error table are grouped by this many leading characters.
 const ERROR_PREFIX_LEN: usize = 120;

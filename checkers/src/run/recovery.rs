@@ -1,7 +1,7 @@
 //! Whether the cluster served again after everything was healed, and how long that took.
 //!
-//! Liveness, and reported apart from safety: whoever combines verdicts decides whether it fails the run. An
-//! interrupted run that never came to its healing is not held against the target.
+//! This is a liveness check, reported separately from safety; the caller decides whether it fails the run. A
+//! run interrupted before healing does not count against the target.
 
 use serde_json::{Map, Value as Json};
 use squall_history::{History, Outcome};

@@ -10,9 +10,9 @@ use crate::{Anomaly, Budget, Check, Verdict};
 
 /// The check `terms`: at most one node leads in a term, and a node's term never goes back, not even by a crash.
 ///
-/// Notes of kind `term` carry both: `term` is one that its node has made durable, `leads` whether it leads in it. Only
-/// targets that promise this have such notes. A node whose disk was made to lie or to lose what was durable, or that
-/// came back as another without its data, may know less than before.
+/// Uses notes of kind `term`, where `term` is the node's durable term and `leads` says whether it leads. Only
+/// targets that make this guarantee have such notes. A node's term may decrease if a fault destroyed its
+/// durable state.
 ///
 /// Figures: `terms`, the highest seen.
 #[derive(Clone, Copy, Debug, Default)]
@@ -52,7 +52,7 @@ struct Seen<'a> {
     highest: u64,
     terms: BTreeMap<&'a str, u64>,
     leaders: BTreeMap<u64, &'a str>,
-    // Faults of this kind that are on, for each node.
+    // Per node: the number of active data-loss faults.
     harmed: BTreeMap<&'a str, u32>,
     // Whether some node may have lost its state, and so may have voted twice.
     amnesia: bool,

@@ -1,4 +1,4 @@
-//! Whether the run proved anything: a verdict over nothing is not `valid` but `unknown`.
+//! Detects runs that tested too little to prove anything. Their verdict is `unknown`.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! Proofs of verdicts about plain reads and writes, for [`super::verify`].
 //!
-//! What holds is proven by an order. What is violated is proven by a small part of the history that violates the
-//! model by itself: found around the anomaly, then made smaller one transaction at a time. A part keeps only
-//! reads from within, so it is never harder to explain than the whole.
+//! A valid verdict is proven by an order. A violation is proven by a small subhistory that violates the model
+//! on its own; it is collected around the anomaly and shrunk one transaction at a time. The subhistory drops
+//! reads from outside writers, so it cannot introduce a violation.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -23,17 +23,17 @@ use crate::{Anomaly, Budget, Certificate};
 
 /// Anomalies that single reads show, and so the reads are their proof.
 pub const OF_READS: [&str; 6] = ["ThinAirRead", "thin-air-read", "G1a", "G1b", "internal", "future-read"];
-/// Parts that are looked at before they are made smaller, and those that are small enough at last.
+/// The maximum size of a subhistory before shrinking (`PART`) and after (`SMALL`).
 const PART: usize = 160;
 const SMALL: usize = 12;
-/// Pairs of operations whose connection is looked for.
+/// The maximum number of operation pairs to connect by a path.
 const PAIRS: usize = 20;
 /// Longer histories get no order as proof: it would cost as much memory as the check.
 const TOLD: usize = 200_000;
-/// Entries of orders of sessions: one for each transaction in each session.
+/// The maximum total size of per-session orders: transactions times sessions.
 const ENTRIES: usize = 400_000;
 
-/// The proof of single reads.
+/// The certificate for an anomaly that individual reads prove.
 pub fn of_reads(anomaly: &Anomaly, initial: &Json) -> Option<Certificate> {
     OF_READS.contains(&anomaly.kind.as_str()).then(|| Certificate {
         kind: "reads".to_owned(),
@@ -90,7 +90,7 @@ impl ModelDecider {
         let mut orders: Vec<Vec<u32>> = Vec::new();
         for session in p.processes() {
             let mut order = memory::explanation(p, &writers, linear, session, start, budget)?;
-            // What the process did, but nobody needed here, may come last.
+            // Append the process's remaining transactions, on which nothing in this order depends.
             let own = p.apart.iter().filter(|a| a.home == session).map(|a| a.txn);
             let late: Vec<u32> = own.filter(|t| !order.contains(t)).collect();
             order.extend(late);
@@ -151,7 +151,7 @@ impl ModelDecider {
 }
 
 impl Prepared {
-    /// An order that keeps what is known, in which every read returns the last write that its reader knew.
+    /// An arbitration order: it extends causal order, and every read returns the last write visible to it.
     fn arbitration(&self, budget: &Budget) -> Option<Vec<u32>> {
         let order = self.order.as_ref()?;
         if self.serial {
@@ -198,7 +198,7 @@ fn ordered(p: &ReadWriteHistory, sessions: bool, conflicts: &[Conflict]) -> Opti
     sorted(p.len(), &edges, |t| t)
 }
 
-/// Nodes in an order that keeps the edges, and where they leave a choice the wish. `None` if they are circular.
+/// Sorts the nodes topologically, breaking ties by the lowest `wish`. Returns `None` if there is a cycle.
 pub fn sorted(nodes: usize, edges: &Edges, wish: impl Fn(u32) -> u32) -> Option<Vec<u32>> {
     let graph = Graph::new(nodes, edges);
     let mut waits = vec![0u32; nodes];
@@ -223,11 +223,11 @@ fn tidy(part: &mut Vec<u32>) {
     part.dedup();
 }
 
-/// The transactions on a shortest way of session order and reads-from, without those between two of one session.
+/// A shortest path along session order and reads-from, omitting intermediate steps within a session.
 fn connection(p: &ReadWriteHistory, from: u32, to: u32) -> Vec<u32> {
     let mut back: FxHashMap<u32, u32> = FxHashMap::default();
     let mut todo = VecDeque::from([to]);
-    // The last of each session up to where its past was followed.
+    // The transactions of each session, in order.
     let mut of_session: Vec<Vec<u32>> = vec![Vec::new(); p.sessions as usize];
     (0..p.len() as u32).for_each(|t| of_session[p.session[t as usize] as usize].push(t));
     while let Some(t) = todo.pop_front() {
@@ -258,7 +258,7 @@ fn connection(p: &ReadWriteHistory, from: u32, to: u32) -> Vec<u32> {
     Vec::new()
 }
 
-/// Adds whoever a member read from or was read by.
+/// Extends `part` with its direct neighbours in the reads-from relation.
 fn neighbours(p: &ReadWriteHistory, part: &mut Vec<u32>) {
     let members = part.clone();
     let inside = |t: u32| members.binary_search(&t).is_ok();
@@ -272,7 +272,7 @@ fn neighbours(p: &ReadWriteHistory, part: &mut Vec<u32>) {
     tidy(part);
 }
 
-/// Only these transactions, and what they read from each other or from nobody.
+/// The subhistory of `part`, keeping only its reads from within `part` and of initial values.
 fn restricted(p: &ReadWriteHistory, part: &[u32]) -> Prepared {
     let mut out = ReadWriteHistory::default();
     for &t in part {

@@ -83,7 +83,7 @@ fn corpus_plain_transactions_satisfy_what_their_labels_say() {
         } else {
             (plume(&text), 2)
         };
-        // It writes 0 itself, so that is not what its keys held before.
+        // This history writes 0, so 0 cannot be its initial value.
         let initial = if name == "awdit-none-hb-cycle.txt" { Value::Nil } else { Value::Int(0) };
         let reading = Reading { initial, ..reading.clone() };
         for (i, level) in levels.iter().enumerate() {

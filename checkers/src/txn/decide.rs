@@ -27,7 +27,7 @@ use crate::{Anomaly, Budget, Certificate};
 /// Longer histories are tried a window at a time first.
 const LONG: usize = 500;
 
-/// What is known of a model.
+/// The result of deciding one model.
 #[derive(Clone, Debug)]
 pub enum Answer {
     /// Not violated; perhaps with an order that proves it.
@@ -55,12 +55,12 @@ pub struct ModelDecider {
 pub use self::ModelDecider as Plainly;
 
 impl ModelDecider {
-    /// Reads a history.
+    /// Creates a decider for a history.
     pub fn new(history: &History, initial: &Value, realtime: bool, check: &'static str) -> Self {
         ModelDecider::prepared(prepare(history, initial), initial, realtime, check)
     }
 
-    /// Reads a history in columns.
+    /// Like `new`, for a columnar history.
     pub fn of_accesses(accesses: Accesses, initial: &Value, realtime: bool, check: &'static str) -> Self {
         ModelDecider::prepared(prepare_accesses(accesses, initial), initial, realtime, check)
     }
@@ -75,7 +75,7 @@ impl ModelDecider {
         &self.initial
     }
 
-    /// Another part of the history, read in the same way.
+    /// A decider for another prepared history, with the same settings.
     pub(super) fn part(&self, prepared: Prepared) -> ModelDecider {
         ModelDecider { prepared, initial: self.initial.clone(), ..*self }
     }
@@ -102,7 +102,7 @@ impl ModelDecider {
             return Some(Answer::Undecided(why));
         }
         let found = match model.name {
-            // Any interleaving of writes is an order of versions, as long as nobody says otherwise.
+            // Nothing constrains the version order, so it can always be chosen without write cycles.
             "read-uncommitted" | "strong-session-read-uncommitted" | "strong-read-uncommitted" => {
                 return Some(self.unless_ambiguous(Answer::Holds(None)));
             }
@@ -132,7 +132,7 @@ impl ModelDecider {
                 found.map(|all| self.lost_updates().into_iter().chain(all).collect())
             }
             "parallel-snapshot-isolation" => return self.parallel(Form::Parallel, true, budget),
-            // When transactions began and committed is not known, so nothing tells the two apart.
+            // These two models are indistinguishable without begin and commit timestamps.
             "consistent-view" | "forward-consistent-view" => {
                 return self.parallel(Form::Parallel, false, budget);
             }
@@ -151,7 +151,8 @@ impl ModelDecider {
                     }
                     let mut bad = prepared.bad_reads(self.check);
                     let own = bad.iter().any(|a| a.kind == "internal");
-                    // What is read after an own write is no business of this model, but no order explains it.
+                    // Repeatable read allows internal anomalies, but no order can then serve as a
+                    // certificate.
                     bad.retain(|a| name != "repeatable-read" || a.kind != "internal");
                     let answer = match bad.is_empty() {
                         true => self.serial(shape, follow, budget),
@@ -171,8 +172,8 @@ impl ModelDecider {
         }))
     }
 
-    /// Models that ask for an order of writers; `internal` if no transaction may contradict itself. `None` if the
-    /// history is too long for the search.
+    /// Decides models that need a search for a write order. `internal` forbids internal anomalies. Returns
+    /// `None` if the history is too long to search.
     fn parallel(&self, form: Form, internal: bool, budget: &Budget) -> Option<Answer> {
         let mut bad = self.prepared.bad_reads(self.check);
         bad.retain(|a| internal || a.kind != "internal");
@@ -289,8 +290,8 @@ impl ModelDecider {
             .collect()
     }
 
-    /// Every read sees a state that once was, and later reads of a transaction no older one: as if each were a
-    /// transaction of its own, one after the other, and the writes came at the end.
+    /// Decides monotonic snapshot read: each read sees a committed state, no older than that of the previous
+    /// read in its transaction. Checked by making each read a separate transaction, followed by the writes.
     fn snapshots_of_reads(&self, budget: &Budget) -> Answer {
         let mut bad = self.prepared.bad_reads(self.check);
         bad.retain(|a| a.kind != "internal");
@@ -315,7 +316,7 @@ impl ModelDecider {
         }
     }
 
-    /// Serial orders and snapshots, of a history whose reads are right by themselves.
+    /// Searches for a serial or snapshot order. The caller must already have checked the individual reads.
     fn serial(&self, shape: Shape, follow: Follow, budget: &Budget) -> Answer {
         let p = &self.prepared.plain;
         if let Some(order) = self.prepared.order.as_ref().filter(|_| self.prepared.serial)
@@ -323,7 +324,7 @@ impl ModelDecider {
         {
             return Answer::Holds(Some(self.order_certificate(shape, follow, order)));
         }
-        // A serial order in real time serves every form.
+        // A serial order that respects real time satisfies every variant.
         if self.realtime
             && p.len() > LONG
             && let Some(order) = rolling_order(p, budget)
@@ -355,7 +356,7 @@ impl ModelDecider {
     fn wish(&self, problem: &Problem<'_>) -> Vec<u32> {
         let place = |node: u32| {
             let t = &problem.p.txns[problem.txn(node) as usize];
-            // What never completed may come as late as it is read.
+            // A transaction that never completed is placed by its invocation.
             if t.completed == NEVER { t.invoked } else { t.completed }
         };
         (0..problem.nodes() as u32).map(place).collect()
@@ -392,7 +393,7 @@ impl ModelDecider {
         // For a long history this is the largest allocation, so it is never copied.
         let mut steps: Vec<Json> = Vec::with_capacity(problem.nodes());
         for node in nodes {
-            // A beginning is -1 - index.
+            // A begin event is encoded as `-1 - index`.
             let commits = problem.commits(node);
             let step = if commits { i64::from(index(node)) } else { -1 - i64::from(index(node)) };
             if steps.last().and_then(Json::as_i64) != Some(step) {
@@ -489,8 +490,8 @@ fn alone(prepared: &Prepared) -> Prepared {
     Prepared { plain, order, serial: prepared.serial }
 }
 
-/// Pairs of transactions that are judged anew while choices of writers are tried: many choices of a short history, few
-/// of a long one.
+/// The work limit for ambiguous reads. Dividing it by the squared transaction count gives the number of
+/// writer choices to try.
 const MAX_RECHECKED_PAIRS: usize = 1 << 20;
 
 /// Decides a history with ambiguous reads by trying each choice of writers. `why` describes the ambiguity.
@@ -536,7 +537,7 @@ fn reads_apart(p: &ReadWriteHistory) -> ReadWriteHistory {
         sessions: p.len() as u32,
         ..ReadWriteHistory::default()
     };
-    // Where the writes of each transaction are.
+    // The new position of each transaction's writes.
     let mut at = Vec::with_capacity(p.len());
     let mut next = 0;
     for t in 0..p.len() as u32 {
@@ -568,7 +569,7 @@ fn reads_apart(p: &ReadWriteHistory) -> ReadWriteHistory {
     out
 }
 
-/// How a model asks for an order, if it does.
+/// The kind of order that defines a model, or `None` if it is not defined by one.
 pub fn serial_form(name: &str) -> Option<(Shape, Follow)> {
     Some(match name {
         "serializable" | "repeatable-read" => (Shape::Serial, Follow::Nothing),

@@ -1,4 +1,4 @@
-//! A history in columns is judged as its general form is: same verdicts, same anomalies, same words.
+//! Tests that columnar and general histories give identical verdicts, including anomalies and explanations.
 
 use squall_history::import::{self, Held, Imported, Options};
 use squall_history::{History, Value, export};
@@ -17,7 +17,7 @@ fn text(verdict: &Verdict) -> String {
     serde_json::to_string(verdict).unwrap()
 }
 
-/// What each check says, by both forms, of each model that is named.
+/// Compares each check's verdicts on both representations, for all given models.
 fn compare(
     general: &History,
     held: Held,
@@ -57,7 +57,7 @@ fn few() -> Vec<&'static Consistency> {
     names.iter().filter_map(|name| model(name)).collect()
 }
 
-/// Reads both ways. Whatever is read into columns, is read alike by the reader that knows everything.
+/// Parses with both readers. Whatever the columnar reader accepts, the general reader must parse identically.
 fn both(bytes: &[u8], what: &str) -> Option<(Imported, Held)> {
     let options = Options::default();
     let Ok(Some(held)) = import::read_columns(bytes, &options) else { return None };
@@ -113,7 +113,7 @@ fn edn_of_simulated_stores_is_judged_alike() {
     }
 }
 
-/// Damages a text in a few places: most are no history any more, some are another one.
+/// Mutates the input randomly. Most results are malformed, and some are a different valid history.
 fn damaged(bytes: &[u8], random: &mut Random) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
     for _ in 0..1 + random.below(2) {

@@ -1,4 +1,4 @@
-//! From everything that was found to the verdict for one model, with the result keys that Elle's users know.
+//! Builds one model's verdict from the findings, using Elle's result keys.
 
 use serde_json::{Map, Value as Json, json};
 

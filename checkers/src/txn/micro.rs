@@ -1,7 +1,7 @@
 //! Micro-operations as they stand in a history: `["r", k, v]`, `["append", k, v]`, `["w", k, v]`.
 //!
-//! An operation is a transaction if its value is a list of micro-operations. Of an `ok` one the completed
-//! form counts; of the others only what was asked for. Nothing is copied.
+//! An operation is a transaction if its value is a list of micro-operations. The completion's value is used
+//! for `ok` operations, and the invocation's otherwise. Nothing is copied.
 
 use squall_history::{History, Op, Outcome, Value};
 

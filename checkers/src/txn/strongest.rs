@@ -16,7 +16,7 @@ use crate::linear::{Options, check_model};
 use crate::models::ModelName;
 use crate::{Anomaly, Budget, Check, Valid, Verdict};
 
-/// What a history is made of.
+/// The data model of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Form {
     /// Transactions with appends to lists.
@@ -34,10 +34,10 @@ pub struct Reading {
     pub realtime: bool,
 }
 
-/// Places a history on the map of models.
+/// Finds the strongest models that a history satisfies.
 #[derive(Clone, Debug)]
 pub struct Strongest {
-    /// How to read it.
+    /// How to interpret the history.
     pub reading: Reading,
 }
 
@@ -58,7 +58,7 @@ pub fn form(history: &History) -> Form {
 #[derive(Clone, Debug, Default)]
 pub struct Standing {
     answers: BTreeMap<&'static str, Answer>,
-    // Of models that were not asked themselves: the one from whose answer theirs follows.
+    // For each model decided by implication: the model that its answer follows from.
     follows: BTreeMap<&'static str, &'static str>,
 }
 
@@ -144,7 +144,7 @@ impl Standing {
         self.follows.remove(name);
     }
 
-    /// The model from whose answer this one's follows; `None` if it was asked itself, or is undecided.
+    /// The model that this model's answer follows from. `None` if it was decided directly or is undecided.
     pub fn follows(&self, name: &str) -> Option<&'static str> {
         self.follows.get(name).copied()
     }
@@ -173,7 +173,7 @@ impl Standing {
     }
 }
 
-/// Asks every model for a history of plain reads and writes.
+/// Decides every model for a history of plain reads and writes.
 pub fn map_of_plain(asked: &ModelDecider, budget: &Budget) -> Standing {
     let mut map = Standing::default();
     // A serial order settles nearly everything at once.
@@ -206,7 +206,7 @@ pub fn map_of_lists(found: &Analysis, budget: &Budget) -> Standing {
         let verdict = found.verdict_within(m, budget);
         let answer = match verdict.valid {
             Valid::No => Answer::Violated(verdict.anomalies),
-            // One proof is enough: it serves all that follows.
+            // One certificate is enough, because it also proves all weaker models.
             Valid::Yes => Answer::Holds(verdict.certificate.filter(|_| m.name == "strict-serializable")),
             Valid::Unknown => Answer::Undecided(verdict.reason.unwrap_or_default()),
         };
@@ -228,7 +228,7 @@ impl Check for Strongest {
     }
 }
 
-/// The verdict that says where a history stands on the map.
+/// Builds the verdict that lists which models hold, are violated, or are undecided.
 fn placed(map: &Standing) -> Verdict {
     let holds = map.select(|a| matches!(a, Answer::Holds(_)));
     let violated = map.select(|a| matches!(a, Answer::Violated(_)));
@@ -331,8 +331,8 @@ impl Strongest {
 }
 
 impl Strongest {
-    /// Values that are not unique leave reads open; the search for a linearization does without. It is the same as
-    /// strict serializability, and all else follows from it.
+    /// Falls back to the linearizability checker, which needs no unique values, when reads are ambiguous. It
+    /// decides strict serializability, which implies the other models.
     fn registers(&self, history: &History, single: bool, map: &mut Standing, budget: &Budget) {
         let strongest = model("linearizable").expect("the map has it");
         let serial = model("strict-serializable").expect("the map has it");
@@ -377,7 +377,7 @@ const MAX_RETAINED_LEN: usize = 200_000;
 pub struct ReadWriteCheck {
     /// What the history is judged by.
     pub model: &'static Consistency,
-    /// How to read it.
+    /// How to interpret the history.
     pub reading: Reading,
 }
 

@@ -13,7 +13,7 @@ fn names(v: &Verdict, key: &str) -> Vec<String> {
     serde_json::from_value(v.details[key].clone()).unwrap()
 }
 
-/// Whoever implies something violated must not be said to hold.
+/// Asserts that no model holds while a model that it implies is violated.
 fn consistent(ask: &dyn Fn(&'static Consistency) -> Option<Answer>, what: &str, h: &History) {
     let answers: Vec<(&'static Consistency, Answer)> =
         MODELS.iter().filter_map(|m| ask(m).map(|a| (m, a))).collect();
@@ -145,10 +145,10 @@ fn judged(h: &History, name: &str) -> (Valid, Vec<String>) {
 fn duplicate_writes_leave_open_what_they_must_and_no_more() {
     let twice = [(r#"[["w","x",1]]"#, true), (r#"[["w","x",1]]"#, true), (r#"[["r","x",1]]"#, true)];
     assert_eq!(judged(&at_once(&twice), "serializable").0, Valid::Yes);
-    // Whoever of the two was read, the other one's write came back.
+    // Whichever write was read, the key cannot return to nil.
     let again = [twice[0], twice[1], (r#"[["r","x",1],["r","x",null]]"#, true)];
     assert_eq!(judged(&at_once(&again), "serializable").0, Valid::No);
-    // If one of them failed, it was the other one.
+    // If one write failed, the read must have seen the other.
     let one = [twice[0], (twice[1].0, false), twice[2]];
     assert_eq!(judged(&at_once(&one), "strict-serializable").0, Valid::Yes);
     // What is wrong elsewhere is still found.
@@ -227,6 +227,6 @@ fn what_nobody_can_read_leaves_everything_open() {
     }
     let [why, _] = judged(&read("ok"));
     assert!(why.reason.unwrap().contains("1 operation is neither"));
-    // What failed has written nothing.
+    // A failed operation wrote nothing.
     assert_eq!(judged(&read("fail"))[0].valid, Valid::No);
 }

@@ -27,7 +27,7 @@ pub const MODELS: [&str; 6] = [
     "strong-snapshot-isolation",
 ];
 
-/// What says in which order the writes of a key took effect. The initial value is before all.
+/// The source of each key's version order. The initial value always comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VersionOrder {
     /// Keys only grow: the greater integer was written later.
@@ -41,7 +41,7 @@ pub enum VersionOrder {
 pub struct KnownVersions {
     /// What the history is judged by.
     pub model: &'static Consistency,
-    /// How to read it.
+    /// How to interpret the history.
     pub reading: Reading,
     /// Where the order comes from.
     pub order: VersionOrder,
@@ -51,7 +51,8 @@ pub struct KnownVersions {
 type Successors = FxHashMap<(u32, u32), u32>;
 
 impl KnownVersions {
-    /// Writes without a place of their own are left out, which only takes dependencies away. The text names one of them.
+    /// Computes each version's successor. Writes without a unique position are omitted, which only removes
+    /// dependencies. The returned text describes one such write.
     fn successors(&self, history: &History, p: &ReadWriteHistory) -> (Successors, Option<String>) {
         let (mut writes, mut doubt) = (Vec::new(), None);
         for (t, txn) in (0..).zip(&p.txns) {

@@ -1,8 +1,8 @@
 //! Checks that a lease lasts for at least its TTL, counted from the invocation that acquired or renewed it.
 //!
-//! The store's timer begins when it applies the request, so between asking and answer, and never before the asking.
-//! A store may keep a lease for longer (a new leader counts anew); it may not end it sooner. That holds whatever
-//! happened to nodes, links and clients meanwhile, so unlike two holders it is always the store's mistake.
+//! The store starts its timer when it applies the request, so never before the invocation. It may keep a
+//! lease longer (a new leader restarts the timer), but must not end it sooner. No fault excuses early expiry,
+//! so unlike overlapping holders, it is always a bug in the store.
 //!
 //! Functions: `acquire` (its input is the time to live in milliseconds), `renew`, `release` and `write`, as in
 //! [`super::lock`]; answers that say that the lease is no more are `"lost"` and `"refused"`.
@@ -14,7 +14,8 @@ use squall_history::{History, Op, Outcome, ProcessId, Value};
 use super::report::{anomaly, seconds};
 use crate::Anomaly;
 
-/// By how much of a lease a store's clock may run fast: machines drift by far less, and some stores declare this much.
+/// The tolerance for a fast store clock, as a fraction of the TTL. Real drift is far smaller, but some stores
+/// document this much.
 const DRIFT: f64 = 0.05;
 
 /// A lock that was taken, and until when its lease must live.
@@ -46,7 +47,7 @@ impl Held {
     }
 }
 
-/// Leases that ended before their time, as their holder was told, or as another was given the lock.
+/// Finds leases that expired early: either the holder was told so, or another process acquired the lock.
 pub(super) fn cut_short(check: &str, history: &History) -> Vec<Anomaly> {
     let mut open: BTreeMap<(ProcessId, &Value), Held> = BTreeMap::new();
     let mut ended: BTreeMap<&Value, Vec<Held>> = BTreeMap::new();
@@ -84,7 +85,7 @@ pub(super) fn cut_short(check: &str, history: &History) -> Vec<Anomaly> {
     found
 }
 
-/// An acquire that began after another's was answered, and ended while that one's lease had to live.
+/// Finds acquires that ran entirely within the guaranteed lifetime of another process's lease.
 fn given_to_others(
     check: &str,
     history: &History,
@@ -133,7 +134,7 @@ mod tests {
     use super::*;
     use crate::txn::random::Random;
 
-    /// Operations of one lock with a lease of two seconds: process, function, milliseconds of asking and answer, output.
+    /// A history of one lock with a 2 s lease, from (process, function, start ms, end ms, output).
     fn history(ops: &[(u32, &str, u64, u64, &str)]) -> History {
         let mut events = Vec::new();
         for &(process, f, start, end, output) in ops {
@@ -168,12 +169,12 @@ mod tests {
         for f in ["renew", "release", "write"] {
             let lost = if f == "write" { "refused" } else { "lost" };
             assert_eq!(found(&[TAKEN, (0, f, 1000, 1500, lost)]), [[0, 1]]);
-            // Its time, less what clocks may differ by, had passed by the answer.
+            // The TTL minus the drift tolerance had elapsed when the response arrived.
             assert!(found(&[TAKEN, (0, f, 1000, 1950, lost)]).is_empty());
             assert_eq!(found(&[TAKEN, (0, "renew", 1000, 1200, "1"), (0, f, 1950, 2800, lost)]), [[0, 1, 2]]);
             // A renewal that failed promises nothing, and neither does one that nobody answered.
             assert!(found(&[TAKEN, (0, "renew", 1000, 1200, "fail"), (0, f, 1950, 2800, lost)]).is_empty());
-            // Told once: the hold is over.
+            // The loss is reported only once, because it ends the hold.
             assert_eq!(
                 found(&[TAKEN, (0, f, 1000, 1100, lost), (0, "release", 1200, 1300, "lost")]).len(),
                 1
@@ -189,27 +190,27 @@ mod tests {
             found(&[TAKEN, (0, "renew", 1000, 1100, "1"), (1, "acquire", 2000, 2800, "[9,2]")]),
             [[0, 1, 2]]
         );
-        // It may have been taken before the first one's, which then was the second.
+        // The acquires overlap, so they may have taken effect in the opposite order.
         assert!(found(&[TAKEN, (1, "acquire", 50, 300, "[4,2]")]).is_empty());
         for outcome in ["fail", "info"] {
             assert!(found(&[TAKEN, (1, "acquire", 200, 300, outcome)]).is_empty());
         }
-        // Given back, or perhaps given back.
+        // Any release attempt ends the guarantee, whatever its outcome.
         for outcome in ["released", "info", "fail"] {
             assert!(
                 found(&[TAKEN, (0, "release", 150, 180, outcome), (1, "acquire", 200, 300, "[9,2]")])
                     .is_empty()
             );
         }
-        // Later than it must live.
+        // The acquire completes after the guaranteed lifetime.
         assert!(found(&[TAKEN, (1, "acquire", 200, 1950, "[9,2]")]).is_empty());
-        // A longer promise is not forgotten for a shorter one.
+        // The renewed lease is still tracked after another process acquires the lock.
         let second = (1, "acquire", 1950, 2000, "[9,2]");
         let third = (2, "acquire", 2100, 2200, "[12,3]");
         assert_eq!(found(&[TAKEN, (0, "renew", 1000, 1100, "1"), second, third]).len(), 2);
     }
 
-    /// The definition, pair by pair: the operations that learn that a lease did not last.
+    /// A brute-force reference implementation: the operations that observe an early expiry.
     fn by_definition(history: &History) -> BTreeSet<u32> {
         let ops: Vec<Op<'_>> = history.ops().collect();
         let ok = |op: &Op<'_>| op.outcome == Outcome::Ok;
@@ -252,7 +253,7 @@ mod tests {
                 }
             }
             let history = history(&ops);
-            // What was learned last is told last.
+            // The explanation names the observing operation last.
             let last = |text: &str| text.rsplit('#').next().unwrap().trim_end_matches(").").parse().unwrap();
             let told: BTreeSet<u32> =
                 cut_short("fencing", &history).iter().map(|a| last(&a.explanation)).collect();

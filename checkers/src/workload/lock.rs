@@ -1,15 +1,15 @@
-//! Locks as their users see them: who believed to hold one, and whose writes a fence let through.
+//! Checks mutual exclusion and fencing of locks from the clients' point of view.
 //!
-//! Functions: `acquire` → `[token, lease]` (only where it was taken; a lock that was busy is a `fail`), `release`,
-//! `renew` (says only that its process still believes), and on a fenced resource `write` → `[token, before]`,
-//! where `before` is the token of the write before it, or `"refused"`.
+//! Functions: `acquire` → `[token, lease]` (`fail` if the lock is busy), `release`, `renew` (shows only that
+//! the process still believes it holds the lock), and on a fenced resource `write` → `[token, before]` or
+//! `"refused"`, where `before` is the previous write's token.
 //!
 //! [`Exclusion`] is complete for a lock without a fence: a process holds from the answer of its acquire until
 //! it begins to release, or as long as it showed that it believed so; acquires and releases have a legal order
 //! exactly if no two such spans overlap. [`Fencing`] is complete for a fenced resource: operations must fit into
 //! the order of their tokens, and as that is a total preorder it is enough to compare pairs.
 //!
-//! Both also hold the store to the lease itself, which no pause and no partition excuses: see [`leases`].
+//! Both also check that leases never expire early, regardless of faults: see [`leases`].
 
 use std::collections::BTreeMap;
 
@@ -27,7 +27,7 @@ const MAX_ANOMALIES: usize = 8;
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Exclusion;
 
-/// A span in which a process certainly believed to hold a lock. Ranks and nanoseconds.
+/// An interval in which a process believed it held a lock. Both ends are (rank, nanoseconds).
 #[derive(Clone, Copy, Debug)]
 struct Hold {
     acquire: u32,
@@ -47,7 +47,7 @@ fn holds(history: &History) -> BTreeMap<&Value, Vec<Hold>> {
             ("acquire", Outcome::Ok) => {
                 let from = (op.completed, op.end);
                 let hold = Hold { acquire: op.index, process: op.process, from, until: from, last: op.index };
-                // An acquire by the holder itself: its old belief ended some time before.
+                // A new acquire by the same process closes its previous hold.
                 done.entry(op.key).or_default().extend(open.insert(at, hold));
             }
             ("release", _) => {
@@ -139,7 +139,7 @@ struct Use {
     process: ProcessId,
     invoked: u32,
     completed: u32,
-    // Of a write: the token of the one before.
+    // For a write: the previous write's token. `None` for an acquire.
     before: Option<Option<i64>>,
 }
 
@@ -204,7 +204,7 @@ fn given_twice(key: &Value, uses: &[Use], found: &mut Vec<Anomaly>) {
     }
 }
 
-/// Anything that began after something with a greater token was completed.
+/// Finds operations that began after an operation with a greater token had completed.
 fn out_of_order(key: &Value, uses: &[Use], found: &mut Vec<Anomaly>) {
     let mut ends: Vec<&Use> = uses.iter().collect();
     ends.sort_unstable_by_key(|u| u.completed);

@@ -1,4 +1,4 @@
-//! Monotonic: values only grow, so whoever reads several keys, or one after another, must see one direction.
+//! Monotonic: values only grow, so all reads, across keys and over time, must fit one order.
 //!
 //! Operations that read (or increment and return) whole numbers are ordered by the numbers they saw, key by
 //! key, and by their process; the orders must not form a circle.
@@ -71,7 +71,7 @@ impl Check for Monotonic {
     }
 }
 
-/// Operations, and a helper between neighbouring numbers of a key.
+/// Builds the graph of operations, with an auxiliary node between consecutive values of a key.
 fn graph(history: &History, seen: &[(u32, i64, u32)]) -> (Graph, u32) {
     let nodes = history.len() as u32;
     let mut edges = Edges::default();

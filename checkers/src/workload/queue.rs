@@ -17,10 +17,10 @@ pub struct Queue;
 pub struct TotalQueue {
     /// Whether an element may be delivered more than once.
     pub at_least_once: bool,
-    /// Whether an element only counts as lost if its queue (by operation key) was seen to be empty after it had
-    /// gone in, and dequeues without an answer cannot have taken it. Histories of others end with a drain and
-    /// are judged as Jepsen does: whatever never came out is lost, and an enqueue that failed is an attempt like any
-    /// other, whose element may come out.
+    /// If true, an element is lost only if its queue (by operation key) was seen empty after the enqueue, and
+    /// no indeterminate dequeue can have taken it. If false, Jepsen's rules for histories with a final drain
+    /// apply: an element that never came out is lost, and a failed enqueue counts as an attempt whose element
+    /// may appear.
     pub seen_empty: bool,
 }
 
@@ -120,8 +120,8 @@ impl Check for TotalQueue {
         let sum = |f: &dyn Fn(&Counts<'_>) -> u64| all.values().map(f).sum::<u64>();
         let out = |c: &Counts<'_>| c.out.len() as u64;
         let missing = |c: &Counts<'_>| c.acknowledged.saturating_sub(out(c));
-        // Of each queue: how many elements are missing that it was seen not to have, and how many may have been
-        // taken unseen.
+        // Per queue: the elements missing when it was seen empty, and the indeterminate dequeues that may
+        // have taken them.
         let mut queues: BTreeMap<Option<&Value>, Emptied> = BTreeMap::new();
         if self.seen_empty {
             for op in history.ops().filter(|op| op.f == "dequeue") {

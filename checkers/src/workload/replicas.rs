@@ -1,9 +1,9 @@
 //! Replicas: nodes that hold the same revision hold the same data.
 //!
-//! Function: `digest`, whose key is a node, whose argument is a revision, and whose answer is `[digest, base]`: what
-//! the node's own state up to that revision comes to, `null` if it has no such revision although it has everything
-//! that was acknowledged; and `base`, from where it counts (what is compacted away is not in it). Only digests of the
-//! same revision from the same base can be compared.
+//! Function: `digest`, with a node as key and a revision as argument. It returns `[digest, base]`. `digest`
+//! covers the node's state up to that revision, and is `null` if the node lacks the revision despite having
+//! caught up. `base` is where the digest starts, since compacted revisions are excluded. Digests are
+//! comparable only if revision and base match.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub struct Replicas;
 
 const NAME: &str = "replicas";
 
-/// What a node said.
+/// A digest reported by a node.
 struct Said<'a> {
     node: &'a Value,
     digest: &'a Value,

@@ -1,4 +1,4 @@
-//! What the workload checks share: anomalies in few words, and values of operations.
+//! Helpers shared by the workload checks, for building anomalies and reading operation values.
 
 use rustc_hash::FxHashMap;
 use serde_json::Map;
@@ -27,7 +27,8 @@ pub fn seconds(nanos: u64) -> f64 {
 /// Maximum number of anomalies that a check reports; the total is given separately.
 const MAX_ANOMALIES: usize = 32;
 
-/// The first few of each kind, in their order: a kind that is rare must not be hidden by one that is not.
+/// Keeps at most `MAX_ANOMALIES`, in their original order. Picks evenly across kinds, so that frequent ones
+/// do not hide rare ones.
 pub fn few(found: Vec<Anomaly>) -> Vec<Anomaly> {
     let mut seen = FxHashMap::default();
     let mut ranked: Vec<(u32, usize, Anomaly)> = Vec::with_capacity(found.len());
@@ -42,8 +43,7 @@ pub fn few(found: Vec<Anomaly>) -> Vec<Anomaly> {
     ranked.into_iter().map(|(_, _, anomaly)| anomaly).collect()
 }
 
-/// The answer of an ok operation, else what was asked; without the key of a `[key value]` tuple that was
-/// already taken apart.
+/// The non-nil output of an `ok` operation, otherwise its input.
 pub fn value<'a>(op: &Op<'a>) -> &'a Value {
     if op.outcome == Outcome::Ok && !op.output.is_nil() { op.output } else { op.input }
 }
@@ -71,7 +71,7 @@ pub fn no_list(history: &History) -> Option<String> {
 /// Warns of elements that are present although every `put` of them failed. The check may allow that, but it points
 /// to a bug in the client.
 pub fn after_all(mut verdict: Verdict, history: &History, put: &str) -> Verdict {
-    // Of each element the first failure, unless it may have come in another way.
+    // Per element: its first failed `put`, or `None` if any `put` of it may have succeeded.
     let mut failed: FxHashMap<(&Value, &Value), Option<u32>> = FxHashMap::default();
     for op in history.ops().filter(|op| op.f == put) {
         let only = failed.entry((op.key, op.input)).or_insert(Some(op.index));

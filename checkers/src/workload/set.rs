@@ -28,7 +28,7 @@ impl Check for Set {
         let attempts: BTreeSet<Element<'_>> = adds().map(|op| (op.key, op.input)).collect();
         let acknowledged: BTreeSet<Element<'_>> =
             adds().filter(|op| op.outcome == Outcome::Ok).map(|op| (op.key, op.input)).collect();
-        // Of each set the last read. Nil is no answer: an empty set is empty.
+        // The last read of each set. Nil means no result, not an empty set.
         let mut last: BTreeMap<&Value, Op<'_>> = BTreeMap::new();
         for op in
             history.ops().filter(|op| op.f == "read" && op.outcome == Outcome::Ok && !op.output.is_nil())

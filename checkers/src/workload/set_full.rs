@@ -1,4 +1,4 @@
-//! Set, read all the time: what becomes of every single element.
+//! Tracks each element of a set across all reads.
 //!
 //! An element is known from the moment at which its add was acknowledged, or a read that saw it was completed,
 //! whichever came first. It is *lost* if some read that began after that lacks it, and no read that began later
@@ -23,7 +23,7 @@ pub struct SetFull {
 #[derive(Clone, Debug, Default)]
 struct Element {
     add: u32,
-    // Rank and nanoseconds at which it became known, and the operation that showed it.
+    // The rank and time in nanoseconds at which the element became known.
     known: Option<(u32, u64)>,
     // The latest invocations of reads that did and did not show it: (rank, nanoseconds, operation).
     present: Option<(u32, u64, u32)>,
@@ -81,13 +81,13 @@ impl Check for Broadcasts {
 }
 
 impl SetFull {
-    /// Judges, where elements are added by this function.
+    /// Runs the check. `add` names the function that adds elements.
     fn judge(&self, history: &History, add: &str) -> Verdict {
         if let Some(why) = no_list(history) {
             return Verdict::misfit("set-full", why);
         }
         let mut elements: BTreeMap<(&Value, &Value), Element> = BTreeMap::new();
-        // As Jepsen counts, an add that failed is an attempt, too: what it added may be seen.
+        // As in Jepsen, a failed add counts as an attempt, so its element may appear.
         for op in history.ops().filter(|op| op.f == add) {
             let known = (op.outcome == Outcome::Ok).then_some((op.completed, op.end));
             let new = Element { add: op.index, ..Element::default() };

@@ -1,4 +1,4 @@
-//! Watch: what watchers were told, against what was changed and what other watchers were told.
+//! Watch: checks each watcher's events against the writes and against other watchers' events.
 //!
 //! Functions: `change`, whose argument is a list of `[key, value]` made at one moment (`null` deletes the key) and
 //! whose answer is the revision it made, or `null` where it changed nothing; `watch`, whose argument is `[from, …]`
@@ -7,10 +7,10 @@
 //! `[revision]` alone, a bookmark: everything up to there was told. A watch that came too late answers
 //! `["compacted", revision]`. `compact` asks for that, its argument is the revision.
 //!
-//! A slice covers every revision from the one it asked for up to the last it was told of. In it, everything that
-//! an acknowledged change or another watcher shows to be there must be, once, in order, each revision in one
-//! answer, and nothing else. How late a watcher is told is not judged, nor whether a value before is given at all:
-//! it may be compacted away.
+//! A slice (one `watch` result) covers the revisions from the requested one to the last one received. It must
+//! contain every event known in that range from acknowledged changes or other watchers, and nothing else.
+//! Events must appear once and in order, with each revision in a single response. Latency is not checked, and
+//! previous values may be missing because of compaction.
 
 mod deletes;
 mod facts;
@@ -104,7 +104,7 @@ impl Known {
         Known(ends)
     }
 
-    /// The greatest revision that was there before this rank, and who knew it.
+    /// The highest revision known before `rank`, and the operation that showed it.
     fn before(&self, rank: u32) -> Option<(i64, u32)> {
         let next = self.0.partition_point(|end| end.0 < rank);
         self.0[..next].last().map(|(_, revision, by)| (*revision, *by))
@@ -126,7 +126,7 @@ fn revisions_in_order(facts: &Facts<'_>, log: &Log<'_, '_>, known: &Known, found
     }
 }
 
-/// A slice by itself: in order, nothing twice, each revision in one answer.
+/// Checks that a slice is ordered, has no duplicates, and does not split a revision across responses.
 fn well_formed(slice: &Slice<'_>, found: &mut Vec<Anomaly>) {
     let me = slice.index;
     let (mut last, mut marked) = (None::<(i64, usize)>, slice.from - 1);
@@ -212,7 +212,8 @@ fn values_before(slice: &Slice<'_>, log: &Log<'_, '_>, count: &mut (u64, u64), f
     }
 }
 
-/// A watch is refused as compacted only for revisions that somebody asked to be compacted, where that is known.
+/// Checks that a `compacted` error covers the requested revision and, if the history records compactions,
+/// does not exceed them.
 fn check_compaction(refused: &facts::Compacted, facts: &Facts<'_>, found: &mut Vec<Anomaly>) {
     let asked = facts.compactions.iter().filter(|c| c.invoked < refused.completed).map(|c| c.at).max();
     let most = if facts.compactions.is_empty() { i64::MAX } else { asked.unwrap_or(0) };

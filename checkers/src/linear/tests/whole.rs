@@ -134,7 +134,7 @@ pub(super) fn draw(dice: &mut Dice, model: ModelName, once: bool) -> History {
             did.push(word);
         }
     }
-    // An operation without an answer answers nothing.
+    // An operation that never completed has no output.
     for (did, shape) in did.iter_mut().zip(&shape) {
         if shape.1 == NEVER {
             did.2 = Value::Nil;

@@ -62,7 +62,8 @@ pub fn accept(history: &History, certificate: &Certificate) -> Result<(), String
     };
     let by_order = certificate.kind == "linearization";
     let drained = kind.rule().and_then(|rule| {
-        // What is legal however drains are read must be legal when they are read strictly, and so on.
+        // Interpret drains conservatively: strictly to prove a legal order, loosely to prove that there is
+        // none.
         let meanwhile = if by_order { Meanwhile::AtItsEnd } else { Meanwhile::AtAnyTime };
         drained(history, rule, meanwhile)
     });
@@ -167,7 +168,7 @@ fn no_order(history: &History, kind: &Kind, keyed: bool, claim: &NoOrder) -> Res
     Ok(())
 }
 
-/// Tries every order; those that took the same operations to the same state only once.
+/// Searches all orders, memoizing on the set of applied operations and the resulting state.
 fn some_order(history: &History, kind: &Kind, listed: &[Listed<'_>], start: State) -> Result<bool, String> {
     let mut seen: HashSet<(Vec<u64>, State)> = HashSet::new();
     let mut stack = vec![(vec![0u64; listed.len().div_ceil(64)], start)];

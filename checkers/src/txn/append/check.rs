@@ -41,16 +41,16 @@ pub struct Analysis {
     pub versions: Versions,
     /// Cycles.
     pub report: Report,
-    /// A serial order, where nothing is circular and the history is short enough to tell it.
+    /// A serial order, if there are no anomalies and the history is short enough for a certificate.
     pub order: Option<Vec<u32>>,
     /// Whether the order of events is real time.
     pub realtime: bool,
     // If several transactions appended the same element: one analysis per choice of writer.
     choices: Vec<Analysis>,
-    // Whether the budget ended before every read was compared with all that its transaction depends on.
+    // Set if the budget ran out before the visibility check finished.
     unseen: Option<Exhausted>,
-    // Cycles where transactions that appended what nobody read came in the order in which they were done; `None` if no
-    // two of them appended to the same key.
+    // The cycles found when unread appends are assumed to follow the order in which they were performed.
+    // `None` if no key has unread appends from two transactions.
     guess: Option<Box<Report>>,
 }
 
@@ -177,7 +177,8 @@ impl Check for ListAppend {
 }
 
 impl ListAppend {
-    /// Judges a history in columns, as its general form would be. It takes less memory if the history is given away.
+    /// Checks a columnar history, with the same result as for its general form. Pass it by value to reduce
+    /// peak memory.
     pub fn check_accesses(&self, accesses: impl Borrow<Accesses>, budget: &Budget) -> Verdict {
         analysis_of_accesses(accesses, self.realtime, budget).verdict_within(self.model, budget)
     }
@@ -214,7 +215,8 @@ impl Analysis {
             match verdict.valid {
                 Valid::Yes => return Some(verdict),
                 Valid::Unknown => return None,
-                // Where sessions may disagree on the order of writes, each may have read another one's element.
+                // These models let sessions disagree on the write order, so each may have read a different
+                // append.
                 Valid::No if asked.family == Family::Objects => return None,
                 // The certificate refers to renamed elements, so it does not match the history.
                 Valid::No => verdict.certificate = None,
@@ -256,12 +258,12 @@ impl Analysis {
         verdict
     }
 
-    /// What follows for a model from the fact that no anomaly which it forbids was found.
+    /// Decides a model for which no forbidden anomaly was found.
     fn settled(&self, asked: &'static Consistency, budget: &Budget) -> Answer {
         let timed = asked.name.starts_with("strict")
             || (asked.name.starts_with("strong-") && !asked.name.contains("session"));
         if timed && !self.realtime {
-            // Whatever the times were, each process kept its order.
+            // Without timestamps, a violation of the weaker session variant is still conclusive.
             let by_process = match asked.name {
                 "strict-serializable" => model("strong-session-serializable"),
                 name => model(&name.replacen("strong-", "strong-session-", 1)),
@@ -298,14 +300,16 @@ impl Analysis {
             return undecided("it is too long to search");
         };
         match ModelDecider::of_lists(plain, self.realtime).decide(asked, budget) {
-            // Sessions may disagree on the order of writes; lists show one, and no definition says what that means.
+            // These models let sessions disagree on the write order and are not defined for lists, which
+            // expose one.
             Some(Answer::Holds(_)) if asked.family == Family::Objects => undecided("no algorithm applies"),
             Some(answer) => answer,
             None => undecided("no algorithm applies"),
         }
     }
 
-    /// Reads that no model of sessions explains. Only some of these ask that a process sees its own writes.
+    /// Reads that violate a session model. `internal` counts only for models that require reading one's own
+    /// writes.
     fn bad_reads(&self, asked: &Consistency) -> Vec<Anomaly> {
         let reads =
             ["G1a", "G1b", "thin-air-read", "future-read", "incompatible-order", "duplicate-elements"];

@@ -1,18 +1,16 @@
-//! List-append, judged while operations arrive: each completion adds its dependencies to a graph that has no
-//! cycle, at a cost that does not grow with the run.
+//! Incremental list-append checking. Each completion adds its dependencies to an acyclic graph, at a cost
+//! that does not grow with the run.
 //!
-//! What is found so is a *suspicion*: a dependency that would close a cycle of the kind that the model forbids, or a
-//! read that contradicts what is known. Only then is the history so far judged as a whole, by the check that
-//! would judge it at the end, so a run is never stopped for less. Nothing that this check would call invalid
-//! passes without a suspicion: the first invalid prefix is found at its last event.
+//! An edge that would close a forbidden cycle, or a read that contradicts known state, raises a *suspicion*.
+//! The full checker then runs on the history so far, and only its verdict can stop the run. Every violation
+//! raises a suspicion, so the first invalid prefix is detected at its last event.
 //!
-//! Weak models allow some of what is suspicious. From the first suspicion that turns out to be allowed, and where
-//! transactions are not of the plain form (an answer that does not repeat its question; a key with very many
-//! appends that nobody read), the history is judged as a whole whenever it has grown by a twentieth: an
-//! anomaly may then be found that much later.
+//! Weak models allow some suspicious patterns. After the first false alarm, or on unusual input (a result
+//! that does not match its invocation, or a key with very many unread appends), the full checker runs
+//! whenever the history has grown by 5%. Detection can then lag by that much.
 //!
-//! A transaction takes about three hundred bytes. After [`LONGEST`] of them nothing more is kept, and the run's end
-//! has to judge.
+//! Each transaction takes about 300 bytes. After [`LONGEST`] transactions, live checking stops and only the
+//! final check applies.
 
 use rustc_hash::FxHashMap;
 use squall_history::{Event, EventKind, Value};
@@ -27,7 +25,7 @@ use crate::{Budget, Check, IncrementalCheck, Valid, Verdict};
 
 /// Maximum number of operations that are checked live.
 pub const LONGEST: usize = 4_000_000;
-/// Pairs of readers and unread appends of one key that are joined one by one.
+/// The maximum number of (reader, unread append) pairs per key that get individual edges.
 const PAIRS: usize = 4096;
 
 const NONE: u32 = u32::MAX;
@@ -44,9 +42,9 @@ struct Append {
 #[derive(Clone, Debug, Default)]
 struct Key {
     spine: Vec<i64>,
-    // The append behind each element.
+    // The append that wrote each element.
     writer: Vec<u32>,
-    // Transactions that read all of it.
+    // Transactions that read the entire known list.
     readers: Vec<u32>,
     // Transactions that happened, with an append that nobody read.
     unread: Vec<u32>,
@@ -59,7 +57,7 @@ struct Status {
     failed: bool,
 }
 
-/// A check that is fed events.
+/// The incremental list-append checker.
 #[derive(Debug)]
 pub struct LiveAppend {
     model: &'static Consistency,
@@ -80,8 +78,7 @@ pub struct LiveAppend {
 }
 
 impl LiveAppend {
-    /// Watches for violations of a model. Where the whole has to be judged again and again, that is done after
-    /// every `floor` completions at most.
+    /// Creates a live check for `model`. Periodic full checks are at least `floor` completions apart.
     pub fn new(model: &'static Consistency, floor: usize) -> Self {
         LiveAppend {
             model,
@@ -199,7 +196,7 @@ impl LiveAppend {
         self.order.commit(&self.kept, t);
     }
 
-    /// Keeps each read as a length. False if one is no prefix of what its key is known to hold.
+    /// Stores each read as a prefix length. Returns false if a read is not a prefix of its key's known list.
     fn note_prefixes(&mut self, t: u32, answer: &Value) -> bool {
         let items = answer.as_list().unwrap_or_default();
         for (i, item) in items.iter().enumerate() {
@@ -217,7 +214,7 @@ impl LiveAppend {
         true
     }
 
-    /// Lengthens what keys are known to hold, and no more.
+    /// Extends the known lists from the reads in `answer`, without adding dependencies.
     fn lengthen(&mut self, t: u32, answer: &Value) {
         for (i, item) in answer.as_list().unwrap_or_default().iter().enumerate() {
             let Some(seen) = read_of(item) else { continue };
@@ -229,7 +226,7 @@ impl LiveAppend {
         }
     }
 
-    /// Lengthens what a key is known to hold. False if the list disagrees with it, or holds what it cannot.
+    /// Extends a key's known list. Returns false if `seen` conflicts with it or has an impossible element.
     fn extend(&mut self, key: u32, seen: &[Value]) -> bool {
         let spine = &self.keys[key as usize].spine;
         let codes = &mut self.kept.codes;
@@ -284,7 +281,7 @@ impl LiveAppend {
         appends.into_iter().any(|(nth, s)| s.key == key && !self.appends[first + nth].observed)
     }
 
-    /// The transaction behind the nearest known element before a place; [`NONE`] if there is none.
+    /// The writer of the last element before index `before` whose writer is known, or [`NONE`].
     fn last_writer(&self, key: u32, before: usize) -> u32 {
         let writers = &self.keys[key as usize].writer[..before];
         let known = writers.iter().rev().find(|&&a| a != NONE);
@@ -313,7 +310,7 @@ impl LiveAppend {
             let key = &self.keys[step.key as usize];
             if let Some(&a) = len.checked_sub(1).and_then(|at| key.writer.get(at)).filter(|a| **a != NONE) {
                 let append = self.appends[a as usize];
-                // An intermediate state.
+                // The read saw an intermediate state of another transaction (G1b).
                 self.suspect |= append.more && append.txn != t;
             }
             self.edge_from(self.last_writer(step.key, len), t);

@@ -1,5 +1,5 @@
-//! Who wrote each element of each spine, and what follows from that alone: aborted, intermediate, duplicate
-//! and thin-air reads, dirty and lost updates.
+//! Finds the writer of each element of each key's spine (its longest observed list), and the anomalies that
+//! follow directly: aborted, intermediate, duplicate and thin-air reads, dirty and lost updates.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use squall_history::{Outcome, Value};
@@ -21,13 +21,13 @@ pub struct Versions {
     pub append_first: Vec<u32>,
     /// Appends (indexes into `Columns::appends`) by key, in order.
     pub by_key: Vec<u32>,
-    /// Whether each append's element was read by anyone, or cannot be told from another one's.
+    /// Per append: whether its element was read or has an ambiguous writer.
     pub observed: Vec<bool>,
     /// Elements that several transactions may have appended to the same key: (key, element, two appends).
     pub ambiguous: Vec<(u32, i64, u32, u32)>,
 }
 
-/// Positions of things with a key, grouped by key.
+/// Groups item indices by key with a counting sort. Returns each key's start offset and the grouped indices.
 pub fn group(keys: usize, of: impl Iterator<Item = u32> + Clone) -> (Vec<u32>, Vec<u32>) {
     let mut first = vec![0u32; keys + 1];
     let mut count = 0;

@@ -1,8 +1,7 @@
 //! Fractured reads and causality of list-append transactions: what a read must not have missed.
 //!
-//! A list shows everyone who appended to it, so each of them is visible to its reader, with everything else
-//! that it did (read atomic), and with everything that it knew (causal). A visible append that is missing from
-//! a list is a violation.
+//! Every writer of a list's elements is visible to its reader, along with that writer's other appends (read
+//! atomic) and its dependencies (causal). A visible append that is missing from a list is a violation.
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -27,7 +26,8 @@ pub(super) struct Seen {
 
 pub(super) struct Lists {
     pub plain: ReadWriteHistory,
-    // Beside `plain.writes`: the place of the transaction's last append in the list; `NONE` if nobody read it.
+    // Parallel to `plain.writes`: the list index of the transaction's last append, or `NONE` if it was never
+    // read.
     place: Vec<u32>,
     // Lists read by each transaction.
     first: Vec<u32>,
@@ -67,7 +67,8 @@ fn causality(
             keys.dedup();
             (order, missed, keys)
         }
-        // A process did later what it had read before: cycles say so, and only reads can be followed.
+        // Process order and reads-from form a cycle, which cycle detection reports. Continue with reads-from
+        // only.
         None => {
             lists.forget_processes();
             let Some(order) = linear(&lists.plain) else { return Ok(()) };
@@ -122,7 +123,8 @@ impl Lists {
         self.write_of(t, key).map(|write| self.place[write])
     }
 
-    /// Beside `plain.writes`: how far in the list the process had appended by then, and in which transaction.
+    /// Parallel to `plain.writes`: the highest list index that the process had appended so far, and the
+    /// transaction that did so.
     fn furthest(&self) -> Vec<(u32, u32)> {
         let mut reached: FxHashMap<(u32, u32), (u32, u32)> = FxHashMap::default();
         let all = (0..self.plain.len() as u32).flat_map(|t| self.appended_by(t).map(move |a| (t, a)));
@@ -153,7 +155,7 @@ fn lists(c: &Columns, v: &Versions) -> Lists {
     }
     p.form_sessions();
     p.keys = c.keys.clone();
-    // What was read, but cannot be told from another one's element, or stands in no list of its own, was not missed.
+    // An observed append with no definite list position gets index 0, so that it is not treated as unread.
     let mut in_list: Vec<u32> = v.observed.iter().map(|&observed| if observed { 0 } else { NONE }).collect();
     for key in 0..c.keys.len() as u32 {
         for (at, &a) in v.writers(key).iter().enumerate().filter(|(_, a)| **a != NONE) {

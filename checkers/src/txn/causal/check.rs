@@ -37,12 +37,12 @@ pub struct Prepared {
     pub serial: bool,
 }
 
-/// Reads a history.
+/// Prepares a history for the causal checks.
 pub fn prepare(history: &History, initial: &Value) -> Prepared {
     prepared(plain(history, initial))
 }
 
-/// Reads a history in columns.
+/// Like `prepare`, for a columnar history.
 pub fn prepare_accesses(accesses: Accesses, initial: &Value) -> Prepared {
     prepared(plain_of_accesses(accesses, initial))
 }
@@ -51,9 +51,9 @@ pub fn prepare_accesses(accesses: Accesses, initial: &Value) -> Prepared {
 /// line order rarely suggests a serial order.
 const MAX_STALLS: usize = 32;
 
-/// Looks for a first order.
+/// Finds an initial transaction order, serial if possible.
 pub fn prepared(plain: ReadWriteHistory) -> Prepared {
-    // Where versions are ordered an order of reads alone says nothing.
+    // With version-order constraints, an order that only explains the reads proves nothing.
     if !plain.ordered.is_empty() {
         return Prepared { order: linear(&plain), plain, serial: false };
     }
@@ -140,7 +140,7 @@ impl Prepared {
     ) -> Found {
         let mut anomalies = self.bad_reads(check);
         if matches!(axiom, None | Some(Axiom::ReadCommitted)) {
-            // A read that forgets an own write is wrong, but it is not Adya's G1.
+            // Missing one's own write is an anomaly, but not part of Adya's G1.
             anomalies.retain(|a| a.kind != "internal");
         }
         if self.serial && !realtime {

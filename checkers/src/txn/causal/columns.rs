@@ -20,7 +20,7 @@ use crate::txn::order::Txn;
 
 /// The read saw the initial value.
 pub const INITIAL: u32 = u32::MAX;
-/// Nobody knows what the read saw, or it saw what no model can explain.
+/// The read's source is unknown, or no write explains it.
 pub const UNKNOWN: u32 = u32::MAX - 1;
 
 /// A read from another transaction (or of the initial value), or a transaction's last write of a key.
@@ -43,7 +43,7 @@ pub struct ReadWriteHistory {
     pub sessions: u32,
     /// The place of each in its session, from 1.
     pub place: Vec<u32>,
-    /// Those that have a session of their own, in their order.
+    /// The transactions that have a session of their own, in order.
     pub apart: Vec<Apart>,
     /// Of each transaction: where its reads begin; one more entry at the end.
     pub read_first: Vec<u32>,
@@ -55,11 +55,11 @@ pub struct ReadWriteHistory {
     pub writes: Vec<u32>,
     /// Names of keys.
     pub keys: Interner,
-    /// What was wrong with single reads.
+    /// Anomalies of individual reads.
     pub findings: Findings,
-    /// Values that were read and that several may have written; as sentences.
+    /// Descriptions of read values that have several possible writers.
     pub ambiguous: Vec<String>,
-    /// The reads that are open for that reason.
+    /// The reads left unresolved by that ambiguity.
     pub open: Option<Arc<Open>>,
     /// Pairs of writers of a key of which the first is known to come first in the order of versions.
     pub ordered: Vec<(u32, u32)>,
@@ -69,7 +69,7 @@ pub struct ReadWriteHistory {
     pub ignored: u64,
     /// Written values of transactions, for explanations: (transaction, key) → code of the last value.
     pub codes: Codes,
-    /// Code of the last value written, beside `writes`.
+    /// Parallel to `writes`: the code of the last value written.
     pub written: Vec<i64>,
 }
 
@@ -99,7 +99,7 @@ impl ReadWriteHistory {
         Some(self.codes.value(self.written[self.write_first[t as usize] as usize + at]))
     }
 
-    /// Why nothing can be said of the history, if there are operations of which nobody knows what they read and wrote.
+    /// The reason why the history cannot be checked, if it has operations with unknown effects.
     pub fn unreadable(&self) -> Option<String> {
         let several = if self.ignored == 1 { "operation is" } else { "operations are" };
         let text = || {
@@ -157,9 +157,9 @@ fn from_draft(d: Draft, initial: &Value) -> ReadWriteHistory {
 /// Histories below this size are read without a shortcut for initial values.
 const FEW: usize = 500;
 
-/// Some formats write the initial values in a transaction of its own, the only one of its session. It is no
-/// transaction: initial values come before everything. In a short history it is one like all others, and whoever read
-/// an initial value may have read it or nobody: that is exact, but would leave many reads of a long one open.
+/// Finds a transaction that only writes initial values and is alone in its session, as some formats have. It
+/// is treated as the initial state. Short histories keep it as an ordinary transaction, which is exact but
+/// would make too many reads ambiguous in a long history.
 fn genesis(d: &Draft, initial: i64) -> Option<u32> {
     if d.txns.len() < FEW {
         return None;
@@ -176,7 +176,8 @@ fn genesis(d: &Draft, initial: i64) -> Option<u32> {
     (alone && d.txns[candidate].committed()).then_some(candidate as u32)
 }
 
-/// Which transactions happened: ok ones, and those of unknown outcome that somebody who happened read.
+/// Marks the transactions that took effect: `ok` ones and, transitively, the indeterminate ones that they
+/// read from.
 pub(super) fn happened(d: &Draft, owner: &[u32], source: &[u32], genesis: Option<u32>) -> Vec<bool> {
     let mut kept: Vec<bool> = d.txns.iter().map(Txn::committed).collect();
     if let Some(g) = genesis {
@@ -203,7 +204,7 @@ pub(super) fn happened(d: &Draft, owner: &[u32], source: &[u32], genesis: Option
     kept
 }
 
-/// Of each read: instead of the event that wrote its value, the place of the writer among those that happened.
+/// Converts each read's source from a write event to the writer's position among the kept transactions.
 pub(super) fn writers(owner: &[u32], mut source: Vec<u32>, kept: &[bool]) -> Vec<u32> {
     let mut position = vec![u32::MAX; kept.len()];
     for (next, (t, _)) in kept.iter().enumerate().filter(|(_, kept)| **kept).enumerate() {
@@ -215,7 +216,7 @@ pub(super) fn writers(owner: &[u32], mut source: Vec<u32>, kept: &[bool]) -> Vec
     source
 }
 
-/// Transactions that happened; `source` is as [`writers`] gives it.
+/// Fills `out` with the kept transactions. `source` comes from [`writers`].
 pub(super) fn emit(
     mut d: Draft,
     source: &[u32],

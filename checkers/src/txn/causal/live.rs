@@ -1,17 +1,16 @@
 //! Causal models of reads and writes, judged while operations arrive.
 //!
-//! A transaction is looked at once it is complete and so is everything that it read from: what it knows (its
-//! vector clock) is then final, and says at once which writers it knew must come before the ones that it read.
-//! These conflicts and happens-before go into a graph that has no cycle. An edge that would close one, or a read
-//! that is wrong by itself, is a *suspicion*; only then is the history so far judged as a whole, by the check that
-//! would judge it at the end, so a run is never stopped for less.
+//! A transaction is processed once it and all transactions it read from are complete. Its vector clock is
+//! then final, and shows which visible writers must precede the ones it read from. These edges and
+//! happens-before go into an acyclic graph. An edge that would close a cycle, or an invalid read, raises a
+//! *suspicion*. The full checker then runs on the history so far, and only its verdict can stop the run.
 //!
-//! Deliberately weaker than judging every prefix: what a transaction read from one that is still open is looked at
-//! when that one ends. Once nothing that was read from is open any more, whatever the whole would show was found.
+//! This is deliberately weaker than checking every prefix: a read from a pending transaction is checked only
+//! when that transaction ends. Once no such reads remain, it has found everything that a full check would.
 //!
-//! As in [`crate::txn::append::live`], the first suspicion that the model allows, values that are not unique, and
-//! reads of versions older than the last [`REMEMBERED`] transactions turn to judging the whole whenever it has grown
-//! by a twentieth; after [`LONGEST`] operations nothing more is kept.
+//! As in [`crate::txn::append::live`], the fallback is a full check whenever the history has grown by 5%. It
+//! is triggered by a false alarm, duplicate values, or a read of a version older than the last [`REMEMBERED`]
+//! transactions. Live checking stops after [`LONGEST`] operations.
 
 use rustc_hash::FxHashMap;
 use squall_history::{BadEvent, Event, EventKind, Value};
@@ -26,7 +25,7 @@ use crate::{Budget, Check, IncrementalCheck, Valid, Verdict};
 
 /// Maximum number of operations that are checked live.
 pub const LONGEST: usize = 2_000_000;
-/// Transactions whose clocks are kept.
+/// The number of recent transactions whose vector clocks are kept.
 pub const REMEMBERED: usize = 200_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -42,7 +41,7 @@ enum State {
 struct Txn {
     session: u32,
     place: u32,
-    // The one before in the same session.
+    // The previous transaction of the same session.
     before: u32,
     state: State,
     ended: bool,
@@ -62,14 +61,14 @@ struct Write {
     last: bool,
 }
 
-/// A check that is fed events.
+/// The incremental checker for causal models.
 pub struct LiveCausal {
     check: Box<dyn Check>,
     events: Vec<Event>,
-    // Of each process its open operation, and the key of that.
+    // Per process: its pending transaction and that operation's key.
     open: FxHashMap<u32, (u32, Value)>,
     txns: Vec<Txn>,
-    // Of each session its last transaction, and how many it had.
+    // Per process: (session number, last transaction, transaction count).
     sessions: FxHashMap<u32, (u32, u32, u32)>,
     keys: Interner,
     codes: Codes,
@@ -95,13 +94,13 @@ impl std::fmt::Debug for LiveCausal {
 }
 
 impl LiveCausal {
-    /// Whether violations of a model can be watched for: of those that causal convergence implies.
+    /// Whether the model can be checked live, which is the case if causal convergence implies it.
     pub fn follows(wanted: &Consistency) -> bool {
         model("causal").is_some_and(|causal| implied(causal).iter().any(|m| m.name == wanted.name))
     }
 
-    /// Watches for violations of such a model by the `check` that knows it. Where the whole has to be judged again
-    /// and again, that is done after every `floor` completions at most. The initial value is nil.
+    /// Creates a live check that confirms suspicions with `check`. Periodic full checks are at least `floor`
+    /// completions apart. The initial value is nil.
     pub fn new(check: Box<dyn Check>, floor: usize) -> Self {
         LiveCausal {
             check,
@@ -157,7 +156,7 @@ impl LiveCausal {
             if last {
                 txn.writes.push(key);
             }
-            // Values that are not unique cannot be followed.
+            // Duplicate values make reads ambiguous, so fall back to full checks.
             self.coarse |= self.by_value.insert((key, code), Write { txn: t, last }).is_some();
         }
         self.txns.push(txn);
@@ -191,7 +190,7 @@ impl LiveCausal {
     fn answer(&mut self, t: u32, event: &Event, key: &Value) {
         let mut own: Vec<(u32, i64)> = Vec::new();
         let single = is_single(&event.f);
-        // Without an answer, nobody knows what was read.
+        // Without a result the reads are unknown, so fall back to full checks.
         self.coarse |= !single && event.value.is_nil();
         for (write, key, value) in steps(event, key) {
             let (key, code) = (self.key(&key), self.codes.code(&value));
@@ -201,7 +200,7 @@ impl LiveCausal {
             if write {
                 own.retain(|&(k, _)| k != key);
                 own.push((key, code));
-                // An answer that wrote something else than was asked for.
+                // Fall back if the result contains a write that the invocation did not.
                 self.coarse |= self.by_value.get(&(key, code)).is_none_or(|w| w.txn != t);
                 continue;
             }
@@ -228,7 +227,7 @@ impl LiveCausal {
         }
     }
 
-    /// Looks at a transaction, and at all who waited for it, if what it knows is final.
+    /// Processes `t` if its dependencies are settled, and then the transactions that were waiting for it.
     fn settle(&mut self, t: u32) {
         let mut todo = vec![t];
         while let Some(t) = todo.pop() {
@@ -277,7 +276,7 @@ impl LiveCausal {
         for from in reads.iter().map(|r| r.1).filter(|&w| w != INITIAL).chain(before) {
             let known = &self.txns[from as usize];
             if known.clock.is_empty() {
-                // Too old to be remembered.
+                // The dependency's clock has already been discarded.
                 self.coarse = true;
                 return;
             }
@@ -308,7 +307,7 @@ impl LiveCausal {
         }
     }
 
-    /// Writers of a key that `t` knows come before the one that it read.
+    /// Orders the writers of `key` that are visible to `t` before `from`, the writer that it read.
     fn conflicts(&mut self, t: u32, key: u32, from: u32, clock: &[u32]) {
         let of_key = std::mem::take(&mut self.writers[key as usize]);
         for (session, all) in &of_key {
@@ -380,7 +379,7 @@ impl IncrementalCheck for LiveCausal {
                 EventKind::Invoke => self.invoke(&event),
                 EventKind::Ok | EventKind::Fail | EventKind::Info => self.complete(&event),
             }
-            // A comparison may have written or not.
+            // A cas may or may not have written, so fall back to full checks.
             self.coarse |= &*event.f == "cas";
             if self.coarse {
                 self.let_go();

@@ -1,8 +1,8 @@
-//! Who wrote what each read returned.
+//! Resolves each read to the write that it returned.
 //!
-//! Nearly always a value was written once, by a transaction that happened, as its last write of the key, and
-//! was read by others. One table of all writes finds those. A key where anything else turns up is *odd*, and
-//! is looked at again by itself, with care: only there can a finding or an ambiguity be.
+//! Most values are written once, as the final write of a key by a transaction that took effect. A single
+//! table lookup resolves reads of those. Any other case marks the key as *odd*. Odd keys take a slower path,
+//! the only one that can report anomalies or ambiguities.
 
 use super::columns::{INITIAL, ReadWriteHistory, UNKNOWN};
 use super::draft::Draft;
@@ -32,7 +32,7 @@ pub(super) fn owners(d: &Draft) -> Vec<u32> {
     owner
 }
 
-/// Finds the usual sources; gives which keys are odd.
+/// The fast path: resolves the common cases into `source`, and returns which keys are odd.
 fn usual(d: &Draft, owner: &[u32], initial: i64, genesis: Option<u32>, source: &mut [u32]) -> Vec<bool> {
     let mut odd = vec![false; d.keys.len()];
     let mut overwritten = vec![false; d.events()];
@@ -85,16 +85,17 @@ fn usual(d: &Draft, owner: &[u32], initial: i64, genesis: Option<u32>, source: &
 
 const NONE: u32 = u32::MAX;
 
-/// Writes by key and value. Values that are unique everywhere, the usual ones, are found by themselves.
+/// An index of writes by key and value, or by value alone if values are dense and globally unique.
 enum Table {
-    /// By value, counted from the least.
+    /// Indexed by the value's offset from the minimum.
     ByValue(i64, Vec<u32>),
     /// By key and value, in open addressing; its length is a power of two.
     ByBoth(Vec<u32>),
 }
 
 impl Table {
-    /// Takes all writes that count. Keys where two wrote the same are marked as odd, and have one of them.
+    /// Indexes the writes selected by `counts`. If a key has duplicate values, it is marked odd and only one
+    /// of the writes is kept.
     fn new(d: &Draft, counts: impl Fn(u32) -> bool, odd: &mut [bool]) -> Self {
         let (mut least, mut most, mut count) = (i64::MAX, i64::MIN, 0usize);
         for event in (0..d.events() as u32).map(|e| d.event(e)).filter(|event| event.write) {
@@ -173,7 +174,7 @@ fn slot(slots: &[u32], key: u32, code: i64) -> usize {
     (hash >> 20) as usize & (slots.len() - 1)
 }
 
-/// A read whose value several wrote, or one wrote and the key held at the beginning.
+/// An ambiguous read: its value matches several writes, or a write and the initial value.
 #[derive(Clone, Debug)]
 pub(super) struct OpenRead {
     /// The event that read.
@@ -192,7 +193,7 @@ struct Key<'a> {
     writes: Vec<(i64, u32, bool)>,
 }
 
-/// Looks at odd keys, one after the other.
+/// The slow path: resolves the reads of odd keys and returns the ambiguous ones.
 fn odd_keys(
     d: &Draft,
     owner: &[u32],
@@ -222,7 +223,7 @@ fn odd_keys(
                 mine = Some((txn, e));
                 continue;
             }
-            // A compare-and-set that cannot have happened has found nothing.
+            // A compare-and-set that cannot have taken effect observed no value.
             if !d.txns[txn as usize].possible() {
                 source[e as usize] = UNKNOWN;
                 continue;
@@ -290,8 +291,8 @@ impl Key<'_> {
         (self.initial == code).then_some(INITIAL).into_iter().chain(same).collect()
     }
 
-    /// Whether a read after an own write returned that, or what the transaction had written before. It has to return
-    /// the last; where it does not, it may have read from somebody else.
+    /// Whether read `e` returned one of its own transaction's earlier writes. Reports an anomaly unless it
+    /// returned the latest, `own`.
     fn is_own(&self, e: u32, own: u32, out: &mut ReadWriteHistory) -> bool {
         let (read, wrote) = (self.d.event(e).code, self.d.event(own).code);
         if read == wrote {

@@ -1,11 +1,10 @@
 //! The four session guarantees (Terry et al., "Session Guarantees for Weakly Consistent Replicated Data",
 //! PDIS 1994), over visibility: a read proves that it saw the write that it returns, and nothing more.
 //!
-//! What is visible to a session grows by the guarantees that are asked for: its own writes (read your
-//! writes), what its earlier reads saw (monotonic reads), what the writer's session wrote before (monotonic
-//! writes), what that had read before (writes follow reads). Of the visible writers of a key the one that is
-//! read must be the last, in an order that each session may choose for itself but that follows monotonic
-//! writes and writes follow reads where these are asked for.
+//! Each requested guarantee adds to the writes visible to a session: its own writes (read your writes), those
+//! seen by its earlier reads (monotonic reads), a visible writer's earlier writes (monotonic writes), and
+//! what that writer had read (writes follow reads). A read must return the last visible write of its key.
+//! Each session may choose its own write order, subject to the last two guarantees if requested.
 
 use serde_json::Map;
 
@@ -13,7 +12,7 @@ use super::check::Prepared;
 use super::columns::{INITIAL, ReadWriteHistory};
 use crate::{Anomaly, Budget, Exhausted};
 
-/// Which guarantees.
+/// The session guarantees to check.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Guarantees {
     /// Read your writes.
@@ -90,7 +89,7 @@ impl Session<'_> {
         let p = self.p;
         // For every writer that became visible, which key it wrote last; edges (earlier, later, reader, key).
         let mut visible = Visible::new(self);
-        // Of each session: up to which place something of it was in view of any transaction.
+        // Per session: the highest position that was visible to any of these transactions.
         let mut upto = vec![0; self.sessions.len()];
         let mut edges: Vec<(u32, u32, u32, u32)> = Vec::new();
         for (place, &t) in mine.iter().enumerate() {
@@ -143,7 +142,7 @@ impl Session<'_> {
             }
             false
         };
-        // A topological order exists, or some edge closes a circle.
+        // Either a topological order exists, or some edge closes a cycle.
         if acyclic(&out) {
             return None;
         }
@@ -185,8 +184,8 @@ impl Session<'_> {
         Some(self.anomaly(check, text, txns))
     }
 
-    /// The order that the guarantees themselves give to writes, of what is visible. Behind each transaction
-    /// stands a helper (numbered beyond all transactions) for everything that its session had read by then.
+    /// Adds the edges that the guarantees impose on visible writes. Each transaction `t` has an auxiliary
+    /// node, `p.len() + t`, that represents everything its session had read by then.
     fn own_order(&self, upto: &[u32], out: &mut rustc_hash::FxHashMap<u32, Vec<u32>>) {
         let p = self.p;
         let helper = |t: u32| p.len() as u32 + t;
@@ -300,7 +299,7 @@ struct Visible<'a> {
     session: &'a Session<'a>,
     all: rustc_hash::FxHashSet<u32>,
     by_key: rustc_hash::FxHashMap<u32, Vec<u32>>,
-    // Of each session: up to which place its earlier acts have been followed.
+    // Per session: the position up to which its transactions have been processed.
     upto: Vec<u32>,
 }
 

@@ -1,8 +1,7 @@
 //! Bounded staleness: how old, in versions and in seconds, what a read returns may be.
 //!
-//! A read is stale by a write that was completed before the read began and invoked after the write that was
-//! read was completed: certainly newer, certainly done. Counted per key; operations that overlap never count,
-//! so what is reported is a lower bound.
+//! A write makes a read stale if it began after the returned write completed, and completed before the read
+//! began. Staleness is counted per key. Overlapping operations never count, so the result is a lower bound.
 
 use serde_json::json;
 use squall_history::{History, NEVER, Outcome, Value};
@@ -17,11 +16,11 @@ pub struct BoundedStaleness {
     pub initial: Value,
     /// Most versions that a read may lag behind.
     pub max_versions: Option<u64>,
-    /// Most seconds that may have passed since what it returned was overwritten.
+    /// The maximum time since the returned value was overwritten, in seconds.
     pub max_seconds: Option<f64>,
 }
 
-/// How stale one read certainly was.
+/// A lower bound on one read's staleness.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Staleness {
     /// Newer versions that were done before the read began.
@@ -30,7 +29,7 @@ pub struct Staleness {
     pub nanos: u64,
 }
 
-/// Of each external read (beside `ReadWriteHistory::reads`): how stale it was.
+/// The staleness of each external read, parallel to `ReadWriteHistory::reads`.
 pub fn staleness(p: &ReadWriteHistory, history: &History) -> Vec<Staleness> {
     // Committed writes of each key: (invoked, completed, end in nanoseconds).
     let mut writes: Vec<Vec<(u32, u32, u64)>> = vec![Vec::new(); p.keys.len()];

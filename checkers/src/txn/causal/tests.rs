@@ -123,7 +123,7 @@ fn known_examples_tell_the_models_apart() {
         (1, "r x 2"),
     ]);
     assert_eq!(holds(&b), ["weak-causal", "causal"]);
-    // A reply is seen without its question.
+    // The write of `a` is seen without the write of `q` that it depends on.
     let c = ops(&[(0, "w q 1"), (1, "r q 1"), (1, "w a 1"), (2, "r a 1"), (2, "r q nil")]);
     assert_eq!(holds(&c), ["pram"]);
     assert_eq!(verdict(&c, "weak-causal").anomalies[0].kind, "WriteCOInitRead");
@@ -173,10 +173,10 @@ fn each_session_guarantee_is_told_from_the_others() {
     assert_eq!(broken(&h), ["session-guarantees"]);
     let h = ops(&[(0, "w x 1"), (0, "w x 2"), (1, "r x 2"), (1, "r x 1")]);
     assert_eq!(broken(&h), ["session-guarantees"]);
-    // An answer is seen without its question.
+    // The write of `a` is seen without the write of `q` that it depends on.
     let h = ops(&[(0, "w q 1"), (1, "r q 1"), (1, "w a 1"), (2, "r a 1"), (2, "r q nil")]);
     assert_eq!(broken(&h), ["session-guarantees"]);
-    // Seen together, in one transaction, they break their guarantee alone.
+    // With the reads in one transaction, the individual guarantee is violated too.
     let together = |first: &[(u32, &str)], last: &str| {
         let mut recorder = Recorder::default();
         let mut push = |process: u32, txn: Value| {
@@ -231,7 +231,7 @@ fn what_was_never_answered_may_come_after_what_its_process_did_next() {
             for name in models {
                 let reading = Reading { initial: Value::Nil, realtime: true };
                 let says = Transactions { model: model(name), reading }.check(&h, &Budget::default());
-                // Of sessions that see lists, nobody says when they are right.
+                // Session models are not defined for lists, so `unknown` is acceptable for appends.
                 let right = match end {
                     Ok => says.valid == Valid::No || name == "weak-causal",
                     _ => {

@@ -1,10 +1,10 @@
 //! Looks for an order that explains every read, or a proof that there is none.
 //!
-//! One topological order is tried. Where it lets a foreign writer come between a read and what it read, that
-//! writer must come before or after: whichever the edges exclude leaves the other one forced; where they
-//! exclude neither, one is chosen and the other kept for later. Then the next order is tried. Neighbouring
-//! writers of a key are looked at beforehand, so that little is left to choose. A contradiction takes back the
-//! latest choice that it depends on; if it depends on none, it is a proof.
+//! Each round tries one topological order. If another writer falls between a read and its source, it must
+//! move before the source or after the read. If the graph excludes one option, the other is forced; otherwise
+//! the solver picks one and saves the other for backtracking. Adjacent writers of a key are resolved first,
+//! to reduce branching. A contradiction backjumps to the latest choice it depends on; if there is none, no
+//! order exists.
 
 use super::graph::{Added, Growing};
 use super::problem::{Problem, Shape};
@@ -18,7 +18,7 @@ use crate::{Budget, Exhausted};
 pub enum Solution {
     /// Nodes in an order that explains every read.
     Order(Vec<u32>),
-    /// Edges that hold in every order are circular: nodes, with the kind and key of the edge that leaves each.
+    /// A cycle of forced edges: each node with the kind and key of its outgoing edge.
     Circle(Vec<(u32, Kind, Option<u32>)>),
     /// Every choice leads to a contradiction: the number of backtracks, and the last cycle.
     Contradiction(u64, Vec<(u32, Kind, Option<u32>)>),
@@ -33,7 +33,7 @@ struct Choice {
     other: Side,
 }
 
-/// Edges that one solution may look at in all its path searches.
+/// Maximum number of edge visits, summed over all path searches.
 const MAX_EDGE_VISITS: u64 = 3_000_000_000;
 /// Maximum number of nodes to sort topologically, summed over all rounds.
 const MAX_SORTED_NODES: u64 = 100_000_000;
@@ -75,7 +75,7 @@ pub fn solve(problem: &Problem<'_>, wish: &[u32], budget: &Budget) -> Result<Sol
         choices.truncate(blame as usize);
         let choice = choices.pop().expect("edges only blame choices that stand");
         graph.truncate(choice.len);
-        // Why this side failed may rest on any choice before it.
+        // The first side's failure may depend on any earlier choice.
         let rests_on = choices.len() as u32;
         choice.other.iter().for_each(|&edge| graph.push(Added { choice: rests_on, ..edge }));
     }
@@ -83,7 +83,8 @@ pub fn solve(problem: &Problem<'_>, wish: &[u32], budget: &Budget) -> Result<Sol
 
 const DONE: u32 = u32::MAX;
 
-/// One round: adds what is forced, or chooses. Gives whom to blame for a contradiction, or [`DONE`].
+/// Runs one round: adds forced edges or makes a choice. Returns the choice responsible for a contradiction,
+/// [`DONE`] if solved, or `None` to continue.
 fn step(
     problem: &Problem<'_>,
     versions: &Versions,
@@ -123,10 +124,10 @@ fn step(
     None
 }
 
-/// What the edges say about two sides.
+/// The result of testing both sides of a choice against the graph.
 #[derive(Clone, Debug)]
 pub enum Settled {
-    /// One is excluded.
+    /// One side is excluded, which forces this one.
     Forced(Side),
     /// Neither side is excluded.
     Open(Side, Side),
@@ -157,8 +158,7 @@ fn excluded(graph: &mut Growing, side: &Side) -> Option<u32> {
     side.iter().find_map(|e| graph.reaches(e.to, e.from))
 }
 
-/// A writer of `key` that stands where it must not: between `from` and whoever read it, or beside another
-/// writer.
+/// A misplaced writer of `key`: it falls between `from` and its reader, or overlaps another writer.
 struct Conflict {
     key: u32,
     // Transaction that was read, or the initial value; with two writers, the earlier one.

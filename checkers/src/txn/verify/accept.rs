@@ -1,4 +1,4 @@
-//! From a certificate's kind to what verifies it.
+//! Dispatches a certificate to the verifier for its kind.
 
 use squall_history::History;
 

@@ -1,4 +1,5 @@
-//! Orders that prove a model in which not everybody sees everything: one for all, or one for each session.
+//! Verifies orders for models with partial visibility: one global arbitration order, or one order per
+//! session.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,7 +12,7 @@ fn parse<T: serde::de::DeserializeOwned>(body: &Json, key: &str) -> Result<T, St
     serde_json::from_value(body[key].clone()).map_err(|e| format!("{key}: {e}"))
 }
 
-/// The history; every read has to be explained, except of own writes where the model does not care.
+/// Builds the view, and fails if a read has no unique writer. Read committed tolerates internal anomalies.
 fn explained(history: &History, body: &Json, model: &str) -> Result<View, String> {
     let initial: Value = parse(body, "initial")?;
     let v = view(history, &initial);
@@ -23,7 +24,7 @@ fn explained(history: &History, body: &Json, model: &str) -> Result<View, String
     }
 }
 
-/// Positions of the operations in an order, each of them once and all that is asked for.
+/// Maps operation indexes to transaction positions. Rejects duplicates and operations that did not happen.
 fn positions(v: &View, order: &[u32]) -> Result<Vec<usize>, String> {
     let of: BTreeMap<u32, usize> = v.txns.iter().enumerate().map(|(t, txn)| (txn.index, t)).collect();
     let mut met = BTreeSet::new();
@@ -52,11 +53,11 @@ fn predecessors(v: &View) -> Vec<Option<usize>> {
     found
 }
 
-/// Of every transaction: its session, its place there, and how many of each session it knows.
+/// Per transaction: its session, its position in that session, and its vector clock.
 type Knowledge = (Vec<usize>, Vec<u32>, Vec<Vec<u32>>);
 
-/// Of every transaction, how many of each session it knows, by session order and reads-from, itself included.
-/// The order must follow both. Whoever has no answer while its process goes on is a session of its own.
+/// Computes each transaction's vector clock, including itself, from session order and reads-from. `order`
+/// must respect both. An indeterminate transaction whose process continues gets its own session.
 fn knowledge(v: &View, order: &[usize]) -> Result<Knowledge, String> {
     let before = predecessors(v);
     let last: BTreeMap<u32, usize> = v.txns.iter().enumerate().map(|(t, txn)| (txn.process, t)).collect();
@@ -137,8 +138,8 @@ fn causal(v: &View, order: &[usize], at: &[usize]) -> Result<(), String> {
     Ok(())
 }
 
-/// The axioms of Biswas and Enea: whoever is seen by a reader of a key, and wrote that key, comes before the one
-/// that was read. Plain read committed asks for no more than an order of reads-from.
+/// Checks the axioms of Biswas and Enea: any other writer of a key that is visible to a read must precede the
+/// writer that was read. Plain read committed only requires the order to respect reads-from.
 fn axiom(v: &View, model: &str, order: &[usize], at: &[usize]) -> Result<(), String> {
     let sessions = model.starts_with("strong-session");
     if sessions {
@@ -179,7 +180,7 @@ pub(super) fn verify_session_orders(history: &History, body: &Json) -> Result<()
     }
     let v = explained(history, body, &model)?;
     if model == "causal-memory" {
-        // The rest, which the orders leave out, has to have an order too.
+        // Session orders may omit transactions, so also require a causal order of all of them.
         let all = positions(&v, &parse::<Vec<u32>>(body, "order")?)?;
         if all.len() != v.txns.len() {
             return Err("the total order omits some transactions".to_owned());

@@ -94,13 +94,14 @@ fn saw(history: &History, reader: &Op<'_>, writer: &Op<'_>) -> bool {
     })
 }
 
-/// Whether the transaction surely happened: it says so, or one of its appends was read.
+/// Whether the transaction certainly committed: it completed `ok`, or one of its appends was read.
 fn happened(history: &History, op: &Op<'_>) -> bool {
     let was_read = |&(k, e): &(&Value, &Value)| lists_of(history, k).iter().any(|l| l.contains(e));
     op.outcome == Outcome::Ok || appends(history, op).iter().any(was_read)
 }
 
-/// `b` appended behind `a`: some list shows both in this order, or lists show `a` and nobody read `b`.
+/// Whether `b` appended after `a`: a list shows both in that order, or `a`'s element was read and that of the
+/// committed `b` never was.
 fn lists_order(history: &History, a: &Op<'_>, b: &Op<'_>) -> bool {
     let later = appends(history, b);
     appends(history, a).into_iter().any(|(k, x)| {
@@ -114,7 +115,7 @@ fn lists_order(history: &History, a: &Op<'_>, b: &Op<'_>) -> bool {
     })
 }
 
-/// `a` read a list without an element that `b` appended behind it.
+/// Whether `a` read a list that lacks an element which `b` appended later in that list.
 fn missed(history: &History, a: &Op<'_>, b: &Op<'_>) -> bool {
     if a.outcome != Outcome::Ok {
         return false;

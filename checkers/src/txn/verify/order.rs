@@ -46,14 +46,14 @@ pub(super) fn verify_order(history: &History, body: &Json) -> Result<(), String>
 struct Play<'a> {
     history: &'a History,
     initial: Value,
-    // Of keys whose initial value the history itself names.
+    // Initial values that the history specifies per key.
     initials: BTreeMap<Value, Value>,
     // Of each key: (number of commits before, value).
     versions: BTreeMap<Value, Vec<(usize, Value)>>,
     begun: BTreeMap<u32, usize>,
     commits: Vec<u32>,
     committed: BTreeSet<u32>,
-    // What has to be in the order.
+    // The operations that the order must contain.
     counts: Vec<u32>,
 }
 
@@ -110,7 +110,7 @@ impl Play<'_> {
         }
         for (key, value) in own {
             let versions = self.versions.entry(key.clone()).or_default();
-            // A list holds what others appended meanwhile, too.
+            // Concurrent appends always conflict, because a list cannot lose the other append.
             let appended = parts(&op).iter().any(|p| p.0 == Does::Append && p.1 == key);
             if (exclusive || appended) && versions.last().is_some_and(|(at, _)| *at >= began) {
                 return Err(format!("#{index} overwrites key {key}, which changed after it began"));

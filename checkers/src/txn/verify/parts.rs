@@ -1,4 +1,4 @@
-//! What each operation did, read once more from the history.
+//! Parses operations into micro-operations, independently of the checkers.
 
 use std::collections::BTreeMap;
 
@@ -30,7 +30,7 @@ impl Does {
     }
 }
 
-/// What is done, the key, the value.
+/// A micro-operation as (kind, key, value).
 pub(super) type Part<'a> = (Does, &'a Value, &'a Value);
 
 /// The micro-operations of an operation; `None` if it is not recognized.
@@ -63,7 +63,8 @@ pub(super) fn parts<'a>(op: &Op<'a>) -> Vec<Part<'a>> {
     understood(op).unwrap_or_default()
 }
 
-/// Whether what an operation read was observed. A compare-and-set that took effect had found its value, answered or not.
+/// Whether an operation's reads are known. An indeterminate cas counts: if it took effect, it read its
+/// expected value.
 pub(super) fn observed(op: &Op<'_>) -> bool {
     op.outcome == Outcome::Ok || (op.outcome == Outcome::Info && op.f == "cas")
 }

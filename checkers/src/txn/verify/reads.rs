@@ -1,4 +1,4 @@
-//! Reads that no order can explain, looked up again.
+//! Verifies certificates for reads that no order can explain.
 
 use serde_json::Value as Json;
 use squall_history::{History, Op, Outcome, Value};
@@ -14,7 +14,7 @@ pub(super) fn verify_reads(history: &History, body: &Json) -> Result<(), String>
     let there = named.iter().filter(|&&i| (i as usize) < history.len());
     let mut ops = there.map(|&i| history.op(i as usize)).filter(|op| op.outcome == Outcome::Ok);
     let named_initials = initials(history);
-    // Whether a value has to come from somebody: it is not the initial one, nor one that says nothing.
+    // Whether a value needs a writer: it is neither the initial value nor an uninformative nil.
     let written = |key: &Value, value: &Value| {
         let silent = value.is_nil() && history.nil_reads_may_be_unknown && !initial.is_nil();
         !silent && value != named_initials.get(key).unwrap_or(&initial)
@@ -56,7 +56,7 @@ pub(super) fn verify_reads(history: &History, body: &Json) -> Result<(), String>
     if holds { Ok(()) } else { Err(format!("none of the operations shows {anomaly}")) }
 }
 
-/// Every value that an operation read from others: of a list each element.
+/// The values that an operation read, with lists flattened into their elements.
 fn reads<'a>(op: &Op<'a>) -> impl Iterator<Item = (&'a Value, Value)> + use<'a> {
     let all = parts(op).into_iter().filter(|p| p.0 == Does::Read);
     all.flat_map(|(_, key, value)| match value.as_list() {
@@ -124,7 +124,7 @@ fn contradicts_itself(op: &Op<'_>) -> bool {
     })
 }
 
-/// What an operation read, or saw in a list, before it wrote that itself for the first time.
+/// The values that an operation read before its own first write of them.
 fn reads_its_future<'a>(op: &Op<'a>) -> Vec<(&'a Value, &'a Value)> {
     let all = parts(op);
     let wrote = |parts: &[Part<'a>], key: &Value, value: &Value| {

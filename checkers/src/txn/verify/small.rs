@@ -1,4 +1,4 @@
-//! A few operations that alone violate a model: by the definitions, trying every order where there is a choice.
+//! Verifies by brute force, directly from the definitions, that a small subhistory violates a model.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -117,8 +117,8 @@ fn acyclic(m: &Matrix) -> bool {
     (0..m.len()).all(|i| !m[i][i])
 }
 
-/// What `t` saw of a key comes before what it read of it: for every read of every transaction that is asked about.
-/// `None` if an initial value was read after a write that was seen.
+/// The ordering constraints from the reads of the transactions selected by `of`: each visible writer of a key
+/// precedes the writer that was read. `None` if a read returned the initial value despite a visible write.
 fn demands(
     v: &View,
     sees: &dyn Fn(usize, usize, usize) -> bool,
@@ -143,19 +143,19 @@ fn arbitrated(v: &View, base: &Matrix, sees: &Matrix) -> bool {
     demands(v, &|w, t, _| sees[w][t], &|_| true).is_some_and(|d| acyclic(&either(base, &d)))
 }
 
-/// What depends on what, where the order of writers is known.
+/// The dependency relation to use, given an order of writers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
     /// A transaction depends on those that it reads from or overwrites.
     Parallel,
     /// A transaction also depends on each writer whose read it overwrites.
     Update,
-    /// As the first, but a read has to show only what earlier reads of its transaction depended on.
+    /// Like `Parallel`, but a read must reflect only the dependencies of earlier reads in its transaction.
     Monotonic,
 }
 
-/// Some order of the writers of each key under which nobody misses what it depends on: every order of all
-/// writers is tried.
+/// Whether there is an order of writers under which no transaction misses a dependency. Tries all
+/// permutations.
 fn ordered(v: &View, reads: &Matrix, form: Form) -> bool {
     let writers: Vec<usize> = (0..v.txns.len()).filter(|&t| !v.txns[t].writes.is_empty()).collect();
     orders(v, reads, form, &writers, &mut Vec::new())
@@ -184,7 +184,7 @@ fn orders(v: &View, reads: &Matrix, form: Form, writers: &[usize], order: &mut V
             earlier.into_iter().any(|w| w == u || depends[u][w])
         }
     };
-    // What is placed so far already decides; the rest only adds dependencies.
+    // Prune early: placing more writers only adds dependencies.
     let missed = (0..n).any(|t| {
         v.txns[t].reads.iter().enumerate().any(|(i, (key, from))| {
             let writes = |u: usize| u != t && v.txns[u].writes.contains(key);
@@ -214,7 +214,7 @@ fn lost_update(v: &View) -> bool {
     (0..v.txns.len()).any(|t| updates(t).any(|read| (0..t).any(|u| updates(u).any(|other| other == read))))
 }
 
-/// The transactions with each read as one of its own, before the one that writes.
+/// Splits each transaction into one transaction per read, followed by one for its writes.
 fn reads_apart(v: &View) -> View {
     let mut at = Vec::new();
     let mut next = 0;
@@ -286,8 +286,8 @@ enum Shape {
     Prefix,
 }
 
-/// Whether some order of beginnings and commits explains every read, or those of one process; `None` once too much was
-/// tried.
+/// Whether some order of begins and commits explains all reads, or those of process `only`. `None` if the
+/// step limit is reached.
 fn search(v: &View, before: &Matrix, shape: Shape, only: Option<u32>, steps: &mut u64) -> Option<bool> {
     let begun = vec![None; v.txns.len()];
     let seen = HashSet::new();
@@ -311,7 +311,7 @@ struct Play<'a> {
 }
 
 impl Play<'_> {
-    /// Whether what is left can be ordered; `None` once too much was tried.
+    /// Whether the remaining transactions can be ordered. `None` if the step limit is reached.
     fn goes_on(&mut self) -> Option<bool> {
         *self.steps = self.steps.saturating_sub(1);
         if *self.steps == 0 {

@@ -1,4 +1,4 @@
-//! What a history of plain reads and writes says, read once more: who read from whom. Slow and plain on purpose.
+//! Derives the reads-from relation independently of the checkers. Deliberately favours simplicity over speed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ pub(super) struct Txn {
     pub answered: bool,
     pub invoked: u32,
     pub completed: u32,
-    /// What it read from others, in order: the key, and the position of the writer, or nobody.
+    /// External reads in order: the key and the writer's position, or `None` for the initial value.
     pub reads: Vec<(Value, Option<usize>)>,
     /// The keys that it wrote.
     pub writes: BTreeSet<Value>,
@@ -31,7 +31,7 @@ pub(super) struct View {
     pub unexplained: Vec<(u32, &'static str)>,
 }
 
-/// Who may have written what a read returned.
+/// The possible writers of a read value.
 enum Source {
     Nobody,
     /// `None`: it is the initial value.
@@ -43,7 +43,7 @@ enum Source {
 struct Writes<'a> {
     initial: &'a Value,
     named: &'a BTreeMap<Value, Value>,
-    // By key and value; of more than three it is all the same which they are.
+    // Writers by key and value. Three are enough to detect ambiguity.
     by_value: FxHashMap<(&'a Value, &'a Value), Vec<u32>>,
     by_key: FxHashMap<&'a Value, Vec<(&'a Value, u32)>>,
 }
@@ -168,7 +168,7 @@ fn deed<'a>(op: &Op<'a>, writes: &Writes<'a>, ignored: &dyn Fn(&Value) -> bool) 
     deed
 }
 
-/// Those that happened: acknowledged ones, whom they read from, whom those needed, and so on.
+/// Keeps the acknowledged transactions and, transitively, those that they read from.
 fn happened(history: &History, deeds: &BTreeMap<u32, Deed>) -> View {
     let mut todo: Vec<u32> =
         deeds.keys().copied().filter(|&i| history.op(i as usize).outcome == Outcome::Ok).collect();

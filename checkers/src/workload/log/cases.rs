@@ -1,4 +1,4 @@
-//! What can be wrong with a log, each kind found and counted by itself.
+//! Finds and counts each kind of log anomaly.
 
 use std::collections::BTreeSet;
 
@@ -120,7 +120,8 @@ impl Search<'_> {
         }
     }
 
-    /// Messages that should not be visible: never sent, sent in vain, or the reader's own.
+    /// Finds polled messages that were never sent, whose send failed, or that the polling transaction sent
+    /// itself.
     fn reads_of_nothing(&mut self, step: &Step) {
         for polled in &step.polls {
             let name = || self.name(polled.message);
@@ -151,7 +152,7 @@ impl Search<'_> {
         }
     }
 
-    /// Jumps within one operation.
+    /// Finds skipped or non-monotonic offsets within one operation.
     fn within(&mut self, step: &Step) {
         for (entries, skip, back, did) in [
             (&step.polls, "int-poll-skip", "int-nonmonotonic-poll", "polled"),
@@ -168,7 +169,7 @@ impl Search<'_> {
         }
     }
 
-    /// Jumps from one operation of a process to its next.
+    /// Finds skipped or non-monotonic offsets between consecutive operations of a process.
     fn between(&mut self) {
         // The last entry of each process and key, with its operation.
         let mut polled: FxHashMap<u32, FxHashMap<u32, (u32, Entry)>> = FxHashMap::default();
@@ -243,7 +244,7 @@ impl Search<'_> {
     }
 }
 
-/// Forgets all logs but those that are polled on.
+/// Drops the entries of logs that are no longer assigned.
 fn keep(last: &mut FxHashMap<u32, (u32, Entry)>, assigned: &BTreeSet<u32>) {
     last.retain(|key, _| assigned.contains(key));
 }

@@ -6,8 +6,8 @@
 //! Messages are unique within a log, and are no pairs. What a transaction without a good end had polled until then
 //! may stand in its `meta.partial`, and keys that moved while it ran in `meta.rebalanced`.
 //!
-//! What is looked for, and how it is counted, is what `jepsen.tests.kafka` looks for. Some of it is normal for
-//! Kafka and is counted without being held against it: see [`Log::allows`].
+//! The anomalies and their counts follow `jepsen.tests.kafka`. Those that are normal for Kafka are counted
+//! but do not fail the check: see [`Log::allows`].
 
 mod cases;
 mod columns;
@@ -46,9 +46,9 @@ const CHECK: &str = "log";
 const UNSEEN_MAX: usize = 32;
 
 impl Log {
-    /// Whether an anomaly is as it should be. Sends of transactions mix in the log, so `int-send-skip` and `G0` are;
-    /// where clients subscribe, keys move between them, and so do their offsets; and with [`Log::write_order`] even
-    /// healthy readers close cycles with it.
+    /// Whether an anomaly is expected. `int-send-skip` and `G0` are, because transactions' sends interleave.
+    /// Poll jumps are if clients subscribe, because keys are rebalanced. `G1c` is with [`Log::write_order`],
+    /// whose edges form cycles even with correct readers.
     pub fn allows(&self, kind: &str, subscribes: bool) -> bool {
         kind == "int-send-skip"
             || kind.starts_with("G0")
@@ -129,7 +129,7 @@ impl Check for Log {
 }
 
 impl Log {
-    /// Cycles of transactions by who polled from whom, and real time. Says whether any may have been missed.
+    /// Reports dependency cycles between transactions. Returns true if the search may have missed some.
     fn cycles(
         &self,
         history: &History,
@@ -144,7 +144,7 @@ impl Log {
             .map(|step| {
                 let op = history.op(step.index as usize);
                 let completed = if op.outcome == Outcome::Ok { op.completed } else { NEVER };
-                // An assignment depends on nothing, and nothing on it.
+                // Mark assignments as failed to keep them out of the dependency graph.
                 let outcome = if step.kind == Kind::Txn { op.outcome } else { Outcome::Fail };
                 Txn { index: step.index, process: step.process, outcome, invoked: op.invoked, completed }
             })

@@ -1,8 +1,8 @@
 //! Matches delete events to operations. Unlike a put, a delete has no unique value to identify it.
 //!
-//! A revision whose maker is known has that maker's deletes and no others. Every other delete that somebody was told
-//! of needs a change without an answer that may have made it: one that deletes all that was deleted there, that had begun
-//! by then, and before which no later revision was there. Each of those made one revision at most.
+//! If the change that created a revision is known, the revision has only that change's deletes. Any other
+//! revision with deletes must match an indeterminate change that deletes all those keys, began before the
+//! event was received, and began before any later revision existed. Each change matches at most one revision.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,11 +16,12 @@ use crate::Anomaly;
 #[derive(Debug)]
 struct Orphan<'a> {
     keys: BTreeSet<&'a Value>,
-    /// Who was told of it first: its rank, and the operation.
+    /// The first watch that received it: (rank, operation index).
     told: (u32, u32),
 }
 
-/// Finds deletes that nobody can have made. `before` says the greatest revision that was certainly there before a rank.
+/// Reports deletes that no change explains. `before` returns the highest revision known to exist before a
+/// rank.
 pub(super) fn have_their_makers(
     facts: &Facts<'_>,
     log: &Log<'_, '_>,
@@ -77,8 +78,8 @@ pub(super) fn have_their_makers(
     }
 }
 
-/// Finds a maker for a revision, others making room where they can: an augmenting path. Its depth is bounded by the
-/// number of deletes without an answer.
+/// Matches revision `i` to a change by finding an augmenting path. The recursion depth is bounded by the
+/// number of indeterminate deletes.
 fn place(i: usize, choices: &[Vec<usize>], of_maker: &mut [Option<usize>], seen: &mut [bool]) -> bool {
     for &maker in &choices[i] {
         if std::mem::replace(&mut seen[maker], true) {

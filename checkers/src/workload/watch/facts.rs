@@ -1,4 +1,4 @@
-//! What a history says of changes and watchers, taken apart once.
+//! Parses a history into changes, watch results and compactions.
 
 use squall_history::{History, Op, Outcome, Value};
 
@@ -17,12 +17,12 @@ pub(super) struct Change<'a> {
     pub index: u32,
     pub invoked: u32,
     pub completed: u32,
-    /// Keys with what they were to hold; nil: deleted.
+    /// The keys and their new values. Nil means a delete.
     pub writes: Vec<(&'a Value, &'a Value)>,
     pub said: Said,
 }
 
-/// What its client was told of a change.
+/// The outcome of a change, as reported to its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Said {
     /// It made this revision.
@@ -73,7 +73,7 @@ pub(super) struct Told<'a> {
     pub key: &'a Value,
     /// Nil: deleted.
     pub value: &'a Value,
-    /// What was there before, where the store says so; nil if nothing was, or it cannot tell.
+    /// The previous value, if the store reports one. Nil if the key was absent or the value is unavailable.
     pub before: Option<&'a Value>,
 }
 
@@ -112,7 +112,7 @@ pub(super) struct Compacted {
     pub at: i64,
 }
 
-/// Somebody may have compacted everything before this revision.
+/// A request, possibly applied, to compact everything before revision `at`.
 #[derive(Debug)]
 pub(super) struct Compaction {
     pub invoked: u32,
@@ -120,7 +120,7 @@ pub(super) struct Compaction {
 }
 
 impl<'a> Facts<'a> {
-    /// Takes a history apart; an error says which operation is not what it should be.
+    /// Parses a history. The error names the malformed operation.
     pub fn of(history: &'a History) -> Result<Self, String> {
         let mut facts = Facts::default();
         for op in history.ops() {

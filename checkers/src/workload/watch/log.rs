@@ -1,4 +1,4 @@
-//! What is known of the log of changes: from those who made them, and from those who watched.
+//! Reconstructs the change log from write results and watch events.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,11 +12,11 @@ use crate::Anomaly;
 pub(super) struct Log<'f, 'a> {
     /// The events that watchers must receive.
     revisions: BTreeMap<i64, BTreeMap<&'a Value, Entry<'a>>>,
-    /// What each key held from a revision on, told or not: a delete of nothing is no event, and leaves nothing.
+    /// Each key's value from each revision on. Includes deletes of absent keys, which produce no event.
     of_key: BTreeMap<&'a Value, BTreeMap<i64, &'a Value>>,
     /// Which change made a revision, where that is known.
     made: BTreeMap<i64, &'f Change<'a>>,
-    /// What watchers covered: disjoint, first revision to last.
+    /// The disjoint revision ranges that watchers covered, as first → last.
     covered: BTreeMap<i64, i64>,
     /// Changes without an answer that were seen, with their revision.
     placed: Vec<(i64, &'f Change<'a>)>,
@@ -24,7 +24,7 @@ pub(super) struct Log<'f, 'a> {
     loose: BTreeSet<&'a Value>,
 }
 
-/// What a key was changed to, and who says so.
+/// A key's new value, and the operation that shows it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Entry<'a> {
     value: &'a Value,
@@ -38,7 +38,7 @@ enum Source {
 }
 
 impl Entry<'_> {
-    /// The operation that says so.
+    /// The index of the operation that shows this entry.
     pub fn by(&self) -> u32 {
         match self.source {
             Source::Wrote(index) | Source::Told(index) => index,
@@ -156,13 +156,13 @@ impl<'f, 'a> Log<'f, 'a> {
         self.made.get(&at).copied()
     }
 
-    /// Known revisions with their changes, from the first to the last of these.
+    /// The known revisions in `from..=to`, with their changes.
     pub fn between(
         &self,
         from: i64,
         to: i64,
     ) -> impl Iterator<Item = (i64, &BTreeMap<&'a Value, Entry<'a>>)> {
-        // A slice that was told nothing ends before it begins.
+        // An empty slice has `to < from`, which would make `range` panic.
         self.revisions
             .range(from..=to.max(from))
             .take_while(move |(at, _)| **at <= to)
@@ -179,13 +179,13 @@ impl<'f, 'a> Log<'f, 'a> {
         self.revisions.len()
     }
 
-    /// Whether watchers were told of everything from the first to the last of these.
+    /// Whether watchers covered all revisions in `from..=to`.
     pub fn covers(&self, from: i64, to: i64) -> bool {
         from > to || self.covered.range(..=from).next_back().is_some_and(|(_, end)| *end >= to)
     }
 
-    /// Whether nothing can have happened to a key in between that is not known: every revision was watched, or it
-    /// is known who made it, or nobody is left who may have made it.
+    /// Whether all changes to `key` in `from..=to` are known. True if no unobserved indeterminate change
+    /// touches the key, or if every revision was watched or has a known writer.
     fn is_whole(&self, key: &Value, from: i64, to: i64) -> bool {
         if !self.loose.contains(key) {
             return true;

@@ -38,12 +38,22 @@ pub async fn run(
     Ok(Score::of(&bugs, &findings))
 }
 
+/// Compares two plans in YAML, except for their warnings, whose wording differs between releases.
+fn is_same_plan(stored: &str, current: &str) -> bool {
+    let settings = |text| {
+        let mut plan: serde_json::Map<_, _> = serde_yaml::from_str(text).ok()?;
+        plan.remove("warnings");
+        Some(plan)
+    };
+    settings(stored).is_some_and(|stored| Some(stored) == settings(current))
+}
+
 /// One run of one exhibit.
 struct ExhibitRun {
     bug: String,
     seed: u64,
     plan: RunPlan,
-    /// The plan as YAML. A stored finding is reused only if its plan is identical.
+    /// The plan as YAML. A stored finding is reused only if its plan is the same.
     text: String,
     dir: PathBuf,
 }
@@ -51,7 +61,7 @@ struct ExhibitRun {
 impl ExhibitRun {
     fn finding(&self) -> Option<Finding> {
         // A finding from a different plan is stale.
-        Finding::read(&self.dir).filter(|f| f.plan == self.text)
+        Finding::read(&self.dir).filter(|f| is_same_plan(&f.plan, &self.text))
     }
 
     /// Describes the run's random or scheduled faults for the score table.
@@ -153,4 +163,15 @@ fn clear(root: &Path, dir: &Path) -> anyhow::Result<()> {
 
 fn is_empty(dir: &Path) -> bool {
     std::fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_none())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::is_same_plan;
+
+    #[test]
+    fn a_reworded_warning_does_not_make_a_finding_stale() {
+        assert!(is_same_plan("{seed: 1, warnings: [old]}", "{seed: 1, warnings: [new]}"));
+        assert!(!is_same_plan("{seed: 1, warnings: [old]}", "{seed: 2, warnings: [old]}"));
+    }
 }

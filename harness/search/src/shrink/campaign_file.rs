@@ -45,7 +45,7 @@ pub(crate) fn campaign(
     if plan.schedule.is_empty() {
         file.remove("schedule");
     }
-    if plan.provider.make().map_err(Refused::from)?.is_deterministic() {
+    if plan.provider.make().is_ok_and(|provider| provider.is_deterministic()) {
         // Record the provider, because the seed reproduces the run only on this one.
         file.insert("provider".into(), json!(plan.provider));
     }

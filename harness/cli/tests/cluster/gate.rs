@@ -9,7 +9,52 @@ use crate::{
     machines, measured, postgresql, runs, simulated, ssh, untouched, workloads,
 };
 
+/// Simulations need processor time and real clusters mostly wait, so the two kinds alternate.
 pub fn tests() -> Vec<Test> {
+    let (real, simulated) = (real_time(), simulated_time());
+    let stride = real.len() / simulated.len();
+    let (mut real, mut tests) = (real.into_iter(), Vec::new());
+    for test in simulated {
+        tests.push(test);
+        tests.extend(real.by_ref().take(stride));
+    }
+    tests.extend(real);
+    tests
+}
+
+fn simulated_time() -> Vec<Test> {
+    vec![
+        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed),
+        Test::new(
+            "a_bug_is_found_repeated_and_reduced_in_virtual_time",
+            simulated::the_example_of_the_page_works,
+        ),
+        Test::new("classic_mistakes_are_found_by_their_workloads", workloads::classic_mistakes_are_found),
+        Test::new(
+            "a_simulated_power_loss_takes_what_was_not_flushed",
+            simulated::a_power_loss_takes_what_was_not_flushed,
+        ),
+        Test::new(
+            "a_seed_gives_one_simulated_run_of_a_described_target",
+            simulated::a_described_target_gives_one_run,
+        )
+        .needs(etcd)
+        .needs(postgresql::missing)
+        .needs_program("unshare", "util-linux")
+        .needs(python),
+        Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid),
+        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
+        Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared),
+        Test::new("a_seed_gives_one_simulated_run", simulated::a_seed_gives_one_run),
+        Test::new("a_seed_gives_one_simulated_run_of_etcd", simulated::etcd_gives_one_run).needs(etcd),
+        Test::new("simulated_links_are_harmed", simulated::links_are_harmed),
+        Test::new("the_first_anomaly_can_end_a_run", runs::anomalies_can_end_a_run),
+        Test::new("an_interrupted_hunt_is_gone_on_with", simulated::an_interrupted_hunt_is_gone_on_with),
+        Test::new("what_is_not_simulated_is_refused", simulated::what_is_not_simulated_is_refused),
+    ]
+}
+
+fn real_time() -> Vec<Test> {
     vec![
         // The longest tests start first, so that the others run beside them.
         clusters(
@@ -26,7 +71,6 @@ pub fn tests() -> Vec<Test> {
         Test::new("clients_are_tried_out", described::clients_are_tried_out).needs(python),
         clusters("a_retry_that_is_one_too_many_is_found", described::a_retry_that_is_one_too_many_is_found)
             .needs(python),
-        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed),
         clusters("hosts_are_driven_healed_and_refused_over_ssh", ssh::one_campaign_on_both)
             .ignored_if(ssh::missing_binary)
             .needs(root)
@@ -39,15 +83,12 @@ pub fn tests() -> Vec<Test> {
         clusters("a_loss_of_power_is_survived", runs::power_loss_is_survived).needs(can(Disk)),
         clusters("a_store_without_fsync_is_found_out", runs::a_store_without_fsync_is_found_out)
             .needs(can(Disk)),
-        clusters("the_first_anomaly_can_end_a_run", runs::anomalies_can_end_a_run),
-        clusters("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid),
         clusters("etcd_keeps_its_promise_under_partitions_and_kills", runs::etcd_is_valid).needs(etcd),
         clusters("an_ordinary_user_can_run_it", runs::ordinary_user).needs(root).needs(etcd),
         clusters("raftkv_keeps_the_promise_of_every_workload", workloads::raftkv_keeps_every_promise),
         clusters("etcd_keeps_the_promise_of_every_workload", workloads::etcd_keeps_every_promise).needs(etcd),
         clusters("watchers_of_etcd_are_told_everything", workloads::etcd_watchers_are_told_everything)
             .needs(etcd),
-        clusters("classic_mistakes_are_found_by_their_workloads", workloads::classic_mistakes_are_found),
         measured("network_faults_are_measured", measured::network).needs(can(LinkQuality)),
         measured("process_faults_are_measured", measured::processes)
             .needs(can(CpuLimit))
@@ -182,29 +223,6 @@ pub fn tests() -> Vec<Test> {
             .needs(root)
             .needs_program("unshare", "util-linux"),
         clusters("a_path_with_spaces_and_more_is_a_path", bad::a_path_with_spaces_and_more),
-        Test::new("a_seed_gives_one_simulated_run", simulated::a_seed_gives_one_run),
-        Test::new("a_seed_gives_one_simulated_run_of_etcd", simulated::etcd_gives_one_run).needs(etcd),
-        Test::new(
-            "a_seed_gives_one_simulated_run_of_a_described_target",
-            simulated::a_described_target_gives_one_run,
-        )
-        .needs(etcd)
-        .needs(postgresql::missing)
-        .needs_program("unshare", "util-linux")
-        .needs(python),
-        Test::new("simulated_links_are_harmed", simulated::links_are_harmed),
-        Test::new(
-            "a_simulated_power_loss_takes_what_was_not_flushed",
-            simulated::a_power_loss_takes_what_was_not_flushed,
-        ),
-        Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared),
-        Test::new(
-            "a_bug_is_found_repeated_and_reduced_in_virtual_time",
-            simulated::the_example_of_the_page_works,
-        ),
-        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
-        Test::new("an_interrupted_hunt_is_gone_on_with", simulated::an_interrupted_hunt_is_gone_on_with),
-        Test::new("what_is_not_simulated_is_refused", simulated::what_is_not_simulated_is_refused),
         Test::new("a_missing_etcd_names_its_package", bad::missing_etcd).needs(can(Nodes)),
         Test::new("a_store_that_cannot_be_written_is_one_clear_error", bad::unwritable_store),
         Test::new("bad_campaigns_are_refused_before_anything_starts", bad::bad_campaigns),

@@ -40,5 +40,5 @@ fn main() -> ExitCode {
     }
     squall_local::keeper::run_if_asked();
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
-    squall_testing::main(4, [gate::tests(), maelstrom::tests(), nightly::tests()].into_iter().flatten())
+    squall_testing::main(6, [gate::tests(), maelstrom::tests(), nightly::tests()].into_iter().flatten())
 }

@@ -55,6 +55,7 @@ fn phrase(key: &str, value: &Json) -> Option<String> {
             format!("{} exited and had to be restarted", counted(n, "node"))
         }
         ("calls_harmed", Some(n), _) => format!("{} to the disk affected", counted(n, "call")),
+        ("links_idle", _, Json::Bool(true)) => "no messages were sent over the cut links".to_owned(),
         ("leader_changed", _, Json::Bool(true)) => "the leader changed".to_owned(),
         ("leader_changed", _, Json::Bool(false)) => "the leader did not change".to_owned(),
         (_, _, Json::Object(parts)) => format!("{}: {}", inert(key), object(parts)),

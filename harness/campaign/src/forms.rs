@@ -63,11 +63,11 @@ pub(crate) enum Together {
 pub(crate) struct Timing {
     /// Mean time with the fault.
     on: Option<Duration>,
-    /// Mean time without it.
+    /// Mean time without the fault.
     off: Option<Duration>,
     /// Shortest time with the fault.
     min: Option<Duration>,
-    /// Longest time with or without it.
+    /// Longest time with or without the fault.
     max: Option<Duration>,
 }
 

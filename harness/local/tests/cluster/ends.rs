@@ -246,7 +246,7 @@ async fn probed() {
     }
     assert!(probes.iter().all(|probe| !probe.finding.is_empty()));
     // Where a run keeps what its nodes write depends on its folder, which a probe does not know.
-    assert!(probes.iter().all(|probe| !probe.finding.contains("overlay in memory")), "{probes:?}");
+    assert!(probes.iter().all(|probe| !probe.finding.contains("stay in memory")), "{probes:?}");
     let left = std::fs::read_dir(std::env::temp_dir()).unwrap().flatten();
     let own = format!("squall-probe-{}-", std::process::id());
     assert!(!left.into_iter().any(|entry| entry.file_name().to_string_lossy().starts_with(&own)));

@@ -188,7 +188,7 @@ mod tests {
     const LINK: Link = Some((0, 1));
     const N: u64 = 20_000;
 
-    /// Links are larger than the stack of a test, and pass through a stack on their state into the box.
+    /// Links are larger than the stack of a test, and pass through a stack on their way into the box.
     fn clear() -> Box<Links> {
         let roomy = std::thread::Builder::new().stack_size(64 << 20);
         roomy.spawn(|| Box::new(Links::CLEAR)).unwrap().join().unwrap()

@@ -96,14 +96,14 @@ impl ClientHost {
         tokio::spawn(async move {
             let group = Group(Some(pid));
             let (status, expected) = tokio::select! {
-                            status = child.wait() => (status, false),
-                            _ = ending.changed() => {
-                                drop(group);
-            // The program may have left its process group. If this fails, the caller times out.
-            let _ = child.start_kill();
-                                (child.wait().await, true)
-                            }
-                        };
+                status = child.wait() => (status, false),
+                _ = ending.changed() => {
+                    drop(group);
+                    // The program may have left its process group. If this fails, the caller times out.
+                    let _ = child.start_kill();
+                    (child.wait().await, true)
+                }
+            };
             let exit = status.map_or(Exit::Code(-1), exit);
             // There may be no receivers left.
             let at = std::time::Instant::now();

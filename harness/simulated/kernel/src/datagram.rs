@@ -206,7 +206,7 @@ impl Kernel {
         let order = |at: &usize| (self.files[*at].remote.port != 0, self.files[*at].local.ip != 0);
         let hearer = (1..crate::FILES).filter(hears).max_by_key(order);
         let times = Times { now: self.now, made: self.now };
-        let Some((takes, twice)) = self.links.pass(link, len as u64, times, &mut self.random) else {
+        let Some((takes, twice)) = self.links.pass(link, len as u64, times, self.streams.link(link)) else {
             return len as i64;
         };
         let at = self.now + takes;
@@ -217,16 +217,18 @@ impl Kernel {
                 if twice {
                     fits = self.arrive(hearer, head, buffers, program);
                 }
-                if fits && len > 0 && self.links.flips_bit(link, &mut self.random) {
-                    let place = self.files[hearer].end.sent - 1 - self.random.below(len as u64);
-                    self.buffers[hearer][place as usize % BUFFER] ^= 1 << self.random.below(8);
+                if fits && len > 0 && self.links.flips_bit(link, self.streams.link(link)) {
+                    let place = self.files[hearer].end.sent - 1 - self.streams.link(link).below(len as u64);
+                    self.buffers[hearer][place as usize % BUFFER] ^= 1 << self.streams.link(link).below(8);
                 }
             }
             // As Linux has it between programs of a host.
             None if to.is_unix() => return errno::ECONNREFUSED,
             // Only who is connected learns of it.
             None if connected.is_some() => {
-                if let Some(back) = self.links.carry(link.map(|(a, b)| (b, a)), 0, times, &mut self.random) {
+                if let Some(back) =
+                    self.links.carry(link.map(|(a, b)| (b, a)), 0, times, self.streams.link(link))
+                {
                     let head = Head { at: at + back, from: to, len: 0, what: What::Refusal };
                     self.arrive(file, head, Buffers::One(0, 0), program);
                 }

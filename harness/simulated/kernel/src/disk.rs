@@ -224,7 +224,8 @@ impl Kernel {
 
     /// A flush takes its time. For a program that is killed and nothing else, the page cache is as good as a disk.
     pub(crate) fn flush(&mut self, late: u64, result: u64) -> Step {
-        let until = self.now + FLUSH + self.random.below(3 * FLUSH) + late;
+        let host = self.mine().host;
+        let until = self.now + FLUSH + self.streams.disk(host).below(3 * FLUSH) + late;
         self.wait(Wait::Flush, result, until)
     }
 

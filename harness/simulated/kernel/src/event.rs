@@ -63,7 +63,7 @@ impl Kernel {
     pub(crate) fn fill<P: Program>(&mut self, to: u64, len: u64, program: &mut P) -> i64 {
         let mut left = len;
         while left > 0 {
-            let bytes = self.chance.draw().to_le_bytes();
+            let bytes = self.chance().to_le_bytes();
             let piece = left.min(8);
             program.write(to + len - left, &bytes[..piece as usize]);
             left -= piece;

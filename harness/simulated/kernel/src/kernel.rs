@@ -7,16 +7,12 @@ use crate::inodes::Inodes;
 use crate::listing::LISTING;
 use crate::paths::PATH_MAX;
 use crate::segments::{SEGMENTS, Segment};
+use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
 use crate::{
-    BEGIN, BUFFER, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, Random, THREADS, Timers, Wall,
-    address, errno, numbers as nr,
+    BEGIN, BUFFER, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, THREADS, Timers, Wall, address,
+    errno, numbers as nr,
 };
-
-/// What a system call takes of virtual time.
-const CALL_COST: u64 = 1_000;
-/// After so long at a stretch others get their turn, whatever the thread does.
-const TURN: u64 = 50_000_000;
 
 /// What the shim does after a call, or an attempt at it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,17 +112,14 @@ pub struct Kernel {
     last_id: u32,
     order: u64,
     pub(crate) ports: u16,
-    /// For decisions of the simulation, and for programs that ask for random numbers.
-    pub(crate) random: Random,
-    /// See `random`.
-    pub(crate) chance: Random,
+    pub(crate) streams: Streams,
     /// All threads; place 0 stays free.
     pub threads: [Thread; THREADS],
     pub(crate) runnable: Bits,
     /// Threads that wait for files, and for futexes.
     pub(crate) on_files: Bits,
     pub(crate) on_futexes: Bits,
-    owned: [Bits; PROCESSES],
+    pub(crate) owned: [Bits; PROCESSES],
     /// All processes; place 0 is the harness.
     pub processes: [Process; PROCESSES],
     pub(crate) timers: Timers,
@@ -158,8 +151,7 @@ impl Kernel {
         last_id: 0,
         order: 0,
         ports: 0,
-        random: Random::new(0),
-        chance: Random::new(0),
+        streams: Streams::ZERO,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,
         on_files: Bits::EMPTY,
@@ -180,9 +172,7 @@ impl Kernel {
     /// Makes zeroed memory the beginning of the simulation of this seed.
     pub fn begin(&mut self, seed: u64) {
         self.now = BEGIN;
-        let mut seeds = Random::new(seed);
-        self.random = Random::new(seeds.draw());
-        self.chance = Random::new(seeds.draw());
+        self.streams.seed(seed);
         self.processes[0].life = Life::Alive;
     }
 
@@ -202,7 +192,8 @@ impl Kernel {
 
     /// A random number for a program.
     pub fn chance(&mut self) -> u64 {
-        self.chance.draw()
+        let host = self.mine().host;
+        self.streams.programs(host).draw()
     }
 
     /// Mixes a value into the digest.
@@ -319,27 +310,6 @@ impl Kernel {
         until <= self.now
     }
 
-    /// Whose turn it is, by the seed. Time passes only if nobody can run. `None` if nobody ever will.
-    pub fn pick(&mut self) -> Option<usize> {
-        loop {
-            self.fire();
-            let count = self.runnable.count() as u64;
-            if count > 0 {
-                // Mostly a thread of the same process: that costs no system call.
-                let own = self.runnable.and(&self.owned[self.process()]);
-                let near = own.count() as u64;
-                if near > 0 && self.random.below(8) != 0 {
-                    return own.iter().nth(self.random.below(near) as usize);
-                }
-                return self.runnable.iter().nth(self.random.below(count) as usize);
-            }
-            if self.timers.next() == NEVER {
-                return None;
-            }
-            self.now = self.timers.next();
-        }
-    }
-
     /// Does everything that is due.
     pub(crate) fn fire(&mut self) {
         while let Some(slot) = self.timers.due(self.now) {
@@ -351,21 +321,6 @@ impl Kernel {
                 self.alarm_due(slot - THREADS - FILES);
             }
         }
-    }
-
-    /// Accounts for a call that begins. True: others may go first.
-    ///
-    /// That happens at input and output only: within a runtime's own calls (clock, futexes, memory) the thread may hold
-    /// what others wait for without a call, and they would wait for ever.
-    pub fn enter(&mut self, call: &Call) -> bool {
-        self.now += CALL_COST;
-        self.me().resumed = false;
-        if self.timers.next() <= self.now {
-            self.fire();
-        }
-        let leaves = matches!(call.number, nr::EXIT | nr::EXIT_GROUP | nr::RT_SIGRETURN);
-        let long = self.now - self.me().since > TURN;
-        !leaves && (long || (does_io(call.number) && self.random.below(8) == 0))
     }
 
     /// Tries a call again whose thread has waited.
@@ -392,28 +347,4 @@ impl Kernel {
         }
         (record, self.calls.is_multiple_of(crate::RECORDS as u64))
     }
-}
-
-fn does_io(number: u64) -> bool {
-    matches!(
-        number,
-        nr::READ
-            | nr::WRITE
-            | nr::READV
-            | nr::WRITEV
-            | nr::PREAD64
-            | nr::PWRITE64
-            | nr::SENDTO
-            | nr::RECVFROM
-            | nr::SENDMSG
-            | nr::RECVMSG
-            | nr::SENDMMSG
-            | nr::RECVMMSG
-            | nr::CONNECT
-            | nr::ACCEPT4
-            | nr::OPENAT
-            | nr::CLOSE
-            | nr::FSYNC
-            | nr::FDATASYNC
-    )
 }

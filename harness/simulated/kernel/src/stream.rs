@@ -178,7 +178,7 @@ impl Kernel {
     /// Sends a segment of a stream, one of whose ends is `file`: how long it takes, if it arrives.
     pub(crate) fn carry(&mut self, link: Link, bytes: u64, file: usize) -> Option<u64> {
         let at = Times { now: self.now, made: self.files[file].made };
-        self.links.carry(link, bytes, at, &mut self.random)
+        self.links.carry(link, bytes, at, self.streams.link(link))
     }
 
     /// What was sent to this end is answered by a reset. This end learns of it when it sends something itself.
@@ -204,9 +204,9 @@ impl Kernel {
         }
         match self.carry(link, bytes, to) {
             Some(takes) => {
-                if bytes > 0 && self.links.flips_bit(link, &mut self.random) {
-                    let place = self.files[to].end.sent - 1 - self.random.below(bytes);
-                    self.buffers[to][place as usize % BUFFER] ^= 1 << self.random.below(8);
+                if bytes > 0 && self.links.flips_bit(link, self.streams.link(link)) {
+                    let place = self.files[to].end.sent - 1 - self.streams.link(link).below(bytes);
+                    self.buffers[to][place as usize % BUFFER] ^= 1 << self.streams.link(link).below(8);
                 }
                 self.arrange(to, cargo, self.now + takes, 0);
             }

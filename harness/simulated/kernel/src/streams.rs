@@ -1,0 +1,61 @@
+//! The random streams of a simulation. Each link, disk and host has its own, so that an additional call of one program
+//! does not change the random decisions for all the others.
+
+use crate::Random;
+use crate::address::ENDPOINTS;
+
+/// Hosts are numbered by one byte.
+const HOSTS: usize = 256;
+
+/// All streams of a simulation.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Streams {
+    threads: [Random; HOSTS],
+    programs: [Random; HOSTS],
+    disks: [Random; HOSTS],
+    links: [[Random; ENDPOINTS]; ENDPOINTS],
+    loopback: Random,
+}
+
+impl Streams {
+    pub const ZERO: Streams = Streams {
+        threads: [Random::new(0); HOSTS],
+        programs: [Random::new(0); HOSTS],
+        disks: [Random::new(0); HOSTS],
+        links: [[Random::new(0); ENDPOINTS]; ENDPOINTS],
+        loopback: Random::new(0),
+    };
+
+    /// Derives every stream from `seed`.
+    pub fn seed(&mut self, seed: u64) {
+        let mut seeds = Random::new(seed);
+        let hosts = self.threads.iter_mut().chain(&mut self.programs).chain(&mut self.disks);
+        for stream in hosts.chain(self.links.iter_mut().flatten()).chain([&mut self.loopback]) {
+            *stream = Random::new(seeds.draw());
+        }
+    }
+
+    /// For scheduling decisions that are made while a thread of `host` runs.
+    pub fn threads(&mut self, host: u8) -> &mut Random {
+        &mut self.threads[usize::from(host)]
+    }
+
+    /// For the random numbers that programs on `host` ask for.
+    pub fn programs(&mut self, host: u8) -> &mut Random {
+        &mut self.programs[usize::from(host)]
+    }
+
+    /// For the latency of the disk of `host`.
+    pub fn disk(&mut self, host: u8) -> &mut Random {
+        &mut self.disks[usize::from(host)]
+    }
+
+    /// For a directed link between two endpoints; `None` is traffic within a host.
+    pub fn link(&mut self, link: Option<(usize, usize)>) -> &mut Random {
+        match link {
+            Some((from, to)) => &mut self.links[from][to],
+            None => &mut self.loopback,
+        }
+    }
+}

@@ -1,4 +1,4 @@
-//! What each system call is answered with. What is not in this list is named, and ends the simulation.
+//! The entry point of system calls, and the dispatcher for processes, signals and clocks.
 
 use crate::{Call, Change, Kernel, Policy, Program, Step, address, errno, numbers as nr, own};
 
@@ -14,6 +14,13 @@ impl Kernel {
 
     /// Answers a call that no disk has to know of, or whose disk knows.
     pub(crate) fn carry_out<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
+        match self.dispatch(call, program) {
+            Step::Unknown => self.unhandled(call),
+            step => step,
+        }
+    }
+
+    pub(crate) fn dispatch<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
         if let Some(step) = self.descriptor_call(call, program) {
             return step;
         }
@@ -129,7 +136,9 @@ impl Kernel {
                 self.mine().bereaved = b as u8;
                 0
             }
-            nr::PRCTL if !matches!(a, 4 | 15 | 16 | 23 | 0x5356_4d41) => errno::EINVAL,
+            nr::PRCTL if !matches!(a, 4 | 15 | 16 | 23 | 0x5356_4d41) => {
+                self.harmless(nr::PRCTL, "other options")
+            }
             nr::BRK
             | nr::MINCORE
             | nr::MLOCK
@@ -145,14 +154,6 @@ impl Kernel {
             | nr::ARCH_PRCTL
             | nr::PRCTL => program.native(call),
             nr::SET_ROBUST_LIST | nr::SCHED_SETAFFINITY | nr::SETPGID => 0,
-            // Programs that miss these do without.
-            nr::RSEQ
-            | nr::CLONE3
-            | nr::MEMBARRIER
-            | nr::WAITID
-            | nr::PIDFD_OPEN
-            | nr::IO_URING_SETUP
-            | nr::FUTEX_WAITV => errno::ENOSYS,
             _ => return self.file_call(call, program),
         })
     }

@@ -35,13 +35,13 @@ impl Kernel {
         let (process, thread) = self.spawn(self.processes[parent].host, parent)?;
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
-        let Process { actions, islands, descriptors, family, segments, .. } = self.processes[parent];
+        let Process { actions, islands, descriptors, family, segments, name, .. } = self.processes[parent];
         for file in descriptors.iter().filter(|file| **file != 0) {
             self.files[*file as usize].references += 1;
         }
         let new = &mut self.processes[process];
         (new.actions, new.islands, new.descriptors) = (actions, islands, descriptors);
-        (new.family, new.segments) = (family, segments);
+        (new.family, new.segments, new.name) = (family, segments, name);
         new.borrows = flags & SHARE_MEMORY != 0;
         Some((process, thread))
     }
@@ -168,6 +168,6 @@ mod tests {
 
     #[test]
     fn a_process_that_shares_memory_and_runs_beside_its_parent_is_not_simulated() {
-        simulate(&[0], |w| assert_eq!(w.call(1, nr::CLONE, &[SHARE_MEMORY | 17]), Step::Unknown));
+        simulate(&[0], |w| assert_eq!(w.call(1, nr::CLONE, &[SHARE_MEMORY | 17]), Step::Done(errno::EINVAL)));
     }
 }

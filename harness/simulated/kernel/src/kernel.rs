@@ -39,7 +39,7 @@ pub enum Step {
     Disk,
     /// Back to where a signal interrupted the program.
     SignalReturn,
-    /// This is not simulated: the simulation ends.
+    /// No dispatcher handles the call: [`crate::table`] answers it. The shim never gets this.
     Unknown,
 }
 
@@ -109,6 +109,8 @@ pub struct Kernel {
     pub touched: Touched,
     /// The running thread, by place.
     pub current: u16,
+    /// What programs have asked for that is not simulated.
+    pub uses: crate::Uses,
     last_id: u32,
     order: u64,
     pub(crate) ports: u16,
@@ -148,6 +150,7 @@ impl Kernel {
         disks: 0,
         touched: Touched::NOT,
         current: 0,
+        uses: crate::Uses::NONE,
         last_id: 0,
         order: 0,
         ports: 0,

@@ -52,6 +52,7 @@ mod socket;
 mod stat;
 mod stream;
 mod streams;
+pub mod table;
 mod tcp;
 #[cfg(test)]
 mod testing;
@@ -59,6 +60,7 @@ mod testing;
 mod tests;
 mod thread;
 mod timers;
+mod unsupported;
 mod wall;
 
 pub use bits::Bits;
@@ -72,6 +74,7 @@ pub use signal::Delivery;
 pub use squall_link::{Policy, Shape};
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
+pub use unsupported::{Text, Use, Uses};
 pub use wall::{Change, TRUE_RATE, Wall};
 
 /// A time that does not come.

@@ -176,6 +176,8 @@ pub struct Process {
     pub(crate) leaving: u16,
     /// Its id, as programs see it.
     pub id: u32,
+    /// The name of its program, for messages.
+    pub name: crate::Text<16>,
     /// Its id for Linux.
     pub real: u32,
     /// How it ended, as `wait4` says it.
@@ -210,6 +212,7 @@ impl Process {
         threads: 0,
         leaving: 0,
         id: 0,
+        name: crate::Text::EMPTY,
         real: 0,
         status: 0,
         family: 0,

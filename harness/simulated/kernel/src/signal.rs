@@ -103,7 +103,15 @@ impl Kernel {
         }
     }
 
-    fn restore_mask(&mut self) {
+    /// Replaces the running thread's signal mask until its call returns, as `ppoll` does.
+    pub(crate) fn mask_during_call(&mut self, set: u64) {
+        let me = self.me();
+        if !core::mem::replace(&mut me.keeps, true) {
+            (me.kept, me.blocked) = (me.blocked, set << 1);
+        }
+    }
+
+    pub(crate) fn restore_mask(&mut self) {
         let me = self.me();
         if core::mem::take(&mut me.keeps) {
             me.blocked = me.kept;
@@ -167,9 +175,7 @@ impl Kernel {
     }
 
     pub(crate) fn sigsuspend<P: Program>(&mut self, set: u64, program: &mut P) -> Step {
-        let set = program.u64(set) << 1;
-        let me = self.me();
-        (me.kept, me.keeps, me.blocked) = (me.blocked, true, set);
+        self.mask_during_call(program.u64(set));
         self.wait(Wait::Signal, 0, crate::NEVER)
     }
 

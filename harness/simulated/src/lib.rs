@@ -22,6 +22,6 @@ mod start;
 pub mod within;
 
 pub use provider::{CLIENTS, PROVIDER, Simulated};
-pub use run::{Summary, run};
+pub use run::api::*;
 pub use simulation::{Failed, Finished, Simulation, simulate};
 pub use start::{FOLDER, Start};

@@ -1,48 +1,55 @@
 //! Where a simulation runs. Only one of its threads runs at a time, and the next one begins sooner on the same processor.
 
-use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::io::ErrorKind;
+use std::os::linux::net::SocketAddrExt as _;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
 use nix::unistd::Pid;
 
-/// How many simulations of this process are on each processor.
-static TAKEN: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
-
-fn taken() -> MutexGuard<'static, BTreeMap<usize, u32>> {
-    TAKEN.lock().unwrap_or_else(PoisonError::into_inner)
-}
+/// How many simulations may be pinned to one processor. Further ones are not pinned.
+const SEATS: u32 = 64;
 
 /// This thread, and the processes that it starts, stay on one processor until this is dropped.
 #[derive(Debug)]
 pub(crate) struct Processor {
-    core: usize,
     before: CpuSet,
+    /// Tells other simulations, also those of other processes and users, that the processor is in use. It is the name
+    /// of an abstract socket, which needs no file and is released however the process ends.
+    _seat: UnixDatagram,
 }
 
 impl Processor {
-    /// The processor with the fewest simulations; of several the one where this thread is, which has time for it. None where
-    /// threads cannot choose: then they run anywhere.
+    /// Pins this thread to the processor with the fewest simulations, preferring the one that it is on. None if that is
+    /// not possible: then the simulation runs anywhere.
     pub fn take() -> Option<Processor> {
+        Processor::take_among("squall")
+    }
+
+    fn take_among(group: &str) -> Option<Processor> {
         let this = Pid::from_raw(0);
         let before = sched_getaffinity(this).ok()?;
         let here = sched_getcpu().ok()?;
-        let mut taken = taken();
-        let allowed = (0..CpuSet::count()).filter(|core| before.is_set(*core).unwrap_or(false));
-        let core = allowed.min_by_key(|core| (taken.get(core).copied().unwrap_or(0), *core != here))?;
-        let mut only = CpuSet::new();
-        only.set(core).ok()?;
-        sched_setaffinity(this, &only).ok()?;
-        *taken.entry(core).or_default() += 1;
-        Some(Processor { core, before })
+        let mut cores: Vec<usize> =
+            (0..CpuSet::count()).filter(|core| before.is_set(*core) == Ok(true)).collect();
+        cores.sort_by_key(|core| *core != here);
+        for (seat, core) in (0..SEATS).flat_map(|seat| cores.iter().map(move |core| (seat, *core))) {
+            let name = SocketAddr::from_abstract_name(format!("{group}/processor/{core}/{seat}")).ok()?;
+            let seat = match UnixDatagram::bind_addr(&name) {
+                Err(e) if e.kind() == ErrorKind::AddrInUse => continue,
+                bound => bound.ok()?,
+            };
+            let mut only = CpuSet::new();
+            only.set(core).ok()?;
+            sched_setaffinity(this, &only).ok()?;
+            return Some(Processor { before, _seat: seat });
+        }
+        None
     }
 }
 
 impl Drop for Processor {
     fn drop(&mut self) {
-        if let Some(count) = taken().get_mut(&self.core) {
-            *count -= 1;
-        }
         // A thread that cannot go back works on, only slower.
         let _ = sched_setaffinity(Pid::from_raw(0), &self.before);
     }
@@ -52,21 +59,24 @@ impl Drop for Processor {
 mod tests {
     use super::*;
 
+    fn allowed() -> Vec<usize> {
+        let set = sched_getaffinity(Pid::from_raw(0)).unwrap();
+        (0..CpuSet::count()).filter(|core| set.is_set(*core).unwrap()).collect()
+    }
+
     #[test]
-    fn simulations_spread_and_leave_no_trace() {
-        let allowed = || sched_getaffinity(Pid::from_raw(0)).unwrap();
-        let before = allowed();
-        let first = Processor::take().unwrap();
-        // Another thread, as another simulation has it.
-        let second = std::thread::spawn(move || {
-            sched_setaffinity(Pid::from_raw(0), &before).unwrap();
-            Processor::take().map(|it| it.core)
-        });
-        let second = second.join().unwrap().unwrap();
-        let cores = (0..CpuSet::count()).filter(|core| before.is_set(*core).unwrap()).count();
-        assert!(cores == 1 || second != first.core);
-        assert_eq!((0..CpuSet::count()).filter(|core| allowed().is_set(*core).unwrap()).count(), 1);
-        drop(first);
-        assert_eq!(allowed(), before);
+    fn simulations_spread_evenly_and_leave_no_trace() {
+        let (cores, all) = (allowed(), sched_getaffinity(Pid::from_raw(0)).unwrap());
+        let group = format!("squall-test-{}", std::process::id());
+        let (mut held, mut used) = (Vec::new(), Vec::new());
+        for _ in 0..2 * cores.len() {
+            sched_setaffinity(Pid::from_raw(0), &all).unwrap();
+            held.push(Processor::take_among(&group).unwrap());
+            used.extend(allowed());
+        }
+        used.sort_unstable();
+        assert_eq!(used, cores.iter().flat_map(|core| [*core; 2]).collect::<Vec<_>>());
+        drop(held);
+        assert_eq!(allowed(), cores);
     }
 }

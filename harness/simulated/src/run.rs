@@ -1,5 +1,7 @@
 //! A whole run in a simulation: the engine, its clients and the nodes.
 
+mod monitor;
+
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
@@ -8,8 +10,17 @@ use serde::{Deserialize, Serialize};
 use squall_cluster::Error;
 use squall_simulated_kernel::address::HARNESS;
 
+use crate::simulation::simulate_with;
 use crate::start::{FOLDER, search_path};
-use crate::{Failed, Simulation, Start, simulate};
+use crate::{Failed, Simulation, Start};
+use monitor::Controls;
+pub(crate) use monitor::Monitor;
+
+/// What the crate exports of this module.
+pub(crate) mod api {
+    pub use super::monitor::Controls;
+    pub use super::{Summary, run, run_with};
+}
 
 /// What the engine prints, in the run's folder.
 const ENGINE_LOG: &str = "engine.log";
@@ -48,6 +59,17 @@ pub async fn run(
     seed: u64,
     stop: impl Fn() -> bool + Send + 'static,
 ) -> Result<Summary, Error> {
+    run_with(engine, dir, seed, Controls::default(), stop).await
+}
+
+/// Like [`run()`], with branches and other controls.
+pub async fn run_with(
+    engine: Vec<OsString>,
+    dir: PathBuf,
+    seed: u64,
+    controls: Controls,
+    stop: impl Fn() -> bool + Send + 'static,
+) -> Result<Summary, Error> {
     let log = Path::new(FOLDER).join(ENGINE_LOG);
     // Nothing else of the user's own environment: it would make another run of the same seed.
     let env = BTreeMap::from([
@@ -67,7 +89,9 @@ pub async fn run(
     };
     let simulation = Simulation { seed, dir: dir.clone(), first };
     // On one thread throughout: programs can only be traced, and only live on, with the thread that started them.
-    let ended = tokio::task::spawn_blocking(move || simulate(&simulation, &stop)).await;
+    let ended =
+        tokio::task::spawn_blocking(move || simulate_with(&simulation, &stop, &mut Monitor::new(controls)))
+            .await;
     let finished = ended.map_err(|e| Error::Broken(format!("the simulation's thread ended: {e}")))?;
     let finished = finished.map_err(|e| match e {
         Failed::Io(what, e) => Error::io(what, e),

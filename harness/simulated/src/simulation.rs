@@ -20,6 +20,7 @@ use crate::disk::{Answer, Disks};
 use crate::fence::Fence;
 use crate::memory::{self, State};
 use crate::processor::Processor;
+use crate::run::Monitor;
 
 /// What to simulate.
 #[derive(Clone, Debug)]
@@ -71,6 +72,15 @@ const LOOK: Duration = Duration::from_millis(100);
 
 /// Runs a simulation to its end on this thread, or until `stop` says so.
 pub fn simulate(simulation: &Simulation, stop: &dyn Fn() -> bool) -> Result<Finished, Failed> {
+    simulate_with(simulation, stop, &mut Monitor::default())
+}
+
+/// Like [`simulate`], and lets `monitor` look at the kernel whenever the harness has the turn.
+pub(crate) fn simulate_with(
+    simulation: &Simulation,
+    stop: &dyn Fn() -> bool,
+    monitor: &mut Monitor,
+) -> Result<Finished, Failed> {
     let _processor = Processor::take();
     let mut world =
         World::new(simulation).map_err(|e| Failed::Io("cannot create the simulation".into(), e))?;
@@ -79,7 +89,7 @@ pub fn simulate(simulation: &Simulation, stop: &dyn Fn() -> bool) -> Result<Fini
         Failed::Io(format!("{program} cannot be started in the simulation"), e)
     })?;
     world.state.kernel.current = first as u16;
-    let status = world.live(stop)?;
+    let status = world.live(stop, monitor)?;
     world.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     let kernel = &world.state.kernel;
     let (hash, calls, lasted) = (kernel.hash, kernel.calls, Duration::from_nanos(kernel.now - BEGIN));
@@ -173,10 +183,12 @@ impl World {
     }
 
     /// Gives away the turn and answers what the harness is asked, until the first program has ended. Returns its status.
-    fn live(&mut self, stop: &dyn Fn() -> bool) -> Result<u32, Failed> {
+    fn live(&mut self, stop: &dyn Fn() -> bool, monitor: &mut Monitor) -> Result<u32, Failed> {
+        let mut ask = Ask::Start;
         loop {
+            monitor.look(&mut self.state, ask, stop)?;
             self.turn(stop)?;
-            let ask = std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing);
+            ask = std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing);
             match ask {
                 Ask::Records => {
                     self.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?

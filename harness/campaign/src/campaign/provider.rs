@@ -60,8 +60,13 @@ impl ProviderChoice {
     }
 
     /// The provider's options: an object, or null for none.
-    pub(super) fn options(&self) -> &Json {
+    pub(crate) fn options(&self) -> &Json {
         &self.0.options
+    }
+
+    /// Replaces the provider's options.
+    pub(crate) fn set_options(&mut self, options: Json) {
+        self.0 = Choice { options, ..Choice::named(&self.0.name) };
     }
 
     pub(super) fn decode(node: &Node) -> Result<Self, Complaint> {

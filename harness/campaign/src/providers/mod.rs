@@ -15,3 +15,4 @@ pub(crate) use attach::{ATTACH, cluster_file};
 pub use kind::{FileOption, ProviderKind};
 pub use registry::{PROVIDERS, all};
 pub(crate) use registry::{add, find};
+pub use simulated::{Branch, SimulationOptions};

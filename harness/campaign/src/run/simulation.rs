@@ -11,11 +11,14 @@ use squall_simulated::{CLIENTS, FOLDER};
 
 use super::watch;
 use crate::campaign::RunPlan;
+use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
-use crate::{Exit, Refused, Registry};
+use crate::{Exit, Refused, Registry, store};
 
 /// The hidden command that runs the engine inside the simulator.
 pub const ENGINE: &str = "simulated-engine";
+/// The plan that the simulated engine reads, in the run's folder.
+const ENGINE_PLAN: &str = "engine.yaml";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
 /// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
@@ -45,8 +48,20 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     squall_engine::run::check(&spec)?;
     let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
     engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
-    squall_simulated::run(engine, spec.dir, spec.seed, move || stop.is_stopped()).await?;
+    let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
+    let options = plan.simulation();
+    // The engine must not see the branches: they would change its memory, and so the run before the first branch.
+    plan.set_simulation(&SimulationOptions::default());
+    let text = serde_yaml::to_string(&plan).map_err(|e| Error::Broken(e.to_string()))?;
+    store::write(&spec.dir.join(ENGINE_PLAN), text.as_bytes())?;
+    squall_simulated::run_with(engine, spec.dir, spec.seed, options.controls(), move || stop.is_stopped())
+        .await?;
     Ok(())
+}
+
+fn read_plan(file: &Path) -> anyhow::Result<RunPlan> {
+    let context = || format!("{} cannot be read", file.display());
+    serde_yaml::from_str(&std::fs::read_to_string(file).with_context(context)?).with_context(context)
 }
 
 /// The engine's entry point inside the simulation.
@@ -54,8 +69,7 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
     let _warnings = RunWarnings::of(dir);
-    let plan = std::fs::read_to_string(dir.join("run.yaml")).context("the run cannot be read")?;
-    let plan: RunPlan = serde_yaml::from_str(&plan).context("the run cannot be read")?;
+    let plan = read_plan(&dir.join(ENGINE_PLAN))?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();

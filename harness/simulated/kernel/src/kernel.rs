@@ -115,6 +115,8 @@ pub struct Kernel {
     order: u64,
     pub(crate) ports: u16,
     pub(crate) streams: Streams,
+    /// What the harness wants to see.
+    pub watch: crate::Watch,
     /// All threads; place 0 stays free.
     pub threads: [Thread; THREADS],
     pub(crate) runnable: Bits,
@@ -155,6 +157,7 @@ impl Kernel {
         order: 0,
         ports: 0,
         streams: Streams::ZERO,
+        watch: crate::Watch::NOTHING,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,
         on_files: Bits::EMPTY,
@@ -258,10 +261,10 @@ impl Kernel {
         if left != 0 {
             self.threads[left].state = State::Free;
         }
-        let now = self.now;
-        let me = self.me();
-        me.since = now;
-        me.stack
+        if !core::mem::take(&mut self.watch.looking) {
+            self.me().since = self.now;
+        }
+        self.me().stack
     }
 
     fn still(&mut self, thread: usize) {
@@ -348,6 +351,6 @@ impl Kernel {
         for value in [call.number << 32 | u64::from(thread), a, b, c, result as u64, self.now] {
             self.mix(value);
         }
-        (record, self.calls.is_multiple_of(crate::RECORDS as u64))
+        (record, self.is_reported(call, result) || self.calls.is_multiple_of(crate::RECORDS as u64))
     }
 }

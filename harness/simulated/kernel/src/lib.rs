@@ -62,6 +62,7 @@ mod thread;
 mod timers;
 mod unsupported;
 mod wall;
+mod watch;
 
 pub use bits::Bits;
 pub use kernel::{Ask, Kernel, Record, Step};
@@ -76,6 +77,7 @@ pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
 pub use unsupported::{Text, Use, Uses};
 pub use wall::{Change, TRUE_RATE, Wall};
+pub use watch::Watch;
 
 /// A time that does not come.
 pub const NEVER: u64 = u64::MAX;

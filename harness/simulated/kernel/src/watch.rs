@@ -1,0 +1,67 @@
+//! Lets the harness look at a running simulation without changing it: at a virtual time, or after certain system calls.
+
+use crate::{Call, Kernel, numbers as nr};
+
+/// `O_WRONLY`, `O_RDWR`, `O_CREAT`, `O_DIRECTORY` and `O_PATH`: an `open` with one of these does not load a program.
+const NOT_LOADING: u64 = 0o10_200_103;
+
+/// After which system calls the harness gets the turn. No program can observe any of this.
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+pub struct Watch {
+    /// Calls that return at or after this virtual time are reported. 0 means never.
+    pub from: u64,
+    /// Every call of these nodes is reported; one bit for each node.
+    pub nodes: u64,
+    /// Whether files that are opened for reading are reported.
+    pub opens: bool,
+    /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
+    pub looking: bool,
+    /// The latest reported call and its result. The harness takes it.
+    reported: (Call, i64),
+    pending: bool,
+}
+
+impl Watch {
+    pub(crate) const NOTHING: Watch = Watch {
+        from: 0,
+        nodes: 0,
+        opens: false,
+        looking: false,
+        reported: (Call { number: 0, args: [0; 6] }, 0),
+        pending: false,
+    };
+
+    /// The call that was just reported, with its result.
+    pub fn take(&mut self) -> Option<(Call, i64)> {
+        core::mem::take(&mut self.pending).then_some(self.reported)
+    }
+
+    /// Whether the call opened a file only to read it.
+    pub fn loads(call: &Call, result: i64) -> bool {
+        match call.number {
+            nr::OPEN => result >= 0 && call.args[1] & NOT_LOADING == 0,
+            nr::OPENAT => result >= 0 && call.args[2] & NOT_LOADING == 0,
+            _ => false,
+        }
+    }
+}
+
+impl Kernel {
+    /// Whether the harness wants to see this call, which is about to return.
+    pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
+        let (host, watch) = (self.mine().host, &mut self.watch);
+        let wanted = (watch.from != 0 && self.now >= watch.from)
+            || watch.nodes.checked_shr(host.into()).is_some_and(|nodes| nodes & 1 == 1)
+            || (watch.opens && Watch::loads(call, result));
+        if wanted {
+            (watch.reported, watch.pending) = ((*call, result), true);
+        }
+        wanted
+    }
+
+    /// Starts a branch: all later random decisions come from `seed`.
+    pub fn reseed(&mut self, seed: u64) {
+        self.streams.seed(seed);
+    }
+}

@@ -12,6 +12,7 @@ use squall_checkers::txn::append::live::LiveAppend;
 use squall_checkers::{Check, IncrementalCheck, Reading, Strongest};
 use squall_engine::generator::{Context, Generator, KeyPool, Next};
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation};
 use squall_history::Value;
 
@@ -101,6 +102,10 @@ impl Workload for Append {
         // `strongest` is not a model and cannot end a run early, so it has no live check.
         let model = model(consistency).filter(|m| m.family == Family::Transactions)?;
         Some(Box::new(LiveAppend::new(model, LIVE_EVERY)))
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::append()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

@@ -11,6 +11,14 @@ pub(crate) fn of_keys(keys: KeyPool, on: &'static str) -> Option<Box<dyn Generat
     each_key(keys, move |key| Operation::read(&"read".into(), key.into(), Value::Nil).on(on))
 }
 
+/// Like [`of_keys`], but reads every key on each of the `nodes`.
+pub(crate) fn on_every_node(mut keys: KeyPool, on: &'static str, nodes: usize) -> Option<Box<dyn Generator>> {
+    let read = move |key: i64, node| Operation::read(&"read".into(), key.into(), Value::Nil).on(on).at(node);
+    listed(move |now| {
+        keys.lived(now).into_iter().flat_map(|key| (0..nodes).map(move |node| read(key, node))).collect()
+    })
+}
+
 /// Reads every key of the pool in a transaction of its own.
 pub(crate) fn in_transactions(keys: KeyPool, on: &'static str) -> Option<Box<dyn Generator>> {
     each_key(keys, move |key| reading(on, [key]))

@@ -20,6 +20,7 @@ use squall_checkers::{Budget, Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation, units};
 use squall_history::{Event, EventKind, Value};
 
@@ -144,6 +145,10 @@ impl Workload for Lock {
 
     fn live(&self, _consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
         Some(Box::new(Watch::new(self.check(), Budget::default(), LIVE_EVERY)))
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::lock()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

@@ -16,6 +16,7 @@ use squall_checkers::txn::watch::watch_plain;
 use squall_checkers::{Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Key, KeyPool, Next};
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation};
 use squall_history::{Event, EventKind, Value};
 
@@ -145,6 +146,10 @@ impl Workload for Register {
                 Some(watch_plain(other, check, LIVE_EVERY))
             }
         }
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::register()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

@@ -17,6 +17,7 @@ use squall_checkers::workload::watch::Watch as Events;
 use squall_checkers::{Budget, Check, IncrementalCheck, Verdict};
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation};
 use squall_history::{Event, EventKind, History, Value};
 
@@ -33,11 +34,13 @@ pub(crate) struct Options {
     puts: u64,
     /// Share of operations that compare a digest of a node's state.
     looks: f64,
+    /// Share of transactions that also read at an old revision, which may have been compacted.
+    old_reads: f64,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Options { keys: 50, puts: 3, looks: 0.01 }
+        Options { keys: 50, puts: 3, looks: 0.01, old_reads: 0.0 }
     }
 }
 
@@ -62,6 +65,12 @@ impl Replicas {
                 o.looks
             )));
         }
+        if !(0.0..1.0).contains(&o.old_reads) {
+            return Err(Error::Config(format!(
+                "`old_reads` of `replicas` must be at least 0 and below 1, not {}",
+                o.old_reads
+            )));
+        }
         Ok(Arc::new(Replicas { options: o }))
     }
 }
@@ -72,7 +81,8 @@ impl Workload for Replicas {
     }
 
     fn functions(&self) -> Vec<&'static str> {
-        vec!["watch.change", "replica.digest"]
+        let old_reads = (self.options.old_reads > 0.0).then_some("replica.change");
+        ["watch.change", "replica.digest"].into_iter().chain(old_reads).collect()
     }
 
     fn generator(&self, setting: &Setting) -> Box<dyn Generator> {
@@ -96,6 +106,10 @@ impl Workload for Replicas {
 
     fn live(&self, _consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
         Some(Box::new(Digests(Watch::new(Box::new(Agree), Budget::default(), LIVE_EVERY))))
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::replicas()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {
@@ -156,7 +170,9 @@ struct Traffic {
 impl Generator for Traffic {
     fn next(&mut self, ctx: &mut Context) -> Next {
         if ctx.rng.unit() >= self.options.looks {
-            return Next::Op(change(&self.change, ctx, self.options.keys, self.options.puts), ctx.due);
+            let change = change(&self.change, ctx, self.options.keys, self.options.puts);
+            let reads = ctx.rng.chance(self.options.old_reads);
+            return Next::Op(if reads { change.on("replica") } else { change }, ctx.due);
         }
         let (node, revision) = (ctx.worker % self.nodes, (self.known / STEP * STEP).max(FIRST));
         Next::Op(digest(&self.digest, node, revision), ctx.due)

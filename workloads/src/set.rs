@@ -13,8 +13,10 @@ use squall_engine::Error;
 use squall_engine::generator::{Generator, KeyPool};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 
 use crate::common::{Elements, can_live};
+use crate::each_final_read::EachFinalRead;
 use crate::final_reads;
 use crate::keyed::keyed;
 
@@ -27,6 +29,8 @@ keyed! {
     #[serde(with = "squall_engine::units::duration")]
     #[schemars(with = "DurationText")]
     settle: Duration = Duration::from_secs(10),
+    /// Read every set on every node at the end; each of these reads must be complete.
+    every_node: bool = false,
 }
 
 /// The workload `set`.
@@ -64,7 +68,10 @@ impl Workload for Set {
     }
 
     fn finish(&self, setting: &Setting) -> Option<Box<dyn Generator>> {
-        final_reads::of_keys(self.keys(setting), ON)
+        match self.options.every_node {
+            true => final_reads::on_every_node(self.keys(setting), ON, setting.nodes),
+            false => final_reads::of_keys(self.keys(setting), ON),
+        }
     }
 
     fn settle(&self, consistency: &str) -> Duration {
@@ -76,13 +83,22 @@ impl Workload for Set {
             "linearizable" => Ok(vec![Box::new(SetFull { linearizable: true })]),
             // Weaker promises still forbid losing what was acknowledged.
             "sequential" | "serializable" => {
-                Ok(vec![Box::new(Settled::new(SetFull { linearizable: false }, &["lost"]))])
+                let check = Settled::new(SetFull { linearizable: false }, &["lost"]);
+                Ok(vec![if self.options.every_node {
+                    Box::new(EachFinalRead(check))
+                } else {
+                    Box::new(check)
+                }])
             }
             other => Err(Error::Config(format!(
                 "the workload `set` cannot be checked against `{other}`; supported models: linearizable, sequential, \
                  serializable"
             ))),
         }
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::set()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

@@ -3,9 +3,10 @@
 //! The first workers watch, one per node (at most half of the workers); the others put and delete keys,
 //! singly or in atomic batches. A watcher collects events for up to `wait` (a slice), then resumes after the
 //! last revision it received. It takes `stay` slices from one node, reusing the stream if the client keeps
-//! one, then moves to the next node. Occasionally it rewinds to an earlier revision. At the end, a writer
-//! writes an end marker and the whole log is read on every node.
+//! one, then moves to the next node. Occasionally it rewinds to an earlier revision, waits for a future one,
+//! or stops reading for a while. At the end, a writer writes an end marker and the whole log is read on every node.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,6 +18,7 @@ use squall_checkers::{Budget, Check, IncrementalCheck};
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation, units};
 use squall_history::{Event, EventKind, Value};
 
@@ -38,11 +40,28 @@ pub(crate) struct Options {
     bookmarks: bool,
     /// Share of moves after which the client starts from an earlier revision.
     look_back: f64,
+    /// Share of moves after which the client waits for a revision that does not exist yet.
+    look_ahead: f64,
+    /// Longest time for which a client leaves its stream unread between two watch requests.
+    #[serde(with = "units::duration")]
+    #[schemars(with = "DurationText")]
+    stall: Duration,
+    /// Share of single changes that delete their key.
+    deletes: f64,
 }
 
 impl Default for Options {
     fn default() -> Self {
-        Options { keys: 8, wait: Duration::from_millis(500), stay: 10, bookmarks: false, look_back: 0.2 }
+        Options {
+            keys: 8,
+            wait: Duration::from_millis(500),
+            stay: 10,
+            bookmarks: false,
+            look_back: 0.2,
+            look_ahead: 0.0,
+            stall: Duration::ZERO,
+            deletes: 0.2,
+        }
     }
 }
 
@@ -51,6 +70,8 @@ const ON: &str = "watch";
 const LIVE_EVERY: usize = 300;
 /// The maximum number of keys in one change.
 const KEYS_MAX: u64 = 3;
+/// The range of the distance to a future revision.
+const AHEAD: (f64, f64) = (10.0, 10_000.0);
 
 /// The workload `watch`.
 #[derive(Debug)]
@@ -65,6 +86,13 @@ impl Watch {
             return Err(Error::Config(
                 "`watch` needs keys >= 1, stay >= 1, wait > 0, and look_back between 0 and 1".into(),
             ));
+        }
+        for (name, share) in [("look_ahead", o.look_ahead), ("deletes", o.deletes)] {
+            if !(0.0..=1.0).contains(&share) {
+                return Err(Error::Config(format!(
+                    "`{name}` of `watch` must be between 0 and 1, not {share}"
+                )));
+            }
         }
         Ok(Arc::new(Watch { options: o }))
     }
@@ -84,6 +112,7 @@ impl Workload for Watch {
             options: self.options.clone(),
             nodes: setting.nodes,
             next: Vec::new(),
+            skipped_from: BTreeMap::new(),
             change: "change".into(),
             watch: "watch".into(),
         })
@@ -106,6 +135,10 @@ impl Workload for Watch {
 
     fn live(&self, _consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
         Some(Box::new(squall_checkers::txn::watch::Watch::new(Box::new(Told), Budget::default(), LIVE_EVERY)))
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::watch()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {
@@ -143,6 +176,8 @@ struct Traffic {
     nodes: usize,
     /// Per worker: the first revision not yet received.
     next: Vec<i64>,
+    /// Per worker that looks ahead: the revision that it returns to with its next move.
+    skipped_from: BTreeMap<usize, i64>,
     change: Arc<str>,
     watch: Arc<str>,
 }
@@ -155,24 +190,29 @@ impl Generator for Traffic {
             1 => ctx.index % 2 == 1,
             workers => ctx.worker < watchers(workers, self.nodes),
         };
-        let op = if watches {
-            let (stay, next) = (self.options.stay, &mut self.next[ctx.worker]);
-            if ctx.index.is_multiple_of(stay) && ctx.rng.chance(self.options.look_back) {
-                *next -= ctx.rng.below(*next as u64) as i64;
-            }
-            let node = (ctx.worker + (ctx.index / stay) as usize) % self.nodes;
-            slice(&self.watch, *next, &self.options).at(node)
-        } else {
-            Operation::new(&self.change, Value::Nil, self.writes(ctx)).on(ON)
+        if !watches {
+            return Next::Op(Operation::new(&self.change, Value::Nil, self.writes(ctx)).on(ON), ctx.due);
+        }
+        let Options { stay, stall, .. } = self.options;
+        if ctx.index.is_multiple_of(stay) {
+            self.choose_start(ctx);
+        }
+        let node = (ctx.worker + (ctx.index / stay) as usize) % self.nodes;
+        let due = match stall.is_zero() {
+            true => ctx.due,
+            false => ctx.due.max(ctx.time.saturating_add(ctx.rng.below(stall.as_nanos() as u64))),
         };
-        Next::Op(op, ctx.due)
+        Next::Op(slice(&self.watch, self.next[ctx.worker], &self.options).at(node), due)
     }
 
     fn update(&mut self, event: &Event) {
         let workers = self.next.len();
         if event.kind == EventKind::Ok && *event.f == *self.watch && workers > 0 {
-            let mine = &mut self.next[event.process as usize % workers];
-            *mine = after(&event.value).unwrap_or(*mine);
+            let worker = event.process as usize % workers;
+            let (mine, told) = (self.next[worker], after(&event.value));
+            // A watcher that waits for a future revision can get bookmarks from before it.
+            let waits = self.skipped_from.contains_key(&worker);
+            self.next[worker] = told.filter(|told| !waits || *told > mine).unwrap_or(mine);
         }
     }
 
@@ -182,6 +222,19 @@ impl Generator for Traffic {
 }
 
 impl Traffic {
+    /// Decides at which revision a watcher starts on its next node.
+    fn choose_start(&mut self, ctx: &mut Context) {
+        let next = &mut self.next[ctx.worker];
+        *next = self.skipped_from.remove(&ctx.worker).unwrap_or(*next);
+        if ctx.rng.chance(self.options.look_back) {
+            *next -= ctx.rng.below(*next as u64) as i64;
+        }
+        if self.options.look_ahead > 0.0 && ctx.rng.chance(self.options.look_ahead) {
+            self.skipped_from.insert(ctx.worker, *next);
+            *next = next.saturating_add(ctx.rng.log_uniform(AHEAD.0, AHEAD.1) as i64);
+        }
+    }
+
     /// A single put or delete, or an atomic batch with at least one put.
     fn writes(&self, ctx: &mut Context) -> Value {
         let several = self.options.keys > 1 && ctx.rng.chance(0.3);
@@ -190,7 +243,8 @@ impl Traffic {
         let writes: Vec<Value> = (0..count)
             .map(|i| {
                 let key = ((first + i) % self.options.keys) as i64;
-                let delete = if several { i > 0 && ctx.rng.chance(0.3) } else { ctx.rng.chance(0.2) };
+                let delete =
+                    if several { i > 0 && ctx.rng.chance(0.3) } else { ctx.rng.chance(self.options.deletes) };
                 Value::list([key.into(), if delete { Value::Nil } else { value(ctx, i) }])
             })
             .collect();

@@ -15,6 +15,7 @@ pub mod run;
 pub mod scheduler;
 pub mod seed;
 pub mod units;
+pub mod vary;
 
 mod calm;
 mod deployment;

@@ -16,6 +16,7 @@ use squall_cluster::{Capability, ClientNet, Program};
 use crate::generator::Generator;
 use crate::operation::{Completion, Operation};
 use crate::seed::{Rng, Seed};
+use crate::vary::{TargetVariations, WorkloadVariations};
 use crate::{Deployment, Error, Injection};
 
 /// The names, addresses and data directories of a cluster's nodes.
@@ -163,6 +164,11 @@ pub trait Target: Send + Sync + Debug {
     /// Why the target does not support this fault, or `None` if it does. Called before anything starts.
     fn refuses(&self, _fault: &str) -> Option<String> {
         None
+    }
+
+    /// The settings that a hunt may vary, and the faults that it must leave out. Called once, before a hunt begins.
+    fn variations(&self) -> TargetVariations {
+        TargetVariations::default()
     }
 }
 
@@ -346,6 +352,11 @@ pub trait Workload: Send + Sync + Debug {
 
     /// The minimum number of `ok` operations per function in the main phase. A run with fewer is vacuous.
     fn floors(&self) -> Vec<(&'static str, u64)>;
+
+    /// How often a hunt chooses this workload, and which of its options it draws.
+    fn variations(&self) -> WorkloadVariations {
+        WorkloadVariations::default()
+    }
 }
 
 /// One kind of fault.

@@ -14,7 +14,7 @@ use serde_json::Value as Json;
 
 use super::forms::{
     Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, Nodes, OneOrMore, Options,
-    Port, Ports, RefusedFaults, Root, Separator, SharedItems, Text, Timeout, Word,
+    Port, Ports, RefusedFaults, Root, Separator, SharedItems, Text, Timeout, Vary, Word,
 };
 use super::keys::section;
 use super::template::Template;
@@ -78,6 +78,8 @@ section! {
         /// The client program.
         pub client: ClientOf => required ClientOf,
     }
+    /// What `squall hunt` may vary, and what it must leave out.
+    and vary => Vary
 }
 
 /// Runs a command as `nobody` of a user namespace, who owns what root owns outside of it.

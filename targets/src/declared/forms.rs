@@ -73,6 +73,33 @@ pub enum Nodes {
     Names(Vec<String>),
 }
 
+/// What a hunt may vary.
+#[derive(Debug, JsonSchema)]
+#[schemars(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Vary {
+    /// The sizes of a cluster; by default 1, 3 and 5.
+    pub nodes: Option<OneOrMore<NodeCount>>,
+    /// Options and their values. Every run uses one of the values.
+    pub options: Option<Map<OneOrMore<Text>>>,
+    /// Options of workloads and their values, by workload.
+    pub workloads: Option<Map<Map<OneOrMore<Text>>>>,
+    /// Faults and workloads under which the system promises nothing, or such lists under `always` and `option=value`.
+    pub leave_out: Option<LeaveOut>,
+}
+
+/// A number of nodes.
+#[derive(Debug, JsonSchema)]
+pub struct NodeCount(#[schemars(range(min = 1, max = 99))] pub u32);
+
+/// Names, or a map from conditions to names.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum LeaveOut {
+    Always(OneOrMore<String>),
+    ByOption(Map<OneOrMore<String>>),
+}
+
 impl JsonSchema for Template {
     fn schema_name() -> Cow<'static, str> {
         Text::schema_name()

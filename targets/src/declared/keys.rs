@@ -62,6 +62,7 @@ pub(super) fn object_schema(about: &str, keys: Vec<(Key, Schema)>) -> Schema {
 /// Defines a struct and implements [`Section`] and `JsonSchema` for it.
 ///
 /// A field followed by `=> required FORM` or `=> optional FORM` is a key. Each doc comment must be one line.
+/// `and NAME => FORM` after the struct adds an optional key to the schema only; the decoder reads it separately.
 macro_rules! section {
     (
         #[doc = $about:literal]
@@ -69,6 +70,7 @@ macro_rules! section {
         pub struct $name:ident as $schema_name:literal {
             $(#[doc = $help:literal] pub $field:ident: $type:ty $(=> $presence:ident $form:ty)?,)*
         }
+        $(#[doc = $extra_help:literal] and $extra:ident => $extra_form:ty)?
     ) => {
         #[doc = $about]
         $(#[$attribute])*
@@ -100,6 +102,7 @@ macro_rules! section {
                 fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
                     object_schema($about, vec![
                         $($((Key::$presence(stringify!($field), $help), generator.subschema_for::<$form>()),)?)*
+                        $((Key::optional(stringify!($extra), $extra_help), generator.subschema_for::<$extra_form>()),)?
                     ])
                 }
             }

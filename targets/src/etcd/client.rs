@@ -8,6 +8,7 @@ use squall_engine::protocol::Client;
 use squall_engine::{Completion, Operation};
 use squall_history::Value;
 
+use super::change;
 use super::lease;
 use super::lock;
 use super::refusal::failed;
@@ -24,11 +25,12 @@ pub(super) struct EtcdClient {
     pub(super) serializable: bool,
     /// The open watch stream, which occupies the connection.
     watching: Option<watch::Stream>,
+    writer: change::Writer,
 }
 
 impl EtcdClient {
-    pub(super) fn new(http: Http, serializable: bool) -> Self {
-        EtcdClient { http, serializable, watching: None }
+    pub(super) fn new(http: Http, serializable: bool, padding: usize) -> Self {
+        EtcdClient { http, serializable, watching: None, writer: change::Writer::new(padding) }
     }
 }
 
@@ -36,6 +38,7 @@ impl EtcdClient {
 impl Client for EtcdClient {
     async fn invoke(&mut self, op: &Operation) -> Completion {
         match op.on {
+            "watch" | "replica" if &*op.f == "change" => return self.writer.change(&mut self.http, op).await,
             "watch" => return watch::invoke(&mut self.http, &mut self.watching, op).await,
             "replica" => return replica::digest(&mut self.http, op).await,
             "lease" if &*op.f == "grant" => return lease::grant(&mut self.http, op).await,

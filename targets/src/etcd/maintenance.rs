@@ -13,7 +13,7 @@ use super::target::{CLIENT_PORT, Etcd};
 use super::wire::{RangeReply, range, unbase64};
 use crate::http::Http;
 
-/// Revisions kept by a compaction, so that slightly lagging watchers can continue.
+/// Revisions kept by the task `compact`, so that slightly lagging watchers can continue.
 const KEPT: i64 = 20;
 /// A snapshot is a whole number of pages followed by their SHA-256.
 const PAGE: usize = 512;
@@ -22,12 +22,13 @@ const SHA_256: usize = 32;
 #[async_trait]
 impl Maintenance for Etcd {
     fn kinds(&self) -> Vec<String> {
-        ["compact", "defragment", "snapshot"].map(str::to_owned).into()
+        ["compact", "defragment", "snapshot", "compact-all"].map(str::to_owned).into()
     }
 
     async fn maintain(&self, kind: &str, node: usize, via: Via<'_>) -> Result<String, Error> {
         match kind {
-            "compact" => compact(node, via).await,
+            "compact" => compact(KEPT, node, via).await,
+            "compact-all" => compact(0, node, via).await,
             "defragment" => {
                 post(node, "/v3/maintenance/defragment", json!({}), via).await?;
                 Ok("the node's database was defragmented".to_owned())
@@ -41,16 +42,16 @@ impl Maintenance for Etcd {
     }
 }
 
-/// Compacts all but the last `KEPT` revisions, and waits for the compaction to reach the disk.
-async fn compact(node: usize, via: Via<'_>) -> Result<String, Error> {
+/// Compacts all but the last `kept` revisions, and waits for the compaction to reach the disk.
+async fn compact(kept: i64, node: usize, via: Via<'_>) -> Result<String, Error> {
     let now =
         post(node, "/v3/kv/range", serde_json::from_str(&range("ready", false)).unwrap_or_default(), via)
             .await?;
     let now: RangeReply = serde_json::from_slice(&now)
         .map_err(|e| Error::Target(format!("cannot parse the response to a read: {e}")))?;
-    let revision = now.header.revision.parse().unwrap_or(0) - KEPT;
+    let revision = now.header.revision.parse().unwrap_or(0) - kept;
     if revision < 1 {
-        return Err(Error::Target(format!("nothing to compact yet: at most {KEPT} revisions")));
+        return Err(Error::Target(format!("nothing to compact yet: at most {kept} revisions")));
     }
     let ask = json!({ "revision": revision.to_string(), "physical": true });
     post(node, "/v3/kv/compaction", ask, via).await?;

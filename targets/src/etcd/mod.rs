@@ -10,6 +10,7 @@
 //!
 //! The gateway dials its own node, and its gRPC client does not retry what was sent.
 
+mod change;
 mod client;
 mod guarded;
 mod lease;
@@ -20,6 +21,7 @@ mod refusal;
 mod replica;
 mod restore;
 mod target;
+mod variations;
 mod watch;
 mod wire;
 

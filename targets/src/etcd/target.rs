@@ -1,5 +1,6 @@
 //! Starts and monitors etcd.
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -16,6 +17,7 @@ use squall_engine::protocol::{
     Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Restore, Status, Target, Via, merged,
     options,
 };
+use squall_engine::vary::TargetVariations;
 
 use super::client::EtcdClient;
 use super::members::{initial_cluster, peer_url};
@@ -51,9 +53,13 @@ pub(crate) struct Options {
     /// Log entries between two snapshots.
     snapshot_count: Option<u64>,
     /// The log is never flushed.
-    unsafe_no_fsync: bool,
+    pub(super) unsafe_no_fsync: bool,
     /// Further command-line flags of etcd.
-    flags: Vec<String>,
+    pub(super) flags: Vec<String>,
+    /// Further flags as a map from their names, without the leading dashes, to their values.
+    pub(super) settings: BTreeMap<String, Json>,
+    /// Bytes that are added to each value of the workloads `watch` and `replicas`.
+    padding: u16,
 }
 
 /// The target `etcd`.
@@ -165,6 +171,10 @@ impl Target for Etcd {
         if self.options.unsafe_no_fsync {
             argv.push("--unsafe-no-fsync".into());
         }
+        for (flag, value) in &self.options.settings {
+            let value = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            argv.push(format!("--{flag}={value}").into());
+        }
         argv.extend(self.options.flags.iter().map(OsString::from));
         vec![Program::new("etcd", argv)]
     }
@@ -180,12 +190,13 @@ impl Target for Etcd {
 
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error> {
         let http = Http::connect(node, CLIENT_PORT, via).await?;
-        Ok(Box::new(EtcdClient::new(http, self.options.reads == Reads::Serializable)))
+        let serializable = self.options.reads == Reads::Serializable;
+        Ok(Box::new(EtcdClient::new(http, serializable, self.options.padding.into())))
     }
 
     fn supports(&self, f: &str) -> bool {
-        const MORE: [&str; 5] =
-            ["lease.grant", "lease.read", "watch.change", "watch.watch", "replica.digest"];
+        const MORE: [&str; 6] =
+            ["lease.grant", "lease.read", "watch.change", "watch.watch", "replica.change", "replica.digest"];
         MORE.contains(&f) || is_known(f)
     }
 
@@ -217,6 +228,10 @@ impl Target for Etcd {
 
     fn upgraded(&self, options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {
         Etcd::build(&merged(&self.given, options)).map(Some)
+    }
+
+    fn variations(&self) -> TargetVariations {
+        super::variations::variations(&self.options, self.find().ok().as_deref())
     }
 
     fn log_patterns(&self) -> Vec<LogPattern> {

@@ -1,4 +1,4 @@
-//! Writes to watched keys, and watches. Each watch operation reads one slice of a stream, which is reused
+//! Watches. Each watch operation reads one slice of a stream, which is reused
 //! while the connection lasts and the process resumes where it stopped.
 //!
 //! A slice waits up to its time limit for the first event, then collects those that follow immediately. A
@@ -16,12 +16,11 @@ use squall_engine::{Completion, Operation};
 use squall_history::Value;
 use tokio::time::Instant;
 
-use super::refusal::failed;
-use super::wire::{Header, Kv, TxnReply, answer_text, base64, encode, unbase64};
+use super::wire::{Header, Kv, base64, unbase64};
 use crate::http::Http;
 
 /// The prefix of all watched keys.
-const PREFIX: &str = "w/";
+pub(super) const PREFIX: &str = "w/";
 /// The exclusive end of the prefix's key range.
 const PREFIX_END: &str = "w0";
 /// How long a slice waits for more events after the first.
@@ -38,59 +37,13 @@ pub(super) struct Stream {
     next: i64,
 }
 
-/// Does an operation on watched keys.
+/// Reads one slice of a watch.
 pub(super) async fn invoke(http: &mut Http, stream: &mut Option<Stream>, op: &Operation) -> Completion {
     let done = match &*op.f {
-        "change" => change(http, op).await,
         "watch" => watch(http, stream, op).await,
         f => Err(Completion::fail("not-asked", format!("etcd's client does not support `{f}` on a watch"))),
     };
     done.unwrap_or_else(|completion| completion)
-}
-
-#[derive(Deserialize)]
-struct Response {
-    response_delete_range: Option<Deleted>,
-}
-
-/// The gateway leaves out what is 0.
-#[derive(Deserialize)]
-struct Deleted {
-    #[serde(default)]
-    deleted: String,
-}
-
-async fn change(http: &mut Http, op: &Operation) -> Result<Completion, Completion> {
-    let body = change_request(op)
-        .ok_or_else(|| Completion::fail("not-asked", "a change must be a list of [key, value]"))?;
-    let answer = http.request(Method::POST, "/v3/kv/txn", body).await;
-    let answer = answer.map_err(|e| Completion::info("connection-broke", e))?;
-    if answer.status != 200 {
-        return Err(failed(op, &answer));
-    }
-    changed(&answer.body).ok_or_else(|| Completion::info("not-understood", answer_text(&answer)))
-}
-
-fn change_request(op: &Operation) -> Option<String> {
-    let one = |write: &Value| {
-        let (key, value) = write.as_pair()?;
-        let key = base64(&format!("{PREFIX}{key}"));
-        Some(match value {
-            Value::Nil => json!({ "request_delete_range": { "key": key } }),
-            value => json!({ "request_put": { "key": key, "value": encode(value) } }),
-        })
-    };
-    let steps: Vec<Json> = op.value.as_list()?.iter().map(one).collect::<Option<_>>()?;
-    Some(json!({ "success": steps }).to_string())
-}
-
-/// Parses the reply to a change. The result is the new revision, or nil if there was nothing to delete.
-fn changed(body: &[u8]) -> Option<Completion> {
-    let reply: TxnReply<Response> = serde_json::from_slice(body).ok()?;
-    let revision: i64 = reply.header.revision.parse().ok()?;
-    let idle = |r: &Response| r.response_delete_range.as_ref().is_some_and(|d| d.deleted != "1");
-    let answer = if reply.responses.iter().all(idle) { Value::Nil } else { revision.into() };
-    Some(Completion::ok_at(answer, revision))
 }
 
 async fn watch(
@@ -125,11 +78,14 @@ enum Slice {
     Compacted(i64),
 }
 
-/// The request that creates a watch, followed by a progress request if `bookmark` is set.
+/// The request that creates a watch, with periodic progress notifications and a request for one if `bookmark` is set.
 fn watch_request(from: i64, bookmark: bool) -> String {
     let (key, range_end) = (base64(PREFIX), base64(PREFIX_END));
-    let create =
+    let mut create =
         json!({ "key": key, "range_end": range_end, "start_revision": from.to_string(), "prev_kv": true });
+    if bookmark {
+        create["progress_notify"] = true.into();
+    }
     let mut request = json!({ "create_request": create }).to_string();
     if bookmark {
         request += &json!({ "progress_request": {} }).to_string();

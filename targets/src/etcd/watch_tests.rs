@@ -1,6 +1,7 @@
 use squall_engine::Outcome;
 
 use super::*;
+use crate::etcd::change::{Writer, changed};
 
 fn op(f: &str, value: &str) -> Operation {
     Operation::new(&f.into(), Value::Nil, serde_json::from_str(value).unwrap()).on("watch")
@@ -15,7 +16,7 @@ fn requests_are_as_etcd_documents_them() {
         json!({ "create_request": { "key": "dy8=", "range_end": "dzA=", "start_revision": "7", "prev_kv": true } })
     );
     let body: Json =
-        serde_json::from_str(&change_request(&op("change", "[[1,10],[2,null]]")).unwrap()).unwrap();
+        serde_json::from_str(&Writer::new(0).request(&op("change", "[[1,10],[2,null]]")).unwrap()).unwrap();
     assert_eq!(
         body,
         json!({ "success": [

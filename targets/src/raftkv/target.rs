@@ -13,6 +13,7 @@ use squall_cluster::Program;
 use squall_engine::help::{DurationText, Variants};
 use squall_engine::protocol::{Client, Layout, Members, NodeStatus, Status, Target, Via, merged, options};
 use squall_engine::seed::Seed;
+use squall_engine::vary::{LeftOut, TargetVariations, Varied};
 use squall_engine::{Error, units};
 
 use super::client::{KvClient, Sessions};
@@ -224,6 +225,21 @@ impl Target for RaftKv {
 
     fn members(&self) -> Option<&dyn Members> {
         Some(self)
+    }
+
+    fn variations(&self) -> TargetVariations {
+        let mut variations = TargetVariations::default();
+        variations.options = vec![
+            Varied::new("sessions", 0.6, [Json::Bool(true), "mixed".into()]),
+            Varied::new("snapshot_entries", 0.7, [10, 40, 200]),
+            Varied::new("append_bytes", 0.6, [64, 512]),
+        ];
+        // `read` is the older name of the option. These modes are linearizable like the default.
+        if self.given.get("read").is_none() && !self.options.unsafe_reads {
+            variations.options.push(Varied::new("reads", 0.6, ["lease", "mixed"]));
+        }
+        variations.left_out.extend(self.options.no_fsync.then(|| LeftOut::always("power-loss")));
+        variations
     }
 
     fn upgraded(&self, options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {

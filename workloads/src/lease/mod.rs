@@ -17,6 +17,7 @@ use squall_checkers::Check;
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation, units};
 use squall_history::Value;
 
@@ -90,6 +91,10 @@ impl Workload for Lease {
                 "the workload `lease` cannot be checked against `{other}`; supported models: linearizable"
             ))),
         }
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::lease()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

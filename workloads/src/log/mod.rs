@@ -15,6 +15,7 @@ use squall_engine::Error;
 use squall_engine::generator::Generator;
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
+use squall_engine::vary::WorkloadVariations;
 
 use crate::common::can_live;
 use crate::keyed::keyed;
@@ -74,6 +75,10 @@ impl Workload for Log {
 
     fn checks(&self, _: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         Ok(vec![Box::new(AfterFinalPolls)])
+    }
+
+    fn variations(&self) -> WorkloadVariations {
+        crate::variations::log()
     }
 
     fn floors(&self) -> Vec<(&'static str, u64)> {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use squall_engine::vary::TargetVariations;
 use squall_targets::declared::keys::{Key, Section, Visit};
 use squall_targets::declared::{Definition, FIXED};
 
@@ -25,13 +26,19 @@ pub(super) trait Decode {
 }
 
 /// Decodes the description in the folder `dir`.
-pub(super) fn definition(node: &Node, dir: &Path) -> Result<Definition, Complaint> {
+pub(super) fn definition(node: &Node, dir: &Path) -> Result<(Definition, TargetVariations), Complaint> {
     // `{root}` exists only if the key `root` is given.
     let placeholders =
         FIXED.iter().map(|(name, _)| (*name).to_owned()).filter(|name| name != "root").collect();
     let mut scope = Scope { dir: dir.to_owned(), placeholders, ports: BTreeMap::new() };
-    let definition = section(node, &mut scope, "a target: a map with keys such as `programs` and `client`")?;
-    Ok(Definition { dir: scope.dir, ..definition })
+    let fields = Fields::of(node, "a target: a map with keys such as `programs` and `client`")?;
+    let mut reader = Reader { fields, scope: &mut scope, missing: None };
+    let mut definition = Definition::default();
+    definition.visit_keys(&mut reader)?;
+    let vary = reader.fields.get("vary");
+    reader.finish(node)?;
+    let variations = vary.map(|node| super::vary::decode(node, &definition)).transpose()?;
+    Ok((Definition { dir: scope.dir, ..definition }, variations.unwrap_or_default()))
 }
 
 /// Decodes a map with fixed keys. `expected` describes the map, for the error if `node` is something else.
@@ -42,12 +49,8 @@ where
     let mut reader = Reader { fields: Fields::of(node, expected)?, scope, missing: None };
     let mut section = S::default();
     section.visit_keys(&mut reader)?;
-    // Unknown keys are reported first, because a missing key is often a misspelled one.
-    reader.fields.finish()?;
-    match reader.missing {
-        Some(key) => Err(node.complain(format!("`{}` is missing. {}", key.name, key.help))),
-        None => Ok(section),
-    }
+    reader.finish(node)?;
+    Ok(section)
 }
 
 /// Fills the fields of a section from a YAML map.
@@ -55,6 +58,18 @@ pub(super) struct Reader<'a> {
     fields: Fields<'a>,
     scope: &'a mut Scope,
     missing: Option<Key>,
+}
+
+impl Reader<'_> {
+    /// Fails if the map `node` has an unknown key or lacks a required one.
+    fn finish(self, node: &Node) -> Result<(), Complaint> {
+        // Unknown keys are reported first, because a missing key is often a misspelled one.
+        self.fields.finish()?;
+        match self.missing {
+            Some(key) => Err(node.complain(format!("`{}` is missing. {}", key.name, key.help))),
+            None => Ok(()),
+        }
+    }
 }
 
 // `From` lets a field be either the decoded value or an `Option` of it.

@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use squall_engine::vary::TargetVariations;
 use squall_targets::declared::Definition;
 
 use super::decode::definition;
@@ -29,6 +30,10 @@ pub(crate) fn label(path: &str) -> String {
 
 /// Loads a target description. Parse errors include their position in the file.
 pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
+    Ok(Arc::new(load_with_variations(path)?.0))
+}
+
+pub(super) fn load_with_variations(path: &str) -> Result<(Definition, TargetVariations), Refused> {
     let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
     let length = std::fs::metadata(path).map_err(unreadable)?.len();
     if length > MAX_BYTES {
@@ -46,5 +51,5 @@ pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
     let dir = dir.canonicalize().unwrap_or(dir);
     let source = Arc::new(Source { name: path.to_owned(), text });
     let read = Node::parse(&source).and_then(|node| definition(&node, &dir));
-    read.map(Arc::new).map_err(|c| c.within(Some(&source)).into())
+    read.map_err(|c| c.within(Some(&source)).into())
 }

@@ -8,11 +8,13 @@ mod load;
 mod nodes;
 mod sections;
 mod values;
+mod vary;
 
 pub use load::load;
 pub(crate) use load::{is_path, label};
 pub use nodes::check_nodes;
 pub(crate) use nodes::nodes_needed;
+pub use vary::variations;
 
 #[cfg(test)]
 mod tests;

@@ -1,0 +1,111 @@
+//! What a hunt may vary about a target or a workload without turning correct behaviour into a finding.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+
+/// An option, and the values that a hunt draws for it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Varied {
+    name: String,
+    share: f64,
+    values: Vec<Json>,
+}
+
+impl Varied {
+    /// Sets the option to one of `values` in this share of the runs; the others keep its default. `a.b` names the
+    /// entry `b` of the option `a`, which is a map.
+    pub fn new<V: Into<Json>>(name: &str, share: f64, values: impl IntoIterator<Item = V>) -> Self {
+        let values = values.into_iter().map(Into::into).collect();
+        Varied { name: name.to_owned(), share: share.clamp(0.0, 1.0), values }
+    }
+
+    /// The option's name.
+    pub fn name(&self) -> &str {
+        &self.name
+    }
+
+    /// The share of the runs in which the option is set.
+    pub fn share(&self) -> f64 {
+        self.share
+    }
+
+    /// The values, which are equally likely.
+    pub fn values(&self) -> &[Json] {
+        &self.values
+    }
+}
+
+/// What a hunt may vary about a target. The target must keep its promises under every combination.
+#[derive(Clone, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct TargetVariations {
+    /// Options of the target. Small limits are the useful ones: they make rare code paths frequent.
+    pub options: Vec<Varied>,
+    /// The sizes of a cluster, equally likely. If empty, a hunt draws 1, 3 or 5, mostly 3.
+    pub nodes: Vec<u32>,
+    /// Options of workloads, by workload. They replace what the workload itself varies under the same name.
+    pub workloads: BTreeMap<String, Vec<Varied>>,
+    /// Faults and workloads under which the target does not promise correct behaviour.
+    pub left_out: Vec<LeftOut>,
+}
+
+/// A fault or workload that a hunt uses only if the user names it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LeftOut {
+    /// The name of the fault or workload.
+    pub name: String,
+    /// An option of the target and its value as text, if it is left out only in runs with this value.
+    pub when: Option<(String, String)>,
+}
+
+impl LeftOut {
+    /// Leaves it out of every run.
+    pub fn always(name: &str) -> Self {
+        LeftOut { name: name.to_owned(), when: None }
+    }
+
+    /// Leaves it out of the runs in which the target's `option` is set to `value`.
+    pub fn when(name: &str, option: &str, value: &str) -> Self {
+        LeftOut { name: name.to_owned(), when: Some((option.to_owned(), value.to_owned())) }
+    }
+}
+
+/// How a hunt uses a workload.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct WorkloadVariations {
+    /// How often a hunt chooses the workload, relative to others; 0 for never.
+    pub weight: u32,
+    /// Options without which correct systems fail. They are set if the hunt chose the workload, not the user.
+    pub required: Vec<(String, Json)>,
+    /// Options to draw.
+    pub options: Vec<Varied>,
+    /// Options to draw only outside a mix, because a bug that they expose would make the other parts fail too.
+    pub alone: Vec<Varied>,
+    /// Whether the workload checks the whole store, so that it is worth adding to other workloads.
+    pub accompanies: bool,
+    /// The fewest nodes with which the workload can find anything.
+    pub nodes_min: u32,
+}
+
+impl Default for WorkloadVariations {
+    fn default() -> Self {
+        WorkloadVariations::new(1, [])
+    }
+}
+
+impl WorkloadVariations {
+    /// A workload with this weight and these options to draw.
+    pub fn new(weight: u32, options: impl IntoIterator<Item = Varied>) -> Self {
+        WorkloadVariations {
+            weight,
+            required: Vec::new(),
+            options: options.into_iter().collect(),
+            alone: Vec::new(),
+            accompanies: false,
+            nodes_min: 1,
+        }
+    }
+}

@@ -1,0 +1,116 @@
+//! Named random choices.
+
+use std::collections::BTreeMap;
+use std::fmt::Display;
+
+use serde_json::{Map, Value as Json};
+use squall_engine::seed::{Rng, Seed};
+use squall_engine::vary::Varied;
+
+/// The choices of a draw by name, such as `nodes` = `3` or `workload.watch.bookmarks` = `true`.
+pub type Choices = BTreeMap<String, String>;
+
+/// The value of a choice that leaves an option unset.
+const DEFAULT: &str = "default";
+
+/// Makes the choices of one draw. Each name has its own random stream, so pinning one choice leaves the others alone.
+#[derive(Clone, Debug)]
+pub(super) struct Dice<'a> {
+    seed: u64,
+    attempt: u64,
+    pinned: Option<&'a Choices>,
+    pub made: Choices,
+}
+
+impl<'a> Dice<'a> {
+    pub fn new(seed: u64, pinned: Option<&'a Choices>) -> Self {
+        Dice { seed, attempt: 0, pinned, made: Choices::new() }
+    }
+
+    /// Repeats `draw` with other random numbers until it succeeds. Only the choices of that attempt are recorded.
+    pub fn retry<T>(&mut self, attempts: u64, mut draw: impl FnMut(&mut Self) -> Option<T>) -> Option<T> {
+        (0..attempts).find_map(|attempt| {
+            let mut dice = Dice { attempt: self.attempt * attempts + attempt, ..self.clone() };
+            let drawn = draw(&mut dice)?;
+            self.made = dice.made;
+            Some(drawn)
+        })
+    }
+
+    /// Random numbers for details that are not worth recording.
+    pub fn rng(&self, name: &str) -> Rng {
+        // FNV-1a, because a seed must mean the same in every build.
+        let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+        });
+        Seed(self.seed).key(hash, self.attempt)
+    }
+
+    /// The index of one of the weighted labels; `None` if no weight is positive.
+    fn index(&mut self, name: &str, labels: &[(String, f64)]) -> Option<usize> {
+        let possible = || labels.iter().enumerate().filter(|(_, (_, weight))| *weight > 0.0);
+        let pinned = self.pinned.and_then(|pinned| pinned.get(name));
+        let mut left = self.rng(name).unit() * possible().map(|(_, (_, weight))| weight).sum::<f64>();
+        let drawn = possible().find(|(_, (_, weight))| {
+            left -= weight;
+            left < 0.0
+        });
+        let kept = possible().find(|(_, (label, _))| Some(label) == pinned);
+        let (index, (label, _)) = kept.or(drawn).or_else(|| possible().next_back())?;
+        self.made.insert(name.to_owned(), label.clone());
+        Some(index)
+    }
+
+    /// One of the weighted values; `None` if no weight is positive.
+    pub fn pick<T: Clone + Display>(&mut self, name: &str, values: &[(T, u32)]) -> Option<T> {
+        let labels: Vec<_> = values.iter().map(|(v, weight)| (v.to_string(), f64::from(*weight))).collect();
+        Some(values[self.index(name, &labels)?].0.clone())
+    }
+
+    pub fn chance(&mut self, name: &str, share: f64) -> bool {
+        self.index(name, &[("true".to_owned(), share), ("false".to_owned(), 1.0 - share)]) == Some(0)
+    }
+
+    /// Draws each of the `varied` options that `options` lacks. The choices are named `PREFIX.OPTION`.
+    pub fn options<'v>(
+        &mut self,
+        prefix: &str,
+        varied: impl IntoIterator<Item = &'v Varied>,
+        options: &mut Json,
+    ) {
+        for option in varied {
+            let path: Vec<&str> = match option.name().split_once('.') {
+                // A description's option may have a dot in its name, and is set in every run.
+                Some((map, entry)) if option.share() < 1.0 => vec![map, entry],
+                _ => vec![option.name()],
+            };
+            if path.iter().try_fold(&*options, |within, key| within.get(key)).is_some() {
+                continue;
+            }
+            let each = option.share() / option.values().len() as f64;
+            let values = option.values().iter().map(|value| (plain(value), each));
+            let labels: Vec<_> = values.chain([(DEFAULT.to_owned(), 1.0 - option.share())]).collect();
+            let index = self.index(&format!("{prefix}.{}", option.name()), &labels);
+            if let Some(value) = index.and_then(|index| option.values().get(index)) {
+                set(options, &path, value.clone());
+            }
+        }
+    }
+}
+
+/// Sets an entry of nested maps, which are created as needed.
+pub(super) fn set(within: &mut Json, path: &[&str], value: Json) {
+    let Some((key, rest)) = path.split_first() else {
+        *within = value;
+        return;
+    };
+    if !within.is_object() {
+        *within = Json::Object(Map::new());
+    }
+    set(&mut within[*key], rest, value);
+}
+
+/// A value as text, without the quotes of a string.
+pub(super) fn plain(value: &Json) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}

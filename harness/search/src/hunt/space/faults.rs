@@ -1,0 +1,166 @@
+//! Draws a run's faults: a few random kinds, and conditions that last for most of the run.
+//!
+//! Few kinds at a time find more bugs than all at once (Groce and others, "Swarm testing", ISSTA 2012). Conditions
+//! that cost no availability, such as slow disks or maintenance, run in the background, where they widen the windows
+//! that the random faults must hit.
+
+use std::time::Duration;
+
+use serde_json::{Map, Value as Json, json};
+use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+
+use super::catalog::Supported;
+use super::dice::Dice;
+
+/// How many kinds of random faults a run has, with weights.
+const KINDS: [(usize, u32); 5] = [(0, 1), (1, 8), (2, 6), (3, 2), (6, 1)];
+/// The same beside a long outage, which more faults would turn into one of the whole cluster.
+const KINDS_IN_OUTAGE: [(usize, u32); 2] = [(0, 2), (1, 1)];
+/// Faults, and their forms that strike at a system call instead of at a time.
+const FAILPOINTS: [(&str, &str, f64); 4] = [
+    ("kill", "failpoint-kill", 0.5),
+    ("power-loss", "failpoint-power-loss", 0.5),
+    ("pause", "failpoint-stall", 0.2),
+    ("disk-error", "failpoint-error", 0.5),
+];
+/// How long one round of maintenance lasts. Each round draws its nodes anew, so a node that hangs delays only one.
+const ROUND: Duration = Duration::from_secs(2);
+
+/// Draws the faults of one run.
+#[derive(Debug)]
+pub(super) struct Faults<'a> {
+    /// The kinds that suit the run's target, options and number of nodes.
+    pub kinds: Vec<&'a Supported>,
+    /// The target's maintenance tasks.
+    pub tasks: &'a [String],
+}
+
+impl Faults<'_> {
+    fn has(&self, name: &str) -> bool {
+        self.kinds.iter().any(|supported| supported.kind.name == name)
+    }
+
+    /// Replaces the faults and the schedule of `plan`, whose length and nodes are decided.
+    pub fn draw(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
+        plan.schedule.clear();
+        let outage = self.outage(plan, dice);
+        self.maintenance(plan, dice);
+        self.background(plan, dice);
+        let counts = if outage { &KINDS_IN_OUTAGE[..] } else { &KINDS[..] };
+        let mut left: Vec<&Supported> = self.kinds.clone();
+        plan.faults.clear();
+        for place in 1..=dice.pick("faults", counts).unwrap_or(0) {
+            let weights: Vec<_> = left.iter().map(|s| (s.kind.name, s.kind.weight)).collect();
+            let Some(name) = dice.pick(&format!("fault{place}"), &weights) else { break };
+            let variants = left.iter().filter(|s| s.kind.name == name).flat_map(|s| &s.variants);
+            let variants: Vec<_> = variants.map(|choice| (choice.clone(), 1)).collect();
+            plan.faults.extend(dice.pick(&format!("fault.{name}"), &variants));
+            left.retain(|supported| supported.kind.name != name);
+        }
+        let most = plan.faults.len().min(2) as u32;
+        plan.lanes = match most {
+            0 => None,
+            1 => Some(1),
+            _ => dice.pick("lanes", &[(1, 1), (2, 2)]),
+        };
+    }
+
+    /// Lets faults strike at system calls, and varies the schedule of threads. Both only decide what a real system
+    /// leaves to chance, so they also apply to faults that the user chose.
+    pub fn sharpen(&self, plan: &mut RunPlan, threads: bool, dice: &mut Dice<'_>) {
+        for fault in &mut plan.faults {
+            let form = FAILPOINTS.iter().find(|(plain, sharp, _)| *plain == fault.name && self.has(sharp));
+            // The failpoint faults share only the option `targets` with their plain forms.
+            let mut options = fault.options.as_object().into_iter().flatten();
+            if let Some((plain, sharp, share)) = form.filter(|_| options.all(|(name, _)| name == "targets"))
+                && dice.chance(&format!("fault.{plain}.at_failpoints"), *share)
+            {
+                *fault = Choice { options: fault.options.clone(), ..Choice::named(sharp) };
+            }
+        }
+        let named = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
+        let is_named = named.into_iter().any(|fault| fault.name == "threads");
+        let share = if plan.faults.is_empty() && plan.schedule.is_empty() { 0.7 } else { 0.25 };
+        if threads && !is_named && self.has("threads") && dice.chance("threads", share) {
+            plan.schedule.push(rounds(step("threads", Json::Null, Duration::ZERO, ROUND), plan.time_limit));
+        }
+    }
+
+    /// Takes one node away for most of the run, so that it must catch up from far behind.
+    fn outage(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) -> bool {
+        let ways = [("partition", 4), ("kill", 2), ("pause", 1)]
+            .map(|(name, weight)| (name, weight * u32::from(self.has(name))));
+        if plan.nodes < 3 || !dice.chance("outage", 0.3) {
+            return false;
+        }
+        let Some(way) = dice.pick("outage.by", &ways) else { return false };
+        let mut order: Vec<u32> = (0..plan.nodes).collect();
+        dice.rng("outage.node").shuffle(&mut order);
+        let (begin, lasts) = (share(plan.time_limit, 0.05), share(plan.time_limit, 0.65));
+        let victim = match way {
+            "partition" => json!({ "shape": "isolate-one", "order": order }),
+            _ => json!({ "targets": "one", "nodes": order[..1] }),
+        };
+        plan.schedule.push(StepPlan { plan: map(victim), ..step(way, Json::Null, begin, lasts) });
+        // Peers that were restarted no longer have the recent log in memory, and must send what is on their disks.
+        if self.has("kill") && dice.chance("outage.peers_restart", 0.6) {
+            let restart = step("kill", Json::Null, begin + share(lasts, 0.75), Duration::from_millis(100));
+            plan.schedule.push(StepPlan { plan: map(json!({ "nodes": order[1..] })), ..restart });
+        }
+        true
+    }
+
+    fn maintenance(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
+        if !self.has("maintenance") || !dice.chance("maintenance", 0.6) {
+            return;
+        }
+        let tasks: Vec<_> = self.tasks.iter().map(|task| (task, 1)).collect();
+        let Some(sure) = dice.pick("maintenance.task", &tasks) else { return };
+        for task in self.tasks {
+            if task == sure || dice.chance(&format!("maintenance.{task}"), 0.2) {
+                let every = [("50ms", 1), ("200ms", 3), ("1s", 1)];
+                let every = dice.pick(&format!("maintenance.{task}.every"), &every);
+                let options = json!({ "kinds": [task], "every": every });
+                plan.schedule
+                    .push(rounds(step("maintenance", options, Duration::ZERO, ROUND), plan.time_limit));
+            }
+        }
+    }
+
+    fn background(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
+        let whole = plan.time_limit;
+        let mut slow = |name: &str, option: &str, times: &[(&str, u32)]| {
+            let time = self.has(name).then(|| dice.pick(&format!("background.{name}"), times)).flatten();
+            if let Some(time) = time.filter(|time| *time != "none") {
+                let options = json!({ "targets": ["all"], option: time, "jitter": time });
+                plan.schedule.push(step(name, options, Duration::ZERO, whole));
+            }
+        };
+        slow("slow-disk", "delay", &[("none", 6), ("3ms", 2), ("20ms", 2)]);
+        slow("delay", "mean", &[("none", 8), ("3ms", 1), ("20ms", 1)]);
+        if self.has("clock") && dice.chance("background.clock", 0.1) {
+            let options = json!({ "kinds": ["jump"], "min_offset": "5s", "targets": ["all", "leader"] });
+            plan.schedule.push(step("clock", options, share(whole, 0.1), share(whole, 0.9)));
+        }
+    }
+}
+
+fn step(fault: &str, options: Json, at: Duration, lasts: Duration) -> StepPlan {
+    let faults = vec![Choice { options, ..Choice::named(fault) }];
+    StepPlan { at: Some(at), every: None, after: None, faults, lasts, times: 1, plan: Map::new(), on: None }
+}
+
+/// Repeats a step without a pause in a run of this length.
+fn rounds(step: StepPlan, length: Duration) -> StepPlan {
+    let lasts = step.lasts.min(length);
+    StepPlan { every: Some(lasts), lasts, ..step }
+}
+
+/// A share of a time, in whole milliseconds, which a stored plan can represent.
+fn share(time: Duration, share: f64) -> Duration {
+    Duration::from_millis(time.mul_f64(share).as_millis().max(1) as u64)
+}
+
+fn map(object: Json) -> Map<String, Json> {
+    object.as_object().cloned().unwrap_or_default()
+}

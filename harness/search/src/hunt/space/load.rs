@@ -1,0 +1,61 @@
+//! Draws the size of a run: nodes, length, rate, clients, and the pace of its faults.
+//!
+//! A run costs about as much as its operations, and most bugs need few of them. So short runs with little load are
+//! likely, and heavy ones rare.
+
+use std::time::Duration;
+
+use squall_campaign::campaign::{Rate, RunPlan, Timing};
+
+use super::dice::Dice;
+use super::fixed::Open;
+
+/// Sizes of a cluster, with weights, unless the target declares its own.
+const NODES: [(u32, u32); 3] = [(1, 2), (3, 9), (5, 1)];
+/// Lengths of the main phase in seconds.
+const SECONDS: [(u64, u32); 3] = [(6, 4), (12, 4), (24, 1)];
+/// Operations in the main phase.
+const OPERATIONS: [(u64, u32); 4] = [(400, 10), (1200, 12), (3000, 4), (9000, 1)];
+/// Clients for each node and each part of the workload.
+const CLIENTS: [(u32, u32); 3] = [(2, 4), (4, 3), (10, 2)];
+/// The most clients of a run. The simulation has addresses for a few more.
+const WORKERS_MAX: u32 = 120;
+
+/// `declared` are the target's own sizes, and `least` is the size that the user's faults and workload need.
+pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option<u32> {
+    let sizes = if declared.is_empty() { NODES.to_vec() } else { declared.iter().map(|n| (*n, 1)).collect() };
+    let enough: Vec<_> = sizes.iter().copied().filter(|(nodes, _)| *nodes >= least).collect();
+    dice.pick("nodes", if enough.is_empty() { &sizes } else { &enough })
+}
+
+/// Sets what is `open` in a plan whose workload has this many parts.
+pub(super) fn draw(plan: &mut RunPlan, open: &Open, parts: u32, dice: &mut Dice<'_>) -> Option<()> {
+    if open.has("warm_up") {
+        plan.warm_up = Duration::from_millis(500);
+    }
+    if open.has("time_limit") {
+        plan.time_limit = Duration::from_secs(dice.pick("seconds", &SECONDS)?);
+    }
+    if open.has("rate") {
+        let rate = dice.pick("operations", &OPERATIONS)? as f64 / plan.time_limit.as_secs_f64();
+        plan.rate = Rate(Some(rate.ceil()));
+    }
+    if open.has("concurrency") {
+        // A single node gets more, because nothing is concurrent with too few clients.
+        let each = dice.pick("clients", &CLIENTS)? * if plan.nodes == 1 { 2 } else { 1 };
+        let block = plan.nodes * parts;
+        plan.workers = (block * each.min(WORKERS_MAX / block).max(1)).min(WORKERS_MAX);
+    }
+    if open.has("timing") {
+        let ms = Duration::from_millis;
+        let (on, off, min, max) = match dice.pick("pace", &[("quick", 1), ("medium", 1), ("slow", 1)])? {
+            // Many crashes, each of which may hit a narrow window.
+            "quick" => (200, 500, 50, 1500),
+            "medium" => (1000, 1200, 400, 4000),
+            // Long enough for elections, sessions and leases to time out.
+            _ => (3000, 1800, 2600, 6000),
+        };
+        plan.timing = Timing { on: ms(on), off: ms(off), min: ms(min), max: ms(max) };
+    }
+    Some(())
+}

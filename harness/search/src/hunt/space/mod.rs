@@ -1,0 +1,129 @@
+//! The space of runs that a hunt draws from: everything that a target supports and the user left open.
+//!
+//! A draw is a pure function of its seed. It is validated like a campaign, and drawn again if it is impossible, so no
+//! default can get a target refused.
+
+mod catalog;
+mod dice;
+mod faults;
+mod fixed;
+mod load;
+mod support;
+mod workloads;
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use squall_campaign::Registry;
+use squall_campaign::campaign::{Campaign, Dropped, Expect, RunPlan};
+use squall_campaign::run::{Fitted, fit};
+use squall_cluster::Provider;
+
+pub use dice::Choices;
+pub use fixed::Fixed;
+use support::{Support, Wishes};
+
+/// The target whose nodes speak Maelstrom's protocol. It accepts any operation, although a node implements only one
+/// workload and need not survive a crash, so nothing can be drawn for it.
+const MAELSTROM: &str = "maelstrom";
+
+/// A run, and the choices that led to it.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Draw {
+    pub plan: RunPlan,
+    pub choices: Choices,
+}
+
+/// Maps seeds to runs.
+#[derive(Debug)]
+pub struct Space<'a> {
+    registry: &'a Registry,
+    provider: Arc<dyn Provider>,
+    dropped: Vec<Dropped>,
+    wishes: Wishes,
+    targets: Vec<Support>,
+    /// The combinations of what the user named, each with the index of its target.
+    bases: Vec<(usize, RunPlan)>,
+}
+
+impl<'a> Space<'a> {
+    /// Validates what the user fixed, and asks the targets and the campaign's provider what they support.
+    pub async fn prepare(registry: &'a Registry, campaign: Campaign, fixed: &Fixed) -> anyhow::Result<Self> {
+        let is_maelstrom = campaign.targets.iter().any(|target| target.name == MAELSTROM);
+        let fixed = if is_maelstrom { &Fixed::everything() } else { fixed };
+        let is_calm = campaign.faults.iter().all(Vec::is_empty) && campaign.schedule.is_empty();
+        let wishes = Wishes {
+            open: fixed.open(),
+            swarm: campaign.swarm,
+            threads: !(is_calm && fixed.names("faults")),
+            failpoints: !fixed.is_everything(),
+            concurrency: campaign.concurrency,
+            consistency: campaign
+                .workloads
+                .iter()
+                .any(|workload| workload.options.get("consistency").is_some()),
+        };
+        // Swarm mode is applied to each seed instead.
+        let campaign = Campaign { repeat: 1, swarm: false, ..campaign };
+        // Errors in a target's name or options are reported with their place in the file.
+        let named = Campaign { workloads: Vec::new(), faults: Vec::new(), ..campaign.clone() };
+        let support = |target| {
+            Support::of(registry, target, &wishes.open)
+                .map_err(|e| named.resolve(registry).err().map_or(e, Into::into))
+        };
+        let mut targets = campaign.targets.iter().map(support).collect::<anyhow::Result<Vec<_>>>()?;
+        let parts = match wishes.open.is_empty() {
+            true => vec![campaign.clone()],
+            false => targets.iter().map(|t| t.filled(&campaign, &wishes.open)).collect::<Result<_, _>>()?,
+        };
+        let (mut bases, mut dropped) = (Vec::new(), Vec::new());
+        let mut provider = campaign.make_provider()?;
+        for mut part in parts {
+            let Fitted { provider: made, plans, dropped: its, .. } = fit(registry, &mut part).await?;
+            for plan in plans {
+                let target = targets.iter().position(|support| support.target == plan.target).unwrap_or(0);
+                // A hunt reports every anomaly, even one that the campaign expects.
+                bases.push((target, RunPlan { expect: Expect::Valid, warnings: Vec::new(), ..plan }));
+            }
+            (provider, dropped) = (made, its);
+        }
+        anyhow::ensure!(!bases.is_empty(), "the campaign has no run");
+        let probes = provider.probe().await;
+        let missing: BTreeSet<_> = probes.iter().filter(|p| !p.available).map(|p| p.capability).collect();
+        for target in &mut targets {
+            target.add_faults(registry, &*provider, &missing)?;
+        }
+        Ok(Space { registry, provider, dropped, wishes, targets, bases })
+    }
+
+    pub fn provider(&self) -> Arc<dyn Provider> {
+        self.provider.clone()
+    }
+
+    /// The faults that the user asked for and the provider cannot inject.
+    pub fn dropped(&self) -> &[Dropped] {
+        &self.dropped
+    }
+
+    /// The run for `seed`. Consecutive seeds cycle through the targets, workloads and faults that the user named.
+    pub fn draw(&self, seed: u64) -> Draw {
+        self.draw_with(seed, &Choices::new())
+    }
+
+    /// Like [`Space::draw`], but the `pinned` choices keep their values where that is possible.
+    pub fn draw_with(&self, seed: u64, pinned: &Choices) -> Draw {
+        const NAME: &str = "combination";
+        let kept = self.bases.iter().find(|(_, base)| pinned.get(NAME) == Some(&base.combination));
+        let (target, base) = kept.unwrap_or(&self.bases[(seed % self.bases.len() as u64) as usize]);
+        let seeded = RunPlan { seed, ..base.clone() };
+        let mut draw = self.targets[*target].draw(self.registry, seeded, &self.wishes, pinned);
+        draw.plan.name = format!("{}-seed{seed}", draw.plan.combination);
+        if self.bases.len() > 1 {
+            draw.choices.insert(NAME.to_owned(), base.combination.clone());
+        }
+        draw
+    }
+}

@@ -1,0 +1,209 @@
+//! What one target supports, and the draw of a run from it.
+
+use std::collections::BTreeSet;
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
+use squall_campaign::{Refused, Registry, declared};
+use squall_cluster::{Capability, Provider};
+use squall_engine::protocol::Target;
+use squall_engine::vary::TargetVariations;
+
+use super::catalog::{self, Supported};
+use super::dice::{Choices, Dice, plain};
+use super::faults::Faults;
+use super::fixed::Open;
+use super::workloads::{Candidate, Workloads};
+use super::{Draw, load};
+
+/// Tries to find a possible run, first with the pinned choices and then without them.
+const ATTEMPTS: u64 = 16;
+
+/// What the user asked for, beside the plans.
+#[derive(Debug)]
+pub(super) struct Wishes {
+    pub open: Open,
+    /// Whether each run has a random subset of the faults that the user named.
+    pub swarm: bool,
+    /// Whether the schedule of threads may be varied.
+    pub threads: bool,
+    /// Whether faults may strike at system calls.
+    pub failpoints: bool,
+    pub concurrency: Concurrency,
+    /// Whether the user named the model to check.
+    pub consistency: bool,
+}
+
+/// What one target supports.
+#[derive(Debug)]
+pub(super) struct Support {
+    pub target: Choice,
+    declared: TargetVariations,
+    workloads: Vec<(Candidate, Choice)>,
+    faults: Vec<Supported>,
+    tasks: Vec<String>,
+}
+
+impl Support {
+    /// Asks the target what it supports. The faults are added once the provider is known.
+    pub fn of(registry: &Registry, choice: &Choice, open: &Open) -> anyhow::Result<Support> {
+        let target = registry.make_target(&choice.name, &choice.options)?;
+        let declared = match declared::variations(choice)? {
+            Some(declared) => declared,
+            None if open.has("options") => target.variations(),
+            None => TargetVariations::default(),
+        };
+        let workloads = Workloads { registry, target: &*target, declared: &declared }.candidates();
+        let tasks = target.maintenance().map(|m| m.kinds()).unwrap_or_default();
+        Ok(Support { target: choice.clone(), declared, workloads, faults: Vec::new(), tasks })
+    }
+
+    pub fn add_faults(
+        &mut self,
+        registry: &Registry,
+        provider: &dyn Provider,
+        missing: &BTreeSet<Capability>,
+    ) -> anyhow::Result<()> {
+        let target = registry.make_target(&self.target.name, &self.target.options)?;
+        self.faults = catalog::supported(registry, provider, missing, &*target);
+        Ok(())
+    }
+
+    /// `campaign` for this target alone. What is open gets values that suit the target, so that only the user's can be refused.
+    pub fn filled(&self, campaign: &Campaign, open: &Open) -> Result<Campaign, Refused> {
+        let mut campaign = Campaign { targets: vec![self.target.clone()], ..campaign.clone() };
+        if open.has("workloads") {
+            let Some((_, example)) =
+                self.workloads.iter().find(|(w, _)| !self.leaves_out(w.name, &self.target))
+            else {
+                return Err(Refused(format!(
+                    "no workload can check the target `{}` with its operations and the model that it promises; \
+                     `squall list workloads` shows what each needs, and `--workload` chooses one",
+                    self.target.name
+                )));
+            };
+            campaign.workloads = vec![example.clone()];
+        }
+        if open.has("faults") {
+            campaign.faults = vec![Vec::new()];
+        }
+        if open.has("nodes") {
+            campaign.nodes = self.declared.nodes.iter().copied().max().unwrap_or(5);
+        }
+        Ok(campaign)
+    }
+
+    /// Whether the target with these options promises nothing under the fault or workload `name`.
+    fn leaves_out(&self, name: &str, target: &Choice) -> bool {
+        let applies = |(option, value): &(String, String)| {
+            target.options.get(option).is_some_and(|v| plain(v) == *value)
+        };
+        self.declared.left_out.iter().any(|out| out.name == name && out.when.as_ref().is_none_or(applies))
+    }
+
+    /// Varies `base`, which is valid and has its seed.
+    pub fn draw(&self, registry: &Registry, base: RunPlan, wishes: &Wishes, pinned: &Choices) -> Draw {
+        let base = if wishes.swarm && !wishes.open.has("faults") { drawn(base) } else { base };
+        let attempt = |pinned| {
+            let mut dice = Dice::new(base.seed, pinned);
+            let plan = dice.retry(ATTEMPTS, |dice| self.attempt(registry, base.clone(), wishes, dice))?;
+            Some(Draw { plan, choices: dice.made })
+        };
+        let draw = attempt(Some(pinned)).or_else(|| attempt(None));
+        draw.unwrap_or_else(|| Draw { plan: base.clone(), choices: Choices::new() })
+    }
+
+    fn attempt(
+        &self,
+        registry: &Registry,
+        mut plan: RunPlan,
+        wishes: &Wishes,
+        dice: &mut Dice<'_>,
+    ) -> Option<RunPlan> {
+        let (open, base) = (&wishes.open, plan.clone());
+        if open.has("options") {
+            dice.options("target", &self.declared.options, &mut plan.target.options);
+        }
+        let target = registry.make_target(&plan.target.name, &plan.target.options).ok()?;
+        if open.has("nodes") {
+            let named = registry.make_workload(&plan.workload.name, &plan.workload.options).ok();
+            let workload = named.filter(|_| !open.has("workloads")).map_or(1, |w| w.variations().nodes_min);
+            let least =
+                plan.faults.iter().map(|fault| catalog::nodes_min(&fault.name)).fold(workload, u32::max);
+            plan.nodes = load::nodes(&self.declared.nodes, least, dice)?;
+            plan.workers = wishes.concurrency.workers(plan.nodes);
+        }
+        let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
+        load::draw(&mut plan, open, parts.len() as u32, dice)?;
+        if open.has("workloads") && plan.workers < plan.nodes * parts.len() as u32 && parts.len() > 1 {
+            return None;
+        }
+        let is_allowed = |supported: &&Supported| {
+            let kind = supported.kind;
+            let mut names = kind.includes.iter().chain([&kind.name]);
+            kind.nodes_min <= plan.nodes && !names.any(|name| self.leaves_out(name, &plan.target))
+        };
+        let faults = Faults { kinds: self.faults.iter().filter(is_allowed).collect(), tasks: &self.tasks };
+        if open.has("faults") {
+            faults.draw(&mut plan, dice);
+            plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };
+        }
+        if wishes.failpoints {
+            faults.sharpen(&mut plan, wishes.threads, dice);
+        }
+        if open.has("workloads") || open.has("faults") {
+            plan.combination = combination(target.name(), &parts, &plan);
+        }
+        let spec = plan.spec(registry, PathBuf::new()).ok()?;
+        (squall_engine::run::check(&spec).is_ok() && plan.check_feasible(registry).is_ok()).then_some(plan)
+    }
+
+    /// Sets the plan's workload and the model to check, and returns the names of the workload's parts.
+    fn workload(
+        &self,
+        registry: &Registry,
+        target: &Arc<dyn Target>,
+        plan: &mut RunPlan,
+        wishes: &Wishes,
+        dice: &mut Dice<'_>,
+    ) -> Option<Vec<String>> {
+        let workloads = Workloads { registry, target: &**target, declared: &self.declared };
+        let consistency = wishes.consistency.then(|| plan.consistency.clone());
+        let parts = if wishes.open.has("workloads") {
+            let candidates = self.workloads.iter().map(|(candidate, _)| candidate);
+            let candidates: Vec<_> = candidates.filter(|c| !self.leaves_out(c.name, &plan.target)).collect();
+            let (workload, parts) = workloads.draw(&candidates, plan.nodes, dice)?;
+            plan.workload = workload;
+            parts.into_iter().map(str::to_owned).collect()
+        } else if wishes.open.has("options") {
+            plan.workload = workloads.complete(&plan.workload, consistency.as_deref(), dice);
+            // Each part of the user's mix needs clients on every node too.
+            let shares = plan.workload.options["shares"]
+                .as_array()
+                .map(|all| all.iter().filter_map(|n| n.as_u64()).sum::<u64>() as usize);
+            let count = shares.or(plan.workload.options["of"].as_array().map(Vec::len)).unwrap_or(1);
+            vec![plan.workload.name.clone(); count.max(1)]
+        } else {
+            return Some(vec![plan.workload.name.clone()]);
+        };
+        let made = registry.make_workload(&plan.workload.name, &plan.workload.options).ok()?;
+        plan.consistency = consistency.unwrap_or_else(|| made.consistency(target.promises()));
+        Some(parts)
+    }
+}
+
+/// A name such as `etcd-watch+lock-kill+maintenance`. The options are left to the seed, which follows it.
+fn combination(target: &str, workloads: &[String], plan: &RunPlan) -> String {
+    const NAMES_MAX: usize = 4;
+    let joined = |names: &mut dyn Iterator<Item = &String>| {
+        let mut seen = BTreeSet::new();
+        let names: Vec<&str> =
+            names.map(String::as_str).filter(|name| seen.insert(*name)).take(NAMES_MAX).collect();
+        if names.is_empty() { "none".to_owned() } else { names.join("+") }
+    };
+    let faults = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
+    let name = format!("{target}-{}-{}", joined(&mut workloads.iter()), joined(&mut faults.map(|f| &f.name)));
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '+');
+    name.chars().map(|c| if is_safe(c) { c } else { '_' }).take(120).collect()
+}

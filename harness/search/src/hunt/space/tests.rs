@@ -1,0 +1,146 @@
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::json;
+use squall_campaign::campaign::Choice;
+
+use super::*;
+
+const SEEDS: u64 = 120;
+
+/// The draws for the first seeds, from a campaign file or, if `text` is empty, from the default.
+async fn draws(text: &str, change: impl FnOnce(&mut Campaign, Fixed) -> Fixed) -> Vec<Draw> {
+    let registry = Registry::default();
+    let mut campaign =
+        if text.is_empty() { Campaign::to_hunt() } else { Campaign::parse("c", text).unwrap() };
+    campaign.provider = squall_simulated::PROVIDER.parse().unwrap();
+    let fixed = Fixed::of(&campaign);
+    let fixed = change(&mut campaign, fixed);
+    let space = Space::prepare(&registry, campaign, &fixed).await.unwrap();
+    let draws: Vec<Draw> = (0..SEEDS).map(|seed| space.draw(seed)).collect();
+    for draw in &draws[..10] {
+        assert_eq!(space.draw_with(draw.plan.seed, &draw.choices), *draw);
+        assert_eq!(space.draw_with(draw.plan.seed + 1000, &draw.choices).choices, draw.choices);
+        let stored: RunPlan = serde_yaml::from_str(&serde_yaml::to_string(&draw.plan).unwrap()).unwrap();
+        assert_eq!((&stored.schedule, &stored.workload), (&draw.plan.schedule, &draw.plan.workload));
+    }
+    draws
+}
+
+fn all<T: Ord>(draws: &[Draw], of: impl Fn(&RunPlan) -> T) -> BTreeSet<T> {
+    draws.iter().map(|draw| of(&draw.plan)).collect()
+}
+
+fn faults(plan: &RunPlan) -> impl Iterator<Item = &str> {
+    plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults)).map(|f| f.name.as_str())
+}
+
+fn all_faults(draws: &[Draw]) -> BTreeSet<&str> {
+    draws.iter().flat_map(|draw| faults(&draw.plan)).collect()
+}
+
+async fn described(keys: &str, options: serde_json::Value) -> Vec<Draw> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
+    let text = format!(
+        "name: t\nports: {{client: 1}}\nprograms: [{{name: s, command: ['true']}}]\nready: {{port: client}}\n\
+         client: {{command: ['true']}}\n{keys}"
+    );
+    std::fs::write(&path, text).unwrap();
+    let target = Choice { options, ..Choice::named(path.to_str().unwrap()) };
+    draws("", |campaign, fixed| {
+        campaign.targets = vec![target];
+        fixed
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_blind_hunt_varies_everything_but_nothing_that_breaks_correct_systems() {
+    let draws = draws("", |_, fixed| fixed).await;
+    assert_eq!(all(&draws, |plan| plan.nodes), [1, 3, 5].into());
+    assert_eq!(all(&draws, |plan| plan.name.clone()).len(), SEEDS as usize);
+    assert!(all(&draws, |plan| plan.workload.name.clone()).len() > 6);
+    assert!(all(&draws, |plan| plan.target.options.to_string()).len() > 20);
+    let used = all_faults(&draws);
+    assert!(
+        ["kill", "partition", "clock", "membership", "slow-disk"].iter().all(|f| used.contains(f)),
+        "{used:?}"
+    );
+    assert!(!["bit-flip", "lost-fsync", "maintenance", "cpu"].iter().any(|f| used.contains(f)), "{used:?}");
+    assert!(draws.iter().any(|draw| draw.choices.get("outage.peers_restart").is_some_and(|c| c == "true")));
+    for Draw { plan, choices } in &draws {
+        assert!(!choices.is_empty(), "no run was possible for seed {}", plan.seed);
+        let workload = plan.workload.to_string();
+        assert_eq!(workload.contains("lock"), workload.contains("\"fenced\":true"), "{workload}");
+        assert!(plan.nodes > 1 || faults(plan).all(|f| f != "partition"), "{plan:?}");
+    }
+}
+
+#[tokio::test]
+async fn flags_stay_fixed() {
+    let draws = draws("", |campaign, fixed| {
+        campaign.targets = vec!["{raftkv: {snapshot_entries: 7}}".parse().unwrap()];
+        campaign.workloads = vec!["{lock: {keys: 7}}".parse().unwrap()];
+        campaign.faults = vec![vec![Choice::named("partition")]];
+        fixed.with("workloads").with("faults")
+    })
+    .await;
+    assert_eq!(all(&draws, |plan| plan.target.options["snapshot_entries"].as_u64()), [Some(7)].into());
+    assert_eq!(all(&draws, |plan| plan.workload.options["keys"].as_u64()), [Some(7)].into());
+    assert_eq!(all(&draws, |plan| plan.workload.options["fenced"].is_null()), [true].into());
+    assert!(all_faults(&draws).is_subset(&["partition", "threads"].into()));
+    assert_eq!(all(&draws, |plan| plan.nodes), [3, 5].into());
+    assert!(all(&draws, |plan| plan.workload.to_string()).len() > 3);
+}
+
+#[tokio::test]
+async fn a_file_fixes_its_keys_and_a_test_everything() {
+    let open = draws("nodes: 4\ntime_limit: 7s\nrate: 33\n", |_, fixed| fixed).await;
+    let size = |plan: &RunPlan| (plan.nodes, plan.time_limit, plan.rate.0.map(|rate| rate as u64));
+    assert_eq!(all(&open, size), [(4, Duration::from_secs(7), Some(33))].into());
+    assert!(all_faults(&open).len() > 10);
+    let text = "workloads: [register, append]\nfaults: none\nexpect: {invalid: [lost]}\n";
+    let test = draws(text, |_, fixed| fixed).await;
+    assert_eq!(all(&test, size), [(5, Duration::from_secs(60), Some(1000))].into());
+    assert_eq!(
+        all(&test[..2], |plan| plan.workload.to_string()),
+        ["append".into(), "register".into()].into()
+    );
+    assert!(all_faults(&test).is_empty() && test.iter().all(|draw| draw.plan.expect == Expect::Valid));
+}
+
+#[tokio::test]
+async fn a_described_target_gets_only_what_it_supports() {
+    let keys = "supports: [read, write, cas]\npromises: sequential\nrefuses: {kill: no disk}\n";
+    let draws = described(keys, json!(null)).await;
+    let used = all_faults(&draws);
+    assert!(used.contains("partition") && used.contains("pause"), "{used:?}");
+    let unsupported = ["kill", "stop", "power-loss", "crash-loop", "failpoint-kill", "topple", "membership"];
+    assert!(!unsupported.iter().any(|fault| used.contains(fault)), "{used:?}");
+    assert_eq!(
+        all(&draws, |p| p.workload.name.clone()),
+        ["causal", "register", "session"].map(String::from).into()
+    );
+    let mut registers = draws.iter().filter(|draw| draw.plan.workload.name == "register");
+    assert!(registers.all(|draw| draw.plan.workload.options["cas"] == 0.0));
+}
+
+#[tokio::test]
+async fn a_description_says_what_varies_and_what_it_does_not_promise() {
+    let keys = "supports: [queue.enqueue, queue.dequeue]\noptions: {sync: 'no', batch: 100}\n\
+                vary:\n  nodes: [2, 4]\n  options: {batch: [1, 100], sync: ['no', 'yes']}\n  \
+                workloads: {queue: {at_least_once: true}}\n  leave_out: {always: clock, sync=no: [power-loss]}\n";
+    let draws = described(keys, json!(null)).await;
+    assert_eq!(all(&draws, |plan| plan.nodes), [2, 4].into());
+    assert_eq!(all(&draws, |plan| plan.target.options.to_string()).len(), 4);
+    assert_eq!(all(&draws, |plan| plan.consistency.clone()), ["at-least-once".to_owned()].into());
+    assert!(!all_faults(&draws).contains("clock"));
+    let loses_power = |plan: &RunPlan| faults(plan).any(|f| f.ends_with("power-loss") || f == "torn-write");
+    let seen = all(&draws, |plan| (plan.target.options["sync"] == "yes", loses_power(plan)));
+    assert_eq!(seen, [(false, false), (true, false), (true, true)].into());
+    // The condition also holds for a default that nothing varies, and for a value that the user fixed.
+    let unvaried = described(&keys.replace(", sync: ['no', 'yes']", ""), json!(null)).await;
+    assert_eq!(all(&unvaried, loses_power), [false].into());
+    assert_eq!(all(&described(keys, json!({ "sync": "no" })).await, loses_power), [false].into());
+}

@@ -1,0 +1,141 @@
+//! Draws a run's workload: one of those that the target supports, or a mix of them, with options.
+
+use serde_json::{Value as Json, json};
+use squall_campaign::Registry;
+use squall_campaign::campaign::Choice;
+use squall_campaign::registry::suits;
+use squall_engine::protocol::Target;
+use squall_engine::vary::{TargetVariations, WorkloadVariations};
+
+use super::dice::{Dice, set};
+
+const MIX: &str = "mix";
+/// How many workloads run together, with weights. A mix shares the cost of starting the cluster, but dilutes each part.
+const PARTS: [(usize, u32); 3] = [(1, 5), (2, 3), (3, 2)];
+/// The share of the runs to which a workload that checks the whole store is added.
+const ACCOMPANIED: f64 = 0.5;
+/// Tries to find options that suit the target.
+const ATTEMPTS: u64 = 64;
+
+/// A workload that a hunt may choose.
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    pub name: &'static str,
+    variations: WorkloadVariations,
+    /// Whether it can be a part of a mix.
+    mixes: bool,
+}
+
+/// Draws workloads for one target with its options.
+#[derive(Clone, Copy)]
+pub(super) struct Workloads<'a> {
+    pub registry: &'a Registry,
+    pub target: &'a dyn Target,
+    pub declared: &'a TargetVariations,
+}
+
+impl Workloads<'_> {
+    /// The workloads that the target supports with some of their options, each with an example of such options.
+    pub fn candidates(self) -> Vec<(Candidate, Choice)> {
+        let candidate = |name: &'static str| {
+            let variations = self.registry.make_workload(name, &Json::Null).ok()?.variations();
+            let mixes = self.registry.make_workload(MIX, &json!({ "of": [name] })).is_ok();
+            let candidate = Candidate { name, variations, mixes };
+            let example = self.with_options(&candidate, false, &mut Dice::new(0, None))?;
+            (candidate.variations.weight > 0).then_some((candidate, example))
+        };
+        // Maelstrom's `lin-kv` is another name of `register`.
+        let is_alias =
+            |name: &str| self.registry.make_workload(name, &Json::Null).is_ok_and(|w| w.name() != name);
+        let names = self.registry.workloads().iter().map(|kind| kind.name);
+        names.filter(|name| !is_alias(name)).filter_map(candidate).collect()
+    }
+
+    /// Chooses among `candidates`. Returns the workload, and the names of its parts.
+    pub fn draw(
+        self,
+        candidates: &[&Candidate],
+        nodes: u32,
+        dice: &mut Dice<'_>,
+    ) -> Option<(Choice, Vec<&'static str>)> {
+        let possible: Vec<&Candidate> =
+            candidates.iter().copied().filter(|c| c.variations.nodes_min <= nodes).collect();
+        let pick = |name: &str, among: &[&Candidate], dice: &mut Dice<'_>| {
+            let weights: Vec<_> = among.iter().map(|c| (c.name, c.variations.weight)).collect();
+            let name = dice.pick(name, &weights)?;
+            possible.iter().copied().find(|c| c.name == name)
+        };
+        let mut parts = vec![pick("workload", &possible, dice)?];
+        if possible.len() > 1 {
+            for place in 2..=dice.pick("workloads", &PARTS)? {
+                parts.extend(pick(&format!("workload{place}"), &self.mixable(&possible, &parts), dice));
+            }
+        }
+        let companion = self.mixable(&possible, &parts).into_iter().find(|c| c.variations.accompanies);
+        parts.extend(companion.filter(|c| dice.chance(&format!("with.{}", c.name), ACCOMPANIED)));
+        let mixed = parts.len() > 1;
+        let chosen = parts.iter().map(|part| self.with_options(part, mixed, dice));
+        let mut chosen: Vec<Choice> = chosen.collect::<Option<_>>()?;
+        let workload = match mixed {
+            true => {
+                let of: Vec<Json> = chosen.iter().map(cell).collect();
+                Choice { options: json!({ "of": of }), ..Choice::named(MIX) }
+            }
+            false => chosen.pop()?,
+        };
+        Some((workload, parts.iter().map(|part| part.name).collect()))
+    }
+
+    /// Draws the options that the user left open in a workload that they named.
+    pub fn complete(self, named: &Choice, consistency: Option<&str>, dice: &mut Dice<'_>) -> Choice {
+        let Ok(made) = self.registry.make_workload(&named.name, &named.options) else { return named.clone() };
+        let variations = made.variations();
+        let completed = dice.retry(ATTEMPTS, |dice| {
+            let choice = self.drawn(named.clone(), &variations, false, dice);
+            self.can_check(&choice, consistency).then_some(choice)
+        });
+        completed.unwrap_or_else(|| named.clone())
+    }
+
+    /// Those of `candidates` that can run beside `parts`.
+    fn mixable<'c>(self, candidates: &[&'c Candidate], parts: &[&Candidate]) -> Vec<&'c Candidate> {
+        let fits = |candidate: &&Candidate| {
+            let names: Vec<&str> = parts.iter().chain([candidate]).map(|part| part.name).collect();
+            candidate.mixes && self.registry.make_workload(MIX, &json!({ "of": names })).is_ok()
+        };
+        candidates.iter().copied().filter(fits).collect()
+    }
+
+    fn with_options(self, candidate: &Candidate, mixed: bool, dice: &mut Dice<'_>) -> Option<Choice> {
+        let mut choice = Choice::named(candidate.name);
+        for (name, value) in &candidate.variations.required {
+            set(&mut choice.options, &[name], value.clone());
+        }
+        dice.retry(ATTEMPTS, |dice| {
+            let choice = self.drawn(choice.clone(), &candidate.variations, mixed, dice);
+            self.can_check(&choice, None).then_some(choice)
+        })
+    }
+
+    fn drawn(self, mut choice: Choice, own: &WorkloadVariations, mixed: bool, dice: &mut Dice<'_>) -> Choice {
+        let declared = self.declared.workloads.get(&choice.name).map_or(&[][..], Vec::as_slice);
+        let alone = own.alone.iter().filter(|_| !mixed);
+        // The target's values come first, and an option that is set is not drawn again.
+        let varied = declared.iter().chain(&own.options).chain(alone);
+        dice.options(&format!("workload.{}", choice.name), varied, &mut choice.options);
+        choice
+    }
+
+    /// Whether the target has the workload's operations, and the workload can check what the target promises.
+    fn can_check(self, choice: &Choice, consistency: Option<&str>) -> bool {
+        self.registry.make_workload(&choice.name, &choice.options).is_ok_and(|workload| {
+            let promised = workload.consistency(self.target.promises());
+            suits(self.target, &*workload) && workload.checks(consistency.unwrap_or(&promised)).is_ok()
+        })
+    }
+}
+
+/// A choice as `mix` takes it.
+fn cell(choice: &Choice) -> Json {
+    if choice.options.is_null() { json!(choice.name) } else { json!({ &choice.name: choice.options }) }
+}

@@ -10,6 +10,7 @@ use crate::clock::Clock;
 use crate::damage::{BitFlip, Truncate};
 use crate::disk::OnDisk;
 use crate::disk_harms::{DiskErrors, DiskFull, LostFsync, SlowDisk, StaleRead};
+use crate::failpoint::{Errors, Failpoints, Kills, PowerLosses, Stalls};
 use crate::flap::Flap;
 use crate::harms::{Bandwidth, Corrupt, Delay, Duplicate, HalfOpen, Loss, Reorder, Reset};
 use crate::limits::{Cpu, Memory};
@@ -21,6 +22,7 @@ use crate::process::{Kill, Pause, RestartAll};
 use crate::quality::OnLinks;
 use crate::restarts::{CrashLoop, GracefulStop, RollingRestart};
 use crate::restore::Restore;
+use crate::threads::Threads;
 use crate::topple::Topple;
 use crate::upgrade::Upgrade;
 use crate::validate::{Validate, Validated};
@@ -201,6 +203,36 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
             "cuts off the ends of a stopped node's files, permanently",
             "damage",
             "faults: [{truncate: {files: '**/*.wal', bytes: 100}}]",
+        ),
+        kind::<Failpoints<Kills>>(
+            "failpoint-kill",
+            "kills a node right before or after a file operation or a send",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{failpoint-kill: {every: 200ms}}]}",
+        ),
+        kind::<Failpoints<PowerLosses>>(
+            "failpoint-power-loss",
+            "cuts a node's power right before or after a file operation or a send",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{failpoint-power-loss: {after: rename}}]}",
+        ),
+        kind::<Failpoints<Stalls>>(
+            "failpoint-stall",
+            "stalls one thread right before or after a file operation or a send",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{failpoint-stall: {before: flush, stall: 1s}}]}",
+        ),
+        kind::<Failpoints<Errors>>(
+            "failpoint-error",
+            "makes single file operations fail with EIO or ENOSPC",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{failpoint-error: {before: flush}}]}",
+        ),
+        kind::<Threads>(
+            "threads",
+            "stalls, preempts and reorders a node's threads",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{threads: {modes: [preempt]}}]}",
         ),
         kind::<Membership>(
             "membership",

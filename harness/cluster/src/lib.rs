@@ -15,6 +15,8 @@ mod disk_rules;
 mod error;
 mod folder;
 mod glob;
+#[doc(hidden)]
+pub mod interception;
 mod limits;
 mod link_model;
 mod links;

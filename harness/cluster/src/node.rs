@@ -143,6 +143,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Control over its system calls and threads, if the provider intercepts them.
+    #[doc(hidden)]
+    fn interceptor(&self) -> Option<Arc<dyn crate::interception::Interceptor>> {
+        None
+    }
+
     /// Limits on what it may use of the machine, if there can be any.
     fn limits(&self) -> Option<Arc<dyn Limits>> {
         None

@@ -116,6 +116,12 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// Whether its nodes support failpoints and thread schedules.
+    #[doc(hidden)]
+    fn intercepts_calls(&self) -> bool {
+        false
+    }
+
     /// How many nodes a cluster of it can have at most, where that is known before one is made.
     fn most_nodes(&self) -> Option<usize> {
         None

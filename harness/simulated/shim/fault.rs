@@ -59,6 +59,7 @@ pub unsafe fn prepare(process: usize) {
         // SAFETY: `action` is a kernel `sigaction`, and both handlers have the SA_SIGINFO signature.
         unsafe { syscall(nr::RT_SIGACTION, &[u64::from(signal), &raw const action as u64, 0, 8]) };
     }
+    crate::preempt::prepare();
     // rdtsc faults: it would tell the real time.
     // SAFETY: PR_SET_TSC takes no pointers.
     unsafe { syscall(nr::PRCTL, &[26, 2]) };
@@ -140,7 +141,7 @@ unsafe extern "C" fn on_call(_: u32, _: *const u8, context: *mut u64) {
 ///
 /// # Safety
 /// Only Linux may call this, as a signal handler with SA_SIGINFO.
-unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) {
+pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) {
     // SAFETY: a `ucontext_t` has 23 registers from its sixth word on, and `si_code` is the third field of `siginfo_t`.
     let (registers, code) = unsafe { (&mut *context.add(5).cast::<[u64; 23]>(), *info.add(2)) };
     let at = registers[RIP];
@@ -160,9 +161,20 @@ unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) 
         end(turn, signal);
     }
     let blocked = turn.with(|k| k.begin_handler(signal));
-    // SAFETY: Linux wrote the frame and the vector state to the shim's signal stack. `room` reserves space for both on
-    // the program's stack, so the copies do not overlap.
+    // SAFETY: Linux wrote `context`, and the program installed the handler.
+    unsafe { enter_handler(turn, user, context, &Delivery { signal, action, blocked }) };
+}
+
+/// Copies a signal frame to the program's stack, and changes `context` so that returning from it enters the handler.
+///
+/// # Safety
+/// `context` must be the `ucontext_t` of a complete signal frame on one of the shim's stacks.
+pub unsafe fn enter_handler(turn: &mut Turn, user: &mut User, context: *mut u64, delivery: &Delivery) {
+    let Delivery { signal, action, blocked } = *delivery;
+    // SAFETY: the frame and the vector state are on a stack of the shim. `room` reserves space for both on the
+    // program's stack, so the copies do not overlap.
     unsafe {
+        let registers = &mut *context.add(5).cast::<[u64; 23]>();
         let vectors = *context.add(5 + 23) as *const u8;
         let len = vector_len(vectors);
         let (area, frame) = room(turn, registers[RSP], action.flags, len);
@@ -207,7 +219,7 @@ unsafe fn read_counter(turn: &mut Turn, registers: &mut [u64; 23]) -> bool {
 ///
 /// # Safety
 /// `state` must point to at least 512 readable bytes.
-unsafe fn vector_len(state: *const u8) -> u64 {
+pub unsafe fn vector_len(state: *const u8) -> u64 {
     const MAGIC: u32 = 0x4650_5853;
     // SAFETY: the caller's state has at least 512 bytes.
     unsafe {

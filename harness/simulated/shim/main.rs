@@ -15,11 +15,13 @@ mod fault;
 mod frame;
 mod linux;
 mod patch;
+mod preempt;
 mod process;
 mod runtime;
 mod switch;
 mod turn;
 
+use squall_simulated_kernel::points::Before;
 use squall_simulated_kernel::{Ask, Call, Program as _, Shared, Step, errno, numbers as nr, own};
 
 use frame::Frame;
@@ -44,11 +46,21 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     if turn.with(|k| k.enter(&call)) {
         switch::others(turn);
     }
+    let before = turn.with(|k| k.before_call(&call, [frame.rsp, frame.rbp], user));
+    if before == Before::Held {
+        switch::others(turn);
+    }
     loop {
-        // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
-        let result = unsafe { answer(turn, user, &call, frame) };
+        let result = match before {
+            Before::Fail(error) => error,
+            // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
+            _ => unsafe { answer(turn, user, &call, frame) },
+        };
         frame.rax = result as u64;
         record(turn, &call, result);
+        if turn.with(|k| k.after_call(&call, result, user)) {
+            switch::others(turn);
+        }
         let mut interrupted = result == errno::EINTR;
         while let Some(delivery) = turn.with(|k| k.deliver()) {
             if delivery.action.handler == 0 {
@@ -61,6 +73,9 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
             interrupted = false;
         }
         if !interrupted {
+            if turn.with(|k| k.begins_stepping(&call, result)) {
+                preempt::begin_stepping(frame);
+            }
             return;
         }
         // Another thread took the signal.

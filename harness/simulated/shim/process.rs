@@ -107,6 +107,7 @@ pub unsafe fn exec(turn: &mut Turn, call: &Call) -> i64 {
         k.ask = Ask::Exec;
         k.process()
     });
+    crate::preempt::block_interruptions(true);
     // Traced by the harness, which sees the new program before its first instruction.
     // SAFETY: PTRACE_TRACEME takes no pointers.
     unsafe { syscall(nr::PTRACE, &[0]) };
@@ -115,6 +116,7 @@ pub unsafe fn exec(turn: &mut Turn, call: &Call) -> i64 {
         unsafe {
             let error = syscall(nr::EXECVE, &call.args);
             syscall(nr::KILL, &[syscall(nr::GETPID, &[]) as u64, STOP]);
+            crate::preempt::block_interruptions(false);
             error
         }
     };

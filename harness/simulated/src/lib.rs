@@ -18,10 +18,13 @@ mod processor;
 mod provider;
 mod run;
 mod simulation;
+mod sites;
+mod spin;
 mod start;
 pub mod within;
 
 pub use provider::{CLIENTS, PROVIDER, Simulated};
 pub use run::api::*;
 pub use simulation::{Failed, Finished, Simulation, simulate};
+pub use sites::SiteCount;
 pub use start::{FOLDER, Start};

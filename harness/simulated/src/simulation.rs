@@ -68,7 +68,7 @@ pub enum Failed {
 /// So long a program may compute without a system call.
 const COMPUTING: Duration = Duration::from_secs(20);
 /// How often it is looked whether all is well.
-const LOOK: Duration = Duration::from_millis(100);
+const LOOK: Duration = Duration::from_millis(20);
 
 /// Runs a simulation to its end on this thread, or until `stop` says so.
 pub fn simulate(simulation: &Simulation, stop: &dyn Fn() -> bool) -> Result<Finished, Failed> {
@@ -92,6 +92,8 @@ pub(crate) fn simulate_with(
     let status = world.live(stop, monitor)?;
     world.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     let kernel = &world.state.kernel;
+    crate::sites::keep(kernel, &simulation.dir)
+        .map_err(|e| Failed::Io("cannot write sites.json".into(), e))?;
     let (hash, calls, lasted) = (kernel.hash, kernel.calls, Duration::from_nanos(kernel.now - BEGIN));
     world.calls.finish().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     Ok(Finished { hash, calls, lasted, status })
@@ -235,7 +237,7 @@ impl World {
         let (mine, theirs) = (&self.state.turns[0], &self.state.turns[process]);
         theirs.store(1, Ordering::SeqCst);
         futex(theirs, libc::FUTEX_WAKE, 1, None);
-        let (mut calls, mut since) = (0, Instant::now());
+        let (mut calls, mut since, mut looks) = (0, Instant::now(), 0);
         while mine.load(Ordering::SeqCst) == 0 {
             futex(mine, libc::FUTEX_WAIT, 0, Some(LOOK));
             if mine.load(Ordering::SeqCst) != 0 {
@@ -246,8 +248,12 @@ impl World {
             }
             let now = calls_so_far(&self.state);
             if now != calls {
-                (calls, since) = (now, Instant::now());
-            } else if since.elapsed() > LOOK * 5 {
+                (calls, since, looks) = (now, Instant::now(), 0);
+                continue;
+            }
+            looks += 1;
+            crate::spin::interrupt(&self.state.kernel, looks);
+            if since.elapsed() > LOOK * 25 {
                 self.still_alive(since)?;
             }
         }

@@ -12,7 +12,7 @@ use crate::disk::{Answer, Question};
 const REPLY: usize = 4096;
 
 /// Makes a call. What it reads and writes must live through it.
-unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
+pub(crate) unsafe fn call(number: u64, args: [u64; 4]) -> io::Result<u64> {
     // SAFETY: the caller guarantees that pointer arguments are valid. Outside a simulation Linux returns ENOSYS.
     match unsafe { libc::syscall(number as i64, args[0], args[1], args[2], args[3]) } {
         -1 => Err(io::Error::last_os_error()),

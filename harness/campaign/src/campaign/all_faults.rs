@@ -1,6 +1,7 @@
 //! Expands the fault set `all`.
 
 use squall_cluster::Provider;
+use squall_cluster::interception::refusal;
 
 use super::{ALL, Campaign, Choice};
 use crate::Registry;
@@ -19,7 +20,7 @@ impl Campaign {
                 _ => continue,
             };
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
-            let had = |name: &str| provider.is_none_or(|p| p.refuses(name).is_none());
+            let had = |name: &str| provider.is_none_or(|p| refusal(p, name).is_none());
             *set = registry.faults().iter().filter(|k| had(k.name)).map(|k| named(k.name)).collect();
         }
     }

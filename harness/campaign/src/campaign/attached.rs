@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use squall_cluster::Provider;
 use squall_cluster::attach::AttachFile;
+use squall_cluster::interception::refusal;
 use squall_engine::protocol::Fault;
 
 use super::{Campaign, Choice, Complaint, ProviderChoice, RunPlan};
@@ -59,7 +60,7 @@ impl Campaign {
         let scheduled = self.schedule.iter().flat_map(|s| &s.faults);
         for choice in self.faults.iter().flatten().chain(scheduled) {
             let own = self.provider.own_fault(choice)?.is_some();
-            if let Some(why) = provider.refuses(&choice.name).filter(|_| !own) {
+            if let Some(why) = refusal(provider, &choice.name).filter(|_| !own) {
                 let text = format!("the fault `{}` is not available here: {why}", choice.name);
                 return Err(refuse(Complaint::new(text, choice.at)));
             }

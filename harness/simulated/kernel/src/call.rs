@@ -112,6 +112,7 @@ impl Kernel {
                 program.put_u64(c, &self.links.counters(a as usize, b as usize).numbers());
                 0
             }
+            own::POINTS => self.points_call(call.args, program),
             own::DISK => {
                 self.ask = crate::Ask::Disk;
                 return Step::Harness;

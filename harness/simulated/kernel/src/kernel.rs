@@ -6,6 +6,8 @@ use crate::file::File;
 use crate::inodes::Inodes;
 use crate::listing::LISTING;
 use crate::paths::PATH_MAX;
+use crate::points::Points;
+use crate::schedule::Scheduler;
 use crate::segments::{SEGMENTS, Segment};
 use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
@@ -115,6 +117,8 @@ pub struct Kernel {
     order: u64,
     pub(crate) ports: u16,
     pub(crate) streams: Streams,
+    pub(crate) scheduler: Scheduler,
+    pub(crate) points: Points,
     /// What the harness wants to see.
     pub watch: crate::Watch,
     /// All threads; place 0 stays free.
@@ -157,6 +161,8 @@ impl Kernel {
         order: 0,
         ports: 0,
         streams: Streams::ZERO,
+        scheduler: Scheduler::ZERO,
+        points: Points::ZERO,
         watch: crate::Watch::NOTHING,
         threads: [Thread::FREE; THREADS],
         runnable: Bits::EMPTY,

@@ -37,6 +37,7 @@ mod named;
 mod netlink;
 pub mod numbers;
 mod paths;
+pub mod points;
 mod poll;
 mod process;
 mod program;
@@ -70,6 +71,7 @@ pub use links::{Counters, Links};
 pub use paths::{FOLDER, PATH_MAX};
 pub use program::{Call, Program};
 pub use random::Random;
+pub use schedule::{Mode, Position, Stepped};
 pub use shared::{Message, Shared, Stack, Vectors};
 pub use signal::Delivery;
 pub use squall_link::{Policy, Shape};
@@ -118,4 +120,6 @@ pub mod own {
     pub const SET_CLOCK: u64 = 0x5351_0006;
     /// Reads it: the node's place, where to; see [`crate::Wall::numbers`].
     pub const READ_CLOCK: u64 = 0x5351_0007;
+    /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
+    pub const POINTS: u64 = 0x5351_0020;
 }

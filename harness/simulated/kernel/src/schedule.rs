@@ -1,50 +1,184 @@
 //! The scheduler: which thread runs next, and when the running one is preempted.
+//!
+//! By default threads switch at input and output. `modes` has the adversarial schedules of the fault `threads`.
 
-use crate::{Call, Kernel, NEVER, numbers as nr};
+mod decode;
+mod modes;
+mod spin;
+mod stepping;
+#[cfg(test)]
+mod tests;
+
+pub use modes::Mode;
+pub use stepping::{Position, Stepped};
+
+use crate::address::NODES;
+use crate::{Bits, Call, Kernel, NEVER, State, THREADS, numbers as nr};
+use modes::NodeSchedule;
+use spin::Probe;
+use stepping::Addresses;
 
 /// What a system call takes of virtual time.
 const CALL_COST: u64 = 1_000;
 /// After so long at a stretch others get their turn, whatever the thread does.
 const TURN: u64 = 50_000_000;
+/// After so many discounted calls in a row a thread pays the full cost, or a loop of them would stop the clock.
+const DISCOUNTS_MAX: u8 = 64;
+
+/// What the scheduler knows of a thread.
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+struct Marks {
+    /// The thread's id, because places of threads are reused.
+    thread: u32,
+    /// The trigger that has stalled it, or 0.
+    holder: u8,
+    /// Whether it is being single-stepped to see if it spins, and how often it did since its last call.
+    probed: bool,
+    spins: u8,
+    /// Its discounted calls in a row.
+    discounts: u8,
+    /// Instructions until it is preempted; 0 if they are not counted.
+    steps: u32,
+    /// When its stall ends.
+    until: u64,
+    /// When its priority was last lowered; 0 for never.
+    demoted: u64,
+}
+
+impl Marks {
+    const NONE: Marks =
+        Marks { thread: 0, holder: 0, probed: false, spins: 0, discounts: 0, steps: 0, until: 0, demoted: 0 };
+}
+
+/// The scheduler's state.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Scheduler {
+    /// Threads that may not run, even if they are runnable.
+    stalled: Bits,
+    marks: [Marks; THREADS],
+    nodes: [NodeSchedule; NODES],
+    addresses: Addresses,
+    probe: Probe,
+}
+
+impl Scheduler {
+    pub const ZERO: Scheduler = Scheduler {
+        stalled: Bits::EMPTY,
+        marks: [Marks::NONE; THREADS],
+        nodes: [NodeSchedule::DEFAULT; NODES],
+        addresses: Addresses::ZERO,
+        probe: Probe::ZERO,
+    };
+}
 
 impl Kernel {
     /// Whose turn it is, by the seed. Time passes only if nobody can run. `None` if nobody ever will.
     pub fn pick(&mut self) -> Option<usize> {
         loop {
             self.fire();
-            let count = self.runnable.count() as u64;
+            let (ready, stall_ends) = self.ready_threads();
+            let count = ready.count() as u64;
+            if count == 1 {
+                return ready.iter().next();
+            }
             if count > 0 {
                 let (host, process) = (self.mine().host, self.process());
                 let random = self.streams.threads(host);
                 // Mostly a thread of the same process: that costs no system call.
-                let own = self.runnable.and(&self.owned[process]);
+                let own = ready.and(&self.owned[process]);
                 let near = own.count() as u64;
-                if near > 0 && random.below(8) != 0 {
-                    return own.iter().nth(random.below(near) as usize);
-                }
-                return self.runnable.iter().nth(random.below(count) as usize);
+                let drawn = match near > 0 && random.below(8) != 0 {
+                    true => own.iter().nth(random.below(near) as usize),
+                    false => ready.iter().nth(random.below(count) as usize),
+                };
+                return drawn.map(|thread| self.by_priority(thread, &ready));
             }
-            if self.timers.next() == NEVER {
-                return None;
+            match self.timers.next().min(stall_ends) {
+                NEVER => return None,
+                next => self.now = next,
             }
-            self.now = self.timers.next();
         }
     }
 
     /// Accounts for a call that begins. True: others may go first.
     ///
-    /// That happens at input and output only: within a runtime's own calls (clock, futexes, memory) the thread may hold
-    /// what others wait for without a call, and they would wait for ever.
+    /// By default that happens at input and output only: within a runtime's own calls (clock, futexes, memory) the thread
+    /// may hold a spin lock, and finding the threads that spin on it takes real time.
     pub fn enter(&mut self, call: &Call) -> bool {
-        self.now += CALL_COST;
         self.me().resumed = false;
+        let discount = self.discounted_cost(call);
+        let marks = self.marks(self.current as usize);
+        (marks.steps, marks.probed, marks.spins) = (0, false, 0);
+        marks.discounts = if discount.is_some() { marks.discounts.saturating_add(1) } else { 0 };
+        let discount = discount.filter(|_| marks.discounts <= DISCOUNTS_MAX);
+        self.now += discount.unwrap_or(CALL_COST);
         if self.timers.next() <= self.now {
             self.fire();
         }
-        let leaves = matches!(call.number, nr::EXIT | nr::EXIT_GROUP | nr::RT_SIGRETURN);
+        if matches!(call.number, nr::EXIT | nr::EXIT_GROUP | nr::RT_SIGRETURN) {
+            return false;
+        }
+        if discount.is_some() && !self.switches_at_every_call() {
+            return false;
+        }
         let long = self.now - self.me().since > TURN;
         let host = self.mine().host;
-        !leaves && (long || (does_io(call.number) && self.streams.threads(host).below(8) == 0))
+        self.interferes(long || call.number == nr::SCHED_YIELD)
+            || long
+            || (does_io(call.number) && self.streams.threads(host).below(8) == 0)
+    }
+
+    /// The cost of the calls that a log line makes. They take next to no time and draw no random number, so that adding a
+    /// log line to a program does not change the run.
+    fn discounted_cost(&self, call: &Call) -> Option<u64> {
+        match call.number {
+            // Programs rely on successive readings being different.
+            nr::CLOCK_GETTIME | nr::GETTIMEOFDAY | nr::TIME => Some(1),
+            nr::GETPID | nr::GETTID | nr::BRK | nr::MMAP | nr::MUNMAP | nr::MADVISE => Some(0),
+            nr::WRITE | nr::WRITEV if matches!(call.args[0], 1 | 2) && self.file(call.args[0]) == 0 => {
+                Some(0)
+            }
+            _ => None,
+        }
+    }
+
+    fn marks(&mut self, thread: usize) -> &mut Marks {
+        let id = self.threads[thread].id;
+        let marks = &mut self.scheduler.marks[thread];
+        if marks.thread != id {
+            *marks = Marks { thread: id, ..Marks::NONE };
+        }
+        marks
+    }
+
+    /// Keeps a thread from running until a time, or until `holder` releases it.
+    pub(crate) fn stall(&mut self, thread: usize, until: u64, holder: u8) {
+        let marks = self.marks(thread);
+        (marks.until, marks.holder) = (until, holder);
+        self.scheduler.stalled.set(thread, true);
+    }
+
+    /// Ends the stalls of `holder`.
+    pub(crate) fn end_stalls(&mut self, holder: u8) {
+        let held = self.scheduler.marks.iter_mut().filter(|marks| marks.holder == holder);
+        held.for_each(|marks| (marks.until, marks.holder) = (0, 0));
+    }
+
+    /// The runnable threads that are not stalled, and when the next stall ends.
+    fn ready_threads(&mut self) -> (Bits, u64) {
+        let (mut ready, mut next, stalled) = (self.runnable, NEVER, self.scheduler.stalled);
+        for thread in stalled.iter() {
+            let until = self.marks(thread).until;
+            if until <= self.now || self.threads[thread].state == State::Free {
+                self.scheduler.stalled.set(thread, false);
+            } else {
+                ready.set(thread, false);
+                next = next.min(until);
+            }
+        }
+        (ready, next)
     }
 }
 

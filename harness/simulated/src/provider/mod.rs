@@ -5,6 +5,7 @@ mod clock;
 mod disk;
 mod links;
 mod node;
+mod points;
 mod processes;
 
 use std::io;
@@ -62,6 +63,10 @@ impl Provider for Simulated {
 
     fn refuses(&self, fault: &str) -> Option<String> {
         (fault == "stale-read").then(|| "simulated disks have no stale reads".to_owned())
+    }
+
+    fn intercepts_calls(&self) -> bool {
+        true
     }
 
     fn is_deterministic(&self) -> bool {

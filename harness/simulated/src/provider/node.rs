@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use squall_cluster::interception::Interceptor;
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Node, Output, Program, ProgramState, empty_folder,
 };
@@ -20,6 +21,7 @@ use tokio::sync::broadcast;
 
 use super::clock::SimulatedClock;
 use super::disk::SimulatedDisk;
+use super::points::SimulatedInterceptor;
 use super::processes::{Ending, Processes};
 use crate::{Start, within};
 
@@ -351,6 +353,10 @@ impl Node for SimulatedNode {
 
     fn disk(&self) -> Option<Arc<dyn Disk>> {
         self.disk.clone().map(|disk| disk as Arc<dyn Disk>)
+    }
+
+    fn interceptor(&self) -> Option<Arc<dyn Interceptor>> {
+        (self.host != address::HARNESS).then(|| Arc::new(SimulatedInterceptor(self.index)) as _)
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

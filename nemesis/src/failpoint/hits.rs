@@ -1,0 +1,217 @@
+//! Arms failpoints on the victims of an injection, acts when they fire, and records each hit.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Map, Value as Json, json};
+use squall_cluster::PowerLoss;
+use squall_cluster::interception::{Effect, Failpoint, Interceptor, Point};
+use squall_engine::protocol::Evidence;
+use squall_engine::seed::{Rng, Seed};
+use squall_engine::{Error, Injection, Stop};
+use squall_history::{Entry, Note};
+use tokio::task::JoinSet;
+
+use super::{Action, interceptor, wording};
+use crate::background::sleep;
+use crate::restarts::serves;
+
+/// How often an armed failpoint is checked. The node or the thread stands still from the moment that it fires.
+const POLL: Duration = Duration::from_millis(5);
+/// The chance that a crash is followed by another one during recovery.
+const IN_RECOVERY: f64 = 0.3;
+/// The range of the mean time until that crash, in seconds.
+const RECOVERY_MEAN: (f64, f64) = (0.0002, 0.02);
+/// How long to wait for a restarted node to become ready.
+const READY_LIMIT: Duration = Duration::from_secs(10);
+const DOWN_MIN: Duration = Duration::from_millis(5);
+/// A stall is between the longest one and that divided by this.
+const STALL_RANGE: f64 = 50.0;
+
+/// What an injection does.
+#[derive(Clone, Debug)]
+pub(super) struct Settings {
+    pub action: Action,
+    pub point: Point,
+    pub every: Duration,
+    pub stall: Duration,
+    pub times: usize,
+    pub seed: u64,
+}
+
+/// A failpoint that has fired and taken effect.
+#[derive(Debug)]
+struct Hit {
+    time: u64,
+    text: String,
+    data: Map<String, Json>,
+}
+
+/// Runs failpoints on all `nodes` until `stop`.
+pub(super) async fn run(
+    settings: Settings,
+    nodes: Vec<usize>,
+    on: Injection,
+    stop: Stop,
+) -> Result<Evidence, Error> {
+    let mut victims = JoinSet::new();
+    for node in nodes {
+        let victim = Victim {
+            interceptor: interceptor(&on.deployment, node)?,
+            rng: Seed(settings.seed).fault(node as u64),
+            settings: settings.clone(),
+            node,
+            on: on.clone(),
+            stop: stop.clone(),
+        };
+        victims.spawn(victim.run());
+    }
+    let mut hits = Vec::new();
+    while let Some(ended) = victims.join_next().await {
+        hits.extend(ended.map_err(|e| Error::Broken(format!("the task of a failpoint failed: {e}")))??);
+    }
+    hits.sort_by_key(|hit| hit.time);
+    let description = wording::summary(&hits.iter().map(|hit| hit.text.as_str()).collect::<Vec<_>>());
+    let mut measured = Map::new();
+    measured.insert("hits".into(), hits.len().into());
+    Ok(Evidence { effective: !hits.is_empty(), description, measured })
+}
+
+/// A failpoint that is disarmed when this is dropped, so that no error leaves a thread held.
+struct Armed(Arc<dyn Interceptor>, u64);
+
+impl Drop for Armed {
+    fn drop(&mut self) {
+        // This fails only for a handle that `arm` did not return.
+        let _ = self.0.disarm(self.1);
+    }
+}
+
+struct Victim {
+    settings: Settings,
+    node: usize,
+    interceptor: Arc<dyn Interceptor>,
+    rng: Rng,
+    on: Injection,
+    stop: Stop,
+}
+
+impl Victim {
+    async fn run(mut self) -> Result<Vec<Hit>, Error> {
+        let (deployment, id, node) = (self.on.deployment.clone(), self.on.id, self.node);
+        let Settings { action, every, times, .. } = self.settings;
+        if action == Action::Error {
+            deployment.excuses.begin(id, node);
+        }
+        let (mut hits, mut mean) = (Vec::new(), every);
+        while hits.len() < times && !self.stop.is_stopped() {
+            let Some(hit) = self.next_hit(mean).await? else { break };
+            if let Some(hit) = hit {
+                self.record(&hit);
+                hits.push(hit);
+            }
+            mean = match action {
+                Action::Kill | Action::PowerLoss => self.restart().await?,
+                // A named point would otherwise fire at every call.
+                Action::Stall | Action::Error if self.settings.point != Point::default() => {
+                    sleep(&self.stop, every).await;
+                    every
+                }
+                Action::Stall | Action::Error => every,
+            };
+        }
+        if action == Action::Error {
+            self.stop.stopped().await;
+            deployment.excuses.end(id, node);
+            deployment.revive(node).await?;
+        }
+        Ok(hits)
+    }
+
+    /// Arms one failpoint and acts when it fires. `None` if the fault ends first; `Some(None)` if it had no effect.
+    async fn next_hit(&mut self, mean: Duration) -> Result<Option<Option<Hit>>, Error> {
+        let (effect, stall) = self.draw_effect();
+        let failpoint = Failpoint { effect, point: self.settings.point.clone(), mean };
+        let armed = Armed(self.interceptor.clone(), self.interceptor.arm(&failpoint)?);
+        let (point, age) = loop {
+            let goes_on = sleep(&self.stop, POLL).await;
+            match self.interceptor.fired(armed.1)? {
+                Some(fired) => break fired,
+                None if goes_on => {}
+                None => return Ok(None),
+            }
+        };
+        if stall > age {
+            sleep(&self.stop, stall - age).await;
+        }
+        let stalled = self.interceptor.fired(armed.1)?.map_or(age, |(_, age)| age);
+        let stalled = (effect == Effect::Hold).then_some(stalled);
+        let mut data = Map::new();
+        if matches!(self.settings.action, Action::Kill | Action::PowerLoss) && !self.crash(&mut data).await? {
+            return Ok(Some(None));
+        }
+        drop(armed);
+        let deployment = &self.on.deployment;
+        let text = wording::hit(self.settings.action, effect, &deployment.name(self.node), &point, stalled);
+        data.insert("fault".into(), self.on.id.into());
+        data.extend(point.after.map(|after| ("after".to_owned(), after.into())));
+        data.extend(point.before.map(|before| ("before".to_owned(), before.into())));
+        data.extend(stalled.map(|time| ("stalled_seconds".to_owned(), json!(time.as_secs_f64()))));
+        Ok(Some(Some(Hit { time: deployment.recorder.clock().now(), text, data })))
+    }
+
+    /// The effect of the next failpoint, and for how long it holds its thread.
+    fn draw_effect(&mut self) -> (Effect, Duration) {
+        let stall = self.settings.stall.mul_f64(self.rng.log_uniform(1.0 / STALL_RANGE, 1.0));
+        let (heads, named) = (self.rng.chance(0.5), self.settings.point.before.is_some());
+        match self.settings.action {
+            Action::Error if heads || named => (Effect::InputOutput, Duration::ZERO),
+            Action::Error => (Effect::NoSpace, Duration::ZERO),
+            Action::Stall => (Effect::Hold, stall),
+            _ if heads && !stall.is_zero() => (Effect::Hold, stall),
+            _ => (Effect::Freeze, Duration::ZERO),
+        }
+    }
+
+    /// Kills the node or cuts its power. Returns whether that was observed.
+    async fn crash(&self, data: &mut Map<String, Json>) -> Result<bool, Error> {
+        let deployment = &self.on.deployment;
+        let ended = deployment.hold_down(self.on.id, self.node).await?;
+        let killed = ended > 0 && deployment.running(self.node) == 0;
+        if self.settings.action != Action::PowerLoss {
+            return Ok(killed);
+        }
+        let disk = deployment.disk(self.node)?;
+        let before = disk.counters().power_losses;
+        let lost = disk.power_loss(PowerLoss::default()).await?;
+        data.insert("discarded_bytes".into(), lost.bytes.into());
+        data.insert("discarded_names".into(), lost.names.into());
+        Ok(killed && disk.counters().power_losses > before)
+    }
+
+    /// Starts the node again after a short time. Returns the mean time until the next failpoint fires.
+    async fn restart(&mut self) -> Result<Duration, Error> {
+        let (deployment, every) = (&self.on.deployment, self.settings.every);
+        let down = self.rng.log_uniform(DOWN_MIN.as_secs_f64(), every.as_secs_f64());
+        sleep(&self.stop, Duration::from_secs_f64(down)).await;
+        deployment.let_up(self.on.id, self.node).await?;
+        if self.settings.point == Point::default() && self.rng.chance(IN_RECOVERY) {
+            return Ok(Duration::from_secs_f64(self.rng.log_uniform(RECOVERY_MEAN.0, RECOVERY_MEAN.1)));
+        }
+        // A named point may be part of the recovery.
+        if self.settings.point == Point::default() && !self.stop.is_stopped() {
+            // A node that is not ready by then gets the next failpoint all the same.
+            serves(deployment, self.node, READY_LIMIT, &self.stop).await;
+        }
+        Ok(every)
+    }
+
+    fn record(&self, hit: &Hit) {
+        let deployment = &self.on.deployment;
+        let (node, text) = (Some(deployment.name(self.node)), hit.text.clone());
+        let data = hit.data.clone().into_iter().collect();
+        deployment
+            .recorder
+            .note(|time| Entry::Note(Box::new(Note { time, kind: "failpoint".into(), node, text, data })));
+    }
+}

@@ -1,10 +1,12 @@
 """A client of NATS JetStream on nothing but the standard library: a set is the messages of a subject.
 
-An `add` is a message published with a request for its acknowledgement; a `read` replays the subject. Error table:
+An `add` is a message published with a request for its acknowledgement; a `read` replays the subject. An identifier
+is the sequence number of a message in a work queue, which the client then consumes. Error table:
 no responders (503) is `fail`, for nobody took the message; an error in an acknowledgement is `info`.
 """
-import json, queue, socket, sys, threading, uuid
+import json, os, queue, socket, sys, threading, uuid
 out = threading.Lock()
+PADDING = b" " * int(os.environ.get("PADDING", "0"))
 
 def say(answer):
     with out:
@@ -24,6 +26,7 @@ class Connection:
     def __init__(self, ask):
         sock = socket.create_connection((ask["host"], ask["port"]), 2, (ask.get("bind", ""), 0))
         self.file, self.inbox, self.count = sock.makefile("rwb"), "_INBOX." + uuid.uuid4().hex, 0
+        self.has_queue = False
         self.line()
         self.send('CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true}')
         self.send("SUB %s.* 1" % self.inbox)
@@ -55,6 +58,8 @@ class Connection:
                     if body.startswith(b"NATS/1.0 503"):
                         raise NoResponders("no responders")
                     body = body[int(words[-2]):]
+                if words[1] == "q":
+                    self.send("PUB %s 4" % words[3], b"+ACK")
                 return words, body
 
     def request(self, subject, payload):
@@ -98,11 +103,25 @@ class Connection:
         self.request("$JS.API.CONSUMER.DELETE.s." + made["name"], b"")
         return sorted(values)
 
+    def work(self):
+        """Publishes to the work queue, and consumes a message, so that the queue is often empty. Returns the answer."""
+        if not self.has_queue:
+            self.api("STREAM.CREATE.q", name="q", subjects=["q"], num_replicas=3, storage="file", retention="workqueue")
+            self.api("CONSUMER.DURABLE.CREATE.q.w", stream_name="q", config={"durable_name": "w", "ack_policy": "explicit"})
+            self.has_queue = True
+        self.send("PUB $JS.API.CONSUMER.MSG.NEXT.q.w %s.work 0" % self.inbox, b"")
+        return self.request("q", b"0" + PADDING)
+
 def invoke(conn, ask):
+    if ask["f"] == "generate":
+        answer = conn.work()
+        if "error" in answer:
+            return {"type": "info", "error": answer["error"].get("description")}
+        return {"type": "ok", "value": answer["seq"]}
     subject = "s.%s" % ask["key"]
     if ask["f"] == "read":
         return {"type": "ok", "value": conn.read(subject)}
-    answer = conn.request(subject, str(ask["value"]).encode())
+    answer = conn.request(subject, str(ask["value"]).encode() + PADDING)
     if "error" in answer:
         return {"type": "info", "error": answer["error"].get("description")}
     return {"type": "ok", "meta": {"revision": answer["seq"]}}
@@ -126,7 +145,7 @@ processes = {}
 for line in sys.stdin:
     ask = json.loads(line)
     if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "nats.py", "supports": ["set.add", "set.read"]})
+        say({"type": "hello", "protocol": 1, "client": "nats.py", "supports": ["set.add", "set.read", "ids.generate"]})
         continue
     if ask["type"] == "open":
         processes[ask["process"]] = queue.Queue()

@@ -4,13 +4,14 @@ package: nats-server
 options:
   binary: nats-server            # or the path of another version
   flush: ""                      # "sync_interval: always" flushes each message (from 2.10 on)
+  padding: 0                     # spaces that the client adds to each message
 requires: [python3]
 version: ["{option.binary}", --version]
 ports: {client: 4222, cluster: 6222, monitor: 8222}
 lists:
   routes: {each: "nats://{address}:{port.cluster}", of: others, join: ", "}
 promises: sequential
-supports: [set.add, set.read]
+supports: [set.add, set.read, ids.generate]
 
 programs:
   - name: nats
@@ -26,4 +27,9 @@ programs:
 ready: {http: "/healthz", port: monitor, contains: ok}
 trouble: ["panic: ", "fatal error: "]
 
-client: {command: [python3, client.py]}
+client: {command: [python3, client.py], env: {PADDING: "{option.padding}"}}
+
+vary:
+  nodes: [3, 3, 3, 5]
+  options: {padding: [0, 0, 2000]}         # larger messages fill the store's files sooner
+  leave_out: {"flush=": [power-loss]}      # by default files are flushed only every two minutes

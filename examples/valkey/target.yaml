@@ -3,6 +3,9 @@ name: valkey
 package: valkey-server
 options:
   fsync: everysec                # appendfsync: everysec (the default), or always
+  rewrite_size: 64mb             # auto-aof-rewrite-min-size: the log is not rewritten while it is smaller
+  rdb_preamble: "yes"            # aof-use-rdb-preamble: whether a rewritten log begins with a snapshot
+  intset_entries: 512            # set-max-intset-entries: larger sets change their encoding
 requires: [valkey-server, valkey-cli]
 version: "valkey-server --version | sed 's/.* v=\\([^ ]*\\).*/\\1/'"
 ports: {client: 6379}
@@ -22,6 +25,9 @@ programs:
         save ""
         appendonly yes
         appendfsync {option.fsync}
+        auto-aof-rewrite-min-size {option.rewrite_size}
+        aof-use-rdb-preamble {option.rdb_preamble}
+        set-max-intset-entries {option.intset_entries}
         cluster-enabled yes
         cluster-require-full-coverage no
 
@@ -35,3 +41,13 @@ ready:
 trouble: ["=== VALKEY BUG REPORT", "Guru Meditation"]
 
 client: {command: [python3, client.py]}
+
+vary:
+  nodes: 3
+  options:
+    fsync: [always, always, everysec]
+    rewrite_size: [1kb, 16kb, 64mb]
+    rdb_preamble: ["yes", "no"]
+    intset_entries: [4, 512]
+  # With everysec the server can answer before it has even written the log, if the last flush is still running.
+  leave_out: {fsync=everysec: [kill]}

@@ -1,4 +1,4 @@
-"""A client of ZooKeeper on nothing but the standard library: a register is a znode.
+"""A client of ZooKeeper on nothing but the standard library: a register is a znode, and a set the children of one.
 
 Error table (ZooKeeper's KeeperException): NoNode, NodeExists and BadVersion say that nothing was done; whatever
 else goes wrong with a change is `info`.
@@ -6,7 +6,7 @@ else goes wrong with a change is `info`.
 import json, os, queue, socket, struct, sys, threading
 
 SYNC = os.environ.get("READ") != "plain"
-CREATE, GET, SET, SYNC_OP, PING, CLOSE = 1, 4, 5, 9, 11, -11
+CREATE, GET, SET, CHILDREN, SYNC_OP, PING, CLOSE = 1, 4, 5, 8, 9, 11, -11
 NO_NODE, BAD_VERSION, NODE_EXISTS = -101, -103, -110
 TIMEOUT_MS = 10000
 out = threading.Lock()
@@ -74,6 +74,23 @@ class Session:
         # After the data comes the stat: four longs, then the version.
         return int(body[4:4 + length]), struct.unpack("!i", body[36 + length:40 + length])[0]
 
+    def children(self, path):
+        """The names of a znode's children, as numbers."""
+        if SYNC:
+            self.call(SYNC_OP, text("/"))
+        try:
+            body = self.call(CHILDREN, text(path) + b"\0")
+        except Refused as e:
+            if e.args[0] == NO_NODE:
+                return []
+            raise
+        names, at = [], 4
+        for _ in range(struct.unpack("!i", body[:4])[0]):
+            end = at + 4 + struct.unpack("!i", body[at:at + 4])[0]
+            names.append(int(body[at + 4:end]))
+            at = end
+        return sorted(names)
+
     def set(self, path, value, version):
         self.call(SET, text(path) + text(str(value)) + struct.pack("!i", version))
 
@@ -94,6 +111,15 @@ def write(s, path, value):
             raise
         s.set(path, value, -1)
 
+def add(s, path, element):
+    try:
+        return s.create("%s/%s" % (path, element), 0)
+    except Refused as e:
+        if e.args[0] != NO_NODE:
+            raise
+    write(s, path, 0)
+    s.create("%s/%s" % (path, element), 0)
+
 def cas(s, path, old, new):
     held, version = s.get(path)
     if held != old:
@@ -105,6 +131,11 @@ def cas(s, path, old, new):
 def invoke(s, ask):
     path, value = "/r%s" % ask["key"], ask["value"]
     try:
+        if ask.get("on") == "set":
+            if ask["f"] == "read":
+                return {"type": "ok", "value": s.children("/s%s" % ask["key"])}
+            add(s, "/s%s" % ask["key"], value)
+            return {"type": "ok"}
         if ask["f"] == "read":
             return {"type": "ok", "value": s.get(path)[0]}
         if ask["f"] == "cas":
@@ -142,7 +173,7 @@ processes = {}
 for line in sys.stdin:
     ask = json.loads(line)
     if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "zookeeper.py", "supports": ["read", "write", "cas"]})
+        say({"type": "hello", "protocol": 1, "client": "zookeeper.py", "supports": ["read", "write", "cas", "set.add", "set.read"]})
         continue
     if ask["type"] == "open":
         processes[ask["process"]] = queue.Queue()

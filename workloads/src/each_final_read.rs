@@ -36,3 +36,39 @@ impl<C: Check> Check for EachFinalRead<C> {
         (0..most).map(only).find(|verdict| verdict.valid == Valid::No).unwrap_or(whole)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use squall_checkers::workload::set_full::SetFull;
+    use squall_history::{Builder, Event, EventKind, Order, Phase};
+
+    use super::*;
+
+    /// Whether a history is valid in which 7 is added, a read in the main phase lacks it, and these final reads follow.
+    fn judged(check: &dyn Check, finals: [&[i64]; 3]) -> Valid {
+        let mut builder = Builder::new(Order::ByTime);
+        let list = |all: &[i64]| Value::list(all.iter().map(|n| Value::Int(*n)).collect::<Vec<_>>());
+        let reads = [&[][..]].into_iter().chain(finals).map(|all| ("read", Value::Nil, list(all)));
+        for (process, (f, input, output)) in (0..).zip([("add", 7.into(), 7.into())].into_iter().chain(reads))
+        {
+            for (kind, after, value) in [(EventKind::Invoke, 1, input), (EventKind::Ok, 2, output)] {
+                let (f, key, time) = (f.into(), 1.into(), u64::from(process) * 10 + after);
+                builder
+                    .push(Event { kind, process, time, intended: time, f, key, value, meta: None })
+                    .unwrap();
+            }
+        }
+        builder.history_mut().phases.push(Phase { time: 20, name: "final".into() });
+        check.check(&builder.finish().unwrap(), &Budget::default()).valid
+    }
+
+    #[test]
+    fn a_complete_replica_does_not_hide_an_incomplete_one() {
+        let plain = SetFull { linearizable: false };
+        assert_eq!(judged(&EachFinalRead(plain), [&[7], &[7], &[7]]), Valid::Yes);
+        for finals in [[&[][..], &[7], &[7]], [&[7], &[], &[7]]] {
+            assert_eq!(judged(&plain, finals), Valid::Yes);
+            assert_eq!(judged(&EachFinalRead(plain), finals), Valid::No);
+        }
+    }
+}

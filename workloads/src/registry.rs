@@ -214,7 +214,7 @@ pub fn workloads_with_help() -> Vec<(WorkloadKind, Help)> {
             WorkloadKind {
                 name: "replicas",
                 summary: "transactions with several puts: all nodes must have the same data at the same revision",
-                needs: "watch.change, replica.digest",
+                needs: "watch.change, replica.digest; old_reads: replica.change",
                 build: Box::new(Replicas::build),
             },
             Help::of::<replicas::Options>("{targets: [etcd], workloads: [{replicas: {keys: 10}}]}"),

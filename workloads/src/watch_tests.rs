@@ -91,3 +91,36 @@ fn options_that_make_no_sense_are_refused() {
         assert!(Watch::build(&serde_json::from_str(bad).unwrap()).is_err(), "{bad}");
     }
 }
+
+#[test]
+fn a_watcher_waits_for_a_future_revision_and_returns_with_its_next_move() {
+    let options = Options { look_ahead: 0.5, look_back: 0.0, ..Options::default() };
+    let mut traffic = Watch { options }.generator(&SETTING);
+    let from = |op: Operation| op.value.as_list().unwrap()[0].as_int().unwrap();
+    let mut ahead = 0;
+    for stay in 0..40 {
+        let first = from(ask(&mut *traffic, 0, stay * 10).unwrap());
+        assert!(first == 1 || (11..=10_001).contains(&first), "{first}");
+        if first > 1 {
+            ahead += 1;
+            traffic.update(&told(0, "watch", "[[[5]]]"));
+            assert_eq!(from(ask(&mut *traffic, 0, stay * 10 + 1).unwrap()), first, "despite the bookmark");
+        }
+    }
+    assert!((10..30).contains(&ahead), "{ahead}");
+}
+
+#[test]
+fn only_watchers_stall() {
+    let options = Options { stall: Duration::from_secs(1), ..Options::default() };
+    let mut traffic = Watch { options }.generator(&SETTING);
+    let mut longest = |worker: usize| {
+        let due = |i| match traffic.next(&mut Context::new(SETTING.seed, worker, 4, worker as u32, i, 0)) {
+            Next::Op(_, due) => due,
+            other => panic!("{other:?}"),
+        };
+        Duration::from_nanos((0..50).map(due).max().unwrap())
+    };
+    assert!((800..1000).contains(&longest(0).as_millis()));
+    assert_eq!(longest(3), Duration::ZERO);
+}

@@ -60,3 +60,15 @@ fn answers_of_a_stream_are_told_apart() {
     assert!(matches!(answer(error.as_bytes()), Some(Answered::Ended(why)) if why.contains("stopped")));
     assert!(answer(b"{}").is_none() && answer(b"<html>").is_none());
 }
+
+#[test]
+fn a_change_of_a_replica_also_reads_an_old_revision_and_values_are_padded() {
+    let request = Writer::new(2).request(&op("change", "[[1,7]]").on("replica")).unwrap();
+    assert_eq!(
+        serde_json::from_str::<Json>(&request).unwrap(),
+        json!({ "success": [
+            { "request_put": { "key": "dy8x", "value": "NyAg" } },
+            { "request_range": { "key": "dy8w", "revision": "1" } },
+        ] })
+    );
+}

@@ -54,6 +54,11 @@ fn what_is_wrong_is_said_with_its_place() {
         ("ready:", "start: one-by-on\nready:", "target.yaml:9:", "did you mean `one-by-one`?"),
         ("{address}:", "{peers}:", "target.yaml:4:", "no placeholder is named `{peers}`"),
         ("{dir}/", "{root}/", "target.yaml:10:", "no placeholder is named `{root}`"),
+        ("ready:", "vary: {options: {snyc: [a]}}\nready:", "target.yaml:9:", "did you mean `sync`?"),
+        ("ready:", "vary: {nodes: [0]}\nready:", "target.yaml:9:", "from 1 to"),
+        ("ready:", "vary: {leave_out: [power-los]}\nready:", "target.yaml:9:", "did you mean `power-loss`?"),
+        ("ready:", "vary: {leave_out: {sync: kill}}\nready:", "target.yaml:9:", "neither `always` nor"),
+        ("ready:", "vary: {workloads: {set: {kyes: 1}}}\nready:", "target.yaml:9:", "kyes"),
         (COMMAND, "7", "target.yaml:8:", "expected a command"),
     ];
     for (good, bad, place, why) in cases {

@@ -277,11 +277,13 @@ fn the_schema_of_the_protocol_of_clients_has_what_workloads_need_and_the_page_de
     }
     let fenced = serde_json::json!({ "fenced": true });
     let deletes = serde_json::json!({ "deletes": 0.1 });
+    let old_reads = serde_json::json!({ "old_reads": 0.1 });
     let mut needed = BTreeSet::new();
     for kind in squall_workloads::workloads().iter().filter(|kind| kind.name != "mix") {
         let options = match kind.name {
             "lock" => &fenced,
             "register" => &deletes,
+            "replicas" => &old_reads,
             _ => &Json::Null,
         };
         needed.extend((kind.build)(options).unwrap().functions().into_iter().map(str::to_owned));

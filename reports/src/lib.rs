@@ -34,6 +34,8 @@ pub use fold::{Facts, document, results, run_result};
 pub use github::{annotations, job_summary, triage_summary};
 pub use junit::junit;
 pub use outcome::{Expected, RunOutcome, exit, exit_code};
+#[doc(hidden)]
+pub use page::hunt;
 pub use page::{Past, index, messages, plots, report, site};
 pub use results::{CheckResult, Document, FaultResult, Liveness, Operations, Results, RunResult};
 pub use seen::{LogLine, Message};

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::ArgMatches;
 
-use crate::args::{Cli, Command, DoctorArgs, Renames};
+use crate::args::{Cli, Command, DoctorArgs, MoreHuntArgs, Renames};
 use crate::{
     Exit, Registry, bench, check, commands, conformance, exit, export, maelstrom, museum, run, serve,
     skeleton, trend, verify,
@@ -19,7 +19,7 @@ pub(crate) fn dispatch(registry: &Registry, cli: &Cli, matches: &ArgMatches) -> 
         Command::Serve(args) => serve::serve(args),
         Command::Trend(args) => trend::trend(args),
         Command::Diff(args) => trend::diff(args),
-        Command::Hunt(args) => run::hunt(registry, args),
+        Command::Hunt(args) => run::hunt_with(registry, args, &MoreHuntArgs::of(matches)?),
         Command::Replay(args) => run::replay(registry, args),
         Command::Shrink(args) => run::shrink(registry, args),
         Command::Maelstrom(args) => maelstrom::maelstrom(registry, args),

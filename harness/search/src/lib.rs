@@ -13,7 +13,7 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
-pub use hunt::{Hunt, HuntOptions, HuntSummary, Tally, use_default_workloads};
+pub use hunt::{Fixed, Hunt, HuntOptions, HuntSummary, Tally, merge_hunts};
 pub use observer::SearchObserver;
 pub use replay::{ReplayOptions, ReplaySummary, replay};
 pub use shrink::{ShrinkOptions, ShrinkSummary, shrink};

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use squall_campaign::campaign::Dropped;
 use squall_campaign::run::RunObserver;
+use squall_reports::hunt::Finding;
 
 use crate::{HuntSummary, Tally};
 
@@ -23,6 +24,12 @@ pub trait SearchObserver: RunObserver {
 
     /// The hunt stopped trying seeds, either to confirm a failure or because it is ending.
     fn hunt_paused(&self) {}
+
+    /// The hunt in `folder` has confirmed a finding and goes on.
+    fn hunt_found(&self, _finding: &Finding, _folder: &Path) {}
+
+    /// The hunt did something that its user should know about.
+    fn hunt_noted(&self, _text: &str) {}
 
     /// A seed gave two different runs although the provider is deterministic.
     fn seed_diverged(&self, _seed: u64) {}

@@ -11,6 +11,7 @@ mod cycle;
 mod faults;
 mod figures;
 mod head;
+pub mod hunt;
 mod index;
 mod labels;
 mod lanes;

@@ -51,7 +51,7 @@ pub enum Command {
     Trend(TrendArgs),
     /// Compare two campaigns, paired by seed, and show significant changes
     Diff(DiffArgs),
-    /// Run simulations with successive seeds on all cores until one finds a bug
+    /// Search a system for bugs with simulations on all cores
     Hunt(HuntArgs),
     /// Repeat a stored run with the same seed and schedule
     Replay(ReplayArgs),

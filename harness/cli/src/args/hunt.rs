@@ -3,17 +3,18 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches as _};
 use squall_engine::units::parse_duration;
 
 use super::{Format, RunArgs, Together};
-use crate::campaign::{Choice, MAX_NODES};
+use crate::campaign::{Choice, MAX_NODES, ProviderChoice, Shard};
 
 /// Flags of `hunt`.
 #[derive(Clone, Debug, Args)]
+#[command(args = MoreHuntArgs::flags())]
 pub struct HuntArgs {
-    /// The campaign file (YAML) that each seed runs, `-` for standard input; or the name of a target
-    #[arg(value_name = "FILE")]
+    /// A target's name, a target's description (YAML), or a campaign file; `-` reads a campaign from standard input
+    #[arg(value_name = "TARGET")]
     pub file: Option<PathBuf>,
     /// System under test, by name or with options. Repeat for several, used in rotation
     #[arg(short, long, value_name = "NAME")]
@@ -27,16 +28,16 @@ pub struct HuntArgs {
     /// Number of nodes
     #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=MAX_NODES))]
     pub nodes: Option<u32>,
-    /// Time after which the hunt ends if nothing was found
+    /// Time after which the search ends
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10min")]
     pub time_limit: Duration,
     /// The first seed; later seeds count up from it
     #[arg(long, value_name = "N", default_value_t = 1)]
     pub seed: u64,
-    /// Number of seeds after which the hunt ends if nothing was found
+    /// Number of runs after which the search ends
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     pub seeds: Option<u64>,
-    /// Number of parallel simulations [default: one per core]
+    /// Number of parallel runs [default: one per core; 1 on local]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1024))]
     pub parallel: Option<u32>,
     /// Continue the newest hunt; seeds already tried are skipped
@@ -64,5 +65,48 @@ impl HuntArgs {
             nodes: self.nodes,
             ..RunArgs::default()
         }
+    }
+}
+
+// `HuntArgs` is released with public fields and cannot gain one, so later flags are parsed beside it.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct MoreHuntArgs {
+    /// Go on after a finding, and group failing runs by signature
+    #[arg(long)]
+    pub keep_going: bool,
+    /// File with the signatures of known findings, which do not fail the hunt
+    #[arg(long, value_name = "FILE")]
+    pub known: Option<PathBuf>,
+    /// Append the new findings to the file of --known
+    #[arg(long, requires = "known")]
+    pub update_known: bool,
+    /// Carry over the corpus and the findings of the hunts in this folder. Repeat for several
+    #[arg(long, value_name = "DIR", conflicts_with = "resume")]
+    pub from: Vec<PathBuf>,
+    /// Run only shard M of N, counted from 1; job/N takes M from a Kubernetes Indexed Job
+    #[arg(long, value_name = "M/N", env = "SQUALL_SHARD")]
+    pub shard: Option<Shard>,
+    /// Run nothing, but merge the hunts in these folders into one report
+    #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = [
+        "file", "target", "workload", "faults", "nodes", "seeds", "resume", "from", "provider",
+    ])]
+    pub merge: Vec<PathBuf>,
+    /// Run plain consecutive seeds, without feedback from earlier runs
+    #[arg(long)]
+    pub no_guidance: bool,
+    /// Where nodes run: simulated or local [default: simulated, or local if that cannot run the target]
+    #[arg(long, value_name = "NAME")]
+    pub provider: Option<ProviderChoice>,
+}
+
+impl MoreHuntArgs {
+    fn flags() -> Vec<Arg> {
+        let command = MoreHuntArgs::augment_args(Command::new("hunt"));
+        command.get_arguments().zip(100..).map(|(flag, place)| flag.clone().display_order(place)).collect()
+    }
+
+    /// The values of these flags, given the matches of the whole command line.
+    pub fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        matches.subcommand_matches("hunt").map_or_else(|| Ok(Self::default()), Self::from_arg_matches)
     }
 }

@@ -18,6 +18,7 @@ pub use check::{CheckArgs, KeyedArg, VerifyArgs};
 pub use cli::{AnalyzeArgs, BenchArgs, Cli, Color, Command, VersusPeer};
 pub use format::Format;
 pub use hunt::HuntArgs;
+pub(crate) use hunt::MoreHuntArgs;
 pub(crate) use renames::Renames;
 pub use replay::{ReplayArgs, ShrinkArgs};
 pub use run::RunArgs;

@@ -7,12 +7,12 @@ use squall_campaign::campaign::{Campaign, Dropped, RunPlan};
 use squall_campaign::run::{CampaignObserver, Job, RunObserver};
 use squall_engine::Progress;
 use squall_reports::RunResult;
+use squall_reports::hunt::Finding;
 use squall_reports::text::counted;
 use squall_search::{HuntSummary, SearchObserver, Tally};
 
 use super::display::ProgressDisplay;
 use super::preview::{about, estimate};
-use crate::Exit;
 use crate::look::{clear_progress, is_live, is_quiet, note, print_result, show_progress};
 use crate::output::say;
 
@@ -93,20 +93,21 @@ impl SearchObserver for Console {
         say(&format!("seed {seed} gave two different runs: this is a bug in the provider"));
     }
 
+    fn hunt_found(&self, finding: &Finding, folder: &Path) {
+        clear_progress();
+        super::hunt::print_finding(finding, folder);
+    }
+
+    fn hunt_noted(&self, text: &str) {
+        clear_progress();
+        say(text);
+    }
+
     fn hunt_finished(&self, summary: &HuntSummary) {
-        let status = hunt_status(summary.tally, Duration::from_secs_f64(summary.seconds));
-        match &summary.run {
-            Some(run) => {
-                note(&format!("{status}; seed {} failed", run.seed));
-                say(&format!("to reproduce: squall replay {}/{}", summary.store, run.name));
-            }
-            None if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),
-            None if summary.found_earlier.is_empty() => say(&format!("nothing found: {status}")),
-            None => say(&format!("no new failure: {status}")),
-        }
-        for name in &summary.found_earlier {
-            say(&format!("found before the hunt was resumed: squall replay {}/{name}", summary.store));
-        }
+        super::hunt::print_summary(
+            summary,
+            &hunt_status(summary.tally, Duration::from_secs_f64(summary.seconds)),
+        );
     }
 
     fn baseline_tried(&self, faults: usize, found: u32, times: u32) {

@@ -5,14 +5,17 @@ mod campaign;
 mod conclude;
 mod console;
 mod display;
+mod hunt;
 mod preview;
 mod search;
 mod signals;
 
 pub use analyze::analyze;
 pub use campaign::run;
-pub use search::{hunt, replay, shrink};
+pub use hunt::hunt;
+pub use search::{replay, shrink};
 
 pub(crate) use campaign::run_campaign;
 pub(crate) use console::Console;
+pub(crate) use hunt::hunt_with;
 pub(crate) use signals::{Endings, Signals, interruptible};

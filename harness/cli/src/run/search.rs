@@ -1,38 +1,12 @@
-//! `squall hunt`, `squall replay` and `squall shrink`.
+//! `squall replay` and `squall shrink`.
 
-use squall_campaign::campaign::Campaign;
 use squall_campaign::run::runtime;
-use squall_search::{Hunt, HuntOptions, ReplayOptions, ShrinkOptions, use_default_workloads};
+use squall_search::{ReplayOptions, ShrinkOptions};
 
 use super::{Console, interruptible};
-use crate::args::{Format, HuntArgs, ReplayArgs, ShrinkArgs};
-use crate::campaign::{load, with_named_target};
+use crate::args::{Format, ReplayArgs, ShrinkArgs};
 use crate::output::{print_json, say};
 use crate::{Exit, Registry, exit};
-
-/// Tries seeds until one fails.
-pub fn hunt(registry: &Registry, args: &HuntArgs) -> anyhow::Result<Exit> {
-    let run_args = with_named_target(registry, &args.of_runs())?;
-    let mut campaign = load(&run_args, Campaign::to_hunt)?;
-    if run_args.file.is_none() && args.workload.is_empty() {
-        use_default_workloads(registry, &mut campaign);
-    }
-    let mut options = HuntOptions::new(args.store.clone(), args.time_limit);
-    options.seed = args.seed;
-    options.seeds = args.seeds;
-    options.parallel = args.parallel;
-    options.resume = args.resume;
-    options.shrink = !args.no_shrink;
-    let runtime = runtime()?;
-    let hunt = runtime.block_on(Hunt::prepare(registry, campaign))?;
-    runtime.block_on(interruptible(async |stop| {
-        let summary = hunt.run(&options, stop, &Console).await?;
-        if args.format == Format::Json {
-            print_json(&summary)?;
-        }
-        Ok(summary.exit)
-    }))
-}
 
 /// Repeats a stored run.
 pub fn replay(registry: &Registry, args: &ReplayArgs) -> anyhow::Result<Exit> {

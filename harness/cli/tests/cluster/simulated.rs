@@ -232,8 +232,8 @@ pub fn an_interrupted_hunt_is_gone_on_with() {
     kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).expect("it runs");
     assert_eq!(child.wait().expect("it ends").code(), Some(130));
     let before = seeds(store.path());
-    let left = std::fs::read_dir(store.path().join("latest")).expect("the hunt").count();
-    assert_eq!(left, 2, "what was cut short is gone");
+    let mut left = std::fs::read_dir(store.path().join("latest")).expect("the hunt").flatten();
+    assert!(left.all(|entry| entry.path().is_file()), "what was cut short is gone");
     let done = finish(hunt(store.path(), &of("none")).args(["--resume", "--seeds", "2"]));
     assert_eq!((done.code, &done.json["seeds"]), (Some(0), &2.into()), "{}", done.stderr);
     let all = seeds(store.path());

@@ -1,106 +1,175 @@
-//! Keeps runs that reached new coverage and mutates their schedules.
+//! Keeps the runs with the rarest features for their cost, so that the hunt can vary them.
 
-use std::collections::BTreeSet;
-use std::time::Duration;
+use std::collections::BTreeMap;
 
-use squall_campaign::campaign::{RunPlan, StepPlan};
-use squall_engine::seed::{Rng, Seed};
+use serde::{Deserialize, Serialize};
+use squall_engine::seed::Rng;
 
-use super::coverage::Coverage;
+use super::features::{Features, Moment};
+use super::recipe::Recipe;
 
-/// The random stream reserved for mutations.
-const STREAM: u64 = u64::MAX - 1;
-/// The maximum number of mutations per corpus entry.
-const MAX_MUTATIONS: usize = 12;
-/// The maximum shift of a step, in milliseconds.
-const MAX_SHIFT_MILLIS: u64 = 1000;
+const ENTRIES_MAX: usize = 128;
+/// The number of features that an entry remembers.
+const RARE_MAX: usize = 64;
+/// The number of features that are counted. Further ones are ignored.
+const COUNTED_MAX: usize = 100_000;
 
-/// A run that reached new coverage, with its faults as a fixed schedule.
-#[derive(Debug)]
-struct Entry {
-    plan: RunPlan,
-    /// Mutations still to try.
-    left: usize,
+/// A run with rare features.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub recipe: Recipe,
+    /// When the run's main phase began, in milliseconds.
+    pub main_millis: u64,
+    rare: Vec<(u64, Option<Moment>)>,
+    /// The run's cost relative to the average.
+    cost: f64,
+    /// How often it was varied.
+    picks: u32,
 }
 
-/// Runs that are worth mutating.
-#[derive(Debug, Default)]
+/// The runs worth varying, and how many runs had each feature.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 pub(super) struct Corpus {
-    coverage: Coverage,
+    counts: BTreeMap<u64, u32>,
     entries: Vec<Entry>,
+    runs: u64,
+    total_cost: f64,
 }
 
 impl Corpus {
-    /// Adds a finished run if its coverage has new features.
-    pub fn add(&mut self, features: &BTreeSet<u64>, plan: RunPlan) {
-        let left = self.coverage.add(features).min(MAX_MUTATIONS);
-        if left > 0 && !plan.schedule.is_empty() {
-            self.entries.push(Entry { plan, left });
-        }
+    /// The number of distinct features so far.
+    pub fn features(&self) -> u64 {
+        self.counts.len() as u64
     }
 
-    /// Mutates the newest entry. Returns the plan and the entry's seed, or `None` if the corpus is empty.
-    pub fn next(&mut self) -> Option<(RunPlan, u64)> {
-        let entry = self.entries.last_mut()?;
-        entry.left -= 1;
-        let parent = entry.plan.seed;
-        // A random seed avoids the sequential ones; 53 bits fit every JSON reader.
-        let seed = Seed(parent).fault(STREAM - 1 - entry.left as u64).next() >> 11;
-        let plan = mutate(&entry.plan, seed);
-        if entry.left == 0 {
-            self.entries.pop();
+    /// The number of runs that were counted.
+    pub fn runs(&self) -> u64 {
+        self.runs
+    }
+
+    /// Counts a run's features and returns how many are new. With a recipe, the run may become an entry.
+    pub fn add(&mut self, features: Features, cost: f64, recipe: Option<&Recipe>) -> u64 {
+        let before = self.features();
+        (self.runs, self.total_cost) = (self.runs + 1, self.total_cost + cost);
+        let mut rare = Vec::new();
+        for (feature, moment) in features.seen {
+            if self.counts.len() < COUNTED_MAX || self.counts.contains_key(&feature) {
+                let count = self.counts.entry(feature).or_default();
+                *count = count.saturating_add(1);
+                if u64::from(*count) <= 1 + self.runs / 20 {
+                    rare.push((feature, moment));
+                }
+            }
         }
-        Some((plan, parent))
+        rare.sort_by_key(|(feature, _)| self.counts[feature]);
+        rare.truncate(RARE_MAX);
+        if let Some(recipe) = recipe.filter(|_| !rare.is_empty()) {
+            let cost = (cost * self.runs as f64 / self.total_cost.max(f64::MIN_POSITIVE)).max(0.1);
+            let (recipe, main_millis) = (recipe.clone(), features.main_millis);
+            self.entries.push(Entry { recipe, main_millis, rare, cost, picks: 0 });
+            self.trim();
+        }
+        self.features() - before
+    }
+
+    /// Draws an entry by its energy, and one of its moments by the rarity of the feature there.
+    pub fn pick(&mut self, rng: &mut Rng) -> Option<(Entry, Option<Moment>)> {
+        let place = weighted(self.entries.iter().map(|entry| self.energy(entry)).collect(), rng)?;
+        self.entries[place].picks += 1;
+        let entry = self.entries[place].clone();
+        let weight = |(feature, moment): &(u64, Option<Moment>)| {
+            moment.as_ref().map_or(0.0, |_| self.rarity(*feature))
+        };
+        let moment =
+            weighted(entry.rare.iter().map(weight).collect(), rng).and_then(|at| entry.rare[at].1.clone());
+        Some((entry, moment))
+    }
+
+    /// Adds the corpus of another hunt. Both may descend from the same hunt, so counts are not summed.
+    pub fn merge(&mut self, other: Corpus) {
+        for (feature, count) in other.counts {
+            if self.counts.len() < COUNTED_MAX || self.counts.contains_key(&feature) {
+                let own = self.counts.entry(feature).or_default();
+                *own = count.max(*own);
+            }
+        }
+        if other.runs > self.runs {
+            (self.runs, self.total_cost) = (other.runs, other.total_cost);
+        }
+        for entry in other.entries {
+            if self.entries.iter().all(|own| own.recipe != entry.recipe) {
+                self.entries.push(entry);
+            }
+        }
+        self.trim();
+    }
+
+    fn rarity(&self, feature: u64) -> f64 {
+        self.counts.get(&feature).map_or(0.0, |count| f64::from(*count).max(1.0).powi(-2))
+    }
+
+    /// Rarity per cost. It falls as the entry's features become common and as the entry is used. The root keeps one
+    /// unusual setting, which brings many features at once, from outweighing all other entries.
+    fn energy(&self, entry: &Entry) -> f64 {
+        let rarity: f64 = entry.rare.iter().map(|(feature, _)| self.rarity(*feature)).sum();
+        rarity.sqrt() / entry.cost / f64::from(1 + entry.picks)
+    }
+
+    fn trim(&mut self) {
+        if self.entries.len() > ENTRIES_MAX {
+            let entries = std::mem::take(&mut self.entries);
+            let mut ranked: Vec<_> = entries.into_iter().map(|entry| (self.energy(&entry), entry)).collect();
+            ranked.sort_by(|a, b| b.0.total_cmp(&a.0));
+            self.entries = ranked.into_iter().take(ENTRIES_MAX).map(|(_, entry)| entry).collect();
+        }
     }
 }
 
-/// Changes the seed and usually one fault, which is moved, resized, removed or duplicated.
-fn mutate(plan: &RunPlan, seed: u64) -> RunPlan {
-    let mut rng = Seed(seed).fault(STREAM);
-    let mut schedule = plan.schedule.clone();
-    let place = rng.index(schedule.len());
-    match rng.below(6) {
-        0 => {}
-        1 if schedule.len() > 1 => drop(schedule.remove(place)),
-        2 => {
-            let step = moved(&schedule[place], &mut rng);
-            schedule.push(step);
-        }
-        3 => schedule[place].lasts = schedule[place].lasts.mul_f64(rng.log_uniform(0.25, 4.0)),
-        _ => schedule[place] = moved(&schedule[place], &mut rng),
-    }
-    schedule.sort_by_key(|step| step.at);
-    let name = format!("{}-seed{seed}", plan.combination);
-    RunPlan { name, seed, schedule, ..plan.clone() }
-}
-
-fn moved(step: &StepPlan, rng: &mut Rng) -> StepPlan {
-    let at = step.at.unwrap_or_default() + Duration::from_millis(rng.below(2 * MAX_SHIFT_MILLIS));
-    StepPlan { at: Some(at.saturating_sub(Duration::from_millis(MAX_SHIFT_MILLIS))), ..step.clone() }
+/// Draws an index with a probability proportional to its weight. `None` if all weights are zero.
+fn weighted(weights: Vec<f64>, rng: &mut Rng) -> Option<usize> {
+    let mut left = rng.unit() * weights.iter().sum::<f64>();
+    weights.iter().position(|weight| {
+        left -= weight;
+        left < 0.0
+    })
 }
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use squall_campaign::Registry;
-    use squall_campaign::campaign::Campaign;
+    use squall_engine::seed::Seed;
 
-    const TWO: &str =
-        "faults: [none]\nschedule: [{at: 3s, fault: kill, for: 1s}, {at: 5s, fault: pause, for: 1s}]\n";
+    use super::*;
+
+    fn add(corpus: &mut Corpus, seed: u64, features: &[u64], cost: f64) -> u64 {
+        let seen = features.iter().map(|feature| (*feature, Some(Moment::At(*feature)))).collect();
+        corpus.add(Features { seen, main_millis: 0 }, cost, Some(&Recipe::fresh(seed)))
+    }
+
+    /// How many of 1000 first picks fall on the entry with this seed.
+    fn picks(corpus: &Corpus, seed: u64) -> usize {
+        let first = |k| corpus.clone().pick(&mut Seed(1).fault(k)).unwrap().0.recipe.seed;
+        (0..1000).filter(|k| first(*k) == seed).count()
+    }
 
     #[test]
-    fn runs_with_new_coverage_are_mutated() {
-        let plan = Campaign::parse("c", TWO).unwrap().resolve(&Registry::default()).unwrap().remove(0);
+    fn rare_and_cheap_runs_are_preferred_to_recent_ones() {
         let mut corpus = Corpus::default();
-        corpus.add(&(0..3).collect(), RunPlan { seed: 7, ..plan.clone() });
-        corpus.add(&(1..3).collect(), RunPlan { seed: 8, ..plan.clone() });
-        corpus.add(&(0..100).collect(), RunPlan { seed: 9, ..plan.clone() });
-        let followed: Vec<_> = std::iter::from_fn(|| corpus.next()).collect();
-        let parent: Vec<u64> = followed.iter().map(|(_, parent)| *parent).collect();
-        assert_eq!(parent, [vec![9; MAX_MUTATIONS], vec![7; 3]].concat());
-        let seeds: BTreeSet<u64> = followed.iter().map(|(plan, _)| plan.seed).collect();
-        assert_eq!(seeds.len(), parent.len(), "each has a seed of its own");
-        assert!(followed.iter().any(|(new, _)| new.schedule != plan.schedule));
-        assert!(followed.iter().all(|(new, _)| new.name.ends_with(&format!("seed{}", new.seed))));
+        assert_eq!(add(&mut corpus, 1, &[1, 2], 1.0), 2);
+        assert_eq!(add(&mut corpus, 2, &[1, 3], 1.0), 1);
+        (3..12).for_each(|seed| assert_eq!(add(&mut corpus, seed, &[1, 3], 1.0), 0));
+        assert!(picks(&corpus, 1) > 850);
+        add(&mut corpus, 12, &[1, 4], 10.0);
+        assert!(picks(&corpus, 1) > 3 * picks(&corpus, 12) && picks(&corpus, 12) > 0);
+    }
+
+    #[test]
+    fn the_corpus_is_bounded_and_merging_it_with_itself_changes_nothing() {
+        let mut corpus = Corpus::default();
+        (0..200).for_each(|seed| assert_eq!(add(&mut corpus, seed, &[seed], 1.0), 1));
+        assert_eq!(corpus.entries.len(), ENTRIES_MAX);
+        let before = serde_json::to_string(&corpus).unwrap();
+        corpus.merge(serde_json::from_str(&before).unwrap());
+        assert_eq!(serde_json::to_string(&corpus).unwrap(), before);
     }
 }

@@ -1,115 +1,298 @@
-//! Tries seeds on a deterministic provider, in parallel, until one fails.
+//! Runs seed after seed, in parallel, and reports what fails.
 //!
-//! A passing seed leaves only one line in the store. A failing seed is run again with all its files kept. If it fails
-//! again, the hunt ends and the run is shrunk.
+//! - `space` maps a seed to a run. `guide` chooses between fresh seeds and variations of the `corpus`, which `features`
+//!   rank; `steering` and `sites` bias it.
+//! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
+//! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
+//! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
+mod attempt;
 mod corpus;
-mod coverage;
-mod plans;
+mod earlier;
+mod features;
+mod groups;
+mod guide;
+mod known;
+mod ledger;
+mod options;
+mod pool;
+mod recipe;
 mod record;
 mod search;
+mod seeds;
+mod shrinker;
+mod signature;
+mod sites;
+mod space;
+mod steering;
 mod summary;
+mod tally;
 
-use std::path::PathBuf;
+use std::cell::{Cell, RefCell};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use squall_campaign::campaign::{Campaign, Dropped};
-use squall_campaign::run::{Fitted, fit, is_interrupted};
-use squall_campaign::store::{CampaignLock, time_name};
-use squall_campaign::{Exit, Registry, home};
+use serde_json::Value as Json;
+use squall_campaign::campaign::{Campaign, ProviderChoice};
+use squall_campaign::run::is_interrupted;
+use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
 use squall_engine::Stop;
+use squall_reports::text::{counted, shorten};
 
 use crate::SearchObserver;
-use crate::rerun::Rerunner;
-use crate::shrink::Shrinking;
-use crate::stored::Stored;
-use plans::Plans;
+use attempt::Shared;
+use earlier::Inheritance;
+use groups::Groups;
+use guide::Guide;
+use known::Known;
 use record::Record;
 use search::Search;
+use space::Space;
 
-pub use plans::use_default_workloads;
-pub use search::Tally;
+pub use options::HuntOptions;
+pub use space::Fixed;
 pub use summary::HuntSummary;
+pub use tally::Tally;
 
-/// Seeds to try per candidate while shrinking.
-const SHRINK_SEEDS: u32 = 3;
-
-/// How to hunt.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct HuntOptions {
-    /// The store for the results.
-    pub store: PathBuf,
-    /// The time limit of the search, and separately of shrinking.
-    pub time_limit: Duration,
-    /// The first seed.
-    pub seed: u64,
-    /// The maximum number of seeds.
-    pub seeds: Option<u64>,
-    /// Concurrent runs; by default one per core.
-    pub parallel: Option<u32>,
-    /// Whether to continue the newest hunt in the store.
-    pub resume: bool,
-    /// Whether to shrink the failing run.
-    pub shrink: bool,
-}
-
-impl HuntOptions {
-    /// A new hunt from seed 1 that shrinks what it finds.
-    pub fn new(store: PathBuf, time_limit: Duration) -> Self {
-        HuntOptions { store, time_limit, seed: 1, seeds: None, parallel: None, resume: false, shrink: true }
-    }
-}
+/// If this many first runs all break in the simulation, the hunt moves to `local`.
+const BROKEN_BEFORE_LOCAL: u64 = 6;
 
 /// A hunt that was validated and is ready to run.
 #[derive(Debug)]
 pub struct Hunt<'a> {
     registry: &'a Registry,
     provider: Arc<dyn Provider>,
-    plans: Plans,
-    dropped: Vec<Dropped>,
+    space: Space<'a>,
+    /// The campaign for `local`, if the hunt may still move there.
+    fallback: Option<(Campaign, Fixed)>,
+    /// Why the hunt has moved to `local`.
+    not_simulated: Option<String>,
 }
 
 impl<'a> Hunt<'a> {
-    /// Validates the campaign. The default provider is replaced with the simulator; any other must be deterministic.
+    /// Validates a campaign, none of whose settings are drawn. See [`Hunt::drawing`] for the provider.
     pub async fn prepare(registry: &'a Registry, campaign: Campaign) -> anyhow::Result<Self> {
-        let mut campaign = plans::deterministic(campaign)?;
-        let swarm = std::mem::take(&mut campaign.swarm);
-        let Fitted { provider, plans, dropped, .. } = fit(registry, &mut campaign).await?;
-        Ok(Hunt { registry, provider, plans: Plans::new(plans, swarm), dropped })
+        Hunt::drawing(registry, campaign, Fixed::everything()).await
     }
 
-    /// Tries seeds until one fails, a limit is reached or `stop` is raised.
+    /// Validates a campaign whose other settings than `fixed` are drawn for each seed. The default provider is replaced
+    /// with the simulator if that can run the campaign.
+    pub async fn drawing(registry: &'a Registry, campaign: Campaign, fixed: Fixed) -> anyhow::Result<Self> {
+        if campaign.provider != ProviderChoice::default() {
+            return Hunt::on_its_provider(registry, campaign, fixed).await;
+        }
+        let provider = squall_simulated::PROVIDER.parse().map_err(Refused)?;
+        match Hunt::on_its_provider(registry, Campaign { provider, ..campaign.clone() }, fixed.clone()).await
+        {
+            Ok(hunt) => Ok(Hunt { fallback: Some((campaign, fixed)), ..hunt }),
+            Err(refused) => match Hunt::on_its_provider(registry, campaign, fixed).await {
+                Ok(hunt) => Ok(Hunt { not_simulated: Some(format!("{refused:#}")), ..hunt }),
+                Err(_) => Err(refused),
+            },
+        }
+    }
+
+    /// Like [`Hunt::drawing`], but keeps the campaign's provider, which must be deterministic or `local`.
+    pub async fn on_its_provider(
+        registry: &'a Registry,
+        campaign: Campaign,
+        fixed: Fixed,
+    ) -> anyhow::Result<Self> {
+        if campaign.provider.name() != ProviderChoice::default().name()
+            && !campaign.make_provider()?.is_deterministic()
+        {
+            let name = &campaign.provider;
+            let text = format!(
+                "a hunt needs a deterministic provider or `local`, and `{name}` is neither; use `provider: simulated`"
+            );
+            return Err(Refused(text).into());
+        }
+        let space = Space::prepare(registry, campaign, &fixed).await?;
+        Ok(Hunt { registry, provider: space.provider(), space, fallback: None, not_simulated: None })
+    }
+
+    /// Hunts until a limit is reached or `stop` is raised; without `keep_going`, until the first new finding.
     pub async fn run(
-        self,
+        mut self,
         options: &HuntOptions,
         stop: &Stop,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
-        let Hunt { registry, provider, plans, dropped } = self;
-        let root = home::expand(&options.store);
-        let record = match options.resume {
-            true => Record::newest(&root, |seed| plans.of(seed))?,
-            false => Record::create(&root, &time_name(), &plans.of(options.seed))?,
-        };
-        let _lock = CampaignLock::take(&record.dir)?;
-        observer.hunt_started(&record.dir, record.tried.len(), &dropped);
-        let mut search = Search::new(registry, &plans, provider.clone(), record, stop.clone(), observer);
-        let found = search.run(options).await?;
-        let mut smallest = None;
-        if let Some(found) = found.as_ref().filter(|_| options.shrink && !stop.is_stopped()) {
-            let stored = Stored::read(&search.folder(&found.run))?;
-            let file = stored.dir.join("smallest.yaml");
-            let runs = Rerunner::for_results(registry, search.scratch(), provider, stop.clone(), observer);
-            let mut shrinking = Shrinking::new(registry, runs, &stored, SHRINK_SEEDS, options.time_limit);
-            smallest = (shrinking.run(&stored, &file).await?.found > 0).then_some(file);
+        let known = Known::read(options.known.as_deref(), options.update_known)?;
+        let from = earlier::find(&options.from, "--from")?;
+        if options.resume {
+            let (_, manifest) = Record::newest(&home::expand(&options.store), options.shard)?;
+            if manifest["provider"] == ProviderChoice::default().name()
+                && let Some(local) = self.on_local("the resumed hunt was not simulated".to_owned()).await
+            {
+                self = local;
+            }
+            self.fallback = None;
         }
-        search.clear()?;
-        let exit = if is_interrupted(stop) { Exit::Interrupted } else { search.tally.exit() };
-        let summary = summary::summarize(&search, found, smallest, exit);
-        observer.hunt_finished(&summary);
+        let mut summary = self.search(options, &known, &from, stop, observer).await?;
+        if summary.exit == Exit::Broken
+            && summary.tally.broke == summary.seeds
+            && let Some(problem) = summary.problems.first()
+            && let Some(local) = self.on_local(problem.reason.clone()).await
+        {
+            let mut options = options.clone();
+            options.time_limit =
+                options.time_limit.saturating_sub(std::time::Duration::from_secs_f64(summary.seconds));
+            summary = local.search(&options, &known, &from, stop, observer).await?;
+        }
+        conclude(summary, options, observer)
+    }
+
+    /// The same hunt on `local`, if it may move there and this machine supports it.
+    async fn on_local(&mut self, why: String) -> Option<Hunt<'a>> {
+        let (campaign, fixed) = self.fallback.take()?;
+        let hunt = Hunt::on_its_provider(self.registry, campaign, fixed).await.ok()?;
+        Some(Hunt { not_simulated: Some(why), ..hunt })
+    }
+
+    async fn search(
+        &self,
+        options: &HuntOptions,
+        known: &Known,
+        from: &[PathBuf],
+        stop: &Stop,
+        observer: &dyn SearchObserver,
+    ) -> anyhow::Result<HuntSummary> {
+        if let Some(why) = &self.not_simulated {
+            let why = shorten(why, 300);
+            observer.hunt_noted(&format!("this cannot be simulated: {why}"));
+            observer.hunt_noted("hunting on `local` in real time; a seed does not repeat a run there, so findings are confirmed by repetition");
+        }
+        let (mut record, groups) = self.open(options, known.clone(), from)?;
+        record.report.provider = self.provider.name().to_owned();
+        observer.hunt_started(&record.dir, record.report.runs() as usize, self.space.dropped());
+        if !options.from.is_empty() {
+            let (hunts, findings) = (from.len() as u64, record.report.findings.len() as u64);
+            observer.hunt_noted(&format!(
+                "continuing from {} with {}",
+                counted(hunts, "earlier hunt"),
+                counted(findings, "finding")
+            ));
+        }
+        let findings = &record.report.findings;
+        let mut found_earlier: Vec<String> =
+            findings.iter().filter_map(|finding| finding.run.clone()).collect();
+        found_earlier.dedup();
+        // Each shard retries its share of the earlier findings.
+        let mut retries = Vec::new();
+        for recipe in
+            findings.iter().filter(|f| f.runs == 0).filter_map(|f| record.state.examples.get(&f.signature))
+        {
+            if !retries.contains(recipe) && !options.resume {
+                retries.push(recipe.clone());
+            }
+        }
+        let retries =
+            retries.into_iter().enumerate().filter(|(place, _)| options.shard.is_none_or(|s| s.has(*place)));
+        let retries = retries.map(|(_, recipe)| recipe).collect();
+        let abilities = (options.guided, self.provider.runs_in_simulator());
+        let guide =
+            Guide::new(self.registry, &self.space, &record.state, abilities, options.first_seed(), retries);
+        let shared = Shared {
+            registry: self.registry,
+            provider: self.provider.clone(),
+            dir: record.dir.clone(),
+            stop: stop.clone(),
+            keep_going: options.keep_going,
+            guided: options.guided,
+            groups: RefCell::new(groups),
+            decisive: Cell::new(false),
+            active: RefCell::default(),
+        };
+        let mut search = Search::new(&shared, guide, record, options, observer);
+        search.run(if self.fallback.is_some() { BROKEN_BEFORE_LOCAL } else { u64::MAX }).await?;
+        let seconds = search.begun.elapsed().as_secs_f64();
+        let mut summary =
+            HuntSummary::of(&search.record, search.tally, search.found.take(), seconds, options.keep_going);
+        summary.found_earlier = found_earlier;
+        if is_interrupted(stop) {
+            summary.exit = Exit::Interrupted;
+        }
         Ok(summary)
     }
+
+    /// Creates the hunt's folder, or opens the one to resume.
+    fn open(
+        &self,
+        options: &HuntOptions,
+        known: Known,
+        from: &[PathBuf],
+    ) -> anyhow::Result<(Record, Groups)> {
+        let root = home::expand(&options.store);
+        let (mut record, lines) = if options.resume {
+            let (dir, manifest) = Record::newest(&root, options.shard)?;
+            self.check_resumable(&dir, &manifest)?;
+            Record::open(&dir, true)?
+        } else {
+            let inheritance = Inheritance::of(from)?;
+            let mut record =
+                Record::create(&root, options.shard, Some(&self.space.draw(options.first_seed()).plan))?;
+            inheritance.pass_to(&mut record);
+            (record, Vec::new())
+        };
+        if Record::is_first_format(&record.dir) {
+            // From now on the hunt is compared with the campaign that continues it.
+            let manifest = squall_campaign::store::json(&self.space.draw(options.first_seed()).plan)?;
+            squall_campaign::store::write(&record.dir.join(record::MANIFEST), &manifest)?;
+        }
+        let groups = ledger::catch_up(&mut record, &lines, known);
+        Ok((record, groups))
+    }
+
+    /// Fails unless the stored plan of the first seed is what this hunt would run for it.
+    fn check_resumable(&self, dir: &Path, manifest: &Json) -> Result<(), Refused> {
+        let seed = manifest["seed"].as_u64().unwrap_or_default();
+        let draw = self.space.draw(seed);
+        let now = serde_json::to_value(&draw.plan).unwrap_or_default();
+        // The first format drew no settings. Of a hunt that draws them now, only the target can be compared.
+        let given = manifest["target"]["options"].as_object().into_iter().flatten();
+        let same_target = manifest["target"]["name"] == now["target"]["name"]
+            && given.into_iter().all(|(key, value)| now["target"]["options"][key] == *value);
+        if now == *manifest || Record::is_first_format(dir) && !draw.choices.is_empty() && same_target {
+            return Ok(());
+        }
+        Err(Refused(format!(
+            "{0} cannot be resumed: it used a different campaign; pass the same file and flags, or start a new hunt with `--from {0}`",
+            dir.display()
+        )))
+    }
+}
+
+/// Merges the hunts at or below `paths` into a new one in the store of `options`. Nothing is run.
+pub fn merge_hunts(
+    paths: &[PathBuf],
+    options: &HuntOptions,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<HuntSummary> {
+    let known = Known::read(options.known.as_deref(), options.update_known)?;
+    let parts = earlier::parts(paths)?;
+    observer.hunt_noted(&format!("merging {}", counted(parts.len() as u64, "hunt")));
+    let mut record = Record::create(&home::expand(&options.store), None, None)?;
+    earlier::merge(&mut record, parts)?;
+    Groups::of(&mut record.report, known);
+    record.save()?;
+    let report = &record.report;
+    let tally =
+        Tally { passed: report.passed, failed: report.failed, unknown: report.unknown, broke: report.broke };
+    conclude(HuntSummary::of(&record, tally, None, report.seconds, true), options, observer)
+}
+
+/// Reports the end of a hunt, and adds its new findings to the known ones if that was asked for.
+fn conclude(
+    summary: HuntSummary,
+    options: &HuntOptions,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<HuntSummary> {
+    observer.hunt_finished(&summary);
+    if let Some(path) = options.known.as_ref().filter(|_| options.update_known) {
+        let added = known::append(path, &summary.report)?;
+        observer.hunt_noted(&format!("added {} to {}", counted(added as u64, "finding"), path.display()));
+    }
+    Ok(summary)
 }

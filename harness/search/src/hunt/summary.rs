@@ -1,13 +1,14 @@
 //! The result of a hunt.
 
-use std::path::PathBuf;
-
 use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
+use squall_reports::hunt::{Finding, HuntReport, Problem};
 
-use super::search::{Found, Search, Tally};
+use super::record::{PAGE, Record};
+use super::search::Found;
+use super::tally::Tally;
 
 /// The result of a hunt.
 #[derive(Debug, Serialize)]
@@ -15,9 +16,9 @@ pub struct HuntSummary {
     schema_version: u32,
     /// The hunt's folder.
     pub store: String,
-    /// The number of seeds tried.
+    /// The number of runs since the hunt was started or resumed.
     pub seeds: u64,
-    /// The seeds by outcome.
+    /// Those runs by outcome.
     #[serde(flatten)]
     pub tally: Tally,
     /// The outcome of the whole hunt.
@@ -25,35 +26,88 @@ pub struct HuntSummary {
     pub exit: Exit,
     /// Elapsed time, including shrinking.
     pub seconds: f64,
-    /// The result of the failing run, in the format of `squall run`; null if no seed failed.
+    /// The first of those runs that showed a new finding, in the format of `squall run`; null if none did.
     pub run: Option<RunResult>,
-    /// Whether rerunning the failing seed gave an identical run.
+    /// Whether rerunning its seed gave an identical run.
     same: Option<bool>,
     /// The path of the smallest campaign that still fails.
     smallest: Option<String>,
-    /// The names of the runs that failed before the hunt was resumed.
+    /// The names of the example runs from before the hunt was resumed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub found_earlier: Vec<String>,
+    /// The provider that the runs used.
+    pub provider: String,
+    /// The processor time of the whole hunt.
+    pub cpu_seconds: f64,
+    /// The path of the hunt's page.
+    pub page: String,
+    /// The findings of the whole hunt. Their paths begin with `store`.
+    pub findings: Vec<Finding>,
+    /// Why runs broke or had no verdict.
+    pub problems: Vec<Problem>,
+    /// The path of the folder of `run`.
+    #[serde(skip)]
+    pub folder: Option<String>,
+    /// Whether this lists findings, as opposed to ending at the first.
+    #[serde(skip)]
+    pub kept_going: bool,
+    /// The report of the whole hunt.
+    #[serde(skip)]
+    pub report: HuntReport,
 }
 
-pub(super) fn summarize(
-    search: &Search<'_>,
-    found: Option<Found>,
-    smallest: Option<PathBuf>,
-    exit: Exit,
-) -> HuntSummary {
-    let tally = search.tally;
-    let (run, same) = found.map(|f| (f.run, f.same)).unzip();
-    HuntSummary {
-        schema_version: SCHEMA_VERSION,
-        store: search.record.dir.to_string_lossy().into_owned(),
-        seeds: tally.seeds(),
-        tally,
-        exit,
-        seconds: search.begun.elapsed().as_secs_f64(),
-        run,
-        same,
-        found_earlier: search.record.failed.clone(),
-        smallest: smallest.map(|file| file.to_string_lossy().into_owned()),
+impl HuntSummary {
+    pub(super) fn of(
+        record: &Record,
+        tally: Tally,
+        found: Option<Found>,
+        seconds: f64,
+        kept_going: bool,
+    ) -> Self {
+        let report = record.report.clone();
+        let path = |name: &String| record.dir.join(name).to_string_lossy().into_owned();
+        let (mut findings, mut problems) = (report.findings.clone(), report.problems.clone());
+        let of_findings = findings.iter_mut().flat_map(|finding| [&mut finding.run, &mut finding.smallest]);
+        for name in of_findings.chain(problems.iter_mut().map(|problem| &mut problem.run)).flatten() {
+            *name = path(name);
+        }
+        let first =
+            findings.iter().find(|f| found.as_ref().is_some_and(|found| found.signature == f.signature));
+        let exit = match kept_going {
+            true => exit(&report),
+            false if found.is_some() => Exit::Invalid,
+            // The runs that failed showed known findings.
+            false => Tally { passed: tally.passed + tally.failed, failed: 0, ..tally }.exit(),
+        };
+        HuntSummary {
+            schema_version: SCHEMA_VERSION,
+            store: record.dir.to_string_lossy().into_owned(),
+            seeds: tally.seeds(),
+            tally,
+            exit,
+            seconds,
+            same: found.as_ref().and_then(|found| found.same),
+            smallest: first.and_then(|finding| finding.smallest.clone()),
+            folder: found.as_ref().map(|found| path(&found.folder)),
+            run: found.map(|found| found.run),
+            found_earlier: Vec::new(),
+            provider: report.provider.clone(),
+            cpu_seconds: report.cpu_seconds,
+            page: path(&PAGE.to_owned()),
+            findings,
+            problems,
+            kept_going,
+            report,
+        }
+    }
+}
+
+/// The exit code of a hunt that kept going. Runs without a verdict matter only if they are the majority.
+fn exit(report: &HuntReport) -> Exit {
+    match report.is_inconclusive() {
+        _ if report.new_findings().next().is_some() => Exit::Invalid,
+        false => Exit::Valid,
+        true if report.broke > report.unknown => Exit::Broken,
+        true => Exit::Unknown,
     }
 }

@@ -99,7 +99,10 @@ pub(super) struct Tried {
 pub(super) struct Shrinking<'a> {
     registry: &'a Registry,
     runs: Rerunner<'a>,
+    /// The anomalies that the written campaign expects.
     goal: BTreeSet<Finding>,
+    /// The anomalies of which a candidate must show one.
+    wanted: BTreeSet<Finding>,
     until: Instant,
     times: u32,
     tried: u32,
@@ -114,7 +117,20 @@ impl<'a> Shrinking<'a> {
         limit: Duration,
     ) -> Shrinking<'a> {
         let until = Instant::now() + limit;
-        Shrinking { registry, runs, goal: stored.findings(), until, times, tried: 0 }
+        Shrinking {
+            registry,
+            runs,
+            goal: stored.findings(),
+            wanted: stored.findings(),
+            until,
+            times,
+            tried: 0,
+        }
+    }
+
+    /// Accepts only candidates with this one of the run's anomalies.
+    pub fn keep_only(&mut self, check: String, kind: String) {
+        self.wanted = [(check, kind)].into();
     }
 
     /// Shrinks the run and writes the campaign to `file`. Writes nothing if the failure cannot be reproduced.
@@ -182,7 +198,7 @@ impl<'a> Shrinking<'a> {
         if self.runs.is_deterministic() {
             return self.try_seeds(plan, self.times, Some(self.until)).await;
         }
-        let (found, times) = self.runs.tries(plan, &self.goal, self.times, enough).await?;
+        let (found, times) = self.runs.tries(plan, &self.wanted, self.times, enough).await?;
         self.tried += times;
         Ok(Tried { plan: plan.clone(), found, times })
     }
@@ -203,7 +219,7 @@ impl<'a> Shrinking<'a> {
             let seed = plan.seed.wrapping_add(times.into());
             let plan =
                 campaign_file::as_written(&RunPlan { seed, ..plan.clone() }, &self.goal, self.registry)?;
-            let (found, _) = self.runs.tries(&plan, &self.goal, 1, None).await?;
+            let (found, _) = self.runs.tries(&plan, &self.wanted, 1, None).await?;
             (times, self.tried) = (times + 1, self.tried + 1);
             if found > 0 {
                 return Ok(Tried { plan, found, times: 1 });

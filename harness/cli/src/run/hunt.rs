@@ -1,0 +1,178 @@
+//! `squall hunt`: turns its flags into a campaign and options, and prints its findings.
+
+use std::path::Path;
+
+use squall_campaign::campaign::{Campaign, Choice};
+use squall_campaign::run::runtime;
+use squall_reports::RunOutcome;
+use squall_reports::hunt::{Finding, commands};
+use squall_reports::text::{counted, seconds, shorten};
+use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
+
+use super::{Console, interruptible};
+use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
+use crate::campaign::{load, with_named_target};
+use crate::look::note;
+use crate::output::{print_json, say};
+use crate::{Exit, Refused, Registry};
+
+/// Tries seeds until one fails.
+pub fn hunt(registry: &Registry, args: &HuntArgs) -> anyhow::Result<Exit> {
+    hunt_with(registry, args, &MoreHuntArgs::default())
+}
+
+pub(crate) fn hunt_with(registry: &Registry, args: &HuntArgs, more: &MoreHuntArgs) -> anyhow::Result<Exit> {
+    let options = options(args, more);
+    let conclude = |summary: HuntSummary| {
+        if args.format == Format::Json {
+            print_json(&summary)?;
+        }
+        Ok(summary.exit)
+    };
+    if !more.merge.is_empty() {
+        return conclude(merge_hunts(&more.merge, &options, &Console)?);
+    }
+    let run_args = RunArgs { provider: more.provider.clone(), ..with_target(registry, args.of_runs())? };
+    let campaign = load(&run_args, Campaign::to_hunt)?;
+    let flags = [
+        ("workloads", !args.workload.is_empty()),
+        ("faults", !args.faults.is_empty()),
+        ("nodes", args.nodes.is_some()),
+    ];
+    let fixed = flags
+        .iter()
+        .filter(|(_, given)| *given)
+        .fold(Fixed::of(&campaign), |fixed, (key, _)| fixed.with(key));
+    let runtime = runtime()?;
+    let hunt = match more.provider {
+        Some(_) => runtime.block_on(Hunt::on_its_provider(registry, campaign, fixed))?,
+        None => runtime.block_on(Hunt::drawing(registry, campaign, fixed))?,
+    };
+    runtime.block_on(interruptible(async |stop| conclude(hunt.run(&options, stop, &Console).await?)))
+}
+
+fn options(args: &HuntArgs, more: &MoreHuntArgs) -> HuntOptions {
+    let mut options = HuntOptions::new(args.store.clone(), args.time_limit);
+    options.seed = args.seed;
+    options.seeds = args.seeds;
+    options.parallel = args.parallel;
+    options.resume = args.resume;
+    options.shrink = !args.no_shrink;
+    options.keep_going = more.keep_going;
+    options.guided = !more.no_guidance;
+    options.known.clone_from(&more.known);
+    options.update_known = more.update_known;
+    options.from.clone_from(&more.from);
+    options.shard = more.shard;
+    options
+}
+
+/// Moves the positional argument to the targets, unless it is a campaign.
+fn with_target(registry: &Registry, args: RunArgs) -> anyhow::Result<RunArgs> {
+    let Some(path) = &args.file else { return Ok(args) };
+    let text = path.to_string_lossy();
+    let in_folder = Some(path.join("target.yaml")).filter(|file| file.is_file());
+    let is_name = registry.targets().iter().any(|kind| kind.name == text);
+    let target = if is_name && !path.is_file() {
+        Choice::named(&text)
+    } else if let Some(file) = in_folder.or_else(|| is_description(path).then(|| path.clone())) {
+        Choice::named(&file.to_string_lossy())
+    } else if text.starts_with('{') && !path.exists() {
+        text.parse().map_err(|why| Refused(format!("`{text}` is not a target with options: {why}")))?
+    } else {
+        return with_named_target(registry, &args);
+    };
+    if !args.target.is_empty() {
+        return Err(Refused(format!(
+            "`{text}` is a target, and --target names another; use --target for each"
+        ))
+        .into());
+    }
+    Ok(RunArgs { file: None, target: vec![target], ..args })
+}
+
+/// Whether a YAML file has a key that only descriptions of targets have.
+fn is_description(path: &Path) -> bool {
+    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
+    let document: serde_json::Value = serde_yaml::from_str(&text).unwrap_or_default();
+    let has = |key: &&str| {
+        document.get(key).is_some() || text.lines().any(|line| line.starts_with(&format!("{key}:")))
+    };
+    ["programs", "client", "supports", "ports"].iter().any(has)
+}
+
+/// Announces a finding while the hunt goes on.
+pub(super) fn print_finding(finding: &Finding, folder: &Path) {
+    let when = format!("in run {}, after {}", finding.first_after_runs, seconds(finding.first_after_seconds));
+    if finding.known {
+        note(&format!("known finding {} {when}", finding.signature));
+        return;
+    }
+    say(&format!("NEW finding {} {when}", finding.signature));
+    note(&format!("  {}", shorten(finding.explanation.lines().next().unwrap_or_default(), 300)));
+    commands(finding, &folder.to_string_lossy()).iter().for_each(|command| note(&format!("  {command}")));
+}
+
+/// Prints the end of a hunt. `status` counts its runs.
+pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
+    for problem in summary.problems.iter().take(5) {
+        let what = if problem.outcome == RunOutcome::Error { "broke" } else { "had no verdict" };
+        note(&format!("{} {what}: {}", counted(problem.runs, "run"), shorten(&problem.reason, 300)));
+    }
+    match summary.kept_going {
+        true => print_findings(summary, status),
+        false => print_first(summary, status),
+    }
+    note(&format!("hunt: {}", summary.page));
+}
+
+fn print_findings(summary: &HuntSummary, status: &str) {
+    let report = &summary.report;
+    for finding in &report.findings {
+        let seen = format!("{}: {} of {}", finding.signature, finding.runs, counted(report.runs(), "run"));
+        if finding.is_new() {
+            let repeated = match (finding.same, finding.repeated) {
+                (Some(true), _) | (_, 0) => String::new(),
+                (_, times) => format!(", and {} of {times} repetitions", finding.confirmed),
+            };
+            say(&format!("NEW    {seen}{repeated}"));
+            commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
+        } else if finding.runs > 0 {
+            note(&format!("known  {seen}"));
+        } else {
+            note(&format!("absent {seen}; an earlier hunt saw it"));
+        }
+    }
+    let verdict = match report.new_findings().count() as u64 {
+        0 if report.is_inconclusive() => "too few runs have a verdict".to_owned(),
+        0 if report.failed > 0 => "no new findings".to_owned(),
+        0 => "nothing found".to_owned(),
+        new => counted(new, "new finding"),
+    };
+    let resume = if summary.exit == Exit::Interrupted { "; continue with `--resume`" } else { "" };
+    say(&format!("{verdict}: {status}{resume}"));
+}
+
+fn print_first(summary: &HuntSummary, status: &str) {
+    let replay = |run: &str| format!("squall replay {}", squall_cluster::shell_word(run));
+    match (&summary.run, &summary.folder) {
+        (Some(run), Some(folder)) => {
+            note(&format!("{status}; seed {} failed", run.seed));
+            for finding in
+                summary.findings.iter().filter(|f| f.run.as_ref() == Some(folder) && f.same.is_none())
+            {
+                note(&format!(
+                    "{} came again in {} of {} repetitions",
+                    finding.signature, finding.confirmed, finding.repeated
+                ));
+            }
+            say(&format!("to reproduce: {}", replay(folder)));
+        }
+        _ if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),
+        _ if summary.report.failed == 0 => say(&format!("nothing found: {status}")),
+        _ => say(&format!("no new failure: {status}")),
+    }
+    for name in &summary.found_earlier {
+        say(&format!("found before the hunt was resumed: {}", replay(&format!("{}/{name}", summary.store))));
+    }
+}

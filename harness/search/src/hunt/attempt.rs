@@ -1,0 +1,213 @@
+//! One run of a hunt, with the repetitions that confirm what it shows first.
+
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use squall_campaign::run::Job;
+use squall_campaign::{Registry, store};
+use squall_cluster::Provider;
+use squall_engine::{Error, Progress, Stop};
+use squall_reports::{RunOutcome, RunResult};
+use squall_simulated::Summary;
+
+use super::features::{Features, mix};
+use super::groups::{Example, Groups};
+use super::guide::Pick;
+use super::signature::{Symptom, masked, symptoms};
+use super::sites::{self, Site};
+
+/// The folder, inside the hunt's, for runs that are discarded.
+pub(super) const SCRATCH: &str = ".tries";
+/// How often a finding is repeated on a provider that is not deterministic.
+const REPETITIONS: u32 = 3;
+
+/// What all runs share.
+pub(super) struct Shared<'a> {
+    pub registry: &'a Registry,
+    pub provider: Arc<dyn Provider>,
+    pub dir: PathBuf,
+    /// The user's stop. Unlike the end of the search, it also ends confirmations.
+    pub stop: Stop,
+    pub keep_going: bool,
+    pub guided: bool,
+    pub groups: RefCell<Groups>,
+    /// In a hunt that ends at its first finding, whether a run has taken that role.
+    pub decisive: Cell<bool>,
+    /// The stop flags and start times of the runs in progress, by number. Confirmations are not among them.
+    pub active: RefCell<HashMap<u64, (Stop, Instant)>>,
+}
+
+/// A run that has ended.
+pub(super) struct Attempt {
+    pub pick: Pick,
+    pub run: RunResult,
+    pub observed: Observed,
+    /// The symptoms that name a finding.
+    pub naming: Vec<Symptom>,
+    /// The findings that the run is the example of.
+    pub example_of: Vec<String>,
+    pub kept: Option<Kept>,
+    /// The real time of the first execution.
+    pub took: Duration,
+}
+
+/// What was read from a run's folder.
+#[derive(Default)]
+pub(super) struct Observed {
+    pub symptoms: Vec<Symptom>,
+    pub features: Features,
+    pub sites: Vec<Site>,
+    /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
+    pub calls: Option<u64>,
+}
+
+/// A run whose files are in the hunt's folder.
+pub(super) struct Kept {
+    pub run: RunResult,
+    /// The signatures of each repetition.
+    pub repetitions: Vec<Vec<String>>,
+    /// Whether the repetition was identical, on a deterministic provider.
+    pub same: Option<bool>,
+}
+
+/// The reason with which a run is stopped when it takes too long.
+pub(super) const HUNG: &str = "the run took far longer than the others and was stopped";
+
+impl Shared<'_> {
+    pub fn groups(&self) -> RefMut<'_, Groups> {
+        self.groups.borrow_mut()
+    }
+
+    /// Executes a run until it ends or `halt` is raised. Returns `None` if it is to be tried again by a resumed hunt.
+    pub async fn attempt(&self, pick: Pick, halt: Stop, number: u64) -> anyhow::Result<Option<Attempt>> {
+        let (begun, deterministic) = (Instant::now(), self.provider.is_deterministic());
+        let folder = self.dir.join(pick.folder());
+        let (mut run, observed) = match deterministic {
+            true => self.discarded(&pick, halt.clone(), self.guided).await?,
+            // The failure may never come again, so the first execution keeps its files.
+            false => {
+                let run = self.stored(&pick, halt.clone()).await?;
+                let observed = observe(&folder, &run, self.guided);
+                (run, observed)
+            }
+        };
+        let took = begun.elapsed();
+        self.active.borrow_mut().remove(&number);
+        let cut_short =
+            halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
+        let hung = cut_short && halt.reason().as_deref() == Some(HUNG);
+        let mut attempt = match (cut_short, hung) {
+            (true, false) => None,
+            (true, true) => {
+                (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
+                let (observed, naming, example_of) = Default::default();
+                Some(Attempt { pick, run, observed, naming, example_of, kept: None, took })
+            }
+            (false, _) => {
+                let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
+                Some(Attempt { pick, run, observed, naming, example_of, kept: None, took })
+            }
+        };
+        if let Some(ended) = attempt.as_mut().filter(|_| !hung)
+            && !self.confirm(ended).await?
+        {
+            attempt = None;
+        }
+        if !deterministic && attempt.as_ref().is_none_or(|attempt| attempt.kept.is_none()) {
+            remove(&folder)?;
+        }
+        Ok(attempt)
+    }
+
+    /// Keeps and repeats the run if it is the first to show a finding or an error. Returns false to drop the run.
+    async fn confirm(&self, attempt: &mut Attempt) -> anyhow::Result<bool> {
+        let is_error = attempt.run.outcome == RunOutcome::Error;
+        let keep = {
+            let mut groups = self.groups();
+            let names = || attempt.naming.iter().map(|symptom| &symptom.signature);
+            let ends_hunt = !self.keep_going && names().any(|name| !groups.known.has(name));
+
+            if ends_hunt && self.decisive.replace(true) {
+                return Ok(false);
+            }
+            for name in names() {
+                let kind = groups.example(name);
+                if groups.claim(kind, name) {
+                    attempt.example_of.push(name.clone());
+                }
+            }
+            ends_hunt
+                || !attempt.example_of.is_empty()
+                || is_error && groups.claim(Example::Error, &masked(&attempt.run.reason))
+        };
+        if !keep {
+            return Ok(true);
+        }
+        let signatures = |symptoms: Vec<Symptom>| symptoms.into_iter().map(|s| s.signature).collect();
+        let (first, folder) = (&attempt.run, self.dir.join(attempt.pick.folder()));
+        if !self.provider.is_deterministic() {
+            let mut repetitions = Vec::new();
+            while !is_error && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
+                let (_, observed) = self.discarded(&attempt.pick, Stop::following(&self.stop), false).await?;
+                repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
+            }
+            attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
+            return Ok(true);
+        }
+        let run = self.stored(&attempt.pick, self.stop.clone()).await?;
+        if self.stop.is_stopped() && run.hash.is_none() {
+            remove(&folder)?;
+            return Ok(false);
+        }
+        let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
+        let repetitions = vec![signatures(symptoms(&folder, &run))];
+        attempt.kept = Some(Kept { run, repetitions, same: Some(same) });
+        Ok(true)
+    }
+
+    fn job(&self, pick: &Pick, within: &Path) -> anyhow::Result<Job> {
+        let job =
+            Job::new(self.registry, &pick.plan, false, within.join(pick.folder()), self.provider.clone())?;
+        // An added fault may hit nodes that are down, or wait for a line that is not logged.
+        Ok(if pick.recipe.steps.is_empty() { job } else { job.with_any_faults() })
+    }
+
+    async fn discarded(
+        &self,
+        pick: &Pick,
+        stop: Stop,
+        features: bool,
+    ) -> anyhow::Result<(RunResult, Observed)> {
+        let job = self.job(pick, &self.dir.join(SCRATCH))?;
+        Ok(tokio::spawn(job.for_result_and(stop, move |dir, run| observe(dir, run, features))).await??)
+    }
+
+    async fn stored(&self, pick: &Pick, stop: Stop) -> anyhow::Result<RunResult> {
+        // A hunt that was killed may have left this run's folder.
+        store::set_aside(&self.dir, &pick.folder())?;
+        let job = self.job(pick, &self.dir)?;
+        Ok(tokio::spawn(job.run(stop, Progress::default())).await?)
+    }
+}
+
+fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
+    let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
+    if with_features {
+        observed.features = Features::of(dir);
+        observed.sites = sites::read(dir);
+        observed.features.seen.extend(observed.sites.iter().map(|site| (mix(3, site.site.as_bytes()), None)));
+        observed.calls = Summary::of(dir).map(|summary| summary.calls);
+    }
+    observed
+}
+
+/// Removes a folder if it exists.
+pub(super) fn remove(dir: &Path) -> Result<(), Error> {
+    match std::fs::remove_dir_all(dir) {
+        Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
+        _ => Ok(()),
+    }
+}

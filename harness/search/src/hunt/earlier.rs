@@ -1,0 +1,257 @@
+//! Uses other hunts: carries their corpus and findings over, or merges them into one report.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use squall_campaign::{Refused, home};
+use squall_engine::Error;
+use squall_reports::hunt::{Finding, HuntReport, Sample, Shrinking};
+
+use super::known::Known;
+use super::ledger::{add_problem, catch_up};
+use super::record::{MANIFEST, REPORT, Record, State};
+
+/// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
+const DEPTH: usize = 4;
+/// The number of findings that are carried over.
+const CARRIED_MAX: usize = 200;
+
+/// The folders of the hunts at or below these paths, oldest first. Each path must exist.
+pub(super) fn find(paths: &[PathBuf], flag: &str) -> Result<Vec<PathBuf>, Refused> {
+    fn walk(dir: &Path, depth: usize, found: &mut Vec<PathBuf>) {
+        if dir.join(MANIFEST).is_file() || dir.join(REPORT).is_file() && dir.join("corpus.json").is_file() {
+            found.extend(dir.canonicalize());
+        } else if depth > 0 {
+            let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+            // A copy of a store may have a folder in place of the link `latest`.
+            let entries = entries.filter(|entry| entry.file_name() != "latest");
+            let folders = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
+            folders.for_each(|entry| walk(&entry.path(), depth - 1, found));
+        }
+    }
+    let mut found = Vec::new();
+    for path in paths.iter().map(|path| home::expand(path)) {
+        fs::read_dir(&path).map_err(|e| {
+            Refused(format!(
+                "{flag}: {} cannot be read: {e}; name a store or a hunt's folder",
+                path.display()
+            ))
+        })?;
+        walk(&path, DEPTH, &mut found);
+    }
+    found.sort_by(|a, b| (a.file_name(), a).cmp(&(b.file_name(), b)));
+    found.dedup();
+    Ok(found)
+}
+
+fn read(dir: &Path) -> anyhow::Result<Record> {
+    let (mut record, lines) = Record::open(dir, false)?;
+    catch_up(&mut record, &lines, Known::default());
+    Ok(record)
+}
+
+/// What a new hunt inherits.
+#[derive(Debug, Default)]
+pub(super) struct Inheritance {
+    state: State,
+    findings: Vec<Finding>,
+}
+
+impl Inheritance {
+    pub fn of(hunts: &[PathBuf]) -> anyhow::Result<Inheritance> {
+        let mut all = Inheritance::default();
+        for dir in hunts.iter().rev() {
+            let record = read(dir)?;
+            for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
+                match all.findings.iter_mut().find(|finding| finding.signature == signature) {
+                    Some(same) => same.first_seen = first_seen.min(same.first_seen.clone()),
+                    None => {
+                        all.findings.push(Finding {
+                            signature,
+                            check,
+                            kind,
+                            explanation,
+                            first_seen,
+                            ..Finding::default()
+                        });
+                    }
+                }
+            }
+            absorb(&mut all.state, record.state);
+        }
+        all.findings.truncate(CARRIED_MAX);
+        all.state.examples.retain(|name, _| all.findings.iter().any(|finding| finding.signature == *name));
+        Ok(all)
+    }
+
+    /// Gives it to a hunt that has no runs yet.
+    pub fn pass_to(self, record: &mut Record) {
+        (record.state, record.report.findings) = (self.state, self.findings);
+    }
+}
+
+/// Adds another hunt's seeds, corpus and examples. Steering starts anew, because findings may have been fixed.
+fn absorb(state: &mut State, other: State) {
+    state.seeds.merge(&other.seeds);
+    state.corpus.merge(other.corpus);
+    state.sites.merge(other.sites);
+    for (signature, recipe) in other.examples {
+        state.examples.entry(signature).or_insert(recipe);
+    }
+}
+
+/// Reads the hunts that a merge combines. The result of an earlier merge is left out if one of its parts is given.
+pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
+    for path in paths {
+        if find(std::slice::from_ref(path), "--merge")?.is_empty() {
+            return Err(Refused(format!("--merge: {} holds no hunt", path.display())).into());
+        }
+    }
+    let mut parts = find(paths, "--merge")?.iter().map(|dir| read(dir)).collect::<Result<Vec<_>, _>>()?;
+    // The same hunt may have been copied to several places.
+    parts.dedup_by(|a, b| name(a) == name(b) && a.report == b.report);
+    let names: Vec<String> = parts.iter().map(name).collect();
+    parts.retain(|part| !part.report.merged.iter().any(|merged| names.contains(merged)));
+    Ok(parts)
+}
+
+fn name(record: &Record) -> String {
+    record.dir.file_name().unwrap_or_default().to_string_lossy().into_owned()
+}
+
+/// Fills a new hunt with the sum of `parts`, and copies one example run of each finding.
+pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> {
+    let report = &mut into.report;
+    report.progress = summed_progress(&parts);
+    for part in parts {
+        report.merged.push(name(&part));
+        let Record { dir, report: other, state, .. } = part;
+        absorb(&mut into.state, state);
+        add_totals(report, &other);
+        let take = |run: &Option<String>| copy_run(&dir, run.as_deref(), &into.dir);
+        for mut problem in other.problems {
+            problem.run = take(&problem.run)?;
+            add_problem(report, problem);
+        }
+        for mut finding in other.findings {
+            let place = report.findings.iter().position(|own| own.signature == finding.signature);
+            let own = place.map(|place| report.findings.remove(place));
+            let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
+            let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
+            if is_better {
+                finding.run = take(&finding.run)?;
+                finding.smallest = finding.smallest.filter(|_| finding.run.is_some());
+            }
+            report.findings.push(match own {
+                None => finding,
+                Some(own) if is_better => combined(finding, own),
+                Some(own) => combined(own, finding),
+            });
+        }
+    }
+    report.findings.sort_by(|a, b| {
+        (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
+    });
+    Ok(())
+}
+
+fn add_totals(report: &mut HuntReport, other: &HuntReport) {
+    report.targets.extend(other.targets.iter().cloned());
+    report.provider.clone_from(&other.provider);
+    if !other.started.is_empty() && other.started < report.started {
+        report.started.clone_from(&other.started);
+    }
+    report.running |= other.running;
+    report.seconds = report.seconds.max(other.seconds);
+    report.cpu_seconds += other.cpu_seconds;
+    report.passed += other.passed;
+    report.failed += other.failed;
+    report.unknown += other.unknown;
+    report.broke += other.broke;
+    for (name, got) in &other.strategies {
+        let own = report.strategies.entry(name.clone()).or_default();
+        (own.runs, own.failed) = (own.runs + got.runs, own.failed + got.failed);
+        (own.features, own.findings) = (own.features + got.features, own.findings + got.findings);
+    }
+}
+
+/// One finding from two hunts, with the example of `kept` and the earlier of the two discoveries.
+fn combined(mut kept: Finding, other: Finding) -> Finding {
+    kept.first_seen = kept.first_seen.min(other.first_seen);
+    if other.runs == 0 {
+        return kept;
+    }
+    kept.runs += other.runs;
+    kept.common_faults.retain(|kind| other.common_faults.contains(kind));
+    kept.also = kept
+        .also
+        .into_iter()
+        .chain(other.also)
+        .collect::<std::collections::BTreeSet<_>>()
+        .into_iter()
+        .collect();
+    if other.first_after_seconds >= kept.first_after_seconds {
+        return kept;
+    }
+    let Finding {
+        first_seed,
+        first_after_runs,
+        first_after_seconds,
+        first_after_cpu_seconds,
+        strategy,
+        choices,
+        ..
+    } = other;
+    Finding {
+        first_seed,
+        first_after_runs,
+        first_after_seconds,
+        first_after_cpu_seconds,
+        strategy,
+        choices,
+        ..kept
+    }
+}
+
+/// The progress of hunts that ran side by side. Their features overlap, so the highest count stands for all.
+fn summed_progress(parts: &[Record]) -> Vec<Sample> {
+    let end = parts.iter().map(|part| part.report.seconds).fold(0.0, f64::max);
+    let at = |step: u32| {
+        let seconds = end * f64::from(step) / 200.0;
+        let latest = parts
+            .iter()
+            .filter_map(|part| part.report.progress.iter().rfind(|s| s.seconds <= seconds + 0.005));
+        latest.fold(Sample { seconds, ..Sample::default() }, |sum, sample| Sample {
+            runs: sum.runs + sample.runs,
+            features: sum.features.max(sample.features),
+            ..sum
+        })
+    };
+    (1..=200).map(at).collect()
+}
+
+/// Copies a run's folder from one hunt to another. Returns its name, or `None` if there is no such folder.
+fn copy_run(from: &Path, run: Option<&str>, to: &Path) -> Result<Option<String>, Error> {
+    fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
+        fs::create_dir_all(to)?;
+        let entries: BTreeMap<_, _> = fs::read_dir(from)?
+            .flatten()
+            .filter_map(|e| Some((e.file_name(), e.file_type().ok()?)))
+            .collect();
+        for (name, kind) in entries {
+            if kind.is_dir() {
+                copy(&from.join(&name), &to.join(&name))?;
+            } else if kind.is_file() && !to.join(&name).exists() {
+                fs::copy(from.join(&name), to.join(&name))?;
+            }
+        }
+        Ok(())
+    }
+    // The name comes from a file, and must not lead out of either folder.
+    let is_plain = |run: &&str| Path::new(run).file_name().is_some_and(|name| name == *run);
+    let Some(run) = run.filter(is_plain).filter(|run| from.join(run).is_dir()) else { return Ok(None) };
+    copy(&from.join(run), &to.join(run))
+        .map_err(|e| Error::io(format!("{} cannot be copied", from.join(run).display()), e))?;
+    Ok(Some(run.to_owned()))
+}

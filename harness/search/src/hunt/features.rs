@@ -1,0 +1,191 @@
+//! Describes what happened in a run as a set of features, whose rarity ranks the corpus.
+//!
+//! Features are the templates of the nodes' log lines, the states of the cluster (active faults, and the role of the
+//! nodes that they hit), and the outcomes of operations.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use serde::{Deserialize, Serialize};
+use squall_engine::run::LOG_FILE;
+use squall_history::runlog::read_log_file;
+use squall_history::{FaultPhase, History};
+
+/// The number of bytes used from each log.
+const LOG_BYTES_MAX: u64 = 1 << 20;
+/// The number of words that make a line's template. Later ones are mostly values.
+const TEMPLATE_WORDS: usize = 16;
+/// The number of features used from each run.
+const FEATURES_MAX: usize = 4096;
+/// The range of lengths of a text that can trigger a fault.
+const TRIGGER_CHARS: (usize, usize) = (10, 60);
+
+/// Where in a run a feature appeared.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Moment {
+    /// At this many milliseconds after the run began.
+    At(u64),
+    /// When a node logged this text.
+    Log(String),
+}
+
+/// The features of one run.
+#[derive(Debug, Default)]
+pub(super) struct Features {
+    /// Each feature's hash, with its first moment if that is known.
+    pub seen: BTreeMap<u64, Option<Moment>>,
+    /// When the main phase began, in milliseconds after the run began.
+    pub main_millis: u64,
+}
+
+impl Features {
+    /// Reads the run in `dir`. Unreadable files add no features.
+    pub fn of(dir: &Path) -> Features {
+        let mut features = Features::default();
+        if let Ok((history, _)) = read_log_file(&dir.join(LOG_FILE)) {
+            features.main_millis = history.main_phase().0 / 1_000_000;
+            features.add_states(&history);
+            features.add_outcomes(&history);
+        }
+        for log in entries(&dir.join("nodes")).iter().flat_map(|node| logs(node)) {
+            let mut text = Vec::new();
+            if File::open(log).and_then(|file| file.take(LOG_BYTES_MAX).read_to_end(&mut text)).is_ok() {
+                features.add_log(&String::from_utf8_lossy(&text));
+            }
+        }
+        features
+    }
+
+    fn add(&mut self, feature: u64, moment: impl FnOnce() -> Option<Moment>) {
+        if self.seen.len() < FEATURES_MAX {
+            self.seen.entry(feature).or_insert_with(moment);
+        }
+    }
+
+    /// Adds each line's template, and each pair of consecutive templates.
+    fn add_log(&mut self, text: &str) {
+        let mut before = 0;
+        for line in text.lines() {
+            let template = template(line);
+            self.add(template, || trigger(line).map(Moment::Log));
+            if template != before {
+                self.add(mix(before, &template.to_le_bytes()), || trigger(line).map(Moment::Log));
+                before = template;
+            }
+        }
+    }
+
+    /// Adds the state of the cluster at each fault and each election.
+    fn add_states(&mut self, history: &History) {
+        enum Event<'a> {
+            Fault(&'a squall_history::Fault),
+            Leader(&'a String),
+        }
+        let leaders = history.notes.iter().filter(|note| note.kind == "leader");
+        let leaders = leaders.filter_map(|note| Some((note.time, Event::Leader(note.node.as_ref()?))));
+        let mut events: Vec<_> =
+            history.faults.iter().map(|f| (f.time, Event::Fault(f))).chain(leaders).collect();
+        events.sort_by_key(|(time, _)| *time);
+        let mut active: BTreeMap<u32, &squall_history::Fault> = BTreeMap::new();
+        let (mut leader, mut elections, mut last_hit) = (None, Vec::new(), BTreeMap::new());
+        for (time, event) in events {
+            let recent = elections.iter().rev().take(3).filter(|at| time - **at < 2_000_000_000).count();
+            let state = match event {
+                Event::Fault(fault) if fault.phase == FaultPhase::Begin => {
+                    let others: BTreeSet<_> = active.values().map(|other| &other.kind).collect();
+                    active.insert(fault.id, fault);
+                    last_hit.extend(fault.nodes.iter().map(|node| (node, &fault.kind)));
+                    let hits_leader = leader.is_some_and(|leader| fault.nodes.contains(leader));
+                    format!("{} {hits_leader} {recent} {:?}", fault.kind, others.first())
+                }
+                Event::Fault(fault) => {
+                    active.remove(&fault.id);
+                    continue;
+                }
+                Event::Leader(node) => {
+                    let again = leader.replace(node) == Some(node);
+                    elections.push(time);
+                    format!("elected {again} {recent} {:?}", last_hit.get(node))
+                }
+            };
+            self.add(mix(0, state.as_bytes()), || Some(Moment::At(time / 1_000_000)));
+        }
+    }
+
+    /// Adds how each function ended, with the order of magnitude of its latency.
+    fn add_outcomes(&mut self, history: &History) {
+        for op in history.ops() {
+            let magnitude =
+                (op.end.saturating_sub(op.start) / 10_000_000).checked_ilog10().map_or(0, |n| n + 1);
+            let feature = mix(mix(1, op.f.as_bytes()), &[op.outcome as u8, magnitude as u8]);
+            self.add(feature, || Some(Moment::At(op.start / 1_000_000)));
+        }
+    }
+}
+
+fn entries(dir: &Path) -> Vec<PathBuf> {
+    let mut paths: Vec<_> =
+        std::fs::read_dir(dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
+    paths.sort();
+    paths
+}
+
+/// The logs in a node's folder.
+pub(super) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    entries(node).into_iter().filter(|path| path.extension().is_some_and(|name| name == "log"))
+}
+
+/// Continues an FNV-1a hash. Stored corpora rely on it, so it must not depend on the version of Rust.
+pub(super) fn mix(hash: u64, bytes: &[u8]) -> u64 {
+    let mut hash = hash ^ 0xcbf2_9ce4_8422_2325;
+    for byte in bytes {
+        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+    }
+    hash
+}
+
+/// Hashes the first words of a line, except those with digits, which vary between runs.
+fn template(line: &str) -> u64 {
+    let words = line.as_bytes().split(|byte| !byte.is_ascii_alphanumeric());
+    let fixed = words.filter(|word| word.len() > 1 && !word.iter().any(u8::is_ascii_digit));
+    fixed.take(TEMPLATE_WORDS).fold(2, mix)
+}
+
+/// The longest phrase of a line that other runs are likely to log too.
+fn trigger(line: &str) -> Option<String> {
+    let phrases = line.split(|c: char| !c.is_ascii_alphabetic() && c != ' ');
+    let phrase =
+        phrases.map(str::trim).filter(|phrase| phrase.contains(' ')).max_by_key(|phrase| phrase.len())?;
+    // A single letter at the end is the beginning of a name such as `n1`.
+    let phrase = phrase.rsplit_once(' ').filter(|(_, last)| last.len() == 1).map_or(phrase, |(rest, _)| rest);
+    (phrase.len() >= TRIGGER_CHARS.0).then(|| phrase.chars().take(TRIGGER_CHARS.1).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lines_and_their_order_are_features_but_names_and_numbers_are_not() {
+        let mut features = Features::default();
+        let mut added = |text: &str| {
+            let before = features.seen.len();
+            features.add_log(text);
+            features.seen.len() - before
+        };
+        assert!(added("12:01 n1 became follower term=1\n12:02 n1 voted for=n4\n") > 0);
+        assert_eq!(added("13:07 n3 became follower term=9\n13:08 n3 voted for=n2\n"), 0);
+        assert!(added("13:08 n3 voted for=n2\n13:09 n3 became follower term=9\n") > 0, "another order");
+        assert!(added("13:08 n3 became leader term=2\n") > 0);
+    }
+
+    #[test]
+    fn a_trigger_is_the_constant_part_of_a_line() {
+        let line = r#"{"ts":"12:00","msg":"sending database snapshot to n2","bytes":4096}"#;
+        assert_eq!(trigger(line).as_deref(), Some("sending database snapshot to"));
+        assert_eq!(trigger("12:00 ok 7"), None);
+    }
+}

@@ -1,0 +1,142 @@
+//! Decides which findings a run's symptoms belong to, and which runs are kept as examples.
+//!
+//! One bug often causes several symptoms at once. Signatures that first appear in the same run form one finding, named
+//! after the first of them. A signature that later appears without that first one becomes a finding of its own, so a
+//! frequent bug cannot hide a rare one. Known and new signatures are never grouped.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_reports::hunt::HuntReport;
+
+use super::known::Known;
+use super::signature::Symptom;
+
+/// Further new signatures share the name [`OVERFLOW`], which bounds memory if crash messages are all different.
+const SIGNATURES_MAX: usize = 500;
+const OVERFLOW: &str = "hunt/too-many-signatures";
+/// The number of example runs that are kept of new findings, of known findings, and of harness errors.
+const EXAMPLES_MAX: [usize; 3] = [50, 20, 3];
+
+/// What a run is kept as an example of.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Example {
+    New,
+    Known,
+    Error,
+}
+
+/// The grouping of signatures.
+#[derive(Debug, Default)]
+pub(super) struct Groups {
+    pub known: Known,
+    /// Maps each signature to the one that names its finding.
+    names: BTreeMap<String, String>,
+    /// The names that have an example or are getting one, for each kind of [`Example`].
+    claimed: [BTreeSet<String>; 3],
+}
+
+impl Groups {
+    /// Continues from a report, and updates which of its findings are known.
+    pub fn of(report: &mut HuntReport, known: Known) -> Groups {
+        let mut groups = Groups { known, ..Groups::default() };
+        for finding in &mut report.findings {
+            finding.known =
+                [&finding.signature].into_iter().chain(&finding.also).all(|s| groups.known.has(s));
+            if finding.runs == 0 {
+                continue;
+            }
+            for signature in &finding.also {
+                groups.names.entry(signature.clone()).or_insert_with(|| finding.signature.clone());
+            }
+            groups.names.insert(finding.signature.clone(), finding.signature.clone());
+            if finding.run.is_some() {
+                groups.claim(groups.example(&finding.signature), &finding.signature);
+            }
+        }
+        groups
+    }
+
+    /// Returns those of a run's symptoms that name a finding.
+    pub fn assign(&mut self, symptoms: &[Symptom]) -> Vec<Symptom> {
+        let shown = |name: &String| symptoms.iter().any(|symptom| symptom.signature == *name);
+        let mut first: BTreeMap<bool, &String> = BTreeMap::new();
+        let mut naming: Vec<Symptom> = Vec::new();
+        for symptom in symptoms {
+            let (signature, known) = (&symptom.signature, self.known.has(&symptom.signature));
+            let name = match self.names.get(signature) {
+                Some(name) if shown(name) && self.known.has(name) == known => name.clone(),
+                None if self.names.len() >= SIGNATURES_MAX => {
+                    if !known && naming.iter().all(|other| other.signature != OVERFLOW) {
+                        naming.push(Symptom { signature: OVERFLOW.to_owned(), ..symptom.clone() });
+                    }
+                    continue;
+                }
+                _ => (*first.entry(known).or_insert(signature)).clone(),
+            };
+            if name == *signature {
+                naming.push(symptom.clone());
+            }
+            self.names.insert(signature.clone(), name);
+        }
+        naming
+    }
+
+    /// The other signatures of the finding with this name.
+    pub fn also(&self, name: &str) -> Vec<String> {
+        let members = self.names.iter().filter(|(signature, of)| *of == name && *signature != name);
+        members.map(|(signature, _)| signature.clone()).collect()
+    }
+
+    pub fn example(&self, name: &str) -> Example {
+        if self.known.has(name) { Example::Known } else { Example::New }
+    }
+
+    /// Whether the caller's run is to be kept as the example of `name`.
+    pub fn claim(&mut self, kind: Example, name: &str) -> bool {
+        let claimed = &mut self.claimed[kind as usize];
+        claimed.len() < EXAMPLES_MAX[kind as usize] && claimed.insert(name.to_owned())
+    }
+
+    /// Lets another run become the example of `name`.
+    pub fn release(&mut self, name: &str) {
+        self.claimed[self.example(name) as usize].remove(name);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn assign(groups: &mut Groups, signatures: &[&str]) -> Vec<String> {
+        let symptom = |signature: &&str| {
+            let text = String::new;
+            Symptom { signature: (*signature).into(), check: text(), kind: text(), explanation: text() }
+        };
+        let symptoms: Vec<_> = signatures.iter().map(symptom).collect();
+        groups.assign(&symptoms).into_iter().map(|symptom| symptom.signature).collect()
+    }
+
+    #[test]
+    fn symptoms_are_one_finding_until_they_appear_apart() {
+        let mut groups = Groups::default();
+        assert_eq!(assign(&mut groups, &["t/a", "t/b"]), ["t/a"]);
+        assert_eq!(assign(&mut groups, &["t/a", "t/b", "t/c"]), ["t/a", "t/c"]);
+        assert_eq!(groups.also("t/a"), ["t/b"]);
+        assert_eq!(assign(&mut groups, &["t/b"]), ["t/b"]);
+        assert_eq!(assign(&mut groups, &["t/a", "t/b"]), ["t/a", "t/b"]);
+    }
+
+    #[test]
+    fn a_known_symptom_does_not_hide_a_new_one() {
+        let mut groups = Groups::of(&mut HuntReport::default(), Known::parse("t/a").unwrap());
+        assert_eq!(assign(&mut groups, &["t/a", "t/b"]), ["t/a", "t/b"]);
+    }
+
+    #[test]
+    fn signatures_and_examples_are_bounded() {
+        let mut groups = Groups::default();
+        let names: BTreeSet<_> = (0..2000).flat_map(|n| assign(&mut groups, &[&format!("t/{n}")])).collect();
+        assert_eq!(names.len(), SIGNATURES_MAX + 1);
+        assert_eq!(names.iter().filter(|name| groups.claim(Example::New, name)).count(), EXAMPLES_MAX[0]);
+    }
+}

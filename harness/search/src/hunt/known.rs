@@ -1,0 +1,116 @@
+//! The file of known findings: one signature a line, in which `*` matches anything and `#` begins a comment.
+
+use std::fs::OpenOptions;
+use std::io::{ErrorKind, Write as _};
+use std::path::Path;
+
+use squall_campaign::Refused;
+use squall_engine::Error;
+use squall_reports::hunt::HuntReport;
+use squall_reports::text::{inert, shorten};
+
+/// Patterns of signatures that do not fail a hunt.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Known(Vec<String>);
+
+impl Known {
+    /// Reads the file. A missing file is empty if the hunt is going to write it.
+    pub fn read(path: Option<&Path>, will_write: bool) -> Result<Known, Refused> {
+        let Some(path) = path else { return Ok(Known::default()) };
+        let name = path.display();
+        let has_folder = path.parent().is_some_and(|folder| Path::new(".").join(folder).is_dir());
+        match std::fs::read_to_string(path) {
+            Ok(text) => Known::parse(&text).map_err(|why| Refused(format!("{name}:{why}"))),
+            Err(e) if e.kind() == ErrorKind::NotFound && has_folder => match will_write {
+                true => Ok(Known::default()),
+                false => {
+                    Err(Refused(format!("--known: {name} does not exist; add --update-known to create it")))
+                }
+            },
+            Err(e) => Err(Refused(format!("--known: {name} cannot be read: {e}"))),
+        }
+    }
+
+    pub fn parse(text: &str) -> Result<Known, String> {
+        let mut patterns = Vec::new();
+        for (line, number) in text.trim_start_matches('\u{feff}').lines().zip(1..) {
+            let pattern = line.split('#').next().unwrap_or_default().trim();
+            if pattern.is_empty() {
+                continue;
+            }
+            if pattern.contains(char::is_whitespace) || !pattern.contains('/') {
+                return Err(format!(
+                    "{number}: `{}` is not a signature; write one such as `etcd/watch/missed`, and comments after `#`",
+                    shorten(pattern, 80)
+                ));
+            }
+            patterns.push(pattern.to_owned());
+        }
+        Ok(Known(patterns))
+    }
+
+    pub fn has(&self, signature: &str) -> bool {
+        self.0.iter().any(|pattern| matches(pattern, signature))
+    }
+}
+
+fn matches(pattern: &str, text: &str) -> bool {
+    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
+    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
+    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
+    between.is_some_and(|text| {
+        middle.split('*').try_fold(text, |text, part| Some(text.split_once(part)?.1)).is_some()
+    })
+}
+
+/// Appends the report's new findings to the file and leaves its other lines alone. Returns their number.
+pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
+    let before = std::fs::read_to_string(path).unwrap_or_default();
+    // Another shard, or a person, may have added lines since the hunt began.
+    let listed = Known::parse(&before).unwrap_or_default();
+    let mut text = String::from(if before.is_empty() || before.ends_with('\n') { "" } else { "\n" });
+    let new: Vec<_> = report.new_findings().filter(|finding| !listed.has(&finding.signature)).collect();
+    for finding in &new {
+        let explanation = inert(&shorten(finding.explanation.lines().next().unwrap_or_default(), 160));
+        text += &format!("\n# {}: {explanation}\n", inert(&finding.first_seen));
+        text.extend([&finding.signature].into_iter().chain(&finding.also).map(|line| format!("{line}\n")));
+    }
+    let file = OpenOptions::new().create(true).append(true).open(path);
+    file.and_then(|mut file| file.write_all(if new.is_empty() { b"" } else { text.as_bytes() }))
+        .map_err(|e| Error::io(format!("{} cannot be written", path.display()), e))?;
+    Ok(new.len())
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_reports::hunt::Finding;
+
+    use super::*;
+
+    #[test]
+    fn patterns_match_whole_signatures() {
+        let known =
+            Known::parse("# ours\nkv/watch/missed  # issue 7\n\n*/crash/*-range-*\nkv/a*a\n").unwrap();
+        assert!(
+            known.has("kv/watch/missed") && known.has("etcd/crash/out-of-range-index") && known.has("kv/aa")
+        );
+        for other in ["kv/watch/missed-too", "my-kv/watch/missed", "etcd/crash/range", "kv/a"] {
+            assert!(!known.has(other), "{other}");
+        }
+        assert!(Known::parse("a/b\nnodes: 3\n").unwrap_err().starts_with("2: `nodes: 3`"));
+    }
+
+    #[test]
+    fn appending_keeps_what_people_wrote_and_adds_each_finding_once() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("known.txt");
+        std::fs::write(&path, "a/b # mine").unwrap();
+        let (signature, explanation) = ("a/c".into(), "two\nlines".into());
+        let finding =
+            Finding { signature, explanation, also: vec!["a/d".into()], runs: 1, ..Finding::default() };
+        let report = HuntReport { findings: vec![finding], ..HuntReport::default() };
+        assert_eq!((append(&path, &report).unwrap(), append(&path, &report).unwrap()), (1, 0));
+        assert!(std::fs::read_to_string(&path).unwrap().starts_with("a/b # mine\n"));
+        assert_eq!(Known::read(Some(&path), false).unwrap().0, ["a/b", "a/c", "a/d"]);
+    }
+}

@@ -1,0 +1,82 @@
+//! Describes a run by how it is derived from a seed, so that it can be rebuilt for another version of the target.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+
+use super::space::{Choices, Space};
+
+/// Faults that may be added at any moment, if the run already lets them hit any nodes.
+const ADDABLE: [&str; 4] = ["kill", "pause", "partition", "power-loss"];
+
+/// How to build a run. What the user fixed always comes from the current campaign.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Recipe {
+    /// Identifies the run in the hunt's files. It differs from `seed` only for branches.
+    pub id: u64,
+    /// The run's seed.
+    pub seed: u64,
+    /// The seed that draws the settings.
+    pub draw: u64,
+    /// Settings that override those of `draw`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub choices: Choices,
+    /// Faults in addition to the plan's own.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub steps: Vec<StepPlan>,
+    /// The virtual times in milliseconds at which the simulation is reseeded, and the new seeds.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub branches: Vec<(u64, u64)>,
+    /// The weights of call sites for failpoints.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sites: BTreeMap<String, f64>,
+}
+
+impl Recipe {
+    /// The plain run of a seed.
+    pub fn fresh(seed: u64) -> Recipe {
+        Recipe { id: seed, seed, draw: seed, ..Recipe::default() }
+    }
+
+    /// Builds the plan, and replaces the recipe's choices with all that were made.
+    pub fn build(&mut self, space: &Space<'_>, can_branch: bool) -> RunPlan {
+        let draw = space.draw_with(self.draw, &self.choices);
+        self.choices = draw.choices;
+        let mut plan = draw.plan;
+        plan.seed = self.seed;
+        plan.name = format!("{}-seed{}", plan.combination, self.seed);
+        let allowed = addable(&plan);
+        self.steps.retain(|step| step.faults.iter().all(|fault| allowed.contains(fault)));
+        plan.schedule.extend(self.steps.iter().cloned());
+        if !plan.faults.iter().any(takes_sites) {
+            self.sites.clear();
+        }
+        for fault in plan.faults.iter_mut().filter(|fault| takes_sites(fault) && !self.sites.is_empty()) {
+            if !fault.options.is_object() {
+                fault.options = json!({});
+            }
+            fault.options["sites"] = json!(self.sites);
+        }
+        let branches = self.branches.iter().filter(|_| can_branch);
+        branches.fold(plan, |plan, &(millis, seed)| plan.branched(Duration::from_millis(millis), seed))
+    }
+}
+
+/// Whether this is a failpoint whose sites the user has left open.
+fn takes_sites(fault: &Choice) -> bool {
+    fault.name.starts_with("failpoint-") && fault.options.get("sites").is_none()
+}
+
+/// The plan's faults of which one more injection stays within what the target is asked to survive. A fault that is
+/// limited to some nodes is left out, because a second injection could exceed the limit.
+pub(super) fn addable(plan: &RunPlan) -> Vec<Choice> {
+    let any_nodes = |fault: &Choice| match fault.options.get("targets") {
+        None => true,
+        Some(targets) => targets.as_array().is_some_and(|targets| targets.iter().any(|t| t == "all")),
+    };
+    plan.faults.iter().filter(|fault| ADDABLE.contains(&&*fault.name) && any_nodes(fault)).cloned().collect()
+}

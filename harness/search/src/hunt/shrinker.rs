@@ -1,0 +1,61 @@
+//! Shrinks the example run of a finding.
+
+use std::time::Duration;
+
+use squall_campaign::run::{INTERRUPTED, RunObserver};
+use squall_engine::Stop;
+
+use super::attempt::{SCRATCH, Shared, remove};
+use super::signature::symptoms;
+use crate::SearchObserver;
+use crate::rerun::Rerunner;
+use crate::shrink::Shrinking;
+use crate::stored::Stored;
+
+/// The smallest campaign's name in the folder of a run.
+pub(super) const FILE: &str = "smallest.yaml";
+/// Tries per candidate.
+const TRIES: u32 = 3;
+
+/// An observer for shrinking that goes on beside the search, whose steps would drown the findings.
+pub(super) struct Silent;
+
+impl RunObserver for Silent {}
+impl SearchObserver for Silent {}
+
+/// Shrinks the run in the folder `run`, keeping the finding with this signature. Returns the path of the written
+/// campaign within the hunt's folder, or `None` if the finding did not come again.
+pub(super) async fn shrink(
+    shared: &Shared<'_>,
+    (run, signature): (&str, &str),
+    limit: Duration,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<Option<String>> {
+    let stored = Stored::read(&shared.dir.join(run))?;
+    // A run can be the example of several findings.
+    let numbered = (2..).map(|number| format!("smallest-{number}.yaml"));
+    let name = [FILE.to_owned()].into_iter().chain(numbered).find(|name| !stored.dir.join(name).exists());
+    let name = name.unwrap_or_default();
+    let scratch = shared.dir.join(SCRATCH).join("shrink");
+    remove(&scratch)?;
+    std::fs::create_dir_all(&scratch)?;
+    let stop = Stop::following(&shared.stop);
+    let runs =
+        Rerunner::for_results(shared.registry, scratch, shared.provider.clone(), stop.clone(), observer);
+    let mut shrinking = Shrinking::new(shared.registry, runs, &stored, TRIES, limit);
+    let symptom = symptoms(&stored.dir, &stored.result).into_iter().find(|s| s.signature == signature);
+    if let Some(symptom) = symptom.filter(|_| shared.keep_going) {
+        shrinking.keep_only(symptom.check, symptom.kind);
+    }
+    let file = stored.dir.join(&name);
+    let mut work = std::pin::pin!(shrinking.run(&stored, &file));
+    // Shrinking checks its limit only between runs, and only once the failure has come again.
+    let tried = tokio::select! {
+        tried = &mut work => tried,
+        () = tokio::time::sleep(limit), if shared.keep_going => {
+            stop.stop(INTERRUPTED);
+            work.await
+        }
+    };
+    Ok((tried?.found > 0).then(|| format!("{run}/{name}")))
+}

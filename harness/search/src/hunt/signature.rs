@@ -1,0 +1,204 @@
+//! Names what a failing run shows, independently of its seed.
+//!
+//! A signature is `TARGET/CHECK/KIND` or `TARGET/crash/MESSAGE`, without spaces. Users keep signatures in files, so a
+//! change to these rules makes their known findings new again.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+use squall_checkers::{Anomaly, Valid};
+use squall_reports::{RunOutcome, RunResult};
+
+use super::features::logs;
+
+/// The number of words of a message that are kept.
+const WORDS: usize = 14;
+/// Words that mark the line of a log that says why a program ended, the most telling first.
+const LAST_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "error", "fail"];
+
+/// One thing that is wrong in a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Symptom {
+    pub signature: String,
+    pub check: String,
+    pub kind: String,
+    pub explanation: String,
+}
+
+/// The distinct symptoms of the run in `dir`, crashes first. There is at least one if the run failed.
+pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
+    if run.outcome != RunOutcome::Fail {
+        return Vec::new();
+    }
+    let failed = run.checks.iter().filter(|(_, check)| check.valid == Valid::No);
+    let anomalies: Vec<(&str, &Anomaly)> =
+        failed.flat_map(|(name, check)| check.anomalies.iter().map(move |a| (&**name, a))).collect();
+    let node = |anomaly: &Anomaly| anomaly.details.get("node").and_then(Json::as_str).map(str::to_owned);
+    let panicked: Vec<_> =
+        anomalies.iter().filter(|(_, a)| a.kind == "panic").map(|(_, a)| node(a)).collect();
+    let (mut crashes, mut others, mut stuck) = (Vec::new(), Vec::new(), Vec::new());
+    for &(check, anomaly) in &anomalies {
+        let symptom = |name: String| Symptom {
+            signature: format!("{}/{name}", run.target.replace(|c: char| c.is_whitespace() || c == '#', "-")),
+            check: check.to_owned(),
+            kind: anomaly.kind.clone(),
+            explanation: anomaly.explanation.clone(),
+        };
+        // The workload `mix` prefixes a check with the name of its part.
+        let name = check.rsplit('.').next().unwrap_or(check).replace(char::is_whitespace, "-");
+        match &*anomaly.kind {
+            "panic" => {
+                let folder = dir.join("nodes").join(node(anomaly).unwrap_or_default());
+                crashes.push(symptom(format!("crash/{}", masked(&panic_message(&folder, anomaly)))));
+            }
+            "unexpected-exit" if panicked.contains(&node(anomaly)) => {}
+            "unexpected-exit" => crashes.push(symptom(format!("crash/{}", exit_message(anomaly)))),
+            "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered"))),
+            _ => others.push(symptom(format!("{name}/{}", family(anomaly)))),
+        }
+    }
+    // A cluster whose nodes crash cannot be expected to recover.
+    stuck.retain(|_| crashes.is_empty());
+    let mut all: Vec<Symptom> = Vec::new();
+    for symptom in crashes.into_iter().chain(others).chain(stuck) {
+        if all.iter().all(|seen| seen.signature != symptom.signature) {
+            all.push(symptom);
+        }
+    }
+    if all.is_empty() {
+        let signature = format!("{}/run/{}", masked(&run.target), masked(&run.reason));
+        all.push(Symptom {
+            signature,
+            check: "run".into(),
+            kind: "failed".into(),
+            explanation: run.reason.clone(),
+        });
+    }
+    all
+}
+
+/// The kind of an anomaly. Dependency cycles are one family, because their shape depends on the seed.
+fn family(anomaly: &Anomaly) -> String {
+    let name = anomaly.name();
+    let is_cycle =
+        ["G0", "G1c", "G2", "G-single", "G-nonadjacent"].iter().any(|cycle| name.starts_with(cycle));
+    match is_cycle {
+        true if name.ends_with("-realtime") || name.ends_with("-process") => "order-cycle".to_owned(),
+        true => "cycle".to_owned(),
+        false => name.replace(char::is_whitespace, "-"),
+    }
+}
+
+/// The line of a panic. Rust prints the message on the next line, which is taken from the node's logs.
+fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
+    let line =
+        anomaly.explanation.split_once("shows a panic: ").map_or(&*anomaly.explanation, |(_, line)| line);
+    let line =
+        line.rsplit_once(" (and ").filter(|(_, more)| more.ends_with("same file)")).map_or(line, |l| l.0);
+    let Some((_, place)) = line.split_once("panicked at ").filter(|_| line.ends_with(':')) else {
+        return line.to_owned();
+    };
+    let next = logs(node).find_map(|log| {
+        let text = String::from_utf8_lossy(&std::fs::read(log).ok()?).into_owned();
+        text.lines().skip_while(|other| !other.contains(line)).nth(1).map(str::to_owned)
+    });
+    // The folders of the source file depend on where the program was built.
+    format!("{} {}", place.rsplit('/').next().unwrap_or(place), next.unwrap_or_default())
+}
+
+/// How a program ended, and the line of its log that says why, if there is one.
+fn exit_message(anomaly: &Anomaly) -> String {
+    let how = anomaly.signature.rsplit('/').next().unwrap_or_default();
+    let log = anomaly.explanation.split_once("Its log ends:\n").map_or("", |(_, log)| log);
+    let with = |word: &&str| log.lines().rev().find(|line| line.to_lowercase().contains(*word));
+    // After a signal such as SIGSEGV, ordinary errors in the log are a coincidence.
+    let words = if how.starts_with("signal") { &LAST_WORDS[..3] } else { &LAST_WORDS[..] };
+    words.iter().find_map(with).map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
+}
+
+/// The first words of a message, joined by hyphens, without what varies between runs: words with digits, identifiers
+/// in hexadecimal, dates, absolute paths and quoted values. Of a JSON log line only the message is used.
+pub(super) fn masked(line: &str) -> String {
+    const DATES: &str = "mon tue wed thu fri sat sun jan feb mar apr may jun jul aug sep oct nov dec";
+    let field = ["\"msg\":\"", "\"message\":\""].iter().find_map(|key| line.split_once(key));
+    let line = field.map_or(line, |(_, rest)| rest.split('"').next().unwrap_or(rest));
+    let is_value = |token: &&str| {
+        token.trim_start_matches(['(', '\'', '"', '`']).starts_with('/')
+            || token.len() > 1 && token.trim_end_matches([',', ':']).ends_with('"') && token.starts_with('"')
+    };
+    let varies = |word: &String| {
+        word.contains(|c: char| c.is_ascii_digit())
+            || word.len() > 6 && word.chars().all(|c| c.is_ascii_hexdigit())
+            || DATES.split(' ').any(|date| date == word)
+    };
+    let tokens = line.split_whitespace().filter(|token| !is_value(token));
+    let words = tokens.flat_map(|token| token.split(|c: char| !c.is_alphanumeric())).map(str::to_lowercase);
+    let words: Vec<String> = words.filter(|word| !word.is_empty() && !varies(word)).take(WORDS).collect();
+    if words.is_empty() { "unnamed".to_owned() } else { words.join("-").chars().take(160).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use squall_checkers::Verdict;
+    use squall_history::History;
+    use squall_reports::{Facts, run_result};
+
+    use super::*;
+
+    /// The signatures of a run with these anomalies, each given as check, type and explanation.
+    fn signatures(dir: &Path, anomalies: &[(&str, &str, &str)]) -> Vec<String> {
+        let verdict = |&(check, kind, text): &(&str, &str, &str)| {
+            let anomaly = json!({"type": kind, "signature": "x/code-1", "explanation": text, "operations": [], "details": {"node": "n1"}});
+            Verdict::from_anomalies(check, vec![serde_json::from_value(anomaly).unwrap()])
+        };
+        let verdicts: Vec<_> = anomalies.iter().map(verdict).collect();
+        let run = RunResult {
+            target: "kv".into(),
+            ..run_result(&History::default(), &verdicts, &Facts::default())
+        };
+        symptoms(dir, &run).into_iter().map(|symptom| symptom.signature).collect()
+    }
+
+    #[test]
+    fn values_are_masked_and_messages_are_not() {
+        for (one, other) in [
+            (
+                "panic: tocommit(17) is out of range [lastIndex(3)]",
+                "panic: tocommit(904) is out of range [lastIndex(88)]",
+            ),
+            (
+                r#"{"ts":"1","caller":"a.go:1","msg":"no snapshot","id":"x"}"#,
+                r#"{"ts":"2","msg":"no snapshot","id":"y"}"#,
+            ),
+            ("1:M 03 Jan 2026 cannot open /tmp/abc/wal", "7:M 28 Feb 2027 cannot open /var/xyz/wal"),
+            ("member deadbeefcafe lost key \"a\"", "member 8e9e05c5 lost key \"b\""),
+        ] {
+            assert_eq!(masked(one), masked(other));
+        }
+        assert_eq!(masked("panic: tocommit(17) is out of range"), "panic-tocommit-is-out-of-range");
+    }
+
+    #[test]
+    fn a_crash_is_one_symptom_that_is_named_by_its_message() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(dir.path().join("nodes/n1")).unwrap();
+        let line = "thread 'main' (7) panicked at /home/a/src/log.rs:41:9:";
+        std::fs::write(dir.path().join("nodes/n1/kv.log"), format!("up\n{line}\ngap before entry 12\n"))
+            .unwrap();
+        let panic = format!("The log of n1 (kv.log) shows a panic: {line} (and 2 more in the same file)");
+        let exit = ("exits", "unexpected-exit", "It ended. Its log ends:\nError: bad checksum at 4096\nbye");
+        let all = [("log-scan", "panic", &*panic), exit, ("recovery", "not-recovered", "")];
+        assert_eq!(signatures(dir.path(), &all), ["kv/crash/log-rs-gap-before-entry"]);
+        assert_eq!(signatures(dir.path(), &[exit]), ["kv/crash/code-1-error-bad-checksum-at"]);
+    }
+
+    #[test]
+    fn mixes_and_shapes_of_cycles_do_not_split_a_finding() {
+        let of = |check, kind| signatures(Path::new(""), &[(check, kind, "")]);
+        assert_eq!(of("watch.watch", "missed"), ["kv/watch/missed"]);
+        assert_eq!(of("append", "G-single"), of("append", "G1c"));
+        assert_ne!(of("append", "G-single"), of("append", "G-single-realtime"));
+        assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
+    }
+}

@@ -1,0 +1,79 @@
+//! Counts the call sites of simulated runs, so that failpoints prefer those that are rare or untried.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+
+const FILE: &str = "sites.json";
+const COUNTED_MAX: usize = 2000;
+/// The number of weights in a plan. Sites without one have the weight 1, like a site that was never tried.
+const WEIGHTS_MAX: usize = 200;
+
+/// One site of a run's `sites.json`.
+#[derive(Debug, Deserialize)]
+pub(super) struct Site {
+    pub site: String,
+    /// How often a failpoint fired there.
+    #[serde(default)]
+    pub hits: u64,
+}
+
+/// The sites of the run in `dir`; none if it was not simulated.
+pub(super) fn read(dir: &Path) -> Vec<Site> {
+    std::fs::read(dir.join(FILE))
+        .ok()
+        .and_then(|bytes| serde_json::from_slice(&bytes).ok())
+        .unwrap_or_default()
+}
+
+/// For each site, the number of runs that reached it and of runs in which a failpoint fired there.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Sites(BTreeMap<String, (u64, u64)>);
+
+impl Sites {
+    pub fn add(&mut self, sites: Vec<Site>) {
+        for Site { site, hits } in sites {
+            if self.0.len() < COUNTED_MAX || self.0.contains_key(&site) {
+                let (reached, tried) = self.0.entry(site).or_default();
+                (*reached, *tried) = (*reached + 1, *tried + u64::from(hits > 0));
+            }
+        }
+    }
+
+    /// Adds the counts of another hunt. Both may descend from the same hunt, so they are not summed.
+    pub fn merge(&mut self, other: Sites) {
+        for (site, counts) in other.0 {
+            if self.0.len() < COUNTED_MAX || self.0.contains_key(&site) {
+                let own = self.0.entry(site).or_default();
+                *own = counts.max(*own);
+            }
+        }
+    }
+
+    /// Weights that fall with the number of runs that tried a site, and are higher for sites that few runs reach.
+    pub fn weights(&self) -> BTreeMap<String, f64> {
+        let most = self.0.values().map(|(reached, _)| *reached).max().unwrap_or(0);
+        let mut sites: Vec<_> = self.0.iter().collect();
+        sites.sort_by_key(|(_, (_, tried))| std::cmp::Reverse(*tried));
+        let weight = |(site, &(reached, tried)): (&String, &(u64, u64))| {
+            let weight = if reached * 4 < most { 4.0 } else { 1.0 } / (1 + tried) as f64;
+            (site.clone(), (weight * 1000.0).ceil() / 1000.0)
+        };
+        sites.into_iter().map(weight).filter(|(_, weight)| *weight != 1.0).take(WEIGHTS_MAX).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn untried_and_rare_sites_weigh_most() {
+        let site = |name: &str, hits| Site { site: name.into(), hits };
+        let mut sites = Sites::default();
+        (0..9).for_each(|_| sites.add(vec![site("tried", 3), site("untried", 0)]));
+        sites.add(vec![site("rare", 0)]);
+        assert_eq!(sites.weights(), [("rare".into(), 4.0), ("tried".into(), 0.1)].into());
+    }
+}

@@ -1,0 +1,174 @@
+//! A hunt's `findings.json`. Its field names are API.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+use crate::RunOutcome;
+
+/// What a hunt has done and found, over all its resumptions.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct HuntReport {
+    /// [`squall_history::SCHEMA_VERSION`].
+    pub schema_version: u32,
+    /// The targets' names, each with its version if it has one.
+    pub targets: BTreeSet<String>,
+    /// The provider's name.
+    pub provider: String,
+    /// When the hunt began, in UTC.
+    pub started: String,
+    /// Whether the hunt was still running when this was written.
+    pub running: bool,
+    /// The hunt's shard, such as `2/4`.
+    pub shard: Option<String>,
+    /// The folder names of the hunts that were merged into this one.
+    pub merged: Vec<String>,
+    /// Elapsed time; in a merged hunt, that of the longest part.
+    pub seconds: f64,
+    /// Processor time of squall and all programs that it started.
+    pub cpu_seconds: f64,
+    /// Runs that passed.
+    pub passed: u64,
+    /// Runs that showed a finding.
+    pub failed: u64,
+    /// Runs without a verdict.
+    pub unknown: u64,
+    /// Runs that ended with a harness error.
+    pub broke: u64,
+    /// The findings, in the order of their discovery.
+    pub findings: Vec<Finding>,
+    /// Why runs broke or had no verdict.
+    pub problems: Vec<Problem>,
+    /// What each way of choosing a run has yielded.
+    pub strategies: BTreeMap<String, Yield>,
+    /// Progress over time, thinned out as the hunt gets longer.
+    pub progress: Vec<Sample>,
+}
+
+impl HuntReport {
+    /// The number of runs.
+    pub fn runs(&self) -> u64 {
+        self.passed + self.failed + self.unknown + self.broke
+    }
+
+    /// The findings of this hunt that are not in the file of known findings.
+    pub fn new_findings(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| finding.is_new())
+    }
+
+    /// Whether too few runs had a verdict for the lack of findings to mean anything.
+    pub fn is_inconclusive(&self) -> bool {
+        self.runs() == 0 || self.passed + self.failed < self.unknown + self.broke
+    }
+}
+
+/// The failing runs that share a signature.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Finding {
+    /// Target, check and kind of anomaly, or the masked message of a crash. It does not depend on the seed.
+    pub signature: String,
+    /// Signatures that have only appeared together with this one.
+    pub also: Vec<String>,
+    /// The check that reported it.
+    pub check: String,
+    /// The anomaly's type.
+    #[serde(rename = "type")]
+    pub kind: String,
+    /// The check's explanation for the example run.
+    pub explanation: String,
+    /// Whether the file of known findings lists it.
+    pub known: bool,
+    /// The runs that showed it; zero if only an earlier hunt saw it.
+    pub runs: u64,
+    /// When it was first seen, in this or an earlier hunt.
+    pub first_seen: String,
+    /// The seed of the first run that showed it.
+    pub first_seed: u64,
+    /// The number of runs up to and including that one.
+    pub first_after_runs: u64,
+    /// Elapsed time up to that run's end.
+    pub first_after_seconds: f64,
+    /// Processor time up to that run's end.
+    pub first_after_cpu_seconds: f64,
+    /// How that run was chosen.
+    pub strategy: String,
+    /// The settings that were drawn for that run.
+    pub choices: BTreeMap<String, String>,
+    /// The kinds of fault that occurred in every run that showed it.
+    pub common_faults: BTreeSet<String>,
+    /// The folder of the example run, relative to the hunt's.
+    pub run: Option<String>,
+    /// How often the example run was repeated.
+    pub repeated: u32,
+    /// How many of the repetitions showed it again.
+    pub confirmed: u32,
+    /// Whether the repetition was identical; null if the provider is not deterministic.
+    pub same: Option<bool>,
+    /// How far shrinking got.
+    pub shrinking: Shrinking,
+    /// The smallest campaign that shows it, relative to the hunt's folder.
+    pub smallest: Option<String>,
+}
+
+impl Finding {
+    /// Whether this hunt saw it and the file of known findings does not list it.
+    pub fn is_new(&self) -> bool {
+        self.runs > 0 && !self.known
+    }
+}
+
+/// The state of shrinking a finding.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Shrinking {
+    /// Not begun, or interrupted.
+    #[default]
+    Pending,
+    /// A smaller campaign was written.
+    Done,
+    /// The faults as a fixed schedule did not show the finding in the time allowed.
+    NotReproduced,
+}
+
+/// Runs that broke or had no verdict for one reason.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Problem {
+    /// `error` or `unknown`.
+    pub outcome: RunOutcome,
+    /// The reason of the first such run.
+    pub reason: String,
+    /// The number of runs.
+    pub runs: u64,
+    /// The seed of the first.
+    pub first_seed: u64,
+    /// The folder of an example run, relative to the hunt's.
+    pub run: Option<String>,
+}
+
+/// What one way of choosing runs has yielded.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Yield {
+    /// Its runs.
+    pub runs: u64,
+    /// Those that failed.
+    pub failed: u64,
+    /// The features that it reached first.
+    pub features: u64,
+    /// The findings that it reached first.
+    pub findings: u64,
+}
+
+/// The state of a hunt at one time.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Sample {
+    /// Elapsed time.
+    pub seconds: f64,
+    /// Runs so far.
+    pub runs: u64,
+    /// Distinct features so far, such as log templates and cluster states.
+    pub features: u64,
+}

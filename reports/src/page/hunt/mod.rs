@@ -1,0 +1,231 @@
+//! The report of a hunt: `findings.json`, `index.html` and `junit.xml`.
+
+mod chart;
+mod document;
+mod junit;
+#[cfg(test)]
+mod tests;
+
+use maud::{DOCTYPE, Markup, html};
+
+use super::head;
+use crate::RunOutcome;
+use crate::text::{count, counted, cut, inert, inert_lines, percent, seconds, shorten};
+use chart::chart;
+
+pub use document::{Finding, HuntReport, Problem, Sample, Shrinking, Yield};
+pub use junit::junit;
+
+/// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
+pub fn page(report: &HuntReport, folder: &str) -> String {
+    let (headline, tone) = headline(report);
+    let targets = inert(&report.targets.iter().cloned().collect::<Vec<_>>().join(", "));
+    let numbered = || report.findings.iter().zip(1..);
+    let page = html! {
+        (DOCTYPE)
+        html lang="en" {
+            (head(&format!("{headline}: {targets}")))
+            body class=(tone) {
+                a.skip href="#main" { "Skip to the findings" }
+                div.top {
+                    p.eyebrow { "squall hunt · " (targets) }
+                    div.verdict.(tone) {
+                        h1 { b { (headline) } " in " (counted(report.runs(), "run")) }
+                        @if report.running { p.warned { "The hunt had not ended when this page was written. Reload it for news." } }
+                        dl.meta {
+                            div { dt { "provider" } dd { (inert(&report.provider)) } }
+                            div { dt { "started" } dd { (inert(&report.started)) } }
+                            @if let Some(shard) = &report.shard { div { dt { "shard" } dd { (inert(shard)) } } }
+                            @if !report.merged.is_empty() {
+                                div { dt { "merged from" } dd { (counted(report.merged.len() as u64, "hunt")) } }
+                            }
+                        }
+                    }
+                    (tiles(report))
+                }
+                main id="main" {
+                    @if !report.findings.is_empty() { (overview(report)) }
+                    @for (finding, number) in numbered().filter(|(finding, _)| finding.runs > 0) {
+                        (details(finding, number, folder))
+                    }
+                    (progress(report))
+                    @if !report.problems.is_empty() { (problems(report)) }
+                }
+                footer { p { "Written by squall " (env!("CARGO_PKG_VERSION")) ". A hunt without findings does not prove that there are no bugs." } }
+            }
+        }
+    };
+    page.into_string()
+}
+
+/// The commands that reproduce a finding.
+pub fn commands(finding: &Finding, folder: &str) -> Vec<String> {
+    let command =
+        |verb: &str, path: &String| format!("squall {verb} {}", quoted(&format!("{folder}/{path}")));
+    let replay = finding.run.iter().map(|run| command("replay", run));
+    replay.chain(finding.smallest.iter().map(|file| command("run", file))).collect()
+}
+
+/// A path as one word of a shell command.
+fn quoted(path: &str) -> String {
+    let path = if path.starts_with('-') { format!("./{path}") } else { path.to_owned() };
+    match path.chars().all(|c| c.is_ascii_alphanumeric() || "-_./=+,".contains(c)) {
+        true => path,
+        false => format!("'{}'", path.replace('\'', "'\\''")),
+    }
+}
+
+/// A relative link in which no character has a special meaning.
+fn href(path: &str) -> String {
+    let byte = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_./".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("%{byte:02X}"),
+    };
+    format!("./{}", path.bytes().map(byte).collect::<String>())
+}
+
+/// The hunt's result in a few words, and the class that colours the page.
+fn headline(report: &HuntReport) -> (String, &'static str) {
+    match report.new_findings().count() as u64 {
+        0 if report.is_inconclusive() => ("? Too few verdicts".to_owned(), "unknown"),
+        0 if report.failed > 0 => ("= Only known findings".to_owned(), "expected"),
+        0 => ("✓ Nothing found".to_owned(), "valid"),
+        new => (format!("✗ {}", counted(new, "new finding")), "invalid"),
+    }
+}
+
+fn share(part: u64, report: &HuntReport) -> String {
+    percent(part as f64 / report.runs().max(1) as f64)
+}
+
+fn tiles(report: &HuntReport) -> Markup {
+    let known = report.findings.iter().filter(|finding| finding.known && finding.runs > 0).count();
+    let undecided = report.unknown + report.broke;
+    let per_minute = report.runs() as f64 / report.seconds.max(1.0) * 60.0;
+    let tiles = [
+        ("Findings", format!("{} new", report.new_findings().count()), format!("{known} known")),
+        ("Runs", count(report.runs()), format!("{per_minute:.0} a minute; {} failed", count(report.failed))),
+        (
+            "Without a verdict",
+            share(undecided, report),
+            format!("{} unknown, {} broke", report.unknown, report.broke),
+        ),
+        ("Time", seconds(report.seconds), format!("{} of processor time", seconds(report.cpu_seconds))),
+    ];
+    html! { div.tiles { @for (label, figure, detail) in tiles {
+        div.tile { p.label { (label) } p.figure { (figure) } p.detail { (detail) } }
+    } } }
+}
+
+fn status(finding: &Finding) -> Markup {
+    html! { @match (finding.runs, finding.known) {
+        (0, _) => span.chip.maybe { "not seen" },
+        (_, true) => span.chip.expected { "known" },
+        (_, false) => span.chip.no { "new" },
+    } }
+}
+
+fn overview(report: &HuntReport) -> Markup {
+    html! { section id="findings" {
+        h2 { "Findings" }
+        p.soft { "Failing runs are grouped by signature. One bug can have several, for example one for each workload. Rates are those of this hunt, which avoids what it has already found." }
+        div.scroll { table {
+            thead { tr {
+                th { "#" } th {} th { "signature" } th.right { "runs" } th.right { "rate" }
+                th.right { "first in run" } th.right { "after" } th.right { "processor time" }
+            } }
+            tbody { @for (finding, number) in report.findings.iter().zip(1..) { tr {
+                td.num { (number) }
+                td { (status(finding)) }
+                @if finding.runs == 0 {
+                    td { code { (inert(&finding.signature)) } }
+                    td.right.soft colspan="5" { "from an earlier hunt, first seen " (inert(&finding.first_seen)) }
+                } @else {
+                    td { a href=(format!("#finding-{number}")) { code { (inert(&finding.signature)) } } }
+                    td.right.num { (count(finding.runs)) }
+                    td.right.num { (share(finding.runs, report)) }
+                    td.right.num { (count(finding.first_after_runs)) }
+                    td.right.num { (seconds(finding.first_after_seconds)) }
+                    td.right.num { (seconds(finding.first_after_cpu_seconds)) }
+                }
+            } } }
+        } }
+    } }
+}
+
+fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
+    let confirmation = match (finding.same, finding.repeated) {
+        (Some(true), _) => "an identical second run".to_owned(),
+        (_, 0) => "not repeated".to_owned(),
+        (_, times) => format!("{} of {}", finding.confirmed, counted(times.into(), "repetition")),
+    };
+    let list = |items: Vec<String>| inert(&items.join(", "));
+    let commands = commands(finding, folder);
+    html! { section id=(format!("finding-{number}")) {
+        h2 { (number) ". " code { (inert(&finding.signature)) } " " (status(finding)) }
+        pre { (inert_lines(&cut(&finding.explanation, 2000))) }
+        dl.meta {
+            div { dt { "confirmed by" } dd { (confirmation) } }
+            div { dt { "first seen" } dd { (inert(&finding.first_seen)) } }
+            div { dt { "seed" } dd { (finding.first_seed) } }
+            @if !finding.common_faults.is_empty() {
+                div { dt { "faults in all its runs" } dd { (list(finding.common_faults.iter().cloned().collect())) } }
+            }
+            @if !finding.also.is_empty() { div { dt { "together with" } dd { (list(finding.also.clone())) } } }
+        }
+        @if let Some(run) = &finding.run {
+            h3 { "Reproduce" }
+            pre { (inert_lines(&commands.join("\n"))) }
+            p {
+                a href=(href(&format!("{run}/report.html"))) { "Report of the run" }
+                @if let Some(file) = &finding.smallest { " · " a href=(href(file)) { "Smallest campaign" } }
+                @if finding.shrinking == Shrinking::NotReproduced {
+                    span.soft { " · Shrinking found no smaller campaign in its time; " code { "squall shrink" } " can try for longer." }
+                }
+            }
+        }
+        @if !finding.choices.is_empty() { details {
+            summary { "Settings that were drawn for the first run" }
+            pre { @for (name, value) in &finding.choices { (inert(name)) ": " (inert(value)) "\n" } }
+        } }
+    } }
+}
+
+fn progress(report: &HuntReport) -> Markup {
+    html! { section id="progress" {
+        h2 { "Progress" }
+        (chart(report, "Runs", "numbered marks are findings", |sample| sample.runs))
+        @if report.progress.iter().any(|sample| sample.features > 0) {
+            (chart(report, "Features", "distinct log messages, cluster states and call sites; a flat line means that runs show nothing new", |sample| sample.features))
+        }
+        @if report.strategies.len() > 1 {
+            h3 { "How runs were chosen" }
+            div.scroll { table {
+                thead { tr { th { "strategy" } th.right { "runs" } th.right { "failed" } th.right { "new features" } th.right { "first findings" } } }
+                tbody { @for (name, got) in &report.strategies { tr {
+                    td { (inert(name)) }
+                    @for figure in [got.runs, got.failed, got.features, got.findings] { td.right.num { (count(figure)) } }
+                } } }
+            } }
+        }
+    } }
+}
+
+fn problems(report: &HuntReport) -> Markup {
+    html! { section id="problems" {
+        h2 { "Runs without a verdict" }
+        p.soft { "These runs say nothing about the target." }
+        div.scroll { table {
+            thead { tr { th {} th.right { "runs" } th { "reason of the first" } th.right { "seed" } } }
+            tbody { @for problem in &report.problems { tr {
+                td { span.chip.maybe { @if problem.outcome == RunOutcome::Error { "broke" } @else { "unknown" } } }
+                td.right.num { (count(problem.runs)) }
+                td { (inert(&shorten(&problem.reason, 400))) }
+                td.right.num { @match &problem.run {
+                    Some(run) => a href=(href(run)) { (problem.first_seed) },
+                    None => (problem.first_seed),
+                } }
+            } } }
+        } }
+    } }
+}

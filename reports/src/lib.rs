@@ -36,7 +36,7 @@ pub use junit::junit;
 pub use outcome::{Expected, RunOutcome, exit, exit_code};
 #[doc(hidden)]
 pub use page::hunt;
-pub use page::{Past, index, messages, plots, report, site};
+pub use page::{Inevitable, Nearby, Past, Rate, index, messages, plots, report, site};
 pub use results::{CheckResult, Document, FaultResult, Liveness, Operations, Results, RunResult};
 pub use seen::{LogLine, Message};
 pub use trend::{Change, Point, Signature, State, Trend, trends, triage};

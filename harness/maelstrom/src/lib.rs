@@ -10,6 +10,7 @@ mod client;
 pub mod errors;
 mod follow;
 mod guard;
+mod hosted;
 pub mod net;
 mod node;
 mod provider;
@@ -21,6 +22,7 @@ use squall_engine::help::Help;
 use squall_engine::protocol::TargetKind;
 
 pub use checks::{Answered, Messages};
+pub use hosted::Hosted;
 pub use net::links::SPREADS;
 pub use provider::{PROVIDER, Processes, network};
 pub use target::Maelstrom;

@@ -102,8 +102,11 @@ impl Provider for Processes {
 /// Downcasts a `ClientNet` to the simulated network.
 pub fn network(net: &dyn ClientNet) -> Result<Network, Error> {
     let simulated = net.as_any().and_then(|net| net.downcast_ref::<Simulated>());
-    let missing =
-        || Error::Invalid(format!("nodes of the target `maelstrom` need the provider `{PROVIDER}`"));
+    let missing = || {
+        Error::Invalid(format!(
+            "nodes of the target `maelstrom` need the provider `{PROVIDER}` or `simulated`"
+        ))
+    };
     simulated.map(|simulated| simulated.0.clone()).ok_or_else(missing)
 }
 

@@ -15,5 +15,5 @@ mod tests;
 
 pub use hunt::{Fixed, Hunt, HuntOptions, HuntSummary, Tally, merge_hunts};
 pub use observer::SearchObserver;
-pub use replay::{ReplayOptions, ReplaySummary, replay};
+pub use replay::{Conclusion, ReplayOptions, ReplaySummary, StopAt, replay};
 pub use shrink::{ShrinkOptions, ShrinkSummary, shrink};

@@ -49,6 +49,9 @@ pub trait SearchObserver: RunObserver {
     /// The smallest campaign, which failed in `found` of `times` runs, was written to `file`.
     fn shrink_finished(&self, _file: &Path, _found: u32, _times: u32) {}
 
+    /// A replay says what it does next, or what the user should do.
+    fn replay_note(&self, _text: &str) {}
+
     /// A simulated replay differed from the stored run.
     fn replay_diverged(&self, _difference: &str) {}
 }

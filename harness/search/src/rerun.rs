@@ -73,6 +73,11 @@ impl<'a> Rerunner<'a> {
         self.dir.join(format!("{:03}", self.count))
     }
 
+    /// The folder that the next run will have.
+    pub fn upcoming(&self) -> PathBuf {
+        self.dir.join(format!("{:03}", self.count + 1))
+    }
+
     /// Executes `plan` once.
     pub async fn once(&mut self, plan: &RunPlan, stop_on_anomaly: bool) -> anyhow::Result<RunResult> {
         self.count += 1;

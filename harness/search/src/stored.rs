@@ -44,6 +44,11 @@ impl Stored {
         let mut plan: RunPlan =
             serde_yaml::from_str(&read("run.yaml")?).map_err(|e| broken("run.yaml", e.to_string()))?;
         plan.find_moved_files(&dir);
+        // A repetition does not stop for a debugger just because the stored run did.
+        let mut simulation = plan.simulation();
+        if simulation.inspect.take().is_some() {
+            plan.set_simulation(&simulation);
+        }
         let results: Results = serde_json::from_str(&read("results.json")?)
             .map_err(|e| broken("results.json", e.to_string()))?;
         Ok(Stored { plan, result: results.run, dir })
@@ -64,16 +69,26 @@ impl Stored {
         injected(&self.dir, &self.plan, exact)
     }
 
+    /// The run's log.
+    pub fn history(&self) -> anyhow::Result<History> {
+        history(&self.dir)
+    }
+
     /// The anomalies that the run found.
     pub fn findings(&self) -> BTreeSet<Finding> {
         findings(&self.result)
     }
 }
 
+/// The log of the run in `dir`.
+pub(crate) fn history(dir: &Path) -> anyhow::Result<History> {
+    let log = dir.join(LOG_FILE);
+    Ok(read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?.0)
+}
+
 /// The faults injected in the run in `dir`, as a schedule. See [`Stored::steps`].
 pub(crate) fn injected(dir: &Path, plan: &RunPlan, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
-    let log = dir.join(LOG_FILE);
-    let (history, _) = read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
+    let history = history(dir)?;
     let begun = history.faults.iter().filter(|f| f.phase == FaultPhase::Begin);
     let mut steps = Vec::new();
     for fault in begun {

@@ -23,7 +23,7 @@ mod spin;
 mod start;
 pub mod within;
 
-pub use provider::{CLIENTS, PROVIDER, Simulated};
+pub use provider::{CLIENTS, Named, PROVIDER, Simulated};
 pub use run::api::*;
 pub use simulation::{Failed, Finished, Simulation, simulate};
 pub use sites::SiteCount;

@@ -1,6 +1,9 @@
 //! A whole run in a simulation: the engine, its clients and the nodes.
 
+mod debugger;
+mod inputs;
 mod monitor;
+mod trace;
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -9,17 +12,21 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use squall_cluster::Error;
 use squall_simulated_kernel::address::HARNESS;
+use squall_simulated_kernel::{BEGIN, EPOCH};
 
 use crate::simulation::simulate_with;
 use crate::start::{FOLDER, search_path};
-use crate::{Failed, Simulation, Start};
+use crate::{Failed, Finished, Simulation, Start};
 use monitor::Controls;
 pub(crate) use monitor::Monitor;
 
 /// What the crate exports of this module.
 pub(crate) mod api {
+    pub use super::debugger::{DEBUGGER_SCRIPT, Waiting};
+    pub use super::inputs::Inputs;
     pub use super::monitor::Controls;
-    pub use super::{Summary, run, run_with};
+    pub use super::trace::TRACE_FILE;
+    pub use super::{Summary, origin, run, run_with};
 }
 
 /// What the engine prints, in the run's folder.
@@ -49,6 +56,11 @@ impl Summary {
         let text = serde_json::to_string_pretty(self).map_err(|e| Error::Broken(e.to_string()))?;
         std::fs::write(&path, text + "\n").map_err(|e| Error::io(format!("writing {}", path.display()), e))
     }
+}
+
+/// Nanoseconds from the start of a simulation to a moment that its engine's wall clock showed as `unix_nanos`.
+pub fn origin(unix_nanos: u64) -> u64 {
+    unix_nanos.saturating_sub(EPOCH + BEGIN)
 }
 
 /// Simulates an engine: a program, with its arguments, that makes its clusters with [`crate::Simulated`]. It sees the run's
@@ -89,9 +101,7 @@ pub async fn run_with(
     };
     let simulation = Simulation { seed, dir: dir.clone(), first };
     // On one thread throughout: programs can only be traced, and only live on, with the thread that started them.
-    let ended =
-        tokio::task::spawn_blocking(move || simulate_with(&simulation, &stop, &mut Monitor::new(controls)))
-            .await;
+    let ended = tokio::task::spawn_blocking(move || monitored(&simulation, controls, &stop)).await;
     let finished = ended.map_err(|e| Error::Broken(format!("the simulation's thread ended: {e}")))?;
     let finished = finished.map_err(|e| match e {
         Failed::Io(what, e) => Error::io(what, e),
@@ -107,6 +117,18 @@ pub async fn run_with(
     };
     summary.keep(&dir)?;
     Ok(summary)
+}
+
+fn monitored(
+    simulation: &Simulation,
+    controls: Controls,
+    stop: &dyn Fn() -> bool,
+) -> Result<Finished, Failed> {
+    let unwritable = |e| Failed::Io(format!("cannot write to {}", simulation.dir.display()), e);
+    let mut monitor = Monitor::new(controls, &simulation.dir).map_err(unwritable)?;
+    let finished = simulate_with(simulation, stop, &mut monitor);
+    let written = monitor.finish().map_err(unwritable);
+    finished.and_then(|finished| written.map(|()| finished))
 }
 
 /// Why the engine ended: its whole error message, or else its last line. Paths are changed to those outside.

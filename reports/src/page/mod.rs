@@ -20,6 +20,7 @@ mod links;
 mod logs;
 mod map;
 mod messages;
+mod nearby;
 mod operations;
 mod past;
 mod proof;
@@ -43,6 +44,7 @@ use run::Run;
 pub use figures::plots;
 pub use index::index;
 pub use messages::messages;
+pub use nearby::{Inevitable, Nearby, Rate};
 pub use past::Past;
 
 const SCRIPT: &str = concat!(

@@ -194,7 +194,8 @@ impl Campaign {
 
     /// Builds the campaign's provider.
     pub fn make_provider(&self) -> Result<Arc<dyn Provider>, Refused> {
-        self.provider.make().map_err(|c| c.within(self.source.as_ref()).into())
+        let provider = self.provider.make().map_err(|c| c.within(self.source.as_ref()))?;
+        Ok(self.for_maelstrom_nodes(provider))
     }
 
     /// The operation timeout: the campaign's, or else the provider's default.

@@ -64,9 +64,9 @@ impl ProviderChoice {
         &self.0.options
     }
 
-    /// Replaces the provider's options.
-    pub(crate) fn set_options(&mut self, options: Json) {
-        self.0 = Choice { options, ..Choice::named(&self.0.name) };
+    /// A registered provider with these options.
+    pub(crate) fn of(kind: &ProviderKind, options: Json) -> Self {
+        ProviderChoice(Choice { options, ..Choice::named(kind.name) })
     }
 
     pub(super) fn decode(node: &Node) -> Result<Self, Complaint> {

@@ -10,7 +10,7 @@ use squall_maelstrom::{PROVIDER, Processes};
 use super::ProviderKind;
 use crate::Refused;
 
-pub(super) const MAELSTROM: ProviderKind = ProviderKind {
+pub(crate) const MAELSTROM: ProviderKind = ProviderKind {
     name: PROVIDER,
     summary: "processes on this machine that speak over a simulated network",
     op_timeout: Duration::from_secs(5),

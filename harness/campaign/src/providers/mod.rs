@@ -13,6 +13,8 @@ mod ssh;
 
 pub(crate) use attach::{ATTACH, cluster_file};
 pub use kind::{FileOption, ProviderKind};
+pub(crate) use maelstrom::MAELSTROM;
 pub use registry::{PROVIDERS, all};
 pub(crate) use registry::{add, find};
-pub use simulated::{Branch, SimulationOptions};
+pub(crate) use simulated::SIMULATED;
+pub use simulated::{Branch, Inspection, SimulationOptions};

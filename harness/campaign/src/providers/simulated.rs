@@ -7,20 +7,21 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_engine::protocol::options;
 use squall_engine::units;
-use squall_simulated::{Controls, PROVIDER, Simulated};
+use squall_simulated::{Controls, Named, PROVIDER, Simulated};
 
 use super::ProviderKind;
 use crate::Refused;
-use crate::campaign::RunPlan;
+use crate::campaign::{ProviderChoice, RunPlan};
 
-pub(super) const SIMULATED: ProviderKind = ProviderKind {
+pub(crate) const SIMULATED: ProviderKind = ProviderKind {
     name: PROVIDER,
     summary: "a simulation in virtual time: the same seed gives the same run",
     op_timeout: Duration::from_secs(2),
     file: None,
     build: |given| {
-        options::<SimulationOptions>(PROVIDER, given).map_err(|e| Refused(e.to_string()))?;
-        Ok(Arc::new(Simulated))
+        let SimulationOptions { names, .. } = options(PROVIDER, given).map_err(|e| Refused(e.to_string()))?;
+        check_names(&names)?;
+        Ok(if names.is_empty() { Arc::new(Simulated) } else { Arc::new(Named(names)) })
     },
 };
 
@@ -32,6 +33,42 @@ pub struct SimulationOptions {
     /// Where the run leaves the course that its seed would take.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
+    /// Names of the nodes, if they are not to be numbered.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub names: Vec<String>,
+    /// What `replay` looks at. It does not change the run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub inspect: Option<Inspection>,
+}
+
+/// Tracing and debugging of a simulated run. Nodes are given by their index.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+#[non_exhaustive]
+pub struct Inspection {
+    /// Nanoseconds from the start of the simulation to time 0 of the history. Times are shown by the history's clock.
+    pub origin: u64,
+    /// Nodes whose system calls are written to a file, each with its name.
+    pub trace: Vec<(u8, String)>,
+    /// A node, and the nanoseconds by the history's clock from which its next system call waits for a debugger.
+    pub stop: Option<(u8, u64)>,
+}
+
+/// Names become folders of the run, so they must be plain and distinct.
+fn check_names(names: &[String]) -> Result<(), Refused> {
+    let plain = |name: &str| {
+        name.starts_with(|c: char| c.is_ascii_alphanumeric())
+            && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.'))
+    };
+    let bad =
+        |(at, name): &(usize, &String)| !plain(name) || *name == "clients" || names[..*at].contains(name);
+    match names.iter().enumerate().find(bad) {
+        Some((_, name)) => Err(Refused(format!(
+            "`{name}` cannot be the name of a simulated node; use distinct names of letters, digits, `-`, `_` and `.`, \
+             other than `clients`"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// A point from which the simulation draws thread schedules, latencies and the programs' random numbers from another seed.
@@ -50,6 +87,11 @@ impl SimulationOptions {
     pub(crate) fn controls(&self) -> Controls {
         let mut controls = Controls::default();
         controls.branches = self.branches.iter().map(|branch| (branch.at, branch.seed)).collect();
+        if let Some(inspect) = &self.inspect {
+            controls.origin = Duration::from_nanos(inspect.origin);
+            controls.trace.clone_from(&inspect.trace);
+            controls.stop = inspect.stop.map(|(node, at)| (node, Duration::from_nanos(at)));
+        }
         controls
     }
 }
@@ -66,7 +108,8 @@ impl RunPlan {
     pub fn set_simulation(&mut self, options: &SimulationOptions) {
         if self.provider.name() == PROVIDER {
             let empty = *options == SimulationOptions::default();
-            self.provider.set_options(if empty { Json::Null } else { serde_json::json!(options) });
+            let options = if empty { Json::Null } else { serde_json::json!(options) };
+            self.provider = ProviderChoice::of(&SIMULATED, options);
         }
     }
 

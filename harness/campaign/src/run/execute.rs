@@ -146,7 +146,7 @@ pub(crate) fn judge_and_store(
         store::write(&dir.join("certificate.json"), &json(certificate)?)?;
     }
     let page = squall_reports::report(&history, &verdicts, &results.run, &facts);
-    store::write(&report, page.as_bytes())?;
+    store::write(&report, simulation::with_nearby(dir, page).as_bytes())?;
     if facts.talk {
         let page = squall_reports::messages(&history, &verdicts, &results.run, &facts, &talk);
         store::write(&dir.join(MESSAGES_PAGE), page.as_bytes())?;

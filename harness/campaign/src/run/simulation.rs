@@ -3,11 +3,14 @@
 
 use std::ffi::OsString;
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::Context as _;
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
-use squall_simulated::{CLIENTS, FOLDER};
+use squall_maelstrom::Hosted;
+use squall_reports::Nearby;
+use squall_simulated::{CLIENTS, FOLDER, Named};
 
 use super::watch;
 use crate::campaign::RunPlan;
@@ -19,6 +22,8 @@ use crate::{Exit, Refused, Registry, store};
 pub const ENGINE: &str = "simulated-engine";
 /// The plan that the simulated engine reads, in the run's folder.
 const ENGINE_PLAN: &str = "engine.yaml";
+/// What the runs near a failure showed, in its folder.
+const NEARBY: &str = "nearby.json";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
 /// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
@@ -27,10 +32,8 @@ pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), R
         return Ok(());
     }
     for plan in plans {
-        let (target, workers) = (&plan.target.name, plan.workers as usize);
-        let why = if target == squall_maelstrom::PROVIDER {
-            format!("cannot run the target `{target}`, whose nodes have a simulated network of their own")
-        } else if plan.pcap {
+        let workers = plan.workers as usize;
+        let why = if plan.pcap {
             "cannot capture packets: `pcap` must be false".to_owned()
         } else if workers > CLIENTS {
             format!("supports at most {CLIENTS} processes, but the run {} has {workers}", plan.name)
@@ -51,7 +54,9 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
-    plan.set_simulation(&SimulationOptions::default());
+    plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
+    // Nor the warnings, which say for example where a moved file was found.
+    plan.warnings.clear();
     let text = serde_yaml::to_string(&plan).map_err(|e| Error::Broken(e.to_string()))?;
     store::write(&spec.dir.join(ENGINE_PLAN), text.as_bytes())?;
     squall_simulated::run_with(engine, spec.dir, spec.seed, options.controls(), move || stop.is_stopped())
@@ -64,6 +69,36 @@ fn read_plan(file: &Path) -> anyhow::Result<RunPlan> {
     serde_yaml::from_str(&std::fs::read_to_string(file).with_context(context)?).with_context(context)
 }
 
+/// The provider as the simulated engine uses it. Maelstrom nodes get their network, and count from `n0` as in Maelstrom.
+fn provider_inside(plan: &RunPlan) -> Result<Arc<dyn Provider>, Refused> {
+    let provider = plan.provider.make()?;
+    if plan.target.name != squall_maelstrom::PROVIDER {
+        return Ok(provider);
+    }
+    let numbered = || Arc::new(Named((0..plan.nodes).map(|n| format!("n{n}")).collect()));
+    Ok(Arc::new(Hosted::on(if plan.simulation().names.is_empty() { numbered() } else { provider })))
+}
+
+/// What the runs near the failure in `dir` showed, if that was measured.
+pub fn nearby(dir: &Path) -> Option<Nearby> {
+    serde_json::from_slice(&std::fs::read(dir.join(NEARBY)).ok()?).ok()
+}
+
+/// Stores what the runs near the failure in `dir` showed, and adds it to the run's report if there is one.
+pub fn keep_nearby(dir: &Path, nearby: &Nearby) -> Result<(), Error> {
+    store::write(&dir.join(NEARBY), &store::json(nearby)?)?;
+    let report = dir.join("report.html");
+    match std::fs::read_to_string(&report) {
+        Ok(page) => store::write(&report, nearby.add_to(&page).as_bytes()),
+        Err(_) => Ok(()),
+    }
+}
+
+/// A new report of the run in `dir`, with the section on nearby runs if they were measured.
+pub(super) fn with_nearby(dir: &Path, page: String) -> String {
+    nearby(dir).map(|nearby| nearby.add_to(&page)).unwrap_or(page)
+}
+
 /// The engine's entry point inside the simulation.
 pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
@@ -73,7 +108,7 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let mut spec = plan.spec(registry, dir.to_owned())?;
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();
-    let provider = plan.provider.make().map_err(Refused::from)?;
+    let provider = provider_inside(&plan)?;
     let stop = Stop::default();
     let watched = args.iter().any(|arg| arg == STOP_ON_ANOMALY);
     let watcher = watched.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));

@@ -11,6 +11,7 @@ use crate::campaign::MAX_REPEAT;
 
 /// Flags of `replay`.
 #[derive(Clone, Debug, Args)]
+#[command(args(crate::run::replay_flags()))]
 pub struct ReplayArgs {
     /// The run's folder in the store
     #[arg(value_name = "RUN", default_value = "store/latest")]

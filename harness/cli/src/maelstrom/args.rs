@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::{PossibleValue, PossibleValuesParser};
-use clap::{Args, Subcommand, ValueEnum};
+use clap::{Arg, ArgAction, ArgMatches, Args, Subcommand, ValueEnum};
 use squall_engine::units::parse_duration;
 use squall_maelstrom::{SPREADS, TOPOLOGIES};
 
@@ -76,8 +76,23 @@ pub struct DemoArgs {
     pub how: HowArgs,
 }
 
+/// The flag `--simulated`. [`HowArgs`] is released with public fields, so the flag travels beside it.
+const SIMULATED: &str = "simulated";
+
+fn simulated_flag() -> Arg {
+    let help = "Run in virtual time, without waiting: the same seed gives the same run";
+    Arg::new(SIMULATED).long(SIMULATED).action(ArgAction::SetTrue).help(help)
+}
+
+/// Whether the parsed command line has `--simulated`.
+pub(super) fn is_simulated(matches: &ArgMatches) -> bool {
+    let own = matches.try_get_one::<bool>(SIMULATED).ok().flatten().copied();
+    own.unwrap_or_else(|| matches.subcommand().is_some_and(|(_, inner)| is_simulated(inner)))
+}
+
 /// Flags of every test.
 #[derive(Clone, Debug, Args)]
+#[command(arg(simulated_flag()))]
 pub struct HowArgs {
     /// How many nodes run; they are called n0, n1 and so on. Overrides --nodes
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=crate::campaign::MAX_NODES))]

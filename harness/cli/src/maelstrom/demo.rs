@@ -13,7 +13,7 @@ use crate::{Exit, Registry};
 const SETTLE: Duration = Duration::from_secs(3);
 
 /// Runs them one after the other.
-pub(super) fn demo(registry: &Registry, args: &DemoArgs) -> anyhow::Result<Exit> {
+pub(super) fn demo(registry: &Registry, args: &DemoArgs, simulated: bool) -> anyhow::Result<Exit> {
     let folder = args.how.store.join("demo-nodes");
     std::fs::create_dir_all(&folder).with_context(|| format!("making {}", folder.display()))?;
     nodes::write(&folder)?;
@@ -26,7 +26,7 @@ pub(super) fn demo(registry: &Registry, args: &DemoArgs) -> anyhow::Result<Exit>
             ..args.how.clone()
         };
         let args = TestArgs { bin: folder.join(file), workload: suite, how, args: Vec::new() };
-        exits.push(test::test(registry, &args, Some(SETTLE))?);
+        exits.push(test::test(registry, &args, Some(SETTLE), simulated)?);
         if exits.contains(&Exit::Interrupted) {
             break;
         }

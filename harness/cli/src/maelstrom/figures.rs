@@ -1,6 +1,6 @@
 //! Prints the message and latency statistics that Maelstrom users expect after a test.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
@@ -10,9 +10,9 @@ use crate::store::{self, MANIFEST, find_run};
 /// The number of message types to list.
 const TYPES: usize = 8;
 
-/// Prints the statistics of the newest test with `seed`, which distinguishes it from concurrent tests. Prints nothing
-/// for a repeated test, whose statistics are only in its reports.
-pub(super) fn tell(folder: &Path, seed: u64) {
+/// The run of the newest test with `seed`, which distinguishes it from concurrent tests. None for a repeated test, whose
+/// statistics are only in its reports.
+pub(super) fn newest(folder: &Path, seed: u64) -> Option<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().filter_map(Result::ok);
     let mut tests: Vec<_> = entries.map(|entry| entry.path()).collect();
     tests.sort();
@@ -20,7 +20,12 @@ pub(super) fn tell(folder: &Path, seed: u64) {
         let manifest: Option<Json> = serde_json::from_slice(&std::fs::read(dir.join(MANIFEST)).ok()?).ok();
         (manifest?["seed"] == seed).then(|| find_run(dir).ok()).flatten()
     };
-    let results = tests.iter().rev().find_map(|dir| of_seed(dir)).and_then(|run| store::results(&run));
+    tests.iter().rev().find_map(|dir| of_seed(dir))
+}
+
+/// Prints the statistics of a run.
+pub(super) fn tell(run: &Path) {
+    let results = store::results(run);
     let Some(results) = results.and_then(|results| serde_json::to_value(results).ok()) else { return };
     for line in lines(&results) {
         say(&line);

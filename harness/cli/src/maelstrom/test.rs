@@ -16,16 +16,30 @@ use crate::{Exit, Refused, Registry};
 const SETTLE: &str = "SQUALL_SETTLE";
 
 /// Runs the test and prints its statistics. `settle` replaces the workload's default wait before its final reads.
-pub(super) fn test(registry: &Registry, args: &TestArgs, settle: Option<Duration>) -> anyhow::Result<Exit> {
+pub(super) fn test(
+    registry: &Registry,
+    args: &TestArgs,
+    settle: Option<Duration>,
+    simulated: bool,
+) -> anyhow::Result<Exit> {
     let given = std::env::var_os(SETTLE).filter(|text| !text.is_empty()).map(|text| {
         let text = text.to_string_lossy();
         seconds(&text).map_err(|why| Refused(format!("{SETTLE}={text}: {why}")))
     });
-    let campaign = campaign(args, given.transpose()?.or(settle))?;
+    let mut campaign = campaign(args, given.transpose()?.or(settle))?;
+    if simulated {
+        campaign.prefer_simulation();
+    }
     let (folder, seed) = (campaign.store.join(&campaign.name), campaign.seed);
     let whole = RunArgs { format: args.how.format, ..RunArgs::default() };
     let exit = run_campaign(registry, campaign, &whole)?;
-    figures::tell(&folder, seed);
+    let Some(run) = figures::newest(&folder, seed) else { return Ok(exit) };
+    if simulated && (args.how.log_stderr || args.how.log_net_send || args.how.log_net_recv) {
+        // The simulated engine cannot print to the terminal.
+        let printed = std::fs::read(run.join("engine.log")).unwrap_or_default();
+        say(String::from_utf8_lossy(&printed).trim_end());
+    }
+    figures::tell(&run);
     Ok(exit)
 }
 

@@ -129,6 +129,10 @@ impl SearchObserver for Console {
         say(&format!("the smallest campaign failed {found} of {times}: written to {}", file.display()));
     }
 
+    fn replay_note(&self, text: &str) {
+        say(text);
+    }
+
     fn replay_diverged(&self, difference: &str) {
         say(difference);
     }

@@ -7,15 +7,18 @@ mod console;
 mod display;
 mod hunt;
 mod preview;
+mod replay;
 mod search;
 mod signals;
 
 pub use analyze::analyze;
 pub use campaign::run;
 pub use hunt::hunt;
-pub use search::{replay, shrink};
+pub use replay::replay;
+pub use search::shrink;
 
 pub(crate) use campaign::run_campaign;
 pub(crate) use console::Console;
 pub(crate) use hunt::hunt_with;
+pub(crate) use replay::{replay_flags, replay_with};
 pub(crate) use signals::{Endings, Signals, interruptible};

@@ -1,33 +1,12 @@
-//! `squall replay` and `squall shrink`.
+//! `squall shrink`.
 
 use squall_campaign::run::runtime;
-use squall_search::{ReplayOptions, ShrinkOptions};
+use squall_search::ShrinkOptions;
 
 use super::{Console, interruptible};
-use crate::args::{Format, ReplayArgs, ShrinkArgs};
-use crate::output::{print_json, say};
-use crate::{Exit, Registry, exit};
-
-/// Repeats a stored run.
-pub fn replay(registry: &Registry, args: &ReplayArgs) -> anyhow::Result<Exit> {
-    let mut options = ReplayOptions::new(args.store.clone());
-    options.times = args.times;
-    options.exact = args.exact;
-    runtime()?.block_on(interruptible(async |stop| {
-        let summary = squall_search::replay(registry, &args.run, &options, stop, &Console).await?;
-        let kinds = &summary.anomalies;
-        let what = if kinds.is_empty() { "the same verdict".to_owned() } else { kinds.join(", ") };
-        say(&format!("{} of {}: {what}", summary.again, summary.times));
-        if let Some(same) = summary.same {
-            say(&format!("same run, {same} of {}: all system calls identical", summary.compared));
-        }
-        if args.format == Format::Json {
-            print_json(&summary)?;
-        }
-        let outcomes: Vec<_> = summary.runs.iter().map(|run| run.outcome).collect();
-        Ok(exit::from_code(squall_reports::exit_code(outcomes, false)))
-    }))
-}
+use crate::args::{Format, ShrinkArgs};
+use crate::output::print_json;
+use crate::{Exit, Registry};
 
 /// Reduces a failed run to the smallest campaign that still fails.
 pub fn shrink(registry: &Registry, args: &ShrinkArgs) -> anyhow::Result<Exit> {

@@ -79,12 +79,12 @@ impl<'a> Hunt<'a> {
     /// Validates a campaign whose other settings than `fixed` are drawn for each seed. The default provider is replaced
     /// with the simulator if that can run the campaign.
     pub async fn drawing(registry: &'a Registry, campaign: Campaign, fixed: Fixed) -> anyhow::Result<Self> {
-        if campaign.provider != ProviderChoice::default() {
+        let mut simulated = campaign.clone();
+        simulated.prefer_simulation();
+        if simulated.provider == campaign.provider {
             return Hunt::on_its_provider(registry, campaign, fixed).await;
         }
-        let provider = squall_simulated::PROVIDER.parse().map_err(Refused)?;
-        match Hunt::on_its_provider(registry, Campaign { provider, ..campaign.clone() }, fixed.clone()).await
-        {
+        match Hunt::on_its_provider(registry, simulated, fixed.clone()).await {
             Ok(hunt) => Ok(Hunt { fallback: Some((campaign, fixed)), ..hunt }),
             Err(refused) => match Hunt::on_its_provider(registry, campaign, fixed).await {
                 Ok(hunt) => Ok(Hunt { not_simulated: Some(format!("{refused:#}")), ..hunt }),

@@ -4,6 +4,7 @@
 mod clock;
 mod disk;
 mod links;
+mod named;
 mod node;
 mod points;
 mod processes;
@@ -19,6 +20,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use crate::{fence, memory, within};
 use links::SimulatedLinks;
+pub use named::Named;
 use node::SimulatedNode;
 use processes::Processes;
 
@@ -82,30 +84,36 @@ impl Provider for Simulated {
     }
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
-        if !is_inside() {
-            let text = "simulated nodes can only be created from inside a simulation";
-            return Err(Error::Invalid(text.into()));
-        }
-        if spec.nodes > address::NODES || spec.clients > address::CLIENTS {
-            let text =
-                format!("a simulation supports at most {} nodes and {CLIENTS} processes", address::NODES);
-            return Err(Error::Invalid(text));
-        }
-        let processes = Processes::start()?;
-        let harmed = [Capability::Disk, Capability::Damage].iter().any(|c| spec.needs.contains(c));
-        let disks = harmed.then_some(spec.seed);
-        let nodes = (0..spec.nodes)
-            .map(|index| SimulatedNode::new(index, &spec.dir, processes.clone(), disks).map(Arc::new))
-            .collect::<Result<Vec<_>, Error>>()?;
-        let clients = Arc::new(SimulatedNode::of_clients(spec.nodes, &spec.dir, processes)?);
-        Ok(Cluster {
-            teardown: Box::new(Down(nodes.iter().chain([&clients]).cloned().collect())),
-            nodes: nodes.into_iter().map(|n| n as Arc<dyn Node>).collect(),
-            net: Arc::new(Net),
-            links: Some(Arc::new(SimulatedLinks::default())),
-            client_host: Some(clients),
-        })
+        provision(spec, &|index| format!("n{}", index + 1))
     }
+}
+
+/// Creates a cluster whose nodes are named by `name`.
+fn provision(spec: &ClusterSpec, name: &dyn Fn(usize) -> String) -> Result<Cluster, Error> {
+    if !is_inside() {
+        let text = "simulated nodes can only be created from inside a simulation";
+        return Err(Error::Invalid(text.into()));
+    }
+    if spec.nodes > address::NODES || spec.clients > address::CLIENTS {
+        let text = format!("a simulation supports at most {} nodes and {CLIENTS} processes", address::NODES);
+        return Err(Error::Invalid(text));
+    }
+    let processes = Processes::start()?;
+    let harmed = [Capability::Disk, Capability::Damage].iter().any(|c| spec.needs.contains(c));
+    let disks = harmed.then_some(spec.seed);
+    let nodes = (0..spec.nodes)
+        .map(|index| {
+            SimulatedNode::new(name(index), index, &spec.dir, processes.clone(), disks).map(Arc::new)
+        })
+        .collect::<Result<Vec<_>, Error>>()?;
+    let clients = Arc::new(SimulatedNode::of_clients(spec.nodes, &spec.dir, processes)?);
+    Ok(Cluster {
+        teardown: Box::new(Down(nodes.iter().chain([&clients]).cloned().collect())),
+        nodes: nodes.into_iter().map(|n| n as Arc<dyn Node>).collect(),
+        net: Arc::new(Net),
+        links: Some(Arc::new(SimulatedLinks::default())),
+        client_host: Some(clients),
+    })
 }
 
 /// Whether this program is simulated: any call would do that only the simulated kernel knows.

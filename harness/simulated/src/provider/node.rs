@@ -88,12 +88,13 @@ impl Running {
 impl SimulatedNode {
     /// Its disk can be harmed if there is a seed for it.
     pub fn new(
+        name: String,
         index: usize,
         dir: &Path,
         processes: Arc<Processes>,
         disk: Option<u64>,
     ) -> Result<Self, Error> {
-        let mut node = SimulatedNode::named(format!("n{}", index + 1), index, index as u8, dir, processes)?;
+        let mut node = SimulatedNode::named(name, index, index as u8, dir, processes)?;
         node.clock = Some(Arc::new(SimulatedClock::new(index)));
         node.disk =
             disk.map(|seed| SimulatedDisk::new(index, node.data.clone(), seed).map(Arc::new)).transpose()?;

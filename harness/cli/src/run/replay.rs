@@ -1,0 +1,94 @@
+//! `squall replay`.
+//!
+//! [`ReplayArgs`] is released with public fields, so it cannot gain any. The flags for simulated runs are added to the
+//! command line separately, and travel beside it.
+
+use std::io;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use clap::{Arg, ArgAction, ArgMatches, value_parser};
+use squall_campaign::run::runtime;
+use squall_engine::units::parse_duration;
+use squall_search::{ReplayOptions, StopAt};
+
+use super::{Console, interruptible};
+use crate::args::{Format, ReplayArgs};
+use crate::output::{print_json, quietly, say};
+use crate::{Exit, Refused, Registry, exit};
+
+/// The flags for simulated runs.
+pub(crate) fn replay_flags() -> [Arg; 7] {
+    let flag = |name: &'static str, value: &'static str, help: &'static str| {
+        Arg::new(name).long(name).value_name(value).help(help)
+    };
+    [
+        flag("nearby", "N", "Number of runs near a simulated failure. If it repeats, they measure its rate; if not, they search for it [default: none to measure, 200 to search]")
+            .value_parser(value_parser!(u32).range(1..=1_000_000)),
+        flag("time-limit", "TIME", "Time for the nearby runs [default: 5min; 8s if they cannot show a fix]").value_parser(parse_duration),
+        flag("parallel", "N", "Nearby runs at a time [default: one for each processor]").value_parser(value_parser!(u16).range(1..=1024)),
+        flag("trace", "NODE", "Print the system calls of these simulated nodes, as strace does").value_delimiter(',').action(ArgAction::Append),
+        flag("stop-at", "TIME", "Stop a simulated node at this time of the report, until gdb attaches").value_parser(parse_duration),
+        flag("stop-at-op", "N", "Stop a simulated node when this operation is invoked, until gdb attaches")
+            .value_parser(value_parser!(u32))
+            .conflicts_with("stop-at"),
+        flag("node", "NODE", "The node to stop [default: that of the operation, or the only one]"),
+    ]
+}
+
+/// Repeats a stored run.
+pub fn replay(registry: &Registry, args: &ReplayArgs) -> anyhow::Result<Exit> {
+    run(registry, args, ReplayOptions::new(args.store.clone()))
+}
+
+/// Like [`replay`], with the flags that only the command line has.
+pub(crate) fn replay_with(
+    registry: &Registry,
+    args: &ReplayArgs,
+    matches: &ArgMatches,
+) -> anyhow::Result<Exit> {
+    let flags = matches.subcommand().map_or(matches, |(_, flags)| flags);
+    let mut options = ReplayOptions::new(args.store.clone());
+    options.nearby = flags.get_one("nearby").copied();
+    options.time_limit = flags.get_one("time-limit").copied();
+    options.parallel = flags.get_one::<u16>("parallel").map(|n| usize::from(*n));
+    options.trace = flags.get_many("trace").into_iter().flatten().cloned().collect();
+    let operation = flags.get_one("stop-at-op").copied().map(StopAt::Operation);
+    options.stop_at = flags.get_one::<Duration>("stop-at").copied().map(StopAt::Time).or(operation);
+    options.node = flags.get_one("node").cloned();
+    if options.node.is_some() && options.stop_at.is_none() {
+        return Err(
+            Refused::new("--node says which node stops; say when with --stop-at or --stop-at-op").into()
+        );
+    }
+    run(registry, args, options)
+}
+
+fn run(registry: &Registry, args: &ReplayArgs, mut options: ReplayOptions) -> anyhow::Result<Exit> {
+    options.times = args.times;
+    options.exact = args.exact;
+    runtime()?.block_on(interruptible(async |stop| {
+        let summary = squall_search::replay(registry, &args.run, &options, stop, &Console).await?;
+        if let Some(trace) = summary.trace.as_ref().filter(|_| args.format != Format::Json) {
+            print_file(trace).with_context(|| format!("{} cannot be printed", trace.display()))?;
+        }
+        let kinds = &summary.anomalies;
+        let what = if kinds.is_empty() { "the same verdict".to_owned() } else { kinds.join(", ") };
+        say(&format!("{} of {}: {what}", summary.again, summary.times));
+        if let Some(same) = summary.same {
+            say(&format!("same run, {same} of {}: all system calls identical", summary.compared));
+        }
+        if let Some(explanation) = &summary.explanation {
+            say(explanation);
+        }
+        if args.format == Format::Json {
+            print_json(&summary)?;
+        }
+        Ok(exit::from_code(squall_reports::exit_code(summary.outcomes(), false)))
+    }))
+}
+
+fn print_file(path: &Path) -> io::Result<()> {
+    quietly(io::copy(&mut std::fs::File::open(path)?, &mut io::stdout().lock()).map(drop))
+}

@@ -1,0 +1,150 @@
+//! Runs branches of a stored run, several at a time, and says which of them have its anomaly.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::run::Job;
+use squall_campaign::{Refused, Registry};
+use squall_engine::Stop;
+use squall_history::History;
+use squall_reports::{Rate, RunOutcome, RunResult};
+use tokio::task::JoinSet;
+
+use crate::stored::{Finding, Stored, findings};
+
+/// How much may be spent on the runs near a failure.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Budget {
+    /// The number of runs from which a failure's rate is computed.
+    pub runs: u32,
+    /// No run starts after this time.
+    pub time: Duration,
+    /// Runs at a time.
+    pub parallel: usize,
+}
+
+/// How a branch compares with the failed run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    /// It has one of the same anomalies.
+    Same,
+    /// It fails in another way.
+    Other,
+    Passed,
+    /// It has no verdict, so it is evidence of nothing.
+    Undecided,
+}
+
+impl Ending {
+    pub fn of(result: &RunResult, goal: &BTreeSet<Finding>) -> Ending {
+        match result.outcome {
+            _ if !findings(result).is_disjoint(goal) => Ending::Same,
+            RunOutcome::Fail => Ending::Other,
+            RunOutcome::Pass => Ending::Passed,
+            RunOutcome::Unknown | RunOutcome::Error => Ending::Undecided,
+        }
+    }
+
+    pub fn count_in(self, rate: &mut Rate) {
+        rate.runs += u32::from(self != Ending::Undecided);
+        rate.failed += u32::from(self == Ending::Same);
+    }
+}
+
+/// A branch that has ended.
+#[derive(Debug)]
+pub(super) struct Tried {
+    /// When it branched, in nanoseconds by the history's clock.
+    pub at: u64,
+    pub plan: RunPlan,
+    pub ending: Ending,
+}
+
+/// Runs branches of one stored run.
+pub(super) struct Brancher<'a> {
+    registry: &'a Registry,
+    plan: RunPlan,
+    goal: BTreeSet<Finding>,
+    origin: u64,
+    scratch: PathBuf,
+    parallel: usize,
+    stop: Stop,
+    /// No run starts after this moment.
+    pub deadline: Instant,
+    /// The number of branches that were started, which is also the latest seed.
+    pub started: u32,
+}
+
+impl<'a> Brancher<'a> {
+    /// Branches run in folders below `scratch`, which are removed again.
+    pub fn new(
+        registry: &'a Registry,
+        stored: &Stored,
+        history: &History,
+        scratch: &Path,
+        budget: &Budget,
+        stop: &Stop,
+    ) -> Self {
+        Brancher {
+            registry,
+            plan: stored.plan.clone(),
+            goal: stored.findings(),
+            origin: origin(history),
+            scratch: scratch.to_owned(),
+            parallel: budget.parallel.max(1),
+            stop: stop.clone(),
+            deadline: deadline(budget.time),
+            started: 0,
+        }
+    }
+
+    pub fn is_over(&self) -> bool {
+        self.stop.is_stopped() || Instant::now() >= self.deadline
+    }
+
+    /// Runs a branch at each of `times` until `enough` returns true for one, or the time is up. Branches that have
+    /// started by then are still passed to `enough`, because dropping the slow ones would bias the rates.
+    pub async fn run(
+        &mut self,
+        times: impl IntoIterator<Item = u64>,
+        mut enough: impl FnMut(Tried) -> bool,
+    ) -> anyhow::Result<()> {
+        let (mut times, mut running, mut done) = (times.into_iter(), JoinSet::new(), false);
+        loop {
+            while running.len() < self.parallel && !done && !self.is_over() {
+                let Some(at) = times.next() else { break };
+                let (plan, job) = self.job(at)?;
+                let stop = Stop::following(&self.stop);
+                running.spawn(async move { (at, plan, job.for_result(stop).await) });
+            }
+            let Some(ended) = running.join_next().await else { return Ok(()) };
+            let (at, plan, result) = ended?;
+            done |= enough(Tried { at, plan, ending: Ending::of(&result?, &self.goal) });
+        }
+    }
+
+    fn job(&mut self, at: u64) -> anyhow::Result<(RunPlan, Job)> {
+        self.started += 1;
+        // Plans keep microseconds.
+        let since_start = Duration::from_micros(if at == 0 { 0 } else { (self.origin + at) / 1000 });
+        // A stored run may itself be a branch from this time, with a seed of an earlier search.
+        let earlier = self.plan.simulation().branches.iter().fold(0, |sum, it| it.seed.wrapping_add(sum));
+        let plan = self.plan.branched(since_start, earlier.wrapping_add(self.started.into()));
+        let dir = self.scratch.join(format!(".nearby-{}-{}", std::process::id(), self.started));
+        let provider = plan.provider.make().map_err(Refused::from)?;
+        let job = Job::new(self.registry, &plan, false, dir, provider)?;
+        Ok((plan, job))
+    }
+}
+
+/// The moment `time` from now, or one far away if there is no such moment.
+pub(super) fn deadline(time: Duration) -> Instant {
+    Instant::now() + time.min(Duration::from_secs(u32::MAX.into()))
+}
+
+/// Nanoseconds from the start of the simulation to time 0 of its history.
+pub(super) fn origin(history: &History) -> u64 {
+    history.run.as_deref().map_or(0, |header| squall_simulated::origin(header.started_unix_nanos))
+}

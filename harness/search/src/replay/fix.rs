@@ -1,0 +1,172 @@
+//! Decides whether a failure is gone, after a replay with changed programs has not shown it.
+//!
+//! One passing run proves nothing, because any change can move the schedule. So nearby runs are tried, and their number of
+//! failures is compared with that of the faulty program.
+
+use serde::Serialize;
+use squall_campaign::campaign::RunPlan;
+use squall_history::History;
+use squall_reports::{Nearby, Rate};
+
+use super::branches::{Brancher, Ending};
+
+/// A failure counts as gone if the faulty program would pass as many nearby runs with at most this probability.
+const CHANCE: f64 = 0.001;
+
+/// What a replay says about a simulated failure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Conclusion {
+    /// The replay or a nearby run has the same anomaly.
+    StillFails,
+    /// A nearby run has another anomaly.
+    FailsDifferently,
+    /// No nearby run fails, although enough did before.
+    Gone,
+    /// No nearby run fails, but that may be chance.
+    CannotTell,
+}
+
+/// The runs near a failure, with the programs as they are now.
+#[derive(Debug)]
+pub(super) struct Search {
+    /// For each time of branching, the rate of the faulty program and the present one.
+    rates: Vec<(Rate, Rate)>,
+    /// The first branch that failed.
+    pub failure: Option<(RunPlan, Ending)>,
+    /// Branches without a verdict.
+    pub undecided: u32,
+}
+
+impl Search {
+    /// Plans a search for programs whose history had the same timing as the failed run's until `agree`.
+    pub fn new(before: Option<&Nearby>, agree: u64) -> Search {
+        // A rate from a later time holds only if the run still gets to the same state. If all branches from there failed,
+        // the damage may have been done in a way that the history did not show yet.
+        let holds = |rate: &&Rate| {
+            rate.at_nanos == 0 || (rate.at_nanos <= agree && (1..rate.runs).contains(&rate.failed))
+        };
+        let mut rates: Vec<Rate> = before.iter().flat_map(|it| &it.rates).filter(holds).copied().collect();
+        if !rates.iter().any(|rate| rate.at_nanos == 0) {
+            rates.insert(0, Rate::at(0));
+        }
+        if rates.len() == 1 && rates[0].failed == 0 && agree > 0 {
+            // Nothing is known about these branches, but they begin closest to the failure.
+            rates.push(Rate::at(agree / 10 * 9));
+        }
+        Search {
+            rates: rates.into_iter().map(|old| (old, Rate::at(old.at_nanos))).collect(),
+            failure: None,
+            undecided: 0,
+        }
+    }
+
+    /// Runs up to `runs` branches, until one fails.
+    pub async fn run(&mut self, brancher: &mut Brancher<'_>, runs: u32) -> anyhow::Result<()> {
+        let times: Vec<u64> = self.rates.iter().map(|(old, _)| old.at_nanos).collect();
+        let count = |tried: super::branches::Tried| {
+            if let Some((_, now)) = self.rates.iter_mut().find(|(_, now)| now.at_nanos == tried.at) {
+                tried.ending.count_in(now);
+            }
+            self.undecided += u32::from(tried.ending == Ending::Undecided);
+            if matches!(tried.ending, Ending::Same | Ending::Other) {
+                self.failure.get_or_insert((tried.plan, tried.ending));
+            }
+            self.failure.is_some()
+        };
+        brancher.run(times.into_iter().cycle().take(runs as usize), count).await
+    }
+
+    /// The sums of the failures and of the runs, with the faulty program and now.
+    pub fn totals(&self) -> [(u32, u32); 2] {
+        let sum = |part: fn(&(Rate, Rate)) -> Rate| {
+            self.rates
+                .iter()
+                .map(part)
+                .fold((0, 0), |(failed, runs), rate| (failed + rate.failed, runs + rate.runs))
+        };
+        [sum(|rates| rates.0), sum(|rates| rates.1)]
+    }
+
+    /// Whether `runs` passing runs would show that the failure is gone.
+    pub fn could_show(&self, runs: u32) -> bool {
+        let each = runs / self.rates.len() as u32;
+        self.rates.iter().map(|(old, _)| chance(old, each)).product::<f64>() <= CHANCE
+    }
+
+    /// Whether the runs so far show that the failure is gone.
+    pub fn shows_gone(&self) -> bool {
+        let chance: f64 = self.rates.iter().map(|(old, now)| chance(old, now.runs)).product();
+        // Runs that hang or break down may be the failure in another form.
+        self.failure.is_none() && chance <= CHANCE && self.undecided <= self.totals()[1].1
+    }
+}
+
+/// The probability that a program with the same true rate as `old` passes `runs` runs: that all failures among all the
+/// runs fall among the old ones (Fisher's exact test).
+fn chance(old: &Rate, runs: u32) -> f64 {
+    let before = f64::from(old.runs);
+    (0..old.failed.min(old.runs))
+        .map(f64::from)
+        .map(|n| (before - n) / (before + f64::from(runs) - n))
+        .product()
+}
+
+/// The time until which the operations of two histories began and ended at the same nanoseconds.
+pub(super) fn agreement(one: &History, other: &History) -> u64 {
+    let events = |history: &History| {
+        let mut events: Vec<_> =
+            history.ops().flat_map(|op| [(op.start, op.process), (op.end, op.process)]).collect();
+        events.sort_unstable();
+        events
+    };
+    let same = events(one).into_iter().zip(events(other)).take_while(|(a, b)| a == b && a.0 != u64::MAX);
+    same.last().map_or(0, |((time, _), _)| time)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rate(at: u64, failed: u32, runs: u32) -> Rate {
+        let mut rate = Rate::at(at);
+        (rate.failed, rate.runs) = (failed, runs);
+        rate
+    }
+
+    fn search(rates: &[Rate], agree: u64) -> Search {
+        let mut nearby = Nearby::default();
+        nearby.rates = rates.to_vec();
+        Search::new(Some(&nearby), agree)
+    }
+
+    #[test]
+    fn the_chance_is_that_of_drawing_all_failures_among_the_old_runs() {
+        // Two failures among five runs can lie in 10 ways, 3 of them among the first three.
+        assert!((chance(&rate(0, 2, 3), 2) - 0.3).abs() < 1e-12);
+        assert!((chance(&rate(0, 0, 50), 200) - 1.0).abs() < 1e-12);
+    }
+
+    #[test]
+    fn only_a_rate_that_is_high_enough_and_still_holds_can_show_a_fix() {
+        assert!(search(&[rate(0, 37, 200)], 0).could_show(200));
+        assert!(!search(&[rate(0, 37, 200)], 0).could_show(20));
+        assert!(!search(&[rate(0, 5, 200)], 0).could_show(200));
+        assert!(!Search::new(None, 900).could_show(1_000_000));
+        let late = [rate(0, 1, 200), rate(500, 20, 40)];
+        assert!(search(&late, 500).could_show(200));
+        assert!(!search(&late, 499).could_show(200));
+        assert!(!search(&[rate(0, 1, 200), rate(500, 20, 20)], 900).could_show(200));
+    }
+
+    #[test]
+    fn runs_without_a_verdict_show_nothing() {
+        let mut search = search(&[rate(0, 20, 20)], 0);
+        assert!(!search.shows_gone());
+        search.rates[0].1.runs = 20;
+        assert!(search.shows_gone());
+        search.undecided = 21;
+        assert!(!search.shows_gone());
+    }
+}

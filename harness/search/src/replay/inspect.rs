@@ -1,0 +1,76 @@
+//! Tracing a replay's nodes, and stopping one of them for a debugger.
+
+use std::path::Path;
+use std::time::Duration;
+
+use squall_campaign::Refused;
+use squall_campaign::providers::Inspection;
+use squall_cluster::shell_word;
+use squall_history::History;
+use squall_simulated::{DEBUGGER_SCRIPT, Waiting};
+
+use super::ReplayOptions;
+use super::branches::origin;
+use crate::SearchObserver;
+
+/// Where a replay waits for a debugger.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum StopAt {
+    /// A time by the history's clock.
+    Time(Duration),
+    /// The invocation of the operation with this index.
+    Operation(u32),
+}
+
+/// Resolves the options against the stored run's history.
+pub(super) fn inspection(options: &ReplayOptions, history: &History) -> Result<Inspection, Refused> {
+    let names: Vec<&str> = history.run.iter().flat_map(|run| &run.nodes).map(|node| &*node.name).collect();
+    let index = |name: &str| {
+        let found = names.iter().position(|known| *known == name).and_then(|index| u8::try_from(index).ok());
+        found.ok_or_else(|| {
+            Refused(format!("the run has no node `{name}`; its nodes are {}", names.join(", ")))
+        })
+    };
+    let mut inspection = Inspection::default();
+    inspection.origin = origin(history);
+    for name in &options.trace {
+        inspection.trace.push((index(name)?, name.clone()));
+    }
+    let (at, node) = match options.stop_at {
+        None => return Ok(inspection),
+        Some(StopAt::Time(at)) => (u64::try_from(at.as_nanos()).unwrap_or(u64::MAX), None),
+        Some(StopAt::Operation(number)) if (number as usize) < history.len() => {
+            let op = history.op(number as usize);
+            (op.start, history.node_of(op.process))
+        }
+        Some(StopAt::Operation(number)) => {
+            let count = history.len();
+            return Err(Refused(format!(
+                "the run has no operation {number}; it has {count}, numbered from 0"
+            )));
+        }
+    };
+    let only = names.first().copied().filter(|_| names.len() == 1);
+    let which = || Refused(format!("say with --node which node is to stop: {}", names.join(", ")));
+    inspection.stop = Some((index(options.node.as_deref().or(node).or(only).ok_or_else(which)?)?, at));
+    Ok(inspection)
+}
+
+/// Prints the command for gdb once a node of the run in `dir` waits for it. Never returns.
+pub(super) async fn announce(dir: &Path, observer: &dyn SearchObserver) -> std::convert::Infallible {
+    let waiting = loop {
+        match Waiting::of(dir) {
+            Some(waiting) => break waiting,
+            None => tokio::time::sleep(Duration::from_millis(20)).await,
+        }
+    };
+    let script = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned()).join(DEBUGGER_SCRIPT);
+    observer.replay_note(&format!(
+        "stopped at {}\nattach from another terminal; virtual time stands still while gdb holds the node:\n  gdb -p {} -x {}",
+        waiting.call,
+        waiting.pid,
+        shell_word(&script.to_string_lossy())
+    ));
+    std::future::pending().await
+}

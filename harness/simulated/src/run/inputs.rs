@@ -1,0 +1,178 @@
+//! The files of the machine that a simulated run has read: programs, libraries, scripts and their configuration.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{File, Metadata};
+use std::io::{self, Read as _};
+use std::os::unix::fs::MetadataExt as _;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+/// The file's name in a run's folder.
+const FILE: &str = "inputs.json";
+/// This executable, even if it has been replaced on disk.
+const SQUALL: &str = "/proc/self/exe";
+/// Of larger files, only this much goes into the digest, with the size.
+const HASHED_MAX: u64 = 1 << 30;
+
+/// SHA-256 digests of what a run has read outside its own folder.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Inputs {
+    /// The digest of squall itself.
+    pub squall: String,
+    /// The digest of every other file, by path. squall is among them if a node runs it.
+    pub files: BTreeMap<String, String>,
+}
+
+impl Inputs {
+    /// Reads them from a run's folder. None if the run has not recorded any.
+    pub fn of(dir: &Path) -> Option<Inputs> {
+        serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
+    }
+
+    /// The files that a later run has read with other content than any that this run has read, each with `changed` or
+    /// `is new`. A file that has only moved is not among them.
+    pub fn changes(&self, later: &Inputs) -> Vec<String> {
+        let known: BTreeSet<&String> = self.files.values().collect();
+        let names: BTreeSet<_> = self.files.keys().map(|path| Path::new(path).file_name()).collect();
+        let differs = |(path, digest): &(&String, &String)| match self.files.get(*path) {
+            Some(before) => before != *digest,
+            None => !known.contains(digest),
+        };
+        let (changed, new): (Vec<_>, Vec<_>) = later
+            .files
+            .iter()
+            .filter(differs)
+            .partition(|(path, _)| names.contains(&Path::new(path).file_name()));
+        let changed = changed.into_iter().map(|(path, _)| format!("{path} changed"));
+        changed.chain(new.into_iter().map(|(path, _)| format!("{path} is new"))).collect()
+    }
+}
+
+/// Collects the [`Inputs`] of a running simulation.
+#[derive(Debug)]
+pub(super) struct Recorder {
+    dir: PathBuf,
+    inputs: Inputs,
+    squall: Option<Version>,
+    seen: BTreeSet<Version>,
+}
+
+impl Recorder {
+    pub fn new(dir: &Path) -> io::Result<Recorder> {
+        let squall = std::fs::metadata(SQUALL).ok();
+        let digest = squall.as_ref().and_then(|about| digest(Path::new(SQUALL), about));
+        Ok(Recorder {
+            dir: dir.canonicalize()?,
+            inputs: Inputs { squall: digest.unwrap_or_default(), files: BTreeMap::new() },
+            squall: squall.as_ref().map(version),
+            seen: BTreeSet::new(),
+        })
+    }
+
+    /// Records the executable of a process that has just started, and its dynamic loader.
+    pub fn started(&mut self, pid: u32, on_node: bool) {
+        let exe = PathBuf::from(format!("/proc/{pid}/exe"));
+        if on_node || std::fs::metadata(&exe).ok().as_ref().map(version) != self.squall {
+            self.follow(&exe);
+        }
+        let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
+        let own = std::fs::read_link(exe).ok();
+        let paths: BTreeSet<&Path> =
+            maps.lines().filter_map(|line| Some(Path::new(&line[line.find('/')?..]))).collect();
+        for path in paths.into_iter().filter(|path| Some(*path) != own.as_deref()) {
+            self.add(path, path);
+        }
+    }
+
+    /// Records a file that a process has opened.
+    pub fn opened(&mut self, pid: u32, descriptor: i64) {
+        self.follow(Path::new(&format!("/proc/{pid}/fd/{descriptor}")));
+    }
+
+    fn follow(&mut self, link: &Path) {
+        if let Ok(path) = std::fs::read_link(link) {
+            self.add(&path, link);
+        }
+    }
+
+    /// Records the file called `path`, which can be opened as `through`.
+    fn add(&mut self, path: &Path, through: &Path) {
+        let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder));
+        if simulated || path.starts_with(&self.dir) {
+            return;
+        }
+        // Files without a name are memory that the simulation has made up.
+        let Some(about) = std::fs::metadata(through).ok().filter(|it| it.is_file() && it.nlink() > 0) else {
+            return;
+        };
+        if self.seen.insert(version(&about))
+            && let Some(digest) = digest(through, &about)
+        {
+            self.inputs.files.insert(path.to_string_lossy().into_owned(), digest);
+        }
+    }
+
+    pub fn finish(self) -> io::Result<()> {
+        std::fs::write(self.dir.join(FILE), serde_json::to_string_pretty(&self.inputs)? + "\n")
+    }
+}
+
+/// Identifies a file's content without reading it: device, inode and size, and the time of the latest change.
+type Version = ([u64; 3], [i64; 2]);
+
+fn version(about: &Metadata) -> Version {
+    ([about.dev(), about.ino(), about.size()], [about.ctime(), about.ctime_nsec()])
+}
+
+/// A file's digest. Each version is read once in the life of this process, because a hunt runs the same files many times.
+fn digest(path: &Path, about: &Metadata) -> Option<String> {
+    static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(digest) = known.get(&version(about)) {
+        return Some(digest.clone());
+    }
+    let (mut file, mut hash) = (File::open(path).ok()?.take(HASHED_MAX), Sha256::new());
+    let mut piece = vec![0; 1 << 16];
+    while let read @ 1.. = file.read(&mut piece).ok()? {
+        hash.update(&piece[..read]);
+    }
+    if about.size() > HASHED_MAX {
+        hash.update(about.size().to_le_bytes());
+    }
+    let digest = format!("{:x}", hash.finalize());
+    known.insert(version(about), digest.clone());
+    Some(digest)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changed_and_new_files_are_named_and_moved_ones_are_not() {
+        let inputs = |files: &[(&str, &str)]| Inputs {
+            squall: String::new(),
+            files: files.iter().map(|(path, digest)| ((*path).into(), (*digest).into())).collect(),
+        };
+        let before = inputs(&[("/ci/server", "1"), ("/ci/client", "2"), ("/lib/c", "3"), ("/lib/m", "4")]);
+        let now = inputs(&[("/me/server", "5"), ("/me/client", "2"), ("/lib/c", "4"), ("/lib/a", "6")]);
+        assert_eq!(before.changes(&now), ["/lib/c changed", "/me/server changed", "/lib/a is new"]);
+        assert_eq!(before.changes(&before), [""; 0]);
+    }
+
+    #[test]
+    fn a_rewritten_file_gets_a_new_digest() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("script");
+        let digest_of = |text: &str| {
+            std::fs::write(&path, text).unwrap();
+            digest(&path, &path.metadata().unwrap()).unwrap()
+        };
+        assert!(digest_of("abc").starts_with("ba7816bf8f01cfea"));
+        assert!(digest_of("").starts_with("e3b0c44298fc1c14"));
+    }
+}

@@ -23,6 +23,7 @@ mod needs;
 mod nightly;
 mod operations;
 mod postgresql;
+mod replay;
 mod runs;
 mod simulated;
 mod ssh;
@@ -44,5 +45,8 @@ fn main() -> ExitCode {
     }
     squall_local::keeper::run_if_asked();
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
-    squall_testing::main(6, [gate::tests(), maelstrom::tests(), nightly::tests()].into_iter().flatten())
+    squall_testing::main(
+        6,
+        [gate::tests(), maelstrom::tests(), replay::tests(), nightly::tests()].into_iter().flatten(),
+    )
 }

@@ -165,7 +165,10 @@ pub fn what_is_not_simulated_is_refused() {
         assert_eq!(done.code, Some(254), "{args:?}: {}", done.stderr);
         assert!(done.stderr.contains(why), "{args:?}: {}", done.stderr);
     };
-    refused(&["--target", "{maelstrom: {bin: /bin/true}}"], "cannot run the target `maelstrom`");
+    refused(
+        &["--target", "{maelstrom: {bin: /bin/true}}", "-w", "echo", "-f", "reset"],
+        "has no connections",
+    );
     refused(&["--faults", "cpu"], "the fault `cpu` is not available here");
     refused(&["--faults", "stale-read"], "simulated disks have no stale reads");
     refused(&["--nodes", "33"], "the provider has 32 nodes");

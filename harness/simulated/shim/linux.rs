@@ -2,12 +2,10 @@
 
 use core::arch::asm;
 
-use squall_simulated_kernel::{Call, Program, numbers as nr};
+use squall_simulated_kernel::{Call, Program, RESERVED, numbers as nr};
 
 /// The descriptor that new ones are copies of: `/dev/null`.
 const BLANK: u64 = 202;
-/// Descriptors that belong to the simulation.
-const RESERVED: core::ops::RangeInclusive<u64> = 200..=203;
 
 /// Makes a real system call. The shim's own addresses pass the filter.
 ///

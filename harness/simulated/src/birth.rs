@@ -6,7 +6,8 @@ mod enter;
 
 use std::fs::File;
 use std::io;
-use std::os::fd::{AsRawFd, FromRawFd as _};
+use std::os::fd::{AsFd, AsRawFd, FromRawFd as _};
+use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 
@@ -16,28 +17,33 @@ use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::Pid;
+use squall_simulated_kernel::RESERVED;
 
 use crate::fence::{Fence, confine};
 use crate::memory::State;
 #[cfg(target_arch = "x86_64")]
 use enter::{enter, stopped};
 
-/// Files that every program inherits, under fixed numbers from 200: shim, state, `/dev/null`, the run's folder.
+/// Files that every program inherits, under fixed numbers from 200: shim, state, `/dev/null`, the run's folder, and the
+/// two ends of the socket pair through which the simulated kernel passes real files between processes.
 #[derive(Debug)]
 pub(crate) struct Inherited {
-    files: [File; 4],
+    files: [File; 6],
     fence: Fence,
 }
 
 impl Inherited {
     /// Keeps copies of them above the numbers that they will have in programs, so that none takes the place of another.
     pub fn new(files: [&File; 4], fence: Fence) -> io::Result<Inherited> {
-        let [shim, state, null, folder] = files.map(|file| -> io::Result<File> {
-            let copy = fcntl(file, FcntlArg::F_DUPFD_CLOEXEC(204))?;
+        let [shim, state, null, folder] = files.map(AsFd::as_fd);
+        let (sender, receiver) = UnixDatagram::pair()?;
+        let files = [shim, state, null, folder, sender.as_fd(), receiver.as_fd()];
+        let [shim, state, null, folder, sender, receiver] = files.map(|file| -> io::Result<File> {
+            let copy = fcntl(file, FcntlArg::F_DUPFD_CLOEXEC(*RESERVED.end() as i32 + 1))?;
             // SAFETY: a new descriptor that nobody else knows.
             Ok(unsafe { File::from_raw_fd(copy) })
         });
-        Ok(Inherited { files: [shim?, state?, null?, folder?], fence })
+        Ok(Inherited { files: [shim?, state?, null?, folder?, sender?, receiver?], fence })
     }
 
     /// Starts a program, held before its first instruction.

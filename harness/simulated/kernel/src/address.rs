@@ -19,7 +19,7 @@ pub(crate) const LOOPBACK: u32 = Ipv4Addr::LOCALHOST.to_bits();
 /// What stands for its own address by IPv6, `::1`: one that no program uses.
 pub(crate) const SIX_LOOPBACK: u32 = 0x7f7f_7f7f;
 /// What stands for an address of IPv6 that nobody has.
-pub(crate) const NOWHERE: u32 = u32::MAX;
+pub(crate) const NOWHERE: u32 = u32::MAX - 1;
 /// Which addresses lead to a socket: those of IPv4, and those of IPv6 alone.
 pub(crate) const FOUR: u8 = 1;
 pub(crate) const SIX: u8 = 2;

@@ -62,11 +62,6 @@ impl Kernel {
         }
     }
 
-    /// A time that may be absent, as `ppoll` has it.
-    pub(crate) fn within<P: Program>(&mut self, time: u64, program: &mut P) -> u64 {
-        if time == 0 { crate::NEVER } else { self.slack(program.time(time)) }
-    }
-
     /// `getrusage`: programs have used no more time than there was.
     pub(crate) fn usage<P: Program>(&mut self, to: u64, program: &mut P) -> i64 {
         program.put_u64(to, &[0; 18]);

@@ -1,492 +1,325 @@
-//! Datagrams: each arrives by itself, later than others, twice, or not at all.
+//! Queues of datagrams, and UDP, where each one may arrive late, twice or not at all.
 //!
-//! The receiver's buffer has them in the order in which they were sent, each behind its [`Head`]. Which one is next depends on
-//! when they arrive.
+//! The receiver's buffer holds them in the order of sending: a [`Head`], the name of a Unix sender, and the bytes. They
+//! are read in the order of arrival.
 
-use crate::address::{self, Address};
+use crate::address::{self, Address, SIX_LOOPBACK};
 use crate::end::End;
-use crate::file::{Kind, ready};
+use crate::file::Kind;
+use crate::file::ready::{ERR, HUP, IN, OUT, RDHUP, when};
 use crate::links::Times;
-use crate::stream::Buffers;
-use crate::{BUFFER, Kernel, NEVER, Program, Step, THREADS, errno};
+use crate::named::Name;
+use crate::sockaddr::Written;
+use crate::socket::{Control, Family, Reception, flag, option};
+use crate::stream::Span;
+use crate::{BUFFER, Kernel, NEVER, Program, THREADS, errno, numbers as nr};
 
-/// The most that one can hold, as in UDP over IPv4.
-const MOST: usize = 65_507;
-const DONT_WAIT: u64 = 0x40;
-const PEEK: u64 = 2;
-/// `MSG_TRUNC`: asks for the whole length of a datagram for which there was no room, and says that there was none.
-const TRUNCATED: u64 = 0x20;
-/// The size of a `mmsghdr`, and where it has the length.
-const MESSAGE: u64 = 64;
-const MESSAGE_LENGTH: u64 = 56;
+/// The largest payload of UDP over IPv4 and over IPv6.
+const PAYLOAD_MAX: [usize; 2] = [65_507, 65_527];
+/// What Linux charges a receive buffer for a small datagram. It limits how many are queued.
+const CHARGE: u32 = 768;
 
-/// What stands before a datagram's bytes.
+/// The header of a queued datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Head {
+pub(crate) struct Head {
     /// When it arrives.
-    at: u64,
-    from: Address,
-    len: u32,
-    what: What,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum What {
-    Bytes,
-    /// Nobody was there to get what this socket had sent.
-    Refusal,
-    /// The program has it already.
-    Taken,
+    pub at: u64,
+    pub from: Address,
+    /// The IP address that it was sent to.
+    pub to: u32,
+    /// The sender on a Unix socket.
+    pub process: u32,
+    pub len: u32,
+    pub name_len: u8,
+    pub hops: u8,
+    pub class: u8,
+    /// It was read, but an earlier one was not.
+    pub taken: bool,
 }
 
 impl Head {
-    const LEN: usize = 20;
+    pub const LEN: usize = 32;
+    pub const ZERO: Head = Head::of([0; 4]);
 
-    fn bytes(self) -> [u8; Head::LEN] {
-        let mut bytes = [0; Head::LEN];
-        bytes[..8].copy_from_slice(&self.at.to_le_bytes());
-        bytes[8..12].copy_from_slice(&self.from.ip.to_le_bytes());
-        bytes[12..14].copy_from_slice(&self.from.port.to_le_bytes());
-        bytes[14] = self.what as u8;
-        bytes[16..].copy_from_slice(&self.len.to_le_bytes());
-        bytes
+    fn words(self) -> [u64; 4] {
+        let pair = |low: u32, high: u32| u64::from(low) | u64::from(high) << 32;
+        let small = u32::from_le_bytes([self.name_len, self.hops, self.class, self.taken.into()]);
+        [self.at, pair(self.from.ip, self.from.port.into()), pair(self.to, self.process), pair(self.len, small)]
     }
 
-    fn of(bytes: [u8; Head::LEN]) -> Head {
-        let number = |from: usize, len: usize| {
-            bytes[from..from + len].iter().rev().fold(0, |n, byte| n << 8 | u64::from(*byte))
-        };
-        Head {
-            at: number(0, 8),
-            from: Address { ip: number(8, 4) as u32, port: number(12, 2) as u16 },
-            len: number(16, 4) as u32,
-            what: match bytes[14] {
-                0 => What::Bytes,
-                1 => What::Refusal,
-                _ => What::Taken,
-            },
-        }
+    const fn of([at, from, to, len]: [u64; 4]) -> Head {
+        let [name_len, hops, class, taken] = ((len >> 32) as u32).to_le_bytes();
+        let (from, process) = (Address { ip: from as u32, port: (from >> 32) as u16 }, (to >> 32) as u32);
+        Head { at, from, to: to as u32, process, len: len as u32, name_len, hops, class, taken: taken != 0 }
     }
-}
 
-/// How much of a datagram there was, and how much of it found room.
-struct Received {
-    whole: usize,
-    copied: usize,
+    /// How far the payload is from the start of the header.
+    fn gap(self) -> usize {
+        Head::LEN + usize::from(self.name_len)
+    }
 }
 
 impl Kernel {
-    /// The datagrams that a socket has or will have, each with its place in the buffer.
+    /// The unread datagrams of a socket, including those in flight, with their positions.
     fn datagrams(&self, file: usize) -> impl Iterator<Item = (u64, Head)> {
-        let End { read, sent, .. } = self.files[file].end;
-        let buffer = &self.buffers[file];
-        let mut next = read;
-        core::iter::from_fn(move || {
+        let end = &self.files[file].end;
+        let mut next = end.read;
+        let all = core::iter::from_fn(move || {
             let place = next;
-            (place < sent).then(|| {
-                let head = Head::of(core::array::from_fn(|n| buffer[(place as usize + n) % BUFFER]));
-                next += Head::LEN as u64 + u64::from(head.len);
+            (place < end.sent).then(|| {
+                let mut words = [[0; 8]; 4];
+                self.buffers.get(end, place, words.as_flattened_mut());
+                let head = Head::of(words.map(u64::from_le_bytes));
+                next += head.gap() as u64 + u64::from(head.len);
                 (place, head)
             })
-        })
+        });
+        all.filter(|(_, head)| !head.taken)
     }
 
-    /// What a socket has got first of what its program has not seen.
     fn first_datagram(&self, file: usize) -> Option<(u64, Head)> {
-        let there = |(_, head): &(u64, Head)| head.what != What::Taken && head.at <= self.now;
-        self.datagrams(file).filter(there).min_by_key(|(place, head)| (head.at, *place))
+        let mut arrived = self.datagrams(file).filter(|(_, head)| head.at <= self.now);
+        if self.files[file].is_unix() { arrived.next() } else { arrived.min_by_key(|(_, head)| head.at) }
+    }
+
+    pub(crate) fn next_datagram_len(&self, file: usize) -> usize {
+        self.first_datagram(file).map_or(0, |(_, head)| head.len as usize)
+    }
+
+    pub(crate) fn all_datagrams_len(&self, file: usize) -> usize {
+        self.datagrams(file).map(|(_, head)| head.len as usize).sum()
+    }
+
+    fn has_room_for_datagram(&self, file: usize, size: usize) -> bool {
+        let f = &self.files[file];
+        let End { messages, sent, read, .. } = f.end;
+        u32::from(messages) <= f.options[option::RCVBUF] / CHARGE && (sent - read) as usize + size <= BUFFER
+    }
+
+    /// Whether a Unix socket that sends to `file` counts as writable.
+    pub(crate) fn takes_datagrams(&self, file: usize) -> bool {
+        !self.files[file].end.crowded && self.has_room_for_datagram(file, BUFFER / 4)
     }
 
     pub(crate) fn datagram_ready(&self, file: usize) -> u32 {
-        ready::OUT
-            | match self.first_datagram(file).map(|(_, head)| head.what) {
-                None => 0,
-                Some(What::Refusal) => ready::IN | ready::ERR,
-                Some(_) => ready::IN,
-            }
+        let end = &self.files[file].end;
+        when(self.datagrams(file).any(|(_, head)| head.at <= self.now), IN)
+            | when(self.unix_peer(file).is_none_or(|peer| self.takes_datagrams(peer)), OUT)
+            | when(end.error != 0, ERR)
+            | when(end.finished, IN | RDHUP)
+            | when(end.finished && end.shut, HUP)
     }
 
-    /// The length of the next one.
-    pub(crate) fn next_datagram(&self, file: usize) -> u32 {
-        self.first_datagram(file).map_or(0, |(_, head)| head.len)
-    }
-
-    /// One arrives now: whoever waits looks again.
+    /// Announces the datagram or the refusal that arrives now.
     pub(crate) fn datagram_due(&mut self, file: usize) {
+        let f = &mut self.files[file];
+        let refused = (1..=self.now).contains(&f.due);
+        if refused {
+            (f.due, f.end.error) = (0, errno::ECONNREFUSED as i32);
+        }
         self.await_datagrams(file);
-        self.changed(file);
+        self.announce(file, IN | when(refused, ERR));
     }
 
     fn await_datagrams(&mut self, file: usize) {
-        let next = self.datagrams(file).map(|(_, head)| head.at).filter(|at| *at > self.now).min();
+        let times = self.datagrams(file).map(|(_, head)| head.at).chain([self.files[file].due]);
+        let next = times.filter(|at| *at > self.now).min();
         self.timers.set(THREADS + file, next.unwrap_or(NEVER));
     }
 
     fn write_head(&mut self, file: usize, place: u64, head: Head) {
-        self.put_at(file, place, &head.bytes());
+        self.buffers.put(&self.files[file].end, place, head.words().map(u64::to_le_bytes).as_flattened());
     }
 
-    fn put_at(&mut self, file: usize, place: u64, bytes: &[u8]) {
-        for (byte, at) in bytes.iter().zip(place as usize..) {
-            self.buffers[file][at % BUFFER] = *byte;
-        }
-    }
-
-    /// Puts a datagram of the kernel's own into a socket's buffer, unless that is full.
-    pub(crate) fn answer(&mut self, to: usize, from: Address, bytes: &[u8]) {
-        let end = &mut self.files[to].end;
-        let (place, len) = (end.sent, Head::LEN + bytes.len());
-        if end.room() >= len {
-            end.sent += len as u64;
-            self.write_head(
-                to,
-                place,
-                Head { at: self.now, from, len: bytes.len() as u32, what: What::Bytes },
-            );
-            self.put_at(to, place + Head::LEN as u64, bytes);
-            self.changed(to);
-        }
-    }
-
-    /// `connect`: says to whom a socket sends, and from whom alone it receives. An address without a family ends that.
-    pub(crate) fn connect_datagrams(&mut self, file: usize, to: Option<Address>) -> i64 {
-        let host = self.files[file].host;
-        let Some(to) = to else {
-            self.files[file].remote = Address::default();
-            return 0;
-        };
-        if !to.is_unix() && to.ip != 0 && address::host_of(to.ip, host).is_none() {
-            return errno::ENETUNREACH;
-        }
-        let to = self.meant(file, to);
-        let from = self.sender(file, to);
-        (self.files[file].local, self.files[file].remote) = (from, to);
-        0
-    }
-
-    /// The address from which a socket sends to another one.
-    fn sender(&mut self, file: usize, to: Address) -> Address {
-        if self.files[file].local.port == 0 && !self.files[file].local.is_unix() {
-            self.files[file].local.port = self.port();
-        }
-        let Address { ip, port } = self.files[file].local;
-        let own = if to.ip >> 24 == 127 { to.ip } else { address::host(self.files[file].host) };
-        Address { ip: if ip == 0 { own } else { ip }, port }
-    }
-
-    /// Sends one to an address, or to whom the socket is connected.
-    pub(crate) fn send_datagram<P: Program>(
-        &mut self,
-        file: usize,
-        buffers: Buffers,
-        to: Option<Address>,
-        program: &mut P,
-    ) -> i64 {
-        if self.files[file].local.is_netlink() {
-            return self.ask_netlink(file, buffers, program);
-        }
-        let connected = Some(self.files[file].remote).filter(|remote| remote.port != 0);
-        let Some(to) = to.or(connected) else { return errno::EDESTADDRREQ };
-        let to = self.meant(file, to);
-        let len = buffers.len(program);
-        if len > MOST {
-            return errno::EMSGSIZE;
-        }
-        let own = self.files[file].host;
-        let Some(host) = address::host_of(to.ip, own) else { return errno::ENETUNREACH };
-        let from = self.sender(file, to);
-        let ends = address::endpoint(from.ip).zip(address::endpoint(to.ip));
-        let link = ends.filter(|(from, to)| from != to);
-        let hears = |at: &usize| {
-            let f = &self.files[*at];
-            let alone = f.remote.port == 0 || f.remote == from;
-            f.kind == Kind::Datagram && alone && self.is_at(*at, to, to.families(), host)
-        };
-        // Who is connected to the sender comes first, then who is bound to this very address.
-        let order = |at: &usize| (self.files[*at].remote.port != 0, self.files[*at].local.ip != 0);
-        let hearer = (1..crate::FILES).filter(hears).max_by_key(order);
-        let times = Times { now: self.now, made: self.now };
-        let Some((takes, twice)) = self.links.pass(link, len as u64, times, self.streams.link(link)) else {
-            return len as i64;
-        };
-        let at = self.now + takes;
-        match hearer {
-            Some(hearer) => {
-                let head = Head { at, from, len: len as u32, what: What::Bytes };
-                let mut fits = self.arrive(hearer, head, buffers, program);
-                if twice {
-                    fits = self.arrive(hearer, head, buffers, program);
-                }
-                if fits && len > 0 && self.links.flips_bit(link, self.streams.link(link)) {
-                    let place = self.files[hearer].end.sent - 1 - self.streams.link(link).below(len as u64);
-                    self.buffers[hearer][place as usize % BUFFER] ^= 1 << self.streams.link(link).below(8);
-                }
-            }
-            // As Linux has it between programs of a host.
-            None if to.is_unix() => return errno::ECONNREFUSED,
-            // Only who is connected learns of it.
-            None if connected.is_some() => {
-                if let Some(back) =
-                    self.links.carry(link.map(|(a, b)| (b, a)), 0, times, self.streams.link(link))
-                {
-                    let head = Head { at: at + back, from: to, len: 0, what: What::Refusal };
-                    self.arrive(file, head, Buffers::One(0, 0), program);
-                }
-            }
-            None => {}
-        }
-        len as i64
-    }
-
-    /// Puts a datagram into a socket's buffer, unless that is full.
-    fn arrive<P: Program>(&mut self, to: usize, head: Head, buffers: Buffers, program: &mut P) -> bool {
-        if self.files[to].end.room() < Head::LEN + head.len as usize {
-            return false;
-        }
+    /// Completes a datagram whose payload is already in the buffer.
+    fn commit(&mut self, to: usize, head: Head) {
         self.write_head(to, self.files[to].end.sent, head);
-        self.files[to].end.sent += Head::LEN as u64;
-        let mut part = 0;
-        while let Some((from, len)) = buffers.get(part, program) {
-            self.take_in(to, from, len, program);
-            part += 1;
-        }
-        self.await_datagrams(to);
-        true
+        let end = &mut self.files[to].end;
+        end.sent += head.gap() as u64 + u64::from(head.len);
+        (end.arrived, end.messages) = (end.sent, end.messages + 1);
+        if head.at <= self.now { self.announce(to, IN) } else { self.await_datagrams(to) }
     }
 
-    /// Takes the next one, as much of it as there is room for. `peek` leaves it there.
-    fn take_datagram<P: Program>(
+    /// Queues a program's datagram. False if there is no room for it.
+    pub(crate) fn enqueue<P: Program>(
         &mut self,
-        file: usize,
-        buffers: Buffers,
-        peek: bool,
+        to: usize,
+        head: Head,
+        name: &Name,
+        span: Span,
+        control: &Control,
         program: &mut P,
-    ) -> Result<Received, i64> {
-        let (place, head) = self.first_datagram(file).ok_or(errno::EAGAIN)?;
-        let (whole, mut copied) = (head.len as usize, 0);
-        let mut part = 0;
-        while let Some((to, len)) = buffers.get(part, program).filter(|_| copied < whole) {
-            let len = len.min(whole - copied);
-            let at = (place as usize + Head::LEN + copied) % BUFFER;
-            let straight = len.min(BUFFER - at);
-            program.write(to, &self.buffers[file][at..at + straight]);
-            program.write(to + straight as u64, &self.buffers[file][..len - straight]);
-            copied += len;
-            part += 1;
+    ) -> Result<bool, i64> {
+        let head = Head { len: span.len as u32, name_len: name.bytes().len() as u8, ..head };
+        if !self.has_room_for_datagram(to, head.gap() + span.len) {
+            return Ok(false);
         }
-        self.files[file].sender = head.from;
-        if !peek || head.what == What::Refusal {
-            self.write_head(file, place, Head { what: What::Taken, ..head });
-            let left = self.datagrams(file).find(|(_, head)| head.what != What::Taken);
-            self.files[file].end.read = left.map_or(self.files[file].end.sent, |(place, _)| place);
+        let place = self.files[to].end.sent;
+        self.copy_in(to, head.gap(), span, program);
+        self.buffers.put(&self.files[to].end, place + Head::LEN as u64, name.bytes());
+        self.pack(control, to, place..place + 1, program)?;
+        self.commit(to, head);
+        if self.files[to].is_unix() && !self.takes_datagrams(to) {
+            self.files[to].end.crowded = true;
         }
-        match head.what {
-            What::Refusal => Err(errno::ECONNREFUSED),
-            _ => Ok(Received { whole, copied }),
+        Ok(true)
+    }
+
+    /// Queues a datagram from the kernel itself, if there is room.
+    pub(crate) fn answer(&mut self, to: usize, bytes: &[u8]) {
+        if self.has_room_for_datagram(to, Head::LEN + bytes.len()) {
+            let end = &mut self.files[to].end;
+            self.buffers.reserve(end);
+            self.buffers.put(end, end.sent + Head::LEN as u64, bytes);
+            self.commit(to, Head { at: self.now, len: bytes.len() as u32, ..Head::ZERO });
         }
     }
 
-    /// `read` and `recvfrom`.
-    pub(crate) fn read_datagram<P: Program>(
+    /// Takes the next datagram. What does not fit into the span is lost.
+    pub(crate) fn receive_datagram<P: Program>(
         &mut self,
         file: usize,
-        buffers: Buffers,
-        flags: u64,
-        program: &mut P,
-    ) -> i64 {
-        match self.take_datagram(file, buffers, flags & PEEK != 0, program) {
-            Ok(got) => (if flags & TRUNCATED != 0 { got.whole } else { got.copied }) as i64,
-            Err(error) => error,
-        }
-    }
-
-    /// `recvmsg`: also says from whom it is, and whether there was room for all of it.
-    pub(crate) fn receive_message<P: Program>(
-        &mut self,
-        file: usize,
-        message: u64,
-        flags: u64,
+        span: Span,
+        reception: &mut Reception,
         program: &mut P,
     ) -> i64 {
-        let list = Buffers::List(program.u64(message + 16), program.u64(message + 24));
-        let got = match self.take_datagram(file, list, flags & PEEK != 0, program) {
-            Ok(got) => got,
-            Err(error) => return error,
+        if let Some(error) = self.files[file].end.take_error() {
+            return error;
+        }
+        let Some((place, head)) = self.first_datagram(file) else {
+            let f = &self.files[file];
+            let waits = !f.nonblocking && reception.flags & flag::DONTWAIT == 0;
+            return if f.end.finished && (f.packets || waits) { 0 } else { errno::EAGAIN };
         };
-        let name = program.u64(message);
-        self.put_address(file, self.files[file].sender, [name, message + 8], program);
-        program.put_u64(message + 40, &[0]);
-        let truncated = got.copied < got.whole;
-        program.put_u32(message + 48, &[if truncated { TRUNCATED as u32 } else { 0 }]);
-        (if flags & TRUNCATED != 0 { got.whole } else { got.copied }) as i64
-    }
-
-    /// `recvmmsg`: waits for the first, and takes what else is there.
-    pub(crate) fn receive_messages<P: Program>(
-        &mut self,
-        file: usize,
-        [messages, count, flags]: [u64; 3],
-        program: &mut P,
-    ) -> Step {
-        let mut done = 0;
-        while done < count {
-            let message = messages + done * MESSAGE;
-            let got = self.receive_message(file, message, flags, program);
-            if got < 0 {
-                return if done > 0 { break } else { self.or_wait(file, flags & DONT_WAIT != 0, got) };
-            }
-            program.put_u32(message + MESSAGE_LENGTH, &[got as u32]);
-            done += 1;
+        let whole = head.len as usize;
+        self.copy_out(file, place + head.gap() as u64, span.at_most(whole), program);
+        let read_name = |bytes: &mut [u8]| self.buffers.get(&self.files[file].end, place + Head::LEN as u64, bytes);
+        reception.sender = Some((head.from, Name::filled(head.name_len.into(), read_name)));
+        reception.reported |= when(span.len < whole, flag::TRUNC);
+        self.put_ancillary(file, &head, reception, program);
+        if let Some((parcel, _)) = self.first_parcel(file, place..place + 1) {
+            self.unpack(parcel, reception, program);
         }
-        Step::Done(done as i64)
+        if reception.flags & flag::PEEK == 0 {
+            self.write_head(file, place, Head { taken: true, ..head });
+            let next = self.datagrams(file).next();
+            let end = &mut self.files[file].end;
+            (end.read, end.messages) = (next.map_or(end.sent, |(place, _)| place), end.messages - 1);
+            self.buffers.recycle(end);
+            if self.has_room_for_datagram(file, BUFFER / 4) {
+                self.wake_senders(file);
+            }
+        }
+        (if reception.flags & flag::TRUNC != 0 { whole } else { whole.min(span.len) }) as i64
     }
 
-    /// `sendmsg`.
-    pub(crate) fn send_message<P: Program>(
+    /// `connect`: sets the default destination, which is then the only accepted source. `AF_UNSPEC` undoes that.
+    pub(crate) fn connect_datagrams<P: Program>(&mut self, file: usize, at: [u64; 2], program: &mut P) -> Result<i64, i64> {
+        match self.files[file].family {
+            _ if Written::get(at, program)?.family() == 0 => self.disconnect_datagrams(file),
+            Family::Netlink => return Ok(self.register_port(file)),
+            Family::Unix => {
+                let peer = self.find_unix(file, at, program)?;
+                self.may_send(file, peer)?;
+                self.set_unix_peer(file, peer);
+            }
+            _ => {
+                let (to, _) = self.route_datagram(file, self.get_address(file, at, program)?)?;
+                let ip = self.source_ip(file, to);
+                let f = &mut self.files[file];
+                // `count` remembers that the address came from `connect`, not from `bind`.
+                f.count |= u64::from(f.local.ip == 0);
+                (f.local.ip, f.remote) = (ip, to);
+                return Ok(self.register_port(file));
+            }
+        }
+        Ok(0)
+    }
+
+    pub(crate) fn disconnect_datagrams(&mut self, file: usize) {
+        let f = &mut self.files[file];
+        if core::mem::take(&mut f.count) != 0 {
+            f.local.ip = 0;
+        }
+        if f.end.peer != 0 {
+            // Linux drops what the former peer has sent.
+            (f.end.read, f.end.messages) = (f.end.sent, 0);
+            self.buffers.recycle(&mut f.end);
+        }
+        (f.remote, f.end.peer) = (Address::default(), 0);
+        self.drop_parcels(file);
+        self.wake_senders(file);
+    }
+
+    fn route_datagram(&mut self, file: usize, to: Address) -> Result<(Address, u8), i64> {
+        match to.is_group() {
+            true if to.ip == u32::MAX && self.files[file].options[option::BROADCAST] == 0 => Err(errno::EACCES),
+            true => Err(self.unsupported(nr::SENDTO, "multicast and broadcast")),
+            false => self.route(file, to),
+        }
+    }
+
+    pub(crate) fn send_udp<P: Program>(
         &mut self,
         file: usize,
-        message: u64,
+        span: Span,
+        to: Option<[u64; 2]>,
+        control: &Control,
         program: &mut P,
     ) -> Result<i64, i64> {
-        let (name, len) = (program.u64(message), program.u32(message + 8));
-        let to = match name {
-            0 => None,
-            _ => Some(self.get_address(name, u64::from(len), false, program)?),
+        let to = match to {
+            Some(at) => Some(self.get_address(file, at, program)?).filter(|to| to.port != 0).ok_or(errno::EINVAL),
+            None => Some(self.files[file].remote).filter(|to| to.port != 0).ok_or(errno::EDESTADDRREQ),
         };
-        let list = Buffers::List(program.u64(message + 16), program.u64(message + 24));
-        match self.send_datagram(file, list, to, program) {
-            error if error < 0 => Err(error),
-            sent => Ok(sent),
+        if self.files[file].local.port == 0 && self.register_port(file) < 0 {
+            return Err(errno::EAGAIN);
         }
-    }
-
-    /// `sendmmsg`.
-    pub(crate) fn send_messages<P: Program>(
-        &mut self,
-        file: usize,
-        [messages, count]: [u64; 2],
-        program: &mut P,
-    ) -> i64 {
-        for done in 0..count {
-            let message = messages + done * MESSAGE;
-            match self.send_message(file, message, program) {
-                Ok(sent) => program.put_u32(message + MESSAGE_LENGTH, &[sent as u32]),
-                Err(error) => return if done > 0 { done as i64 } else { error },
+        let (to, host) = self.route_datagram(file, to?)?;
+        let six = to.ip == SIX_LOOPBACK;
+        if span.len > PAYLOAD_MAX[usize::from(six)] {
+            return Err(errno::EMSGSIZE);
+        }
+        let ip = if control.source != 0 { control.source } else { self.source_ip(file, to) };
+        let f = &mut self.files[file];
+        if let Some(error) = f.end.take_error().or(f.end.shut.then_some(errno::EPIPE)) {
+            return Err(error);
+        }
+        let from = Address { ip, port: f.local.port };
+        let [hops, class, errors] = match six {
+            true => [option::HOPS, option::TCLASS, option::RECVERR6],
+            false => [option::TTL, option::TOS, option::RECVERR],
+        }
+        .map(|option| f.options[option] as u8);
+        let (hops, class) = (control.hops.unwrap_or(hops), control.class.unwrap_or(class));
+        let hears_refusal = f.remote == to || errors != 0;
+        let link = address::endpoint(from.ip).zip(address::endpoint(to.ip)).filter(|(from, to)| from != to);
+        let near = host == f.host && link.is_none();
+        let (times, len) = (Times { now: self.now, made: self.now }, span.len as u64);
+        let fate = if near { Some((0, false)) } else { self.links.pass(link, len, times, self.streams.link(link)) };
+        let Some((takes, twice)) = fate else { return Ok(len as i64) };
+        let head = Head { at: self.now + takes, from, to: to.ip, hops, class, ..Head::ZERO };
+        if let Some(receiver) = self.socket_at(Kind::Datagram, to, host, from) {
+            let mut fits = self.enqueue(receiver, head, &Name::NONE, span, control, program)?;
+            if twice {
+                fits = self.enqueue(receiver, head, &Name::NONE, span, control, program)?;
             }
+            if fits && len > 0 && self.links.flips_bit(link, self.streams.link(link)) {
+                let (end, random) = (&self.files[receiver].end, self.streams.link(link));
+                self.buffers.pieces(end, end.sent - 1 - random.below(len), 1)[0][0] ^= 1 << random.below(8);
+            }
+        } else if hears_refusal && near {
+            self.files[file].due = self.now;
+            self.datagram_due(file);
+        } else if hears_refusal
+            && self.files[file].due == 0
+            && let Some(back) = self.links.carry(link.map(|(a, b)| (b, a)), 0, times, self.streams.link(link))
+        {
+            self.files[file].due = head.at + back;
+            self.await_datagrams(file);
         }
-        count as i64
+        Ok(len as i64)
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::Policy;
-    use crate::numbers as nr;
-    use crate::testing::{World, simulate};
-    use std::string::String;
-    use std::vec::Vec;
-
-    const HERE: u64 = 0x1000;
-    const BYTES: u64 = 0x2000;
-
-    /// A socket of a thread that is bound to its node's address.
-    fn socket(w: &mut World, thread: usize) -> u64 {
-        let socket = w.done(thread, nr::SOCKET, &[2, 2, 0]) as u64;
-        w.address(HERE, thread - 1, 700);
-        assert_eq!(w.done(thread, nr::BIND, &[socket, HERE, 16]), 0);
-        socket
-    }
-
-    fn send(w: &mut World, thread: usize, socket: u64, text: &str, to: usize) {
-        w.text(BYTES, text);
-        w.address(HERE, to, 700);
-        let len = text.len() as i64;
-        assert_eq!(w.done(thread, nr::SENDTO, &[socket, BYTES, len as u64, 0, HERE, 16]), len);
-    }
-
-    /// What is there by now.
-    fn texts(w: &mut World, thread: usize, socket: u64) -> Vec<String> {
-        core::iter::from_fn(|| match w.done(thread, nr::RECVFROM, &[socket, BYTES, 4, DONT_WAIT, 0, 0]) {
-            errno::EAGAIN => None,
-            len => Some(w.read_text(BYTES, len as usize)),
-        })
-        .collect()
-    }
-
-    #[test]
-    fn each_is_one_and_says_from_whom() {
-        simulate(&[0, 1], |w| {
-            let (a, b) = (socket(w, 1), socket(w, 2));
-            assert_eq!(w.call(2, nr::RECVFROM, &[b, BYTES, 4, 0, HERE, HERE + 50]), Step::Wait);
-            send(w, 1, a, "first", 1);
-            send(w, 1, a, "2", 1);
-            w.memory.put_u32(HERE + 50, &[16]);
-            let got = w.finish(2, nr::RECVFROM, &[b, BYTES, 4, 0, HERE, HERE + 50]) as usize;
-            let text = w.read_text(BYTES, got);
-            assert!(text == "firs" || text == "2", "{text}: the rest of a long one is gone");
-            assert_eq!(w.memory.u32(HERE + 4).to_le_bytes(), [10, 0, 0, 1]);
-            w.k.now += 1_000_000;
-            assert_eq!(texts(w, 2, b).len(), 1);
-            send(w, 1, a, "", 1);
-            w.k.now += 1_000_000;
-            assert_eq!(texts(w, 2, b), [""]);
-        });
-    }
-
-    #[test]
-    fn links_lose_repeat_and_let_overtake() {
-        simulate(&[0, 1], |w| {
-            let (a, b) = (socket(w, 1), socket(w, 2));
-            let mut sent_over = |policy: Policy| {
-                w.k.links.set(0, 1, policy, w.k.now);
-                for text in ["1", "2", "3", "4", "5", "6", "7", "8"] {
-                    send(w, 1, a, text, 1);
-                    w.k.now += 1_000_000;
-                }
-                w.k.now += 1_000_000_000;
-                texts(w, 2, b)
-            };
-            assert_eq!(sent_over(Policy::CLEAR).concat(), "12345678");
-            assert_eq!(sent_over(Policy { down: true, ..Policy::CLEAR }).len(), 0);
-            let twice = sent_over(Policy { duplicate: 1_000_000, ..Policy::CLEAR });
-            assert_eq!(twice.concat(), "1122334455667788");
-            let some = sent_over(Policy { delay: [50_000_000, 0], reorder: 500_000, ..Policy::CLEAR });
-            assert!(some.len() == 8 && !some.is_sorted(), "{some:?}");
-        });
-    }
-
-    #[test]
-    fn who_is_connected_hears_one_only_and_learns_that_nobody_is_there() {
-        simulate(&[0, 1, 2], |w| {
-            let (a, b, c) = (socket(w, 1), socket(w, 2), socket(w, 3));
-            w.address(HERE, 2, 700);
-            assert_eq!(w.done(2, nr::CONNECT, &[b, HERE, 16]), 0);
-            send(w, 1, a, "a", 1);
-            send(w, 3, c, "c", 1);
-            w.k.now += 1_000_000;
-            assert_eq!(texts(w, 2, b), ["c"]);
-            assert_eq!(w.done(3, nr::CLOSE, &[c]), 0);
-            assert_eq!(w.done(2, nr::WRITE, &[b, BYTES, 1]), 1);
-            w.k.now += 1_000_000;
-            assert_eq!(w.done(2, nr::READ, &[b, BYTES, 1]), errno::ECONNREFUSED);
-            assert_eq!(w.done(2, nr::RECVFROM, &[b, BYTES, 1, DONT_WAIT]), errno::EAGAIN);
-        });
-    }
-
-    #[test]
-    fn a_full_buffer_drops_what_comes_and_has_room_again() {
-        simulate(&[0], |w| {
-            let a = socket(w, 1);
-            w.address(HERE, 0, 700);
-            for round in 0..5 {
-                for _ in 0..9 {
-                    assert_eq!(w.done(1, nr::SENDTO, &[a, BYTES, 20_000, 0, HERE, 16]), 20_000);
-                }
-                w.k.now += 1_000_000;
-                assert_eq!(texts(w, 1, a).len(), 3, "{round}");
-            }
-            assert_eq!(w.done(1, nr::SENDTO, &[a, BYTES, 70_000, 0, HERE, 16]), errno::EMSGSIZE);
-        });
-    }
-}
+mod tests;

@@ -1,58 +1,75 @@
-//! One end of a stream, as memory: what came to it, and the segments under way.
+//! The receiving side of a socket or pipe: positions in its buffer, and the TCP segments on their way to it.
 
-use crate::BUFFER;
-
-/// Segments under way to one end; more travel together.
+/// Segments in flight to one end. Further ones are merged with the last.
 pub(crate) const SEGMENTS: usize = 32;
-/// What a stream is.
-#[repr(u8)]
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Flavour {
-    Connection,
-    Pair,
-    PipeReader,
-    PipeWriter,
-}
 
+/// What a segment carries.
 #[repr(u8)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Cargo {
     Bytes,
-    /// The other side sends no more.
+    /// FIN.
     Finish,
-    /// The other side is gone.
+    /// RST.
     Reset,
+    /// The RST that answers data sent to a closed socket. It needs the link in both directions.
+    Rejection,
 }
 
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Segment {
     pub cargo: Cargo,
-    /// How often it was lost since it last got through; it is sent again at `at`.
+    /// How often it was lost. If not 0, `at` is the time of the retransmission.
     pub lost: u8,
-    /// The number of the byte after its last.
+    /// The position after its last byte.
     pub end: u64,
     /// When it arrives.
     pub at: u64,
 }
 
-/// One end of a stream: what came to it and what is under way.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct End {
-    pub flavour: Flavour,
-    /// It sends no more.
+    /// It is shut down for sending.
     pub shut: bool,
-    /// Nothing more comes.
+    /// It is shut down for receiving, by either side.
     pub finished: bool,
-    /// What the next call is told.
+    /// The peer's FIN has arrived.
+    pub fin: bool,
+    /// The TCP connection no longer exists.
+    pub closed: bool,
+    /// Both ends are on one host, so that data arrives at once.
+    pub near: bool,
+    /// A sender has found no room here.
+    pub crowded: bool,
+    /// Keepalive probes without an answer.
+    pub probes: u8,
+    /// The pending error, as `SO_ERROR` reports it once.
     pub error: i32,
-    /// The other end's file; 0 once that was closed.
+    /// The other end's file; 0 once that is closed. For the end of a pipe, the pipe.
     pub peer: u16,
-    /// Numbers of bytes: read by the program, arrived, sent by the other end.
+    /// Its buffer, if it has one.
+    pub ring: u16,
+    /// Unread messages, and how many of them carry descriptors.
+    pub messages: u16,
+    pub parcels: u16,
+    /// The serial number of a Unix datagram socket's peer, which does not know who is connected to it.
+    pub peer_serial: u32,
+    /// The process that last sent something here.
+    pub sender: u32,
+    /// How many bytes may be unread or in flight.
+    pub capacity: u32,
+    /// Bytes that this end has sent after its peer was closed.
+    pub unheard: u32,
+    /// Positions in the stream: of the buffer's start, and how far it was read, has arrived, and was sent.
+    pub base: u64,
     pub read: u64,
     pub arrived: u64,
     pub sent: u64,
+    /// When something last arrived, and since when the first segment is being retransmitted.
+    pub heard: u64,
+    pub stalled: u64,
     pub first: u32,
     pub count: u32,
     pub segments: [Segment; SEGMENTS],
@@ -60,25 +77,49 @@ pub(crate) struct End {
 
 impl End {
     pub const NEW: End = End {
-        flavour: Flavour::Connection,
         shut: false,
         finished: false,
+        fin: false,
+        closed: false,
+        near: false,
+        crowded: false,
+        probes: 0,
         error: 0,
         peer: 0,
+        ring: 0,
+        messages: 0,
+        parcels: 0,
+        peer_serial: 0,
+        sender: 0,
+        capacity: 0,
+        unheard: 0,
+        base: 0,
         read: 0,
         arrived: 0,
         sent: 0,
+        heard: 0,
+        stalled: 0,
         first: 0,
         count: 0,
         segments: [Segment { cargo: Cargo::Bytes, lost: 0, end: 0, at: 0 }; SEGMENTS],
     };
 
-    pub fn unread(&self) -> u64 {
-        self.arrived - self.read
+    pub fn unread(&self) -> usize {
+        (self.arrived - self.read) as usize
     }
 
     pub fn room(&self) -> usize {
-        BUFFER - (self.sent - self.read) as usize
+        (self.capacity as usize).saturating_sub((self.sent - self.read) as usize)
+    }
+
+    /// Whether a socket that sends here counts as writable: a third of the buffer is free, as in Linux's TCP.
+    pub fn is_roomy(&self) -> bool {
+        self.room() >= self.capacity as usize / 3
+    }
+
+    /// Takes the pending error, if there is one.
+    pub fn take_error(&mut self) -> Option<i64> {
+        (self.error != 0).then(|| core::mem::take(&mut self.error).into())
     }
 
     pub fn segment(&mut self, place: u32) -> &mut Segment {

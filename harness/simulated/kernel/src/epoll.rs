@@ -1,174 +1,222 @@
-//! epoll, edge-triggered and level-triggered.
+//! epoll. As in Linux, a change of a file queues the items that watch it, and `epoll_wait` looks only at queued items.
 
-use crate::file::{Kind, ready};
-use crate::thread::{Wait, Woken};
-use crate::{Kernel, Program, Step, errno};
+use crate::file::ready::{ERR, HUP, IN, OUT};
+use crate::file::{CLOEXEC, Kind, Slots, has_unknown, wrong_kind};
+use crate::queue::Linked;
+use crate::{Kernel, Program, errno, numbers as nr};
 
-/// Instances that there can be.
-pub(crate) const EPOLLS: usize = 64;
-const ITEMS: usize = 512;
+/// Items of all instances together.
+const ITEMS: usize = if cfg!(test) { 64 } else { 1 << 15 };
 const EDGE: u32 = 1 << 31;
 const ONE_SHOT: u32 = 1 << 30;
-/// What is reported whether asked for or not.
-const ALWAYS: u32 = ready::ERR | ready::HUP;
+const WAKE_UP: u32 = 1 << 29;
+/// Linux wakes "one or more" of the exclusive waiters. Here all are woken.
+const EXCLUSIVE: u32 = 1 << 28;
+const ADD: u32 = 1;
+const DELETE: u32 = 2;
+const MODIFY: u32 = 3;
+/// How deeply instances can be nested.
+const DEPTH_MAX: usize = 4;
 
-/// A file that is watched; a free place has none.
+/// A file that an instance watches.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 struct Item {
+    /// 0 for a free slot.
+    instance: u16,
     file: u16,
-    descriptor: u16,
+    /// The next item that watches the same file, and the next in the instance's queue.
+    sibling: u16,
+    next: u16,
+    queued: bool,
+    descriptor: u32,
     events: u32,
     data: u64,
-    /// How many of the file's changes were reported.
-    seen: u64,
 }
 
-/// An instance.
+impl Item {
+    const FREE: Item = Item { instance: 0, file: 0, sibling: 0, next: 0, queued: false, descriptor: 0, events: 0, data: 0 };
+}
+
+impl Linked for Item {
+    fn next(&mut self) -> &mut u16 {
+        &mut self.next
+    }
+}
+
 #[repr(C)]
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Epoll {
-    taken: bool,
-    /// No item is at or after this place.
-    len: u16,
-    items: [Item; ITEMS],
+#[derive(Debug)]
+pub(crate) struct Items {
+    slots: Slots<ITEMS>,
+    all: [Item; ITEMS],
 }
 
-impl Epoll {
-    pub const FREE: Epoll = Epoll {
-        taken: false,
-        len: 0,
-        items: [Item { file: 0, descriptor: 0, events: 0, data: 0, seen: 0 }; ITEMS],
-    };
-}
+impl Items {
+    #[cfg(test)]
+    pub const EMPTY: Items = Items { slots: Slots::EMPTY, all: [Item::FREE; ITEMS] };
 
-/// Never the number of changes that a file had.
-const UNSEEN: u64 = u64::MAX;
+    /// The slots of a linked list, from `first` on.
+    fn chain(&self, first: u16, next: fn(&Item) -> u16) -> impl Iterator<Item = usize> + '_ {
+        core::iter::successors(Some(first), move |slot| Some(next(&self.all[*slot as usize])))
+            .map(usize::from)
+            .take_while(|slot| *slot != 0)
+    }
+}
 
 impl Kernel {
     /// `epoll_create1`.
     pub(crate) fn open_epoll<P: Program>(&mut self, flags: u64, program: &mut P) -> i64 {
-        let Some(place) = self.epolls.iter().position(|e| !e.taken) else { return errno::EMFILE };
-        let Some(file) = self.make(Kind::Epoll, flags) else { return errno::EMFILE };
-        (self.epolls[place].taken, self.epolls[place].len) = (true, 0);
-        self.files[file].epoll = place as u16;
-        self.describe(file, flags, program)
+        if has_unknown(flags, CLOEXEC) { errno::EINVAL } else { self.open(Kind::Epoll, flags, program) }
     }
 
-    pub(crate) fn close_epoll(&mut self, file: usize) {
-        let place = self.files[file].epoll as usize;
-        self.epolls[place].taken = false;
-        for f in &mut self.files {
-            f.watchers &= !(1 << place);
-        }
-    }
-
-    /// A file is gone: nobody watches it any more.
-    pub(crate) fn unwatch(&mut self, file: usize) {
-        let watchers = core::mem::take(&mut self.files[file].watchers);
-        for place in (0..EPOLLS).filter(|place| watchers >> place & 1 == 1) {
-            let epoll = &mut self.epolls[place];
-            for item in epoll.items[..epoll.len as usize].iter_mut().filter(|i| i.file as usize == file) {
-                item.file = 0;
+    pub(crate) fn close_epoll(&mut self, instance: usize) {
+        self.files[instance].queue = crate::queue::Queue::EMPTY;
+        for slot in self.tables.items.slots.used() {
+            if usize::from(self.tables.items.all[slot].instance) == instance {
+                self.remove_item(slot);
             }
         }
+    }
+
+    /// Removes a closed file from all instances.
+    pub(crate) fn unwatch(&mut self, file: usize) {
+        while self.files[file].watchers != 0 {
+            self.remove_item(self.files[file].watchers.into());
+        }
+    }
+
+    fn watchers(&self, file: usize) -> impl Iterator<Item = usize> + '_ {
+        self.tables.items.chain(self.files[file].watchers, |item| item.sibling)
+    }
+
+    fn remove_item(&mut self, slot: usize) {
+        let item = self.tables.items.all[slot];
+        let before = self.watchers(item.file.into()).find(|other| usize::from(self.tables.items.all[*other].sibling) == slot);
+        let items = &mut self.tables.items;
+        match before {
+            Some(before) => items.all[before].sibling = item.sibling,
+            None => self.files[item.file as usize].watchers = item.sibling,
+        }
+        if item.queued {
+            self.files[item.instance as usize].queue.remove(slot, &mut items.all);
+        }
+        items.all[slot] = Item::FREE;
+        items.slots.give_back(slot);
+    }
+
+    /// Queues the items that wait for one of these events of a file.
+    pub(crate) fn tell_watchers(&mut self, file: usize, events: u32) {
+        let mut slot = usize::from(self.files[file].watchers);
+        while slot != 0 {
+            let item = self.tables.items.all[slot];
+            if item.events & events != 0 {
+                self.queue_item(slot);
+                self.announce(item.instance.into(), IN);
+            }
+            slot = item.sibling.into();
+        }
+    }
+
+    fn queue_item(&mut self, slot: usize) {
+        let all = &mut self.tables.items.all;
+        if !core::mem::replace(&mut all[slot].queued, true) {
+            self.files[all[slot].instance as usize].queue.push(slot, all);
+        }
+    }
+
+    /// The events that an item has to report.
+    fn item_events(&self, slot: usize) -> u32 {
+        let item = &self.tables.items.all[slot];
+        self.ready(item.file.into()) & item.events
+    }
+
+    pub(crate) fn epoll_ready(&self, instance: usize) -> bool {
+        let mut queued = self.tables.items.chain(self.files[instance].queue.first, |item| item.next);
+        queued.any(|slot| self.item_events(slot) != 0)
+    }
+
+    /// Whether `outer` would be nested in itself, or too deeply, if `instance` watched it.
+    fn would_loop(&self, instance: usize, outer: usize, depth: usize) -> bool {
+        let above = |slot: usize| self.would_loop(self.tables.items.all[slot].instance.into(), outer, depth + 1);
+        instance == outer || depth >= DEPTH_MAX || self.watchers(instance).any(above)
     }
 
     /// `epoll_ctl`.
     pub(crate) fn epoll_control<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
-        let [instance, operation, descriptor, event, ..] = args;
-        let (instance, file) = (self.file(instance), self.file(descriptor));
-        if self.files[instance].kind != Kind::Epoll {
+        let [epoll, operation, descriptor, event, ..] = args;
+        let (operation, instance, file) = (operation as u32, self.file(epoll), self.file(descriptor));
+        let (events, data) = if operation == DELETE { (0, 0) } else { (program.u32(event), program.u64(event + 4)) };
+        if file == 0 {
+            // Files on disk cannot be watched on Linux either.
+            return wrong_kind(epoll, wrong_kind(descriptor, errno::EPERM, program), program);
+        }
+        if self.files[instance].kind != Kind::Epoll || instance == file {
+            return wrong_kind(epoll, errno::EINVAL, program);
+        }
+        let nested = self.files[file].kind == Kind::Epoll;
+        let compatible = EXCLUSIVE | (IN | OUT) & 5 | ERR | HUP | WAKE_UP | EDGE;
+        if events & EXCLUSIVE != 0 && (operation == MODIFY || nested || events & !compatible != 0) {
             return errno::EINVAL;
         }
-        if file == 0 {
-            // Linux' own files cannot be watched either; a descriptor that is closed is another mistake.
-            let open = program
-                .native(&crate::Call { number: crate::numbers::FCNTL, args: [descriptor, 1, 0, 0, 0, 0] });
-            return if open < 0 { errno::EBADF } else { errno::EPERM };
-        }
-        let place = self.files[instance].epoll as usize;
-        let epoll = &mut self.epolls[place];
-        let items = &mut epoll.items[..epoll.len as usize];
-        let is = |i: &Item| i.file as usize == file && u64::from(i.descriptor) == descriptor;
-        let found = items.iter().position(is);
-        let mut new =
-            Item { file: file as u16, descriptor: descriptor as u16, events: 0, data: 0, seen: UNSEEN };
-        if operation != 2 {
-            (new.events, new.data) = (program.u32(event), program.u64(event + 4));
-        }
-        match (operation, found) {
-            (1, Some(_)) => return errno::EEXIST,
-            (2 | 3, None) => return errno::ENOENT,
-            (1, None) => {
-                let free = items.iter().position(|i| i.file == 0).unwrap_or(epoll.len as usize);
-                let Some(item) = epoll.items.get_mut(free) else { return errno::ENOSPC };
-                *item = new;
-                epoll.len = epoll.len.max(free as u16 + 1);
-                self.files[file].watchers |= 1 << place;
+        let found = self.watchers(file).find(|slot| {
+            let item = &self.tables.items.all[*slot];
+            usize::from(item.instance) == instance && item.descriptor == descriptor as u32
+        });
+        let slot = match (operation, found) {
+            (ADD, _) if nested && self.would_loop(instance, file, 0) => return errno::ELOOP,
+            (ADD, Some(_)) => return errno::EEXIST,
+            (DELETE | MODIFY, None) => return errno::ENOENT,
+            (ADD, None) => {
+                let Some(slot) = self.tables.items.slots.take() else {
+                    self.unsupported_value(nr::EPOLL_CTL, "watched files", ITEMS as u64);
+                    return errno::ENOSPC;
+                };
+                let sibling = core::mem::replace(&mut self.files[file].watchers, slot as u16);
+                let (instance, file, descriptor) = (instance as u16, file as u16, descriptor as u32);
+                self.tables.items.all[slot] = Item { instance, file, sibling, descriptor, ..Item::FREE };
+                slot
             }
-            (2, Some(at)) => items[at].file = 0,
-            (3, Some(at)) => items[at] = new,
+            (DELETE, Some(slot)) => {
+                self.remove_item(slot);
+                return 0;
+            }
+            (MODIFY, Some(slot)) if self.tables.items.all[slot].events & EXCLUSIVE == 0 => slot,
             _ => return errno::EINVAL,
-        }
-        let waiting = self.on_files;
-        for thread in waiting.iter() {
-            if self.threads[thread].wait == Wait::Epoll && self.threads[thread].key == instance as u64 {
-                self.wake(thread, Woken::Event);
-            }
+        };
+        let item = &mut self.tables.items.all[slot];
+        (item.events, item.data) = (events | ERR | HUP, data);
+        if self.item_events(slot) != 0 {
+            self.queue_item(slot);
+            self.announce(instance, IN);
         }
         0
     }
 
-    /// Whether an instance has something to report.
-    pub(crate) fn epoll_ready(&self, instance: usize) -> bool {
-        let epoll = &self.epolls[self.files[instance].epoll as usize];
-        epoll.items[..epoll.len as usize].iter().any(|i| self.report(i) != 0)
-    }
-
-    /// What an item has to report.
-    fn report(&self, item: &Item) -> u32 {
-        if item.file == 0 || item.events & !(EDGE | ONE_SHOT) == 0 {
-            return 0;
-        }
-        if item.events & EDGE != 0 && item.seen == self.files[item.file as usize].changes {
-            return 0;
-        }
-        self.ready(item.file as usize) & (item.events | ALWAYS)
-    }
-
-    /// `epoll_wait` and its kin, until a time.
-    pub(crate) fn epoll_wait<P: Program>(&mut self, args: [u64; 6], until: u64, program: &mut P) -> Step {
-        let [instance, events, most, ..] = args;
-        let instance = self.file(instance);
-        if self.files[instance].kind != Kind::Epoll || most as i32 <= 0 {
-            return Step::Done(errno::EINVAL);
-        }
-        let (place, until) = (self.files[instance].epoll as usize, self.until(until));
+    /// Writes at most `most` events to `to`, and returns how many. Level-triggered items go to the back of the queue.
+    pub(crate) fn collect_events<P: Program>(&mut self, instance: usize, to: u64, most: u64, program: &mut P) -> i64 {
         let mut count = 0;
-        for at in 0..self.epolls[place].len as usize {
-            let item = self.epolls[place].items[at];
-            let report = self.report(&item);
-            if report == 0 {
-                continue;
+        for _ in 0..self.files[instance].queue.len {
+            let slot = usize::from(self.files[instance].queue.first);
+            let events = self.item_events(slot);
+            let all = &mut self.tables.items.all;
+            if events != 0 {
+                // The structure is packed into 12 bytes.
+                program.put_u32(to + 12 * count, &[events]);
+                program.put_u64(to + 12 * count + 4, &[all[slot].data]);
+                count += 1;
             }
-            let changes = self.files[item.file as usize].changes;
-            let kept = &mut self.epolls[place].items[at];
-            kept.seen = changes;
-            if kept.events & ONE_SHOT != 0 {
-                kept.events &= EDGE | ONE_SHOT;
+            self.files[instance].queue.pop(all);
+            let item = &mut all[slot];
+            item.queued = false;
+            if events != 0 && item.events & ONE_SHOT != 0 {
+                item.events &= EDGE | ONE_SHOT | EXCLUSIVE;
+            } else if events != 0 && item.events & EDGE == 0 {
+                self.queue_item(slot);
             }
-            // The structure is packed: 12 bytes.
-            program.put_u32(events + 12 * count, &[report]);
-            program.put_u64(events + 12 * count + 4, &[item.data]);
-            count += 1;
             if count == most {
                 break;
             }
         }
-        match count > 0 || self.late(until) {
-            true => Step::Done(count as i64),
-            false => self.wait(Wait::Epoll, instance as u64, until),
-        }
+        count as i64
     }
 }

@@ -1,53 +1,59 @@
-//! Event counters, timers and random numbers, as files.
+//! eventfd, timerfd, pidfd and `/dev/urandom`.
 
-use crate::file::{Kind, NONBLOCK};
-use crate::stream::Buffers;
+use crate::file::ready::{IN, OUT};
+use crate::file::{CLOEXEC, Kind, NONBLOCK, has_unknown};
+use crate::stream::Span;
 use crate::thread::after;
-use crate::{Kernel, NEVER, Program, THREADS, errno};
+use crate::{Kernel, NEVER, Program, THREADS, errno, numbers as nr};
+
+const EFD_SEMAPHORE: u64 = 1;
+const TFD_TIMER_ABSTIME: u64 = 1;
+const TFD_TIMER_CANCEL_ON_SET: u64 = 2;
 
 impl Kernel {
     /// `eventfd2`.
     pub(crate) fn open_event<P: Program>(&mut self, value: u64, flags: u64, program: &mut P) -> i64 {
-        let Some(file) = self.make(Kind::Event, flags) else { return errno::EMFILE };
+        if has_unknown(flags, EFD_SEMAPHORE | NONBLOCK | CLOEXEC) {
+            return errno::EINVAL;
+        }
+        let Some(file) = self.make(Kind::Event, flags) else { return errno::ENFILE };
         self.files[file].count = value & 0xffff_ffff;
-        self.files[file].semaphore = flags & 1 == 1;
+        self.files[file].semaphore = flags & EFD_SEMAPHORE != 0;
         self.describe(file, flags, program)
     }
 
-    /// Reads from what gives 8 bytes at a time, or any number of random ones.
-    pub(crate) fn read_value<P: Program>(&mut self, file: usize, buffers: Buffers, program: &mut P) -> i64 {
-        let (to, len) = match buffers {
-            Buffers::One(to, len) => (to, len),
-            Buffers::List(list, _) => (program.u64(list), program.u64(list + 8)),
-        };
-        if self.files[file].kind == Kind::Random {
-            return self.fill(to, len, program);
+    /// Reads the counter of an eventfd or a timerfd, or random bytes.
+    pub(crate) fn read_value<P: Program>(&mut self, file: usize, span: Span, program: &mut P) -> i64 {
+        let f = &mut self.files[file];
+        if f.kind == Kind::Random {
+            let mut place = 0;
+            while let Some((to, len)) = span.buffers.get(place, program) {
+                self.fill(to, len as u64, program);
+                place += 1;
+            }
+            return span.len as i64;
         }
-        if len < 8 {
+        if span.len < 8 {
             return errno::EINVAL;
         }
-        let f = &mut self.files[file];
         if f.count == 0 {
             return errno::EAGAIN;
         }
         let value = if f.semaphore { 1 } else { f.count };
+        span.buffers.scatter(0, &value.to_le_bytes(), program);
         f.count -= value;
-        let event = f.kind == Kind::Event;
-        program.put_u64(to, &[value]);
-        if event {
-            self.changed(file);
+        if f.kind == Kind::Event {
+            self.announce(file, OUT);
         }
         8
     }
 
-    /// Writes to an event.
-    pub(crate) fn write_event<P: Program>(&mut self, file: usize, buffers: Buffers, program: &mut P) -> i64 {
-        let from = match buffers {
-            Buffers::One(from, 8..) => from,
-            Buffers::List(list, _) if program.u64(list + 8) >= 8 => program.u64(list),
-            _ => return errno::EINVAL,
-        };
-        let value = program.u64(from);
+    pub(crate) fn write_event<P: Program>(&mut self, file: usize, span: Span, program: &mut P) -> i64 {
+        let mut bytes = [0xff; 8];
+        if span.len >= 8 {
+            span.buffers.gather(0, &mut bytes, program);
+        }
+        let value = u64::from_le_bytes(bytes);
         if value == u64::MAX {
             return errno::EINVAL;
         }
@@ -55,11 +61,11 @@ impl Kernel {
             return errno::EAGAIN;
         };
         self.files[file].count = sum;
-        self.changed(file);
+        self.announce(file, IN);
         8
     }
 
-    /// Random bytes for a program.
+    /// Writes random bytes for a program.
     pub(crate) fn fill<P: Program>(&mut self, to: u64, len: u64, program: &mut P) -> i64 {
         let mut left = len;
         while left > 0 {
@@ -73,11 +79,12 @@ impl Kernel {
 
     /// `timerfd_create`.
     pub(crate) fn open_timer<P: Program>(&mut self, clock: u64, flags: u64, program: &mut P) -> i64 {
-        let Some(file) = self.make(Kind::Timer, flags & (NONBLOCK | crate::file::CLOEXEC)) else {
-            return errno::EMFILE;
-        };
-        // Whether its absolute times are the wall clock's.
-        self.files[file].epoll = u16::from(clock == 0);
+        // CLOCK_REALTIME, CLOCK_MONOTONIC, CLOCK_BOOTTIME and the two alarm clocks.
+        if has_unknown(flags, NONBLOCK | CLOEXEC) || !matches!(clock as u32, 0 | 1 | 7..=9) {
+            return errno::EINVAL;
+        }
+        let Some(file) = self.make(Kind::Timer, flags) else { return errno::ENFILE };
+        self.files[file].wall = matches!(clock as u32, 0 | 8);
         self.describe(file, flags, program)
     }
 
@@ -85,19 +92,23 @@ impl Kernel {
     pub(crate) fn set_timer<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
         let [descriptor, flags, new, old, ..] = args;
         let file = self.file(descriptor);
-        if self.files[file].kind != Kind::Timer {
+        let invalid = [new, new + 16].map(|at| (program.u64(at) as i64) < 0 || program.u64(at + 8) >= 1_000_000_000);
+        if invalid.contains(&true) || has_unknown(flags, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) {
             return errno::EINVAL;
         }
+        let (wall, absolute) = (self.files[file].wall, flags & TFD_TIMER_ABSTIME != 0);
+        if wall && absolute && flags & TFD_TIMER_CANCEL_ON_SET != 0 {
+            return self.unsupported(nr::TIMERFD_SETTIME, "TFD_TIMER_CANCEL_ON_SET");
+        }
+        let (period, first) = (program.time(new), program.time(new + 16));
         if old != 0 {
             self.read_timer(file, old, program);
         }
-        let (period, first) = (program.time(new), program.time(new + 16));
-        let wall = self.files[file].epoll == 1;
-        let due = match (first, flags & 1 == 1) {
-            (0, _) => NEVER,
-            (first, false) => after(self.now, first),
-            (first, true) if wall => self.when(first),
-            (first, true) => first.max(self.now),
+        let due = match first {
+            0 => NEVER,
+            _ if !absolute => after(self.now, first),
+            _ if wall => self.when(first),
+            _ => first.max(self.now),
         };
         let f = &mut self.files[file];
         (f.period, f.count, f.due) = (period, 0, due);
@@ -105,20 +116,59 @@ impl Kernel {
         0
     }
 
-    /// What `timerfd_gettime` says of a timer.
-    pub(crate) fn read_timer<P: Program>(&mut self, file: usize, to: u64, program: &mut P) {
+    /// `timerfd_gettime`.
+    pub(crate) fn read_timer<P: Program>(&mut self, file: usize, to: u64, program: &mut P) -> i64 {
         let f = &self.files[file];
         let left = if f.due == NEVER || f.due == 0 { 0 } else { f.due.saturating_sub(self.now).max(1) };
         program.put_time(to, f.period);
         program.put_time(to + 16, left);
+        0
     }
 
     pub(crate) fn timer_due(&mut self, file: usize) {
         let f = &mut self.files[file];
-        f.count += 1;
-        f.due = if f.period > 0 { f.due + f.period } else { NEVER };
-        let due = f.due;
-        self.timers.set(THREADS + file, due);
-        self.changed(file);
+        let missed = self.now.saturating_sub(f.due).checked_div(f.period).unwrap_or(0);
+        f.count += 1 + missed;
+        f.due = if f.period > 0 { after(f.due + missed * f.period, f.period) } else { NEVER };
+        self.timers.set(THREADS + file, f.due);
+        self.announce(file, IN);
+    }
+
+    /// A pidfd for the process with this id.
+    pub(crate) fn open_process<P: Program>(&mut self, id: u32, ended: bool, flags: u64, program: &mut P) -> i64 {
+        let Some(file) = self.make(Kind::Process, flags) else { return errno::ENFILE };
+        (self.files[file].count, self.files[file].end.finished) = (id.into(), ended);
+        self.tables.listed.insert(file);
+        self.describe(file, CLOEXEC, program)
+    }
+
+    /// The process id behind a pidfd, and whether the descriptor is nonblocking.
+    pub(crate) fn process_of_descriptor(&self, descriptor: u64) -> Option<(u32, bool)> {
+        let f = &self.files[self.file(descriptor)];
+        (f.kind == Kind::Process).then_some((f.count as u32, f.nonblocking))
+    }
+
+    /// Makes the pidfds of a process readable.
+    pub(crate) fn process_files_ended(&mut self, id: u32) {
+        let mut at = 0;
+        while let Some(file) = self.tables.listed.get(at) {
+            let f = &mut self.files[file];
+            if f.kind == Kind::Process && f.count == u64::from(id) {
+                f.end.finished = true;
+                self.announce(file, IN);
+            }
+            at += 1;
+        }
+    }
+
+    /// Wakes whoever waits for a signalfd on the host of a process that has a new pending signal.
+    pub(crate) fn signal_files_changed(&mut self, process: usize) {
+        let mut at = 0;
+        while let Some(file) = self.tables.listed.get(at) {
+            if self.files[file].kind == Kind::Signals && self.files[file].host == self.processes[process].host {
+                self.announce(file, IN);
+            }
+            at += 1;
+        }
     }
 }

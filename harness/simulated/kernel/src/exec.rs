@@ -2,7 +2,7 @@
 
 use crate::thread::{Action, Wait, Woken};
 use crate::{
-    Bits, Call, DESCRIPTORS, Island, Kernel, NEVER, Process, Program, State, Step, Thread, numbers as nr,
+    Call, Island, Kernel, NEVER, Process, Program, State, Step, Thread, numbers as nr,
 };
 
 const SHARE_MEMORY: u64 = 0x100;
@@ -35,12 +35,10 @@ impl Kernel {
         let (process, thread) = self.spawn(self.processes[parent].host, parent)?;
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
-        let Process { actions, islands, descriptors, family, segments, name, .. } = self.processes[parent];
-        for file in descriptors.iter().filter(|file| **file != 0) {
-            self.files[*file as usize].references += 1;
-        }
+        let Process { actions, islands, family, segments, name, .. } = self.processes[parent];
+        self.inherit_descriptors(parent, process);
         let new = &mut self.processes[process];
-        (new.actions, new.islands, new.descriptors) = (actions, islands, descriptors);
+        (new.actions, new.islands) = (actions, islands);
         (new.family, new.segments, new.name) = (family, segments, name);
         new.borrows = flags & SHARE_MEMORY != 0;
         Some((process, thread))
@@ -69,14 +67,7 @@ impl Kernel {
 
     /// `execve`: notes what ends with the old program.
     pub(crate) fn exec<P: Program>(&mut self, program: &mut P) -> Step {
-        const GET_FLAGS: u64 = 1;
-        let mut closing = Bits::EMPTY;
-        for descriptor in (0..DESCRIPTORS as u64).filter(|d| self.file(*d) != 0) {
-            let flags =
-                program.native(&Call { number: nr::FCNTL, args: [descriptor, GET_FLAGS, 0, 0, 0, 0] });
-            closing.set(descriptor as usize, flags & 1 == 1);
-        }
-        self.mine().closing = closing;
+        self.note_close_on_exec(program);
         Step::Exec
     }
 
@@ -89,10 +80,7 @@ impl Kernel {
         }
         let left = core::mem::take(&mut self.processes[process].leaving) as usize;
         self.threads[left].state = State::Free;
-        let closing = core::mem::replace(&mut self.processes[process].closing, Bits::EMPTY);
-        for descriptor in closing.iter() {
-            self.forget(process, descriptor);
-        }
+        self.close_on_exec(process);
         self.give_back(process);
         let p = &mut self.processes[process];
         (p.family, p.segments, p.islands) = (p.id, 0, [Island::default(); 8]);

@@ -1,11 +1,21 @@
-//! Descriptors and the simulated files behind them. Files on disk are Linux' own and have no place here.
+//! Simulated files: sockets, pipes, timers and the like. Files on disk belong to Linux and do not appear here.
+
+mod control;
+mod pool;
+mod table;
+mod wait;
+
+pub(crate) use pool::{Rings, Slots};
+pub use table::RESERVED;
+pub(crate) use table::{Tables, native, wrong_kind};
 
 use crate::address::Address;
-use crate::end::{End, Flavour};
+use crate::end::End;
+use crate::named::Name;
 use crate::queue::Queue;
-use crate::thread::{Wait, Woken};
-use crate::{Call, Step};
-use crate::{DESCRIPTORS, FILES, Kernel, NEVER, Program, THREADS, errno, numbers as nr};
+use crate::socket::{Family, Options};
+use crate::stream::Pipe;
+use crate::{Bits, Kernel, NEVER, Program, THREADS, errno};
 
 /// What a file is.
 #[repr(u8)]
@@ -16,181 +26,201 @@ pub(crate) enum Kind {
     Random,
     Event,
     Timer,
-    /// Signals to be read: see `signalfd`.
+    /// A `signalfd`.
     Signals,
+    /// A `pidfd`.
+    Process,
     Epoll,
-    /// A socket that is not connected.
+    /// A stream socket that is not connected.
     Socket,
     Connecting,
     Listener,
-    /// One end of a connection, a pair or a pipe.
+    /// One end of a connection.
     Stream,
-    /// A socket for datagrams.
     Datagram,
+    /// The contents of a pipe or FIFO. Descriptors refer to its ends.
+    Pipe,
+    PipeEnd,
 }
 
-/// What an epoll instance or `poll` can report.
+/// The events of `poll` and epoll.
 pub(crate) mod ready {
-    pub const IN: u32 = 1;
-    pub const OUT: u32 = 4;
+    /// `POLLIN` and `POLLRDNORM`.
+    pub const IN: u32 = 0x41;
+    /// `POLLOUT` and `POLLWRNORM`.
+    pub const OUT: u32 = 0x104;
     pub const ERR: u32 = 8;
     pub const HUP: u32 = 16;
     pub const INVALID: u32 = 32;
     pub const RDHUP: u32 = 0x2000;
+    pub const ALL: u32 = IN | OUT | ERR | HUP | RDHUP;
+
+    pub fn when(condition: bool, events: u32) -> u32 {
+        if condition { events } else { 0 }
+    }
 }
 
-/// A simulated file. All zero is a free place.
+/// An open file description. All zero is a free slot.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct File {
     pub kind: Kind,
     pub nonblocking: bool,
-    /// Of an event: whether it counts down by one.
+    /// `O_ASYNC`: `owner` gets SIGIO when the file becomes ready.
+    pub asynchronous: bool,
+    /// `EFD_SEMAPHORE`.
     pub semaphore: bool,
-    /// The host that it is on.
+    /// Whether a timer's absolute times are those of the wall clock.
+    pub wall: bool,
     pub host: u8,
-    /// Descriptors that stand for it, over all processes.
-    pub references: u16,
-    /// Of an epoll instance: its place.
-    pub epoll: u16,
-    /// How often something about it changed: what edge-triggered epoll goes by.
-    pub changes: u64,
-    /// The epoll instances that watch it, a bit each.
-    pub watchers: u64,
-    /// Of an event its value, of a timer how often it expired unseen, of signals which.
+    /// Descriptors in all processes, messages and blocked calls that refer to it.
+    pub references: u32,
+    /// Unique within the simulation, unlike the slot. Programs see it as the inode number.
+    pub serial: u32,
+    pub owner: i32,
+    /// The first epoll item that watches it.
+    pub watchers: u16,
+    /// The next file in a listener's queue, or the next end of a pipe.
+    pub next: u16,
+    /// An eventfd's value, a timer's expirations, a signalfd's mask, a pidfd's process, or the attempts to connect.
     pub count: u64,
-    /// Of a timer: when it is due, and how often after that.
+    /// When a timer expires, a connection sends a keepalive probe, or a datagram's refusal arrives.
     pub due: u64,
     pub period: u64,
-    /// Of a connection: when it was made.
+    /// When a connection was made.
     pub made: u64,
+    /// The number of the file on disk that names a Unix socket or a FIFO; 0 for none.
+    pub key: u64,
+    pub family: Family,
+    /// `SOCK_SEQPACKET`.
+    pub packets: bool,
+    /// Whether `connect` has yet to report its outcome.
+    pub connecting: bool,
+    /// Which of IPv4 and IPv6 lead to the socket.
+    pub families: u8,
+    pub protocol: u16,
+    pub backlog: u16,
     pub local: Address,
     pub remote: Address,
-    /// Of datagrams: from whom the last one is that was read.
-    pub sender: Address,
-    /// Of a socket: whether it is one of IPv6, and which addresses lead to it.
-    pub six: bool,
-    pub families: u8,
+    /// The process that listens or connects on a Unix socket, and that of its peer.
+    pub process: u32,
+    pub peer_process: u32,
+    /// A listener's connections, or an epoll instance's items that may be ready.
     pub queue: Queue,
+    pub pipe: Pipe,
     pub end: End,
+    /// Threads that wait until it is readable, and writable. A thread may since have stopped waiting.
+    pub readers: Bits,
+    pub writers: Bits,
+    pub options: Options,
+    pub name: Name,
+    pub peer_name: Name,
 }
 
 impl File {
     pub const FREE: File = File {
         kind: Kind::Free,
         nonblocking: false,
+        asynchronous: false,
         semaphore: false,
+        wall: false,
         host: 0,
         references: 0,
-        epoll: 0,
-        changes: 0,
+        serial: 0,
+        owner: 0,
         watchers: 0,
+        next: 0,
         count: 0,
         due: 0,
         period: 0,
         made: 0,
+        key: 0,
+        family: Family::None,
+        packets: false,
+        connecting: false,
+        families: 0,
+        protocol: 0,
+        backlog: 0,
         local: Address { ip: 0, port: 0 },
         remote: Address { ip: 0, port: 0 },
-        sender: Address { ip: 0, port: 0 },
-        six: false,
-        families: 0,
+        process: 0,
+        peer_process: 0,
         queue: Queue::EMPTY,
+        pipe: Pipe::NONE,
         end: End::NEW,
+        readers: Bits::EMPTY,
+        writers: Bits::EMPTY,
+        options: Options::ZERO,
+        name: Name::NONE,
+        peer_name: Name::NONE,
     };
+
+    pub fn is_unix(&self) -> bool {
+        self.family == Family::Unix
+    }
 }
 
 /// Flags of `open` that every call which makes a descriptor shares.
 pub(crate) const NONBLOCK: u64 = 0x800;
 pub(crate) const CLOEXEC: u64 = 0x80000;
 
-impl Kernel {
-    /// The file behind a descriptor of the running process; 0 if it is Linux' own.
-    pub(crate) fn file(&self, descriptor: u64) -> usize {
-        let process = &self.processes[self.process()];
-        process.descriptors.get(descriptor as usize).map_or(0, |f| *f as usize)
-    }
+/// Whether an `int` of flags has any but the known ones.
+pub(crate) fn has_unknown(flags: u64, known: u64) -> bool {
+    flags as u32 & !known as u32 != 0
+}
 
+impl Kernel {
     /// A new file without a descriptor yet.
     pub(crate) fn make(&mut self, kind: Kind, flags: u64) -> Option<usize> {
-        let at = (1..FILES).find(|&f| self.files[f].kind == Kind::Free)?;
+        let Some(at) = self.tables.slots.take() else {
+            self.unsupported_value(crate::numbers::SOCKET, "open sockets and pipes", crate::FILES as u64);
+            return None;
+        };
+        self.tables.serial += 1;
         let host = self.mine().host;
-        self.files[at] = File { kind, host, nonblocking: flags & NONBLOCK != 0, ..File::FREE };
+        let file = &mut self.files[at];
+        *file = File::FREE;
+        (file.kind, file.host, file.serial) = (kind, host, self.tables.serial);
+        file.nonblocking = flags & NONBLOCK != 0;
         Some(at)
-    }
-
-    /// Gives a file a descriptor.
-    pub(crate) fn describe<P: Program>(&mut self, file: usize, flags: u64, program: &mut P) -> i64 {
-        let descriptor = program.descriptor(flags & CLOEXEC != 0);
-        self.files[file].references += 1;
-        if descriptor < 0 || descriptor as usize >= DESCRIPTORS {
-            self.release(file);
-            return if descriptor < 0 { descriptor } else { errno::EMFILE };
-        }
-        self.mine().descriptors[descriptor as usize] = file as u16;
-        descriptor
     }
 
     /// A new file with a descriptor.
     pub(crate) fn open<P: Program>(&mut self, kind: Kind, flags: u64, program: &mut P) -> i64 {
         match self.make(kind, flags) {
             Some(file) => self.describe(file, flags, program),
-            None => errno::EMFILE,
+            None => errno::ENFILE,
         }
     }
 
-    /// Lets a new process have a simulated file of its parent's: whose, under which descriptor, and under which it has it.
-    pub fn pass(&mut self, [from, descriptor]: [usize; 2], [to, place]: [usize; 2]) {
-        let file = self.processes[from].descriptors.get(descriptor).copied().unwrap_or(0);
-        if file != 0 {
-            self.files[file as usize].references += 1;
-            self.processes[to].descriptors[place] = file;
-        }
-    }
-
-    /// A descriptor no longer stands for its file.
-    pub(crate) fn forget(&mut self, process: usize, descriptor: usize) {
-        let file = core::mem::take(&mut self.processes[process].descriptors[descriptor]);
-        if file != 0 {
-            self.release(file as usize);
-        }
-    }
-
-    /// One descriptor less; the last one ends the file.
+    /// Drops a reference. The last one closes the file.
     pub(crate) fn release(&mut self, file: usize) {
         self.files[file].references -= 1;
-        if self.files[file].references > 0 {
-            return;
+        if self.files[file].references == 0 {
+            self.destroy(file);
         }
+    }
+
+    /// Closes a file that has no references.
+    pub(crate) fn destroy(&mut self, file: usize) {
+        self.unwatch(file);
         match self.files[file].kind {
             Kind::Stream => self.hang_up(file),
             Kind::Listener => self.stop_listening(file),
+            Kind::Datagram => self.wake_senders(file),
+            Kind::PipeEnd => self.close_pipe_end(file),
             Kind::Epoll => self.close_epoll(file),
             _ => {}
         }
-        self.unwatch(file);
-        self.timers.set(THREADS + file, NEVER);
         self.files[file].kind = Kind::Free;
+        self.drop_parcels(file);
+        self.buffers.discard(&mut self.files[file].end);
+        self.tables.listed.remove(file);
+        self.timers.set(THREADS + file, NEVER);
+        self.tables.slots.give_back(file);
     }
 
-    /// Something about a file changed: whoever waits for it looks again.
-    pub(crate) fn changed(&mut self, file: usize) {
-        self.files[file].changes += 1;
-        let watchers = self.files[file].watchers;
-        let waiting = self.on_files;
-        for thread in waiting.iter() {
-            let (wait, key) = (self.threads[thread].wait, self.threads[thread].key);
-            let concerned = match wait {
-                Wait::File => key == file as u64,
-                Wait::Epoll => watchers >> self.files[key as usize].epoll & 1 == 1,
-                _ => true,
-            };
-            if concerned {
-                self.wake(thread, Woken::Event);
-            }
-        }
-    }
-
-    /// A file's time has come.
+    /// Handles a file's timer.
     pub(crate) fn file_due(&mut self, file: usize) {
         match self.files[file].kind {
             Kind::Timer => self.timer_due(file),
@@ -201,113 +231,45 @@ impl Kernel {
         }
     }
 
-    /// What a file is ready for.
+    /// The events that a file is ready for.
     pub(crate) fn ready(&self, file: usize) -> u32 {
+        use ready::{ERR, HUP, IN, OUT, RDHUP, when};
         let f = &self.files[file];
-        let readable = |is: bool| if is { ready::IN } else { 0 };
         match f.kind {
-            Kind::Random => ready::IN | ready::OUT,
-            Kind::Event => readable(f.count > 0) | ready::OUT,
-            Kind::Timer => readable(f.count > 0),
-            Kind::Signals => readable(self.waiting_signals(file) != 0),
-            Kind::Epoll => readable(self.epoll_ready(file)),
-            Kind::Listener => readable(f.queue.len > 0),
+            Kind::Random => IN | OUT,
+            Kind::Event => when(f.count > 0, 1) | when(f.count < u64::MAX - 1, 4),
+            Kind::Timer => when(f.count > 0, 1),
+            Kind::Signals => when(self.waiting_signals(file) != 0, 1),
+            Kind::Process => when(f.end.finished, IN),
+            Kind::Epoll => when(self.epoll_ready(file), IN),
+            Kind::Listener => {
+                when(f.queue.len > 0, IN)
+                    | when(f.end.finished, IN | RDHUP)
+                    | when(f.end.finished && f.end.shut, HUP)
+            }
             Kind::Stream => self.stream_ready(file),
             Kind::Datagram => self.datagram_ready(file),
-            // As Linux has it for a socket that never was connected.
-            Kind::Socket if f.end.error == 0 => ready::OUT | ready::HUP,
-            Kind::Socket => ready::IN | ready::OUT | ready::ERR | ready::HUP,
-            Kind::Free | Kind::Connecting => 0,
+            Kind::PipeEnd => self.pipe_ready(file),
+            Kind::Socket => OUT | HUP | when(f.end.finished, IN | RDHUP) | when(f.end.error != 0, ERR),
+            Kind::Free | Kind::Connecting | Kind::Pipe => 0,
         }
     }
 
-    /// A call on a file that may have to wait for it.
-    pub(crate) fn or_wait(&mut self, file: usize, dont_wait: bool, result: i64) -> Step {
-        match result == errno::EAGAIN && !dont_wait && !self.files[file].nonblocking {
-            true => self.wait(Wait::File, file as u64, NEVER),
-            false => Step::Done(result),
+    /// The type and permissions that `fstat` reports.
+    pub(crate) fn file_mode(&self, file: usize) -> u16 {
+        match self.files[file].kind {
+            Kind::PipeEnd => 0o010_600,
+            Kind::Random => 0o020_666,
+            _ if self.files[file].family != Family::None => 0o140_777,
+            _ => 0o600,
         }
     }
 
-    pub(crate) fn close<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
-        let (descriptor, process) = (call.args[0] as usize, self.process());
-        if self.file(call.args[0]) != 0 {
-            self.forget(process, descriptor);
-        }
-        program.native(call)
-    }
-
-    /// `dup`, `dup2` and `dup3`.
-    pub(crate) fn duplicate<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
-        let [old, new, ..] = call.args;
-        let made = program.native(call);
-        if made < 0 || (call.number != nr::DUP && old == new) {
-            return made;
-        }
-        let process = self.process();
-        if call.number != nr::DUP && self.file(new) != 0 {
-            self.forget(process, new as usize);
-        }
-        self.share(old, made)
-    }
-
-    /// Lets a new descriptor stand for what an old one does.
-    fn share(&mut self, old: u64, made: i64) -> i64 {
-        let file = self.file(old);
-        if file != 0 && made >= 0 {
-            let Some(place) = self.mine().descriptors.get_mut(made as usize) else { return errno::EMFILE };
-            *place = file as u16;
-            self.files[file].references += 1;
-        }
-        made
-    }
-
-    pub(crate) fn fcntl<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
-        let [descriptor, command, value, ..] = call.args;
-        let file = self.file(descriptor);
-        match command {
-            // F_DUPFD and F_DUPFD_CLOEXEC.
-            0 | 1030 => {
-                let made = program.native(call);
-                self.share(descriptor, made)
-            }
-            // F_GETFL: how it was opened, and whether it blocks.
-            3 if file != 0 => {
-                let access = match self.files[file].end.flavour {
-                    Flavour::PipeReader => 0,
-                    Flavour::PipeWriter => 1,
-                    _ => 2,
-                };
-                access | if self.files[file].nonblocking { NONBLOCK as i64 } else { 0 }
-            }
-            // F_SETFL.
-            4 if file != 0 => {
-                self.files[file].nonblocking = value & NONBLOCK != 0;
-                0
-            }
-            _ => program.native(call),
-        }
-    }
-
-    pub(crate) fn ioctl<P: Program>(&mut self, call: &Call, program: &mut P) -> i64 {
-        let [descriptor, request, value, ..] = call.args;
-        match (self.file(descriptor), request) {
-            (0, _) => program.native(call),
-            // FIONBIO.
-            (file, 0x5421) => {
-                self.files[file].nonblocking = program.u32(value) != 0;
-                0
-            }
-            // FIONREAD.
-            (file, 0x541b) => {
-                let len = match self.files[file].kind {
-                    Kind::Datagram => self.next_datagram(file),
-                    _ => self.files[file].end.unread() as u32,
-                };
-                program.put_u32(value, &[len]);
-                0
-            }
-            _ => errno::ENOTTY,
-        }
+    /// The inode number that `fstat` reports. The ends of a pipe share one.
+    pub(crate) fn file_number(&self, file: usize) -> u64 {
+        let f = &self.files[file];
+        let named = if f.kind == Kind::PipeEnd { &self.files[f.end.peer as usize] } else { f };
+        // Beyond the numbers of files on disk.
+        if named.kind == Kind::Pipe && named.key != 0 { named.key } else { 1 << 30 | u64::from(named.serial) }
     }
 }

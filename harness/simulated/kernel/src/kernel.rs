@@ -1,8 +1,7 @@
 //! The state of a simulation, and whose turn it is.
 
 use crate::disk::Touched;
-use crate::epoll::Epoll;
-use crate::file::File;
+use crate::file::{File, Rings, Tables};
 use crate::inodes::Inodes;
 use crate::listing::LISTING;
 use crate::paths::PATH_MAX;
@@ -12,7 +11,7 @@ use crate::segments::{SEGMENTS, Segment};
 use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
 use crate::{
-    BEGIN, BUFFER, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, THREADS, Timers, Wall, address,
+    BEGIN, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, THREADS, Timers, Wall, address,
     errno, numbers as nr,
 };
 
@@ -115,7 +114,6 @@ pub struct Kernel {
     pub uses: crate::Uses,
     last_id: u32,
     order: u64,
-    pub(crate) ports: u16,
     pub(crate) streams: Streams,
     pub(crate) scheduler: Scheduler,
     pub(crate) points: Points,
@@ -135,9 +133,9 @@ pub struct Kernel {
     pub links: Links,
     pub(crate) walls: [Wall; address::NODES],
     pub(crate) segments: [Segment; SEGMENTS],
-    pub(crate) epolls: [Epoll; crate::epoll::EPOLLS],
+    pub(crate) tables: Tables,
     pub(crate) files: [File; FILES],
-    pub(crate) buffers: [[u8; BUFFER]; FILES],
+    pub(crate) buffers: Rings,
     pub(crate) inodes: Inodes,
     /// Room for what Linux is asked on a program's behalf: entries of a folder, names, properties.
     pub(crate) listing: [u8; LISTING],
@@ -145,6 +143,7 @@ pub struct Kernel {
 
 impl Kernel {
     /// What zeroed memory holds.
+    #[cfg(test)]
     pub const ZERO: Kernel = Kernel {
         folder: [0; PATH_MAX],
         now: 0,
@@ -159,7 +158,6 @@ impl Kernel {
         uses: crate::Uses::NONE,
         last_id: 0,
         order: 0,
-        ports: 0,
         streams: Streams::ZERO,
         scheduler: Scheduler::ZERO,
         points: Points::ZERO,
@@ -174,9 +172,9 @@ impl Kernel {
         links: Links::CLEAR,
         walls: [Wall::RIGHT; address::NODES],
         segments: [Segment::FREE; SEGMENTS],
-        epolls: [Epoll::FREE; crate::epoll::EPOLLS],
+        tables: Tables::EMPTY,
         files: [File::FREE; FILES],
-        buffers: [[0; BUFFER]; FILES],
+        buffers: Rings::EMPTY,
         inodes: Inodes::NONE,
         listing: [0; LISTING],
     };
@@ -312,11 +310,6 @@ impl Kernel {
         Step::Wait
     }
 
-    /// Until when the call waits: computed when it is made, kept while it is tried again.
-    pub(crate) fn until(&mut self, fresh: u64) -> u64 {
-        if self.me().resumed { self.me().until } else { fresh }
-    }
-
     /// Whether the call's time is up.
     pub(crate) fn late(&mut self, until: u64) -> bool {
         until <= self.now
@@ -339,7 +332,7 @@ impl Kernel {
     pub fn again<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
         self.me().resumed = true;
         match (self.me().wait, self.me().woken) {
-            (_, Woken::Signal) => Step::Done(errno::EINTR),
+            (_, Woken::Signal) => Step::Done(self.descriptor_interrupted(call, program).unwrap_or(errno::EINTR)),
             (wait @ (Wait::Disk | Wait::Flush), _) => self.disk_is_ready(wait == Wait::Flush),
             _ => self.carry_out(call, program),
         }

@@ -66,6 +66,7 @@ mod wall;
 mod watch;
 
 pub use bits::Bits;
+pub use file::RESERVED;
 pub use kernel::{Ask, Kernel, Record, Step};
 pub use links::{Counters, Links};
 pub use paths::{FOLDER, PATH_MAX};
@@ -93,11 +94,11 @@ pub const THREADS: usize = 1024;
 /// Processes that there can be.
 pub const PROCESSES: usize = 128;
 /// Descriptors of a process.
-pub const DESCRIPTORS: usize = 1024;
+pub const DESCRIPTORS: usize = if cfg!(test) { 1024 } else { 16384 };
 /// Simulated files (sockets, pipes, timers and the like) that there can be. Tests make do with fewer.
-pub const FILES: usize = if cfg!(test) { 64 } else { 2048 };
+pub const FILES: usize = if cfg!(test) { 64 } else { 16384 };
 /// Bytes under way to one end of a connection or pipe.
-pub const BUFFER: usize = 1 << 16;
+pub const BUFFER: usize = if cfg!(test) { 1 << 16 } else { 1 << 18 };
 /// System calls that are kept until the harness takes them.
 pub const RECORDS: usize = if cfg!(test) { 64 } else { 1 << 15 };
 

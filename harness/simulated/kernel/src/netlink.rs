@@ -2,14 +2,8 @@
 
 use core::net::Ipv4Addr;
 
-use crate::address::{self, Address};
-use crate::stream::Buffers;
-use crate::{Kernel, Program, errno};
-
-/// `AF_NETLINK`.
-pub(crate) const FAMILY: u8 = 16;
-/// Stands where sockets of another family have an address. The port is what netlink calls a port id, 0 the kernel's own.
-const NETLINK: u32 = 0x7f7f_7f7e;
+use crate::stream::Span;
+use crate::{Kernel, Program, address, numbers as nr};
 
 /// `RTM_NEWLINK` and `RTM_GETLINK`, `RTM_NEWADDR` and `RTM_GETADDR`.
 const LINK: [u16; 2] = [16, 18];
@@ -23,15 +17,6 @@ const DUMP: u16 = 0x300;
 /// `AF_INET` and `AF_INET6`.
 const FOUR: u8 = 2;
 const SIX: u8 = 10;
-
-impl Address {
-    /// Of a netlink socket that has no port yet.
-    pub const NETLINK: Address = Address { ip: NETLINK, port: 0 };
-
-    pub fn is_netlink(self) -> bool {
-        self.ip == NETLINK
-    }
-}
 
 /// What is asked.
 struct Request {
@@ -100,26 +85,20 @@ impl Answer {
 
 impl Kernel {
     /// Takes a request and puts the answer where the socket's program reads it.
-    pub(crate) fn ask_netlink<P: Program>(&mut self, file: usize, buffers: Buffers, program: &mut P) -> i64 {
-        let len = buffers.len(program);
+    pub(crate) fn ask_netlink<P: Program>(&mut self, file: usize, span: Span, program: &mut P) -> i64 {
         let mut bytes = [0; 17];
-        if let Some((from, first)) = buffers.get(0, program) {
-            let known = first.min(bytes.len());
-            program.read(from, &mut bytes[..known]);
-        }
+        span.buffers.gather(0, &mut bytes, program);
         let number = |at: usize| u16::from_le_bytes([bytes[at], bytes[at + 1]]);
         let sequence = u32::from(number(8)) | u32::from(number(10)) << 16;
         let request = Request { kind: number(4), sequence, family: bytes[16] };
         if number(6) & DUMP != DUMP || ![LINK[1], ADDRESS[1]].contains(&request.kind) {
-            return errno::EOPNOTSUPP;
+            return self.harmless(nr::SENDTO, "other netlink requests");
         }
-        if self.files[file].local.port == 0 {
-            self.files[file].local.port = self.port();
-        }
+        self.register_port(file);
         let port = u32::from(self.files[file].local.port);
         let answer = interfaces(&request, port, address::host(self.files[file].host));
-        self.answer(file, Address::NETLINK, &answer.bytes[..answer.len]);
-        len as i64
+        self.answer(file, &answer.bytes[..answer.len]);
+        span.len as i64
     }
 }
 

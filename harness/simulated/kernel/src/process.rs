@@ -1,7 +1,7 @@
 //! How threads and processes begin and end.
 
 use crate::thread::{Life, State, Wait, Woken};
-use crate::{DESCRIPTORS, FILES, Kernel, NEVER, Program, Step, THREADS, errno, numbers as nr, signal};
+use crate::{FILES, Kernel, NEVER, Program, Step, THREADS, errno, numbers as nr, signal};
 
 /// The place of the first program, about which the harness asks.
 const FIRST: usize = 1;
@@ -51,9 +51,8 @@ impl Kernel {
         let left = core::mem::take(&mut self.processes[process].leaving) as usize;
         self.threads[left].state = State::Free;
         self.give_back(process);
-        for descriptor in 0..DESCRIPTORS {
-            self.forget(process, descriptor);
-        }
+        self.close_descriptors(process);
+        self.process_files_ended(self.processes[process].id);
         self.timers.set(THREADS + FILES + process, NEVER);
         let dead = &mut self.processes[process];
         (dead.life, dead.status) = (Life::Ended, status);

@@ -4,7 +4,6 @@ use crate::thread::{Action, Life, Wait, Woken};
 use crate::{Kernel, Program, Step, errno};
 
 pub(crate) const KILL: u32 = 9;
-pub(crate) const PIPE: u64 = 13;
 pub(crate) const ALARM: u32 = 14;
 pub(crate) const CHILD: u32 = 17;
 pub(crate) const CONTINUE: u32 = 18;
@@ -68,7 +67,7 @@ impl Kernel {
         }
         match to.filter(|_| wanted) {
             Some(thread) => self.wake(thread, Woken::Signal),
-            None => self.signal_waits(process),
+            None => self.signal_files_changed(process),
         }
         false
     }

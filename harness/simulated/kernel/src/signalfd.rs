@@ -22,6 +22,7 @@ impl Kernel {
         }
         let Some(file) = self.make(Kind::Signals, flags) else { return errno::EMFILE };
         self.files[file].count = wanted;
+        self.tables.listed.insert(file);
         self.describe(file, flags, program)
     }
 
@@ -47,16 +48,6 @@ impl Kernel {
         }
         if read == 0 { errno::EAGAIN } else { read as i64 }
     }
-
-    /// A signal waits: whoever waits for it at a file looks again.
-    pub(crate) fn signal_waits(&mut self, process: usize) {
-        for descriptor in 0..crate::DESCRIPTORS {
-            let file = self.processes[process].descriptors[descriptor] as usize;
-            if file != 0 && self.files[file].kind == Kind::Signals {
-                self.changed(file);
-            }
-        }
-    }
 }
 
 #[cfg(test)]
@@ -76,12 +67,11 @@ mod tests {
             w.memory.put_u64(HERE, &[1 << 22]);
             assert_eq!(w.done(1, nr::RT_SIGPROCMASK, &[0, HERE, 0, 8]), 0);
             let signals = w.done(1, nr::SIGNALFD4, &[u64::MAX, HERE, 8, 0]) as u64;
-            assert_eq!(w.done(1, nr::RECVFROM, &[signals, THERE, 128, 0x40]), errno::EAGAIN);
             assert_eq!(w.call(1, nr::READ, &[signals, THERE, 128]), Step::Wait);
             assert_eq!(w.done(2, nr::KILL, &[own, 23]), 0);
             assert_eq!(w.finish(1, nr::READ, &[signals, THERE, 128]), 128);
             assert_eq!(w.memory.u32(THERE), 23);
-            assert_eq!(w.done(1, nr::RECVFROM, &[signals, THERE, 128, 0x40]), errno::EAGAIN);
+            assert_eq!(w.call(1, nr::READ, &[signals, THERE, 128]), Step::Wait);
         });
     }
 }

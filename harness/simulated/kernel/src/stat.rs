@@ -1,7 +1,5 @@
 //! Properties of files and file systems, without what differs from run to run.
 
-use crate::end::Flavour;
-use crate::file::Kind;
 use crate::{Call, EPOCH, Kernel, Program, numbers as nr};
 
 /// Where a property is in a structure that tells of a file.
@@ -74,23 +72,12 @@ impl Kernel {
         let described = path.is_none_or(|path| empty(path, program));
         let file = if described { self.file(a) } else { 0 };
         if file != 0 {
-            program.put_u64(to + at.number, &[file as u64]);
-            program.write(to + at.mode, &self.mode(file).to_le_bytes());
+            program.put_u64(to + at.number, &[self.file_number(file)]);
+            program.write(to + at.mode, &self.file_mode(file).to_le_bytes());
         } else if let Ok(number) = self.number(&call, program) {
             program.put_u64(to + at.number, &[number]);
         }
         result
-    }
-
-    /// What a simulated file is, and who may use it.
-    fn mode(&self, file: usize) -> u16 {
-        const SOCKET: u16 = 0o140_777;
-        match (self.files[file].kind, self.files[file].end.flavour) {
-            (Kind::Stream, Flavour::PipeReader | Flavour::PipeWriter) => 0o010_600,
-            (Kind::Stream | Kind::Socket | Kind::Connecting | Kind::Listener, _) => SOCKET,
-            (Kind::Random, _) => 0o020_666,
-            _ => 0o600,
-        }
     }
 }
 

@@ -1,172 +1,205 @@
-//! Connections: listening, connecting, accepting.
+//! Listening, connecting and accepting.
 
-use crate::address::{self, Address};
-use crate::end::{Cargo, Flavour};
-use crate::file::{CLOEXEC, File, Kind, NONBLOCK};
-use crate::stream::ANSWER;
-use crate::thread::Wait;
-use crate::{Kernel, NEVER, Program, Step, THREADS, errno};
+use crate::address;
+use crate::file::ready::{IN, OUT};
+use crate::file::{CLOEXEC, Kind, NONBLOCK, has_unknown};
+use crate::sockaddr::Written;
+use crate::socket::option;
+use crate::{Kernel, NEVER, Program, Step, THREADS, errno, numbers as nr};
 
-/// How long an attempt to connect is waited for at first, and how many there are.
+/// The timeout of the first SYN. It doubles with each further one.
 const ATTEMPT: u64 = 1_000_000_000;
-const ATTEMPTS: u64 = 7;
-/// What answer to an attempt is on its way.
+/// `net.core.somaxconn`.
+const BACKLOG_MAX: u32 = 4096;
+/// The answer to a SYN that is on its way. A connecting socket keeps it in `period`.
 const NOTHING: u64 = 0;
 const CONSENT: u64 = 1;
 const REFUSAL: u64 = 2;
 
 impl Kernel {
-    pub(crate) fn listen(&mut self, file: usize) -> i64 {
+    pub(crate) fn listen(&mut self, file: usize, backlog: u32) -> i64 {
         let f = &self.files[file];
-        if f.kind == Kind::Listener {
-            return 0;
-        }
-        if f.kind != Kind::Socket {
+        if !matches!(f.kind, Kind::Socket | Kind::Listener) || f.connecting || (f.is_unix() && f.name.is_empty()) {
             return errno::EINVAL;
         }
-        if f.local.port != 0 && self.who_is_at(Kind::Listener, f.local, f.families, f.host).is_some() {
-            return errno::EADDRINUSE;
+        if f.kind == Kind::Socket && !f.is_unix() {
+            let taken = f.local.port != 0 && self.is_taken(file, f.local, f.families);
+            if taken || self.register_port(file) < 0 {
+                return errno::EADDRINUSE;
+            }
+            let end = &mut self.files[file].end;
+            (end.finished, end.shut) = (false, false);
         }
-        if f.local.port == 0 {
-            self.files[file].local.port = self.port();
-        }
-        self.files[file].kind = Kind::Listener;
+        let process = self.mine().id;
+        let f = &mut self.files[file];
+        (f.kind, f.backlog, f.process) = (Kind::Listener, backlog.min(BACKLOG_MAX) as u16, process);
+        self.wake_senders(file);
         0
     }
 
-    /// Who listens at an address, as `from` sees it.
-    fn listener(&self, address: Address, from: u8) -> Option<usize> {
-        let host = address::host_of(address.ip, from)?;
-        self.who_is_at(Kind::Listener, address, address.families(), host)
-    }
-
-    pub(crate) fn connect(&mut self, file: usize, to: Address) -> Step {
-        if self.me().resumed {
-            return self.connected(file);
+    /// `connect` on a TCP socket. The call that finds the attempt finished reports its outcome.
+    pub(crate) fn connect<P: Program>(&mut self, file: usize, to: [u64; 2], program: &mut P) -> Result<Step, i64> {
+        let first = !self.files[file].connecting;
+        if first {
+            if Written::get(to, program)?.family() == 0 {
+                let idle = self.files[file].kind == Kind::Socket;
+                return Err(if idle { 0 } else { self.unsupported(nr::CONNECT, "AF_UNSPEC on a TCP connection") });
+            }
+            if self.files[file].kind != Kind::Socket {
+                return Err(errno::EISCONN);
+            }
+            let (to, _) = self.route(file, self.get_address(file, to, program)?)?;
+            let port = match self.files[file].local.port {
+                0 => self.free_port(file).ok_or(errno::EADDRNOTAVAIL)?,
+                port => port,
+            };
+            let ip = self.source_ip(file, to);
+            let f = &mut self.files[file];
+            (f.local.ip, f.local.port, f.remote) = (ip, port, to);
+            (f.kind, f.connecting, f.count, f.made, f.end.error) = (Kind::Connecting, true, 0, self.now, 0);
+            self.attempt(file);
+            if self.files[file].nonblocking {
+                return Err(errno::EINPROGRESS);
+            }
         }
-        match self.files[file].kind {
-            Kind::Socket => {}
-            Kind::Connecting => return Step::Done(errno::EALREADY),
-            Kind::Stream => return Step::Done(errno::EISCONN),
-            _ => return Step::Done(errno::EINVAL),
-        }
-        let to = self.meant(file, to);
-        if address::host_of(to.ip, self.files[file].host).is_none() {
-            return Step::Done(errno::ENETUNREACH);
-        }
-        let port = if self.files[file].local.port == 0 { self.port() } else { self.files[file].local.port };
-        let f = &mut self.files[file];
-        let own = if to.ip >> 24 == 127 { to.ip } else { address::host(f.host) };
-        f.local = Address { ip: if f.local.ip == 0 { own } else { f.local.ip }, port };
-        (f.remote, f.kind, f.count, f.made) = (to, Kind::Connecting, 0, self.now);
-        self.attempt(file);
-        match self.files[file].nonblocking {
-            true => Step::Done(errno::EINPROGRESS),
-            false => self.wait(Wait::File, file as u64, NEVER),
-        }
-    }
-
-    /// What a blocking `connect` is told after a wait.
-    fn connected(&mut self, file: usize) -> Step {
         let f = &mut self.files[file];
         match f.kind {
-            Kind::Connecting => self.wait(Wait::File, file as u64, NEVER),
-            _ => Step::Done(i64::from(core::mem::take(&mut f.end.error))),
+            Kind::Connecting if f.nonblocking => Err(errno::EALREADY),
+            Kind::Connecting => self.block(file, OUT).ok_or(errno::EINPROGRESS),
+            Kind::Stream => {
+                f.connecting = false;
+                Ok(Step::Done(0))
+            }
+            _ => {
+                (f.connecting, f.end.finished, f.end.shut) = (false, false, false);
+                Err(f.end.take_error().unwrap_or(errno::ECONNABORTED))
+            }
         }
     }
 
-    /// Sends the first segment of a connection and awaits its answer. `period` says what is on its way.
-    fn attempt(&mut self, file: usize) {
-        let link = self.link(file);
-        let refused = self.links.resets(link);
-        let there = if refused { None } else { self.carry(link, 0, file) };
-        let answer = link.map(|(from, to)| (to, from));
-        let back = there.and_then(|there| Some(there + self.carry(answer, 0, file)?));
-        let back = if refused { Some(ANSWER) } else { back };
-        let f = &mut self.files[file];
-        f.period = match back {
-            None => NOTHING,
-            Some(_) if refused => REFUSAL,
-            Some(_) => CONSENT,
-        };
-        let due = self.now + back.unwrap_or(ATTEMPT << f.count);
-        f.count += 1;
-        self.timers.set(THREADS + file, due);
+    /// Whether a connection stays within one host and is not subject to a link.
+    fn is_near(&self, file: usize) -> bool {
+        let f = &self.files[file];
+        address::host_of(f.remote.ip, f.host) == Some(f.host) && self.link(file).is_none()
     }
 
-    /// An answer is there, or it is time for another attempt.
+    /// Sends a SYN, and sets the timer to its answer or its timeout.
+    fn attempt(&mut self, file: usize) {
+        self.files[file].count += 1;
+        if self.is_near(file) {
+            self.files[file].period = CONSENT;
+            return self.connect_due(file);
+        }
+        let refused = self.links.resets(self.link(file));
+        let takes = if refused { Some(crate::stream::ANSWER) } else { self.round_trip(file, 0) };
+        let Some(takes) = takes else { return self.await_timeout(file) };
+        self.files[file].period = if refused { REFUSAL } else { CONSENT };
+        self.timers.set(THREADS + file, self.now + takes);
+    }
+
+    fn await_timeout(&mut self, file: usize) {
+        let f = &mut self.files[file];
+        f.period = NOTHING;
+        self.timers.set(THREADS + file, self.now + (ATTEMPT << (f.count - 1).min(7)));
+    }
+
+    /// Handles the answer to a SYN, or its timeout.
     pub(crate) fn connect_due(&mut self, file: usize) {
         let f = &self.files[file];
-        let (answer, count) = (f.period, f.count);
-        if answer == NOTHING && count < ATTEMPTS {
-            return self.attempt(file);
-        }
-        let error = match (answer, self.listener(f.remote, f.host)) {
-            (NOTHING, _) => errno::ETIMEDOUT,
-            (REFUSAL, _) | (_, None) => errno::ECONNREFUSED,
-            (_, Some(listener)) => match self.establish(file, listener) {
-                true => 0,
-                // A full backlog does not answer.
-                false if count < ATTEMPTS => {
-                    self.files[file].period = NOTHING;
-                    return self.timers.set(THREADS + file, self.now + (ATTEMPT << count));
-                }
-                false => errno::ETIMEDOUT,
+        let host = address::host_of(f.remote.ip, f.host);
+        let listener = host.and_then(|host| self.socket_at(Kind::Listener, f.remote, host, f.local));
+        match (f.period, listener) {
+            (NOTHING, _) if f.count <= f.options[option::SYNCNT].into() => self.attempt(file),
+            (NOTHING, _) => _ = self.fail_to_connect(file, errno::ETIMEDOUT),
+            (REFUSAL, _) | (_, None) => _ = self.fail_to_connect(file, errno::ECONNREFUSED),
+            // A listener with a full backlog does not answer.
+            (_, Some(listener)) => match self.establish(file, listener, self.is_near(file)) {
+                true => self.announce(file, OUT),
+                false => self.await_timeout(file),
             },
-        };
-        if error != 0 {
-            self.files[file].kind = Kind::Socket;
         }
-        self.files[file].end.error = error as i32;
-        self.changed(file);
     }
 
-    fn establish(&mut self, file: usize, listener: usize) -> bool {
-        let Some(other) = self.make(Kind::Socket, 0) else { return false };
-        if !self.files[listener].queue.push(other) {
-            self.files[other].kind = Kind::Free;
+    pub(crate) fn fail_to_connect(&mut self, file: usize, error: i64) -> i64 {
+        let bound = self.tables.listed.iter().any(|listed| listed == file);
+        let f = &mut self.files[file];
+        (f.kind, f.end.error, f.end.finished, f.end.shut) = (Kind::Socket, error as i32, true, true);
+        if !bound {
+            f.local = address::Address::default();
+        }
+        self.timers.set(THREADS + file, NEVER);
+        self.changed(file);
+        0
+    }
+
+    /// Connects a socket to a new one in a listener's queue. False if that is full.
+    pub(crate) fn establish(&mut self, file: usize, listener: usize, near: bool) -> bool {
+        if self.files[listener].queue.len > self.files[listener].backlog {
             return false;
         }
-        let File { local, remote, made, .. } = self.files[file];
-        let File { host, six, .. } = self.files[listener];
-        let f = &mut self.files[other];
-        (f.references, f.host, f.six, f.local, f.remote, f.made) = (1, host, six, remote, local, made);
-        self.join(file, other, [Flavour::Connection; 2]);
-        self.changed(listener);
+        let Some(other) = self.make(Kind::Socket, 0) else { return false };
+        let Ok([client, server, new]) = self.files.get_disjoint_mut([file, listener, other]) else { return false };
+        (new.host, new.family, new.protocol) = (server.host, server.family, server.protocol);
+        (new.packets, new.families, new.options) = (server.packets, server.families, server.options);
+        (new.local, new.remote, new.made) = (client.remote, client.local, client.made);
+        if client.is_unix() {
+            (new.name, new.peer_name, client.peer_name) = (server.name, client.name, server.name);
+            (new.peer_process, client.peer_process) = (client.process, server.process);
+        }
+        // The queue holds this reference.
+        new.references = 1;
+        let mut queue = server.queue;
+        queue.push(other, &mut self.files);
+        self.files[listener].queue = queue;
+        self.join(file, other, near);
+        self.announce(listener, IN);
         true
     }
 
-    pub(crate) fn accept<P: Program>(
-        &mut self,
-        file: usize,
-        args: [u64; 6],
-        flags: u64,
-        program: &mut P,
-    ) -> Step {
-        if self.files[file].kind != Kind::Listener {
-            return Step::Done(errno::EINVAL);
-        }
-        let Some(other) = self.files[file].queue.pop() else {
-            return self.or_wait(file, false, errno::EAGAIN);
-        };
-        self.files[other].nonblocking = flags & NONBLOCK != 0;
-        self.put_address(other, self.files[other].remote, [args[1], args[2]], program);
-        // The queue's reference passes to the descriptor.
-        let made = self.describe(other, flags & CLOEXEC, program);
-        self.release(other);
-        Step::Done(made)
+    fn dequeue(&mut self, listener: usize) -> Option<usize> {
+        let mut queue = self.files[listener].queue;
+        let first = queue.pop(&mut self.files);
+        self.files[listener].queue = queue;
+        first
     }
 
-    /// A listener is gone: whoever waits to be accepted is told.
+    /// `accept4`. `peer` is where the peer's address and its length go.
+    pub(crate) fn accept<P: Program>(&mut self, file: usize, peer: [u64; 2], flags: u64, program: &mut P) -> Result<Step, i64> {
+        let f = &self.files[file];
+        if f.kind != Kind::Listener || has_unknown(flags, NONBLOCK | CLOEXEC) {
+            return Err(errno::EINVAL);
+        }
+        if f.queue.len == 0 {
+            let result = if f.end.finished && !f.nonblocking { errno::EINVAL } else { errno::EAGAIN };
+            return Ok(self.or_block(file, IN, false, result));
+        }
+        let other = usize::from(f.queue.first);
+        if peer[0] != 0 {
+            let new = &self.files[other];
+            self.written_address(other, new.remote, &new.peer_name).put(peer, program);
+        }
+        // Without a free descriptor, the connection stays in the queue.
+        let made = self.describe(other, flags, program);
+        if made >= 0 {
+            self.files[other].nonblocking = flags & NONBLOCK != 0;
+            self.dequeue(file);
+            self.release(other);
+            self.wake_senders(file);
+        }
+        Ok(Step::Done(made))
+    }
+
+    /// Resets the connections that were not accepted.
     pub(crate) fn stop_listening(&mut self, file: usize) {
-        while let Some(other) = self.files[file].queue.pop() {
-            let peer = self.files[other].end.peer as usize;
-            if peer != 0 {
-                self.transmit(peer, Cargo::Reset, 0, self.link(other));
-                self.files[peer].end.peer = 0;
-                self.files[other].end.peer = 0;
+        while let Some(other) = self.dequeue(file) {
+            let f = &mut self.files[other];
+            f.options.linger = [1, 0];
+            let peer = usize::from(f.end.peer);
+            if f.is_unix() && peer != 0 {
+                self.files[peer].end.error = errno::ECONNRESET as i32;
             }
             self.release(other);
         }
+        self.wake_senders(file);
     }
 }

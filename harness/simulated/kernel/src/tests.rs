@@ -51,11 +51,10 @@ fn a_buffer_that_is_full_makes_its_writer_wait() {
     simulate(&[0, 1], |w| {
         let (client, server) = connected(w);
         let more = crate::BUFFER as u64 + 1000;
-        assert_eq!(w.done(1, nr::WRITE, &[client, HERE, more]), crate::BUFFER as i64);
-        assert_eq!(w.call(1, nr::WRITE, &[client, HERE, 1000]), Step::Wait);
+        assert_eq!(w.call(1, nr::WRITE, &[client, HERE, more]), Step::Wait);
         assert_eq!(w.call(2, nr::READ, &[server, THERE, more]), Step::Wait);
         assert_eq!(w.finish(2, nr::READ, &[server, THERE, more]), crate::BUFFER as i64);
-        assert_eq!(w.finish(1, nr::WRITE, &[client, HERE, 1000]), 1000);
+        assert_eq!(w.finish(1, nr::WRITE, &[client, HERE, more]), more as i64);
     });
 }
 
@@ -259,7 +258,7 @@ fn if_nobody_can_ever_run_that_is_said() {
 #[test]
 fn what_is_not_simulated_is_not_passed_on() {
     simulate(&[0], |w| {
-        assert_eq!(w.call(1, nr::PTRACE, &[0]), Step::Unknown);
+        assert_eq!(w.call(1, nr::PTRACE, &[0]), Step::Done(errno::ENOSYS));
         assert!(w.memory.native.is_empty());
         assert_eq!(nr::name(nr::PTRACE), Some("PTRACE"));
     });

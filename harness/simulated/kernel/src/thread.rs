@@ -1,6 +1,6 @@
 //! Threads and processes as the simulated kernel keeps them.
 
-use crate::{Bits, DESCRIPTORS, NEVER};
+use crate::NEVER;
 
 /// What a thread does.
 #[repr(u8)]
@@ -190,16 +190,12 @@ pub struct Process {
     pub quiet: bool,
     /// Whether its memory is its parent's, until it becomes another program: see `vfork`.
     pub borrows: bool,
-    /// Descriptors that end when it becomes another program.
-    pub(crate) closing: Bits,
     pub(crate) pending: u64,
     /// When SIGALRM comes, and how often after that; 0 for never.
     pub(crate) alarm: [u64; 2],
     pub(crate) actions: [Action; 65],
     /// For the shim.
     pub islands: [Island; 8],
-    /// The file that each descriptor stands for; 0 if it is Linux' own.
-    pub(crate) descriptors: [u16; DESCRIPTORS],
 }
 
 impl Process {
@@ -219,12 +215,10 @@ impl Process {
         segments: 0,
         quiet: false,
         borrows: false,
-        closing: Bits::EMPTY,
         pending: 0,
         alarm: [0; 2],
         actions: [Action { handler: 0, flags: 0, restorer: 0, mask: 0 }; 65],
         islands: [Island { at: 0, used: 0 }; 8],
-        descriptors: [0; DESCRIPTORS],
     };
 }
 

@@ -21,6 +21,8 @@ mod limits;
 mod link_model;
 mod links;
 mod node;
+#[doc(hidden)]
+pub mod private_folders;
 mod program;
 mod provider;
 mod random;

@@ -2,7 +2,7 @@
 
 use core::arch::asm;
 
-use squall_simulated_kernel::{Call, Program, RESERVED, numbers as nr};
+use squall_simulated_kernel::{Call, Kernel, Program, RESERVED, numbers as nr};
 
 /// The descriptor that new ones are copies of: `/dev/null`.
 const BLANK: u64 = 202;
@@ -84,6 +84,11 @@ impl Program for User {
         }
         // SAFETY: `User::new` requires valid pointers and a call that leaves the shim's memory intact.
         unsafe { syscall(call.number, &call.args) }
+    }
+
+    fn consult(&mut self, kernel: &mut Kernel) {
+        // SAFETY: `User::new` requires that this thread has the turn.
+        unsafe { crate::turn::consult(kernel) }
     }
 
     fn descriptor(&mut self, close_on_exec: bool) -> i64 {

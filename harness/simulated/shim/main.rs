@@ -101,8 +101,11 @@ unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fram
             Step::Clone => return unsafe { switch::clone(turn, user, frame) },
             // SAFETY: the kernel returns this step only for the program's own `fork`, `vfork` or `clone`.
             Step::Fork(flags) => return unsafe { process::fork(turn, user, call, flags, frame) },
-            // SAFETY: the kernel returns this step only for the program's own `execve`.
-            Step::Exec => return unsafe { process::exec(turn, call) },
+            Step::Exec => {
+                let call = turn.with(|k| k.fs.exec);
+                // SAFETY: the kernel returns this step only for the program's own `execve`, which it has translated.
+                return unsafe { process::exec(turn, &call) };
+            }
             Step::Gone => switch::leave(turn),
             Step::Exit(code) => process::exit(turn, code),
             Step::Harness => {
@@ -168,6 +171,8 @@ fn restarts(number: u64) -> bool {
             | nr::CONNECT
             | nr::ACCEPT
             | nr::ACCEPT4
+            | nr::FLOCK
+            | nr::FCNTL
             | nr::FUTEX
             | nr::WAIT4
             | own::START

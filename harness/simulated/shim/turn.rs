@@ -2,7 +2,7 @@
 
 use core::sync::atomic::{AtomicU32, Ordering::SeqCst};
 
-use squall_simulated_kernel::{Kernel, Message, RECORDS, Record, numbers as nr};
+use squall_simulated_kernel::{Ask, Kernel, Message, RECORDS, Record, numbers as nr};
 
 use crate::SHARED;
 use crate::linux::syscall;
@@ -65,6 +65,19 @@ impl Turn {
         // SAFETY: the flag is a mapped futex word. `shim_exit` only wakes its waiter and exits.
         unsafe { crate::entry::shim_exit(code, flag(0).as_ptr()) }
     }
+}
+
+/// Lends the turn to the harness in the middle of a call. The harness changes neither the current thread nor its stack.
+///
+/// # Safety
+/// This thread must have the turn, and `kernel` must be the shared one.
+pub unsafe fn consult(kernel: &mut Kernel) {
+    kernel.ask = Ask::Touched;
+    let process = kernel.process();
+    // Exposed, so that the compiler expects the system calls below to read and change the kernel.
+    core::hint::black_box(core::ptr::from_mut(kernel).expose_provenance());
+    // SAFETY: `process` is the running thread's process.
+    unsafe { Turn(()).pass(process, 0, || ()) }
 }
 
 fn flag(process: usize) -> &'static AtomicU32 {

@@ -16,6 +16,7 @@ mod fence;
 mod memory;
 mod processor;
 mod provider;
+mod root;
 mod run;
 mod simulation;
 mod sites;

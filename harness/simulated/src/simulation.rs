@@ -16,10 +16,11 @@ use thiserror::Error;
 use crate::Start;
 use crate::birth::{self, Inherited};
 use crate::calls::Writer;
-use crate::disk::{Answer, Disks};
+use crate::disk::Answer;
 use crate::fence::Fence;
 use crate::memory::{self, State};
 use crate::processor::Processor;
+use crate::root::Files;
 use crate::run::Monitor;
 
 /// What to simulate.
@@ -100,14 +101,13 @@ pub(crate) fn simulate_with(
 }
 
 struct World {
-    dir: PathBuf,
     state: State,
     inherited: Inherited,
     calls: Writer,
     /// How many calls were kept.
     kept: u64,
     children: Children,
-    disks: Disks,
+    files: Files,
     _shared: SharedMemory,
 }
 
@@ -146,22 +146,21 @@ impl World {
         let fence = Fence::around(&simulation.dir)?;
         let inherited = Inherited::new([&memory::shim()?, &state.file, &null, &folder], fence)?;
         Ok(World {
-            dir: simulation.dir.clone(),
             state,
             inherited,
             calls: Writer::create(&simulation.dir)?,
             kept: 0,
             children: Children(Vec::new()),
-            disks: Disks::new(simulation.dir.canonicalize()?),
+            files: Files::new(&simulation.dir)?,
             _shared: SharedMemory(simulation.dir.clone()),
         })
     }
 
     /// Starts a program as a child of a process. Returns its first thread.
     fn start(&mut self, start: &Start, parent: usize) -> io::Result<usize> {
-        let mut command = start.command(&self.dir)?;
         let kernel = &mut self.state.kernel;
         let host = if parent == 0 { HARNESS } else { start.host };
+        let mut command = self.files.command(start, host, kernel)?;
         let Some((process, thread)) = kernel.spawn(host, parent) else {
             return Err(io::Error::other("there are too many processes"));
         };
@@ -198,7 +197,7 @@ impl World {
                 Ask::Start => self.state.kernel.answer = self.answer(),
                 Ask::Disk => self.state.kernel.answer = self.answer_of_disk(),
                 Ask::Touched => {
-                    let answer = self.disks.touched(&self.state.kernel);
+                    let answer = self.files.touched(&mut self.state.kernel);
                     self.state.kernel.answer = answer
                         .map_err(|e| self.broken(format!("disk access of {} failed: {e}", self.running())))?;
                 }
@@ -313,7 +312,7 @@ impl World {
     /// Answers what is asked of a disk by a message: its length, or an error number.
     fn answer_of_disk(&mut self) -> i64 {
         let answer = match postcard::from_bytes(self.state.message.get()) {
-            Ok(question) => self.disks.answer(&question, &mut self.state.kernel),
+            Ok(question) => self.files.answer(question, &mut self.state.kernel),
             Err(e) => Answer::Refused(e.to_string()),
         };
         let message = &mut self.state.message;

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::fs::{File, OpenOptions};
-use std::io;
 use std::os::unix::ffi::OsStringExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
 
@@ -51,21 +48,6 @@ pub struct Start {
     pub pipes: Option<[i32; 2]>,
 }
 
-impl Start {
-    /// The command, for a run that is kept in `dir`.
-    pub(crate) fn command(&self, dir: &Path) -> io::Result<Command> {
-        let program = self.argv.first().ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;
-        let append = |path: &Path| -> io::Result<File> {
-            OpenOptions::new().create(true).append(true).open(outside(path, dir))
-        };
-        let mut command = Command::new(program);
-        command.args(&self.argv[1..]).env_clear().envs(&self.env).current_dir(outside(&self.folder, dir));
-        let output = if self.pipes.is_some() { Stdio::null() } else { append(&self.output)?.into() };
-        command.stdin(Stdio::null()).stdout(output).stderr(append(&self.errors)?);
-        Ok(command)
-    }
-}
-
 /// A path below the run's folder, as the launcher sees it.
 pub(crate) fn outside(path: &Path, dir: &Path) -> PathBuf {
     path.strip_prefix(FOLDER).map_or_else(|_| path.to_owned(), |rest| dir.join(rest))
@@ -90,7 +72,7 @@ mod tests {
     #[test]
     fn the_runs_folder_has_two_names() {
         let at = |path: &str| outside(Path::new(path), Path::new("/store/run"));
-        assert_eq!(at("/proc/self/fd/203/nodes/n1"), Path::new("/store/run/nodes/n1"));
+        assert_eq!(at("/squall/run/nodes/n1"), Path::new("/store/run/nodes/n1"));
         assert_eq!(at("/usr/bin"), Path::new("/usr/bin"));
     }
 }

@@ -25,7 +25,6 @@ mod kept;
 mod layers;
 mod mounts;
 mod seen;
-mod shown;
 mod tree;
 
 use std::fs;
@@ -46,15 +45,7 @@ use tree::Tree;
 
 pub(crate) use kept::tidy_all;
 pub(crate) use seen::{Keeping, View};
-pub(crate) use shown::needed;
-
-/// Directories that every node has for itself.
-pub(crate) const PRIVATE: [&str; 3] = ["/tmp", "/run", "/dev/shm"];
-
-/// Whether a private directory covers this path.
-pub(crate) fn is_covered(path: &Path) -> bool {
-    PRIVATE.iter().any(|directory| path.starts_with(directory))
-}
+pub(crate) use squall_cluster::private_folders::{PRIVATE, is_covered, needed};
 
 /// Gives this process, in its fresh mount namespace, the view that its node is to have.
 pub(crate) fn enter(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {

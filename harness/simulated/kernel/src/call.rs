@@ -66,7 +66,10 @@ impl Kernel {
             nr::SIGNALFD4 => self.open_signals(call.args, d, program),
             nr::SHMGET | nr::SHMAT | nr::SHMDT | nr::SHMCTL => return self.shared_memory(call, program),
             nr::CLONE | nr::FORK | nr::VFORK => return self.clone_step(call),
-            nr::EXECVE => return self.exec(program),
+            nr::EXECVE => match self.locate_program(call, program) {
+                Ok(()) => return self.exec(program),
+                Err(error) => error,
+            },
             nr::EXIT | nr::EXIT_GROUP => return self.exit(call.number, a, program),
             nr::WAIT4 => return self.wait_child(call.args, program),
             nr::KILL => return self.kill_process(a, b, program),

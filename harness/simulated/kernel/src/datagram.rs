@@ -44,7 +44,12 @@ impl Head {
     fn words(self) -> [u64; 4] {
         let pair = |low: u32, high: u32| u64::from(low) | u64::from(high) << 32;
         let small = u32::from_le_bytes([self.name_len, self.hops, self.class, self.taken.into()]);
-        [self.at, pair(self.from.ip, self.from.port.into()), pair(self.to, self.process), pair(self.len, small)]
+        [
+            self.at,
+            pair(self.from.ip, self.from.port.into()),
+            pair(self.to, self.process),
+            pair(self.len, small),
+        ]
     }
 
     const fn of([at, from, to, len]: [u64; 4]) -> Head {
@@ -193,7 +198,8 @@ impl Kernel {
         };
         let whole = head.len as usize;
         self.copy_out(file, place + head.gap() as u64, span.at_most(whole), program);
-        let read_name = |bytes: &mut [u8]| self.buffers.get(&self.files[file].end, place + Head::LEN as u64, bytes);
+        let read_name =
+            |bytes: &mut [u8]| self.buffers.get(&self.files[file].end, place + Head::LEN as u64, bytes);
         reception.sender = Some((head.from, Name::filled(head.name_len.into(), read_name)));
         reception.reported |= when(span.len < whole, flag::TRUNC);
         self.put_ancillary(file, &head, reception, program);
@@ -214,7 +220,12 @@ impl Kernel {
     }
 
     /// `connect`: sets the default destination, which is then the only accepted source. `AF_UNSPEC` undoes that.
-    pub(crate) fn connect_datagrams<P: Program>(&mut self, file: usize, at: [u64; 2], program: &mut P) -> Result<i64, i64> {
+    pub(crate) fn connect_datagrams<P: Program>(
+        &mut self,
+        file: usize,
+        at: [u64; 2],
+        program: &mut P,
+    ) -> Result<i64, i64> {
         match self.files[file].family {
             _ if Written::get(at, program)?.family() == 0 => self.disconnect_datagrams(file),
             Family::Netlink => return Ok(self.register_port(file)),
@@ -253,7 +264,9 @@ impl Kernel {
 
     fn route_datagram(&mut self, file: usize, to: Address) -> Result<(Address, u8), i64> {
         match to.is_group() {
-            true if to.ip == u32::MAX && self.files[file].options[option::BROADCAST] == 0 => Err(errno::EACCES),
+            true if to.ip == u32::MAX && self.files[file].options[option::BROADCAST] == 0 => {
+                Err(errno::EACCES)
+            }
             true => Err(self.unsupported(nr::SENDTO, "multicast and broadcast")),
             false => self.route(file, to),
         }
@@ -268,7 +281,9 @@ impl Kernel {
         program: &mut P,
     ) -> Result<i64, i64> {
         let to = match to {
-            Some(at) => Some(self.get_address(file, at, program)?).filter(|to| to.port != 0).ok_or(errno::EINVAL),
+            Some(at) => {
+                Some(self.get_address(file, at, program)?).filter(|to| to.port != 0).ok_or(errno::EINVAL)
+            }
             None => Some(self.files[file].remote).filter(|to| to.port != 0).ok_or(errno::EDESTADDRREQ),
         };
         if self.files[file].local.port == 0 && self.register_port(file) < 0 {
@@ -295,7 +310,8 @@ impl Kernel {
         let link = address::endpoint(from.ip).zip(address::endpoint(to.ip)).filter(|(from, to)| from != to);
         let near = host == f.host && link.is_none();
         let (times, len) = (Times { now: self.now, made: self.now }, span.len as u64);
-        let fate = if near { Some((0, false)) } else { self.links.pass(link, len, times, self.streams.link(link)) };
+        let fate =
+            if near { Some((0, false)) } else { self.links.pass(link, len, times, self.streams.link(link)) };
         let Some((takes, twice)) = fate else { return Ok(len as i64) };
         let head = Head { at: self.now + takes, from, to: to.ip, hops, class, ..Head::ZERO };
         if let Some(receiver) = self.socket_at(Kind::Datagram, to, host, from) {

@@ -28,14 +28,24 @@ impl Kernel {
         (done > 0).then_some(done as i64)
     }
 
-    fn dispatch_descriptor_call<P: Program>(&mut self, call: &Call, program: &mut P) -> Option<Result<Step, i64>> {
+    fn dispatch_descriptor_call<P: Program>(
+        &mut self,
+        call: &Call,
+        program: &mut P,
+    ) -> Option<Result<Step, i64>> {
         let [a, b, c, d, ..] = call.args;
         Some(Ok(Step::Done(match call.number {
             nr::READ | nr::WRITE | nr::READV | nr::WRITEV => match self.target(a) {
                 0 => program.native(call),
                 file => return Some(self.read_or_write(file, call, false, program)),
             },
-            nr::EPOLL_WAIT | nr::EPOLL_PWAIT | nr::EPOLL_PWAIT2 | nr::POLL | nr::PPOLL | nr::SELECT | nr::PSELECT6 => {
+            nr::EPOLL_WAIT
+            | nr::EPOLL_PWAIT
+            | nr::EPOLL_PWAIT2
+            | nr::POLL
+            | nr::PPOLL
+            | nr::SELECT
+            | nr::PSELECT6 => {
                 return Some(self.wait_for_events(call, program));
             }
             nr::EPOLL_CTL => self.epoll_control(call.args, program),
@@ -88,7 +98,7 @@ impl Kernel {
             nr::CLOSE_RANGE => self.close_range([a, b, c], program),
             nr::DUP | nr::DUP2 | nr::DUP3 => self.duplicate(call, program),
             nr::FCNTL if matches!(b as u32, F_DUPFD | F_DUPFD_CLOEXEC) => self.duplicate(call, program),
-            nr::FCNTL | nr::IOCTL if self.file(a) == 0 => program.native(call),
+            nr::FCNTL | nr::IOCTL if self.file(a) == 0 => return None,
             nr::FCNTL => self.fcntl(self.file(a), call, program),
             nr::IOCTL => self.ioctl(self.file(a), call, program),
             _ => return self.file_call_on_simulated(call, program),
@@ -96,10 +106,16 @@ impl Kernel {
     }
 
     /// Calls that are meant for files on disk must not reach the real descriptor behind a simulated one.
-    fn file_call_on_simulated<P: Program>(&mut self, call: &Call, program: &mut P) -> Option<Result<Step, i64>> {
+    fn file_call_on_simulated<P: Program>(
+        &mut self,
+        call: &Call,
+        program: &mut P,
+    ) -> Option<Result<Step, i64>> {
         let [descriptor, _, _, offset, _, flags] = call.args;
         let error = match call.number {
-            nr::PREAD64 | nr::PWRITE64 | nr::PREADV | nr::PWRITEV | nr::PREADV2 | nr::PWRITEV2 => errno::ESPIPE,
+            nr::PREAD64 | nr::PWRITE64 | nr::PREADV | nr::PWRITEV | nr::PREADV2 | nr::PWRITEV2 => {
+                errno::ESPIPE
+            }
             nr::LSEEK | nr::FADVISE64 | nr::FALLOCATE | nr::SYNC_FILE_RANGE => errno::ESPIPE,
             nr::FSYNC | nr::FDATASYNC | nr::FTRUNCATE => errno::EINVAL,
             nr::FCHMOD | nr::FCHOWN => 0,

@@ -1,29 +1,17 @@
 //! The disks of nodes. Linux keeps the files; the harness remembers what would undo each change until it is durable, and knows
 //! the faults that stand. So it is told of every change that a node's program is about to make.
 
-use crate::inodes::HERE;
-use crate::paths::PATH_MAX;
+use crate::files::Op;
+use crate::files::flags::{ACCESS, APPEND, FLUSHES, FLUSHES_ALL, FROM_HERE, GET_FLAGS, HERE};
 use crate::thread::Wait;
 use crate::{Call, Kernel, NEVER, Program, Step, address, numbers as nr};
 
 /// What a flush to disk takes at least, and by how much it varies.
 const FLUSH: u64 = 200_000;
-
-/// Flags of `open`: `O_ACCMODE`, `O_CREAT`, `O_TRUNC`, `O_APPEND`, and those after which each write is flushed: its data
-/// (`O_DSYNC`), and all that is known of the file, too (the rest of `O_SYNC`).
-const ACCESS: u64 = 3;
-const CREATE: u64 = 0o100;
-const TRUNCATE: u64 = 0o1000;
-const APPEND: u64 = 0o2000;
-const FLUSHES: u64 = 0o10000;
-const FLUSHES_ALL: u64 = 0o4000000;
-/// Of `msync`: it waits until the file is flushed.
+/// How often the harness gets the chance to write back old data.
+const WRITE_BACK: u64 = 1_000_000_000;
+/// `MS_SYNC`.
 const WAITS: u64 = 4;
-/// `F_GETFL` and `SEEK_CUR`.
-const GET_FLAGS: u64 = 3;
-const FROM_HERE: u64 = 1;
-/// `AT_REMOVEDIR`.
-const FOLDER: u64 = 0x200;
 
 /// How a program is about to change its node's disk.
 #[repr(u8)]
@@ -47,7 +35,7 @@ pub enum Touch {
     Rename,
     /// Flushes a file; `flags` is 1 if its data alone.
     Flush,
-    /// Flushes the file that is mapped at the address `at[1]`.
+    /// Flushes `len` bytes of the file that is mapped at the address `at[1]`.
     FlushMapped,
     /// The flush is over.
     Flushed,
@@ -83,92 +71,67 @@ pub const DONE: i64 = 1 << 62;
 impl Kernel {
     /// The paths of what was touched.
     pub fn paths(&self) -> [&[u8]; 2] {
-        let text = |from: usize| {
-            let all = &self.listing[from..from + PATH_MAX];
-            &all[..all.iter().position(|byte| *byte == 0).unwrap_or(PATH_MAX)]
-        };
-        [text(0), text(PATH_MAX)]
+        self.fs.request.paths.each_ref().map(|path| path.get())
     }
 
     /// Whether the running program is on a node whose disk is watched.
-    fn is_watched(&mut self) -> bool {
+    pub(crate) fn is_watched(&mut self) -> bool {
         let host = self.mine().host as usize;
         host < address::NODES && self.disks >> host & 1 == 1
     }
 
-    /// Whether the harness is to hear of a call before Linux does it: then [`Kernel::touched`] says of what.
+    /// Sees every call first. True if the harness has to hear of it before Linux does it: [`Kernel::touched`] then says
+    /// what it is. Calls with paths are not among these, because the harness resolves them anyway.
     pub(crate) fn touches_disk<P: Program>(&mut self, call: &Call, program: &mut P) -> bool {
-        if self.disks == 0 || !self.is_watched() {
-            return false;
+        if self.disks != 0 && self.now >= self.fs.write_back {
+            self.fs.write_back = self.now + WRITE_BACK;
+            // The harness ends the simulation if this fails.
+            let _ = self.consult(Op::WriteBack, [0; 2], program);
         }
-        let [a, b, c, d, e, _] = call.args;
-        let place = |how: Touch, flags: u64| Touched { how, at: [HERE; 2], flags, ..Touched::NOT };
-        let (touched, paths) = match call.number {
-            nr::WRITE | nr::WRITEV | nr::PWRITE64 | nr::PWRITEV | nr::COPY_FILE_RANGE => {
-                (self.writing(call, program), [0; 2])
+        let [a, b, c, d, ..] = call.args;
+        match call.number {
+            nr::WRITE
+            | nr::WRITEV
+            | nr::PWRITE64
+            | nr::PWRITEV
+            | nr::PWRITEV2
+            | nr::FTRUNCATE
+            | nr::FALLOCATE
+                if self.file(a) == 0 =>
+            {
+                self.stamp(a, program)
             }
-            nr::FTRUNCATE => (Touched { len: b, ..Touched::file(Touch::Resize, a) }, [0; 2]),
-            nr::TRUNCATE => (Touched { len: b, ..place(Touch::Resize, 1) }, [a, 0]),
-            nr::FALLOCATE => {
-                (Touched { offset: c, len: d, flags: b, ..Touched::file(Touch::Allocate, a) }, [0; 2])
-            }
-            nr::FSYNC | nr::FDATASYNC => {
-                let data = u64::from(call.number == nr::FDATASYNC);
-                (Touched { flags: data, ..Touched::file(Touch::Flush, a) }, [0; 2])
-            }
-            nr::MSYNC if c & WAITS != 0 => {
-                (Touched { at: [HERE, a], ..place(Touch::FlushMapped, 0) }, [0; 2])
-            }
-            nr::OPEN => (Touched { at: [HERE; 2], ..opening(b) }, [a, 0]),
-            nr::CREAT => (Touched { at: [HERE; 2], ..opening(CREATE | TRUNCATE) }, [a, 0]),
-            nr::OPENAT => (Touched { at: [a, 0], ..opening(c) }, [b, 0]),
-            nr::MKDIR => (place(Touch::Appear, 0), [a, 0]),
-            nr::LINK | nr::SYMLINK => (place(Touch::Appear, 0), [b, 0]),
-            nr::MKDIRAT => (Touched::file(Touch::Appear, a), [b, 0]),
-            nr::LINKAT => (Touched::file(Touch::Appear, c), [d, 0]),
-            nr::SYMLINKAT => (Touched::file(Touch::Appear, b), [c, 0]),
-            nr::UNLINK => (place(Touch::Remove, 0), [a, 0]),
-            nr::RMDIR => (place(Touch::Remove, 1), [a, 0]),
-            nr::UNLINKAT => {
-                (Touched { flags: u64::from(c & FOLDER != 0), ..Touched::file(Touch::Remove, a) }, [b, 0])
-            }
-            nr::RENAME => (place(Touch::Rename, 0), [a, b]),
-            nr::RENAMEAT | nr::RENAMEAT2 => {
-                let flags = if call.number == nr::RENAMEAT2 { e } else { 0 };
-                (Touched { how: Touch::Rename, at: [a, c], flags, ..Touched::NOT }, [b, d])
+            nr::COPY_FILE_RANGE => self.stamp(c, program),
+            nr::FSYNC | nr::FDATASYNC | nr::MSYNC => {}
+            nr::CLOSE | nr::CLOSE_RANGE | nr::DUP2 | nr::DUP3 | nr::MUNMAP => {
+                self.wake_lock_waiters();
+                return false;
             }
             _ => return false,
-        };
-        let simulated = paths == [0; 2] && self.file(touched.at[0]) != 0;
-        if touched.how == Touch::Not || simulated {
+        }
+        if !self.is_watched() {
             return false;
         }
-        for (path, to) in paths.into_iter().zip([0, PATH_MAX]) {
-            self.copy_path(path, to, program);
-        }
-        self.touched = touched;
-        true
-    }
-
-    fn copy_path<P: Program>(&mut self, path: u64, to: usize, program: &mut P) {
-        let room = &mut self.listing[to..to + PATH_MAX];
-        room[0] = 0;
-        if path == 0 {
-            return;
-        }
-        for (from, byte) in (path..).zip(room) {
-            program.read(from, core::slice::from_mut(byte));
-            if *byte == 0 {
-                return;
+        self.touched = match call.number {
+            nr::FTRUNCATE => Touched { len: b, ..Touched::file(Touch::Resize, a) },
+            nr::FALLOCATE => Touched { offset: c, len: d, flags: b, ..Touched::file(Touch::Allocate, a) },
+            nr::FSYNC | nr::FDATASYNC | nr::MSYNC if self.check_sync(call, program).is_err() => Touched::NOT,
+            nr::FSYNC | nr::FDATASYNC => {
+                Touched { flags: u64::from(call.number == nr::FDATASYNC), ..Touched::file(Touch::Flush, a) }
             }
-        }
+            nr::MSYNC if c & WAITS == 0 => Touched::NOT,
+            nr::MSYNC => Touched { how: Touch::FlushMapped, at: [HERE, a], len: b, ..Touched::NOT },
+            _ => self.writing(call, program),
+        };
+        self.touched.how != Touch::Not
     }
 
     /// What a call writes to which part of a file.
     fn writing<P: Program>(&mut self, call: &Call, program: &mut P) -> Touched {
-        let [a, b, c, d, e, _] = call.args;
+        let [a, b, c, d, e, f] = call.args;
         let (descriptor, given) = match call.number {
             nr::PWRITE64 | nr::PWRITEV => (a, Some(d)),
+            nr::PWRITEV2 => (a, Some(d).filter(|offset| *offset != u64::MAX)),
             nr::COPY_FILE_RANGE if d != 0 => (c, Some(program.u64(d))),
             nr::COPY_FILE_RANGE => (c, None),
             _ => (a, None),
@@ -181,17 +144,24 @@ impl Kernel {
             u64::try_from(program.native(&Call { number, args: [a, b, c, 0, 0, 0] })).ok()
         };
         let Some(flags) = ask(nr::FCNTL, [descriptor, GET_FLAGS, 0]) else { return Touched::NOT };
+        let flags = flags | if call.number == nr::PWRITEV2 { open_flags(f) } else { 0 };
         let place = match given {
-            Some(offset) => Some(offset),
-            None if flags & APPEND != 0 => Some(NEVER),
+            // Linux appends even with `pwrite`.
+            _ if flags & APPEND != 0 => Some(NEVER),
+            Some(offset) => Some(offset).filter(|offset| *offset as i64 >= 0),
             None => ask(nr::LSEEK, [descriptor, 0, FROM_HERE]),
         };
         let Some(offset) = place.filter(|_| flags & ACCESS != 0) else { return Touched::NOT };
         let len = match call.number {
-            nr::WRITEV | nr::PWRITEV => (0..c).map(|n| program.u64(b + 16 * n + 8)).sum(),
-            nr::COPY_FILE_RANGE => e,
+            nr::WRITEV | nr::PWRITEV | nr::PWRITEV2 => {
+                (0..c.min(1024)).map(|n| program.u64(b + 16 * n + 8)).fold(0, u64::saturating_add)
+            }
+            nr::COPY_FILE_RANGE => self.copied_len(call, program).unwrap_or(0).min(e),
             _ => c,
         };
+        if len == 0 {
+            return Touched::NOT;
+        }
         Touched { offset, len, flags, ..Touched::file(Touch::Write, descriptor) }
     }
 
@@ -204,7 +174,8 @@ impl Kernel {
         let late = (answer & !DONE) as u64;
         match self.touched.how {
             // After a write that flushes: what that took, and what it returned.
-            Touch::Flush | Touch::FlushMapped => self.flush(self.touched.offset + late, self.touched.len),
+            Touch::Flush => self.flush(self.touched.offset + late, self.touched.len),
+            Touch::FlushMapped => self.flush(late, 0),
             Touch::Flushed => Step::Done(self.me().key as i64),
             Touch::Write if self.touched.flags & FLUSHES != 0 => match self.carry_out(call, program) {
                 Step::Done(written) if written > 0 => {
@@ -239,15 +210,10 @@ impl Kernel {
     }
 }
 
-/// Opening a file, as far as it changes anything.
-fn opening(flags: u64) -> Touched {
-    let how = match (flags & CREATE, flags & TRUNCATE) {
-        (0, 0) => Touch::Not,
-        (0, _) => Touch::Empty,
-        _ => Touch::Appear,
-    };
-    // A file that is there is emptied, if at all.
-    Touched { how, flags: u64::from(flags & TRUNCATE != 0), ..Touched::NOT }
+/// The flags of `open` that have the effect of `RWF_DSYNC`, `RWF_SYNC` and `RWF_APPEND`.
+fn open_flags(flags: u64) -> u64 {
+    let pairs = [(2, FLUSHES), (4, FLUSHES | FLUSHES_ALL), (16, APPEND)];
+    pairs.iter().filter(|(given, _)| flags & given != 0).fold(0, |all, (_, flag)| all | flag)
 }
 
 #[cfg(test)]
@@ -272,19 +238,12 @@ mod tests {
     #[test]
     fn only_changes_of_files_of_watched_nodes_are_told() {
         simulate(&[0, 1], |w| {
-            w.text(100, "data/wal\0");
-            assert_eq!(w.done(1, nr::OPEN, &[100, CREATE | 1]), 0);
+            w.memory.answer = 2;
             w.k.disks = 0b10;
-            assert_eq!(w.done(1, nr::OPEN, &[100, CREATE | 1]), 0, "another node");
-            assert_eq!(w.done(2, nr::OPEN, &[100, 2]), 0, "nothing changes");
-            assert_eq!(w.done(2, nr::LSEEK, &[5, 0, 0]), 0);
-            assert_eq!(answered(w, 2, nr::OPEN, &[100, CREATE | TRUNCATE | 1], 0), Step::Done(0));
-            assert_eq!((w.k.touched.how, w.k.touched.at[0], w.k.touched.flags), (Touch::Appear, HERE, 1));
-            assert_eq!(w.k.paths(), [b"data/wal".as_slice(), b""]);
-            w.text(200, "data/new\0");
-            assert_eq!(answered(w, 2, nr::RENAMEAT, &[5, 100, 6, 200, 77], DONE), Step::Done(0));
-            assert_eq!((w.k.touched.how, w.k.touched.at, w.k.touched.flags), (Touch::Rename, [5, 6], 0));
-            assert_eq!(w.k.paths(), [b"data/wal".as_slice(), b"data/new"]);
+            assert_eq!(w.done(1, nr::WRITE, &[5, 100, 40]), 2, "another node");
+            assert_eq!(w.done(2, nr::LSEEK, &[5, 0, 0]), 2, "nothing changes");
+            assert_eq!(answered(w, 2, nr::WRITE, &[5, 100, 40], 0), Step::Done(2));
+            w.memory.answer = 0;
             // Sockets and pipes are no files.
             let pipe = w.done(2, nr::PIPE, &[300]);
             assert_eq!(pipe, 0);

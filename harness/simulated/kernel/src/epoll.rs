@@ -35,7 +35,8 @@ struct Item {
 }
 
 impl Item {
-    const FREE: Item = Item { instance: 0, file: 0, sibling: 0, next: 0, queued: false, descriptor: 0, events: 0, data: 0 };
+    const FREE: Item =
+        Item { instance: 0, file: 0, sibling: 0, next: 0, queued: false, descriptor: 0, events: 0, data: 0 };
 }
 
 impl Linked for Item {
@@ -91,7 +92,9 @@ impl Kernel {
 
     fn remove_item(&mut self, slot: usize) {
         let item = self.tables.items.all[slot];
-        let before = self.watchers(item.file.into()).find(|other| usize::from(self.tables.items.all[*other].sibling) == slot);
+        let before = self
+            .watchers(item.file.into())
+            .find(|other| usize::from(self.tables.items.all[*other].sibling) == slot);
         let items = &mut self.tables.items;
         match before {
             Some(before) => items.all[before].sibling = item.sibling,
@@ -137,7 +140,8 @@ impl Kernel {
 
     /// Whether `outer` would be nested in itself, or too deeply, if `instance` watched it.
     fn would_loop(&self, instance: usize, outer: usize, depth: usize) -> bool {
-        let above = |slot: usize| self.would_loop(self.tables.items.all[slot].instance.into(), outer, depth + 1);
+        let above =
+            |slot: usize| self.would_loop(self.tables.items.all[slot].instance.into(), outer, depth + 1);
         instance == outer || depth >= DEPTH_MAX || self.watchers(instance).any(above)
     }
 
@@ -145,7 +149,8 @@ impl Kernel {
     pub(crate) fn epoll_control<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
         let [epoll, operation, descriptor, event, ..] = args;
         let (operation, instance, file) = (operation as u32, self.file(epoll), self.file(descriptor));
-        let (events, data) = if operation == DELETE { (0, 0) } else { (program.u32(event), program.u64(event + 4)) };
+        let (events, data) =
+            if operation == DELETE { (0, 0) } else { (program.u32(event), program.u64(event + 4)) };
         if file == 0 {
             // Files on disk cannot be watched on Linux either.
             return wrong_kind(epoll, wrong_kind(descriptor, errno::EPERM, program), program);
@@ -193,7 +198,13 @@ impl Kernel {
     }
 
     /// Writes at most `most` events to `to`, and returns how many. Level-triggered items go to the back of the queue.
-    pub(crate) fn collect_events<P: Program>(&mut self, instance: usize, to: u64, most: u64, program: &mut P) -> i64 {
+    pub(crate) fn collect_events<P: Program>(
+        &mut self,
+        instance: usize,
+        to: u64,
+        most: u64,
+        program: &mut P,
+    ) -> i64 {
         let mut count = 0;
         for _ in 0..self.files[instance].queue.len {
             let slot = usize::from(self.files[instance].queue.first);

@@ -92,7 +92,8 @@ impl Kernel {
     pub(crate) fn set_timer<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
         let [descriptor, flags, new, old, ..] = args;
         let file = self.file(descriptor);
-        let invalid = [new, new + 16].map(|at| (program.u64(at) as i64) < 0 || program.u64(at + 8) >= 1_000_000_000);
+        let invalid =
+            [new, new + 16].map(|at| (program.u64(at) as i64) < 0 || program.u64(at + 8) >= 1_000_000_000);
         if invalid.contains(&true) || has_unknown(flags, TFD_TIMER_ABSTIME | TFD_TIMER_CANCEL_ON_SET) {
             return errno::EINVAL;
         }
@@ -135,7 +136,13 @@ impl Kernel {
     }
 
     /// A pidfd for the process with this id.
-    pub(crate) fn open_process<P: Program>(&mut self, id: u32, ended: bool, flags: u64, program: &mut P) -> i64 {
+    pub(crate) fn open_process<P: Program>(
+        &mut self,
+        id: u32,
+        ended: bool,
+        flags: u64,
+        program: &mut P,
+    ) -> i64 {
         let Some(file) = self.make(Kind::Process, flags) else { return errno::ENFILE };
         (self.files[file].count, self.files[file].end.finished) = (id.into(), ended);
         self.tables.listed.insert(file);
@@ -165,7 +172,8 @@ impl Kernel {
     pub(crate) fn signal_files_changed(&mut self, process: usize) {
         let mut at = 0;
         while let Some(file) = self.tables.listed.get(at) {
-            if self.files[file].kind == Kind::Signals && self.files[file].host == self.processes[process].host {
+            if self.files[file].kind == Kind::Signals && self.files[file].host == self.processes[process].host
+            {
                 self.announce(file, IN);
             }
             at += 1;

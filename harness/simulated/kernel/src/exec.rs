@@ -1,9 +1,7 @@
 //! Processes that programs make themselves: `fork` and `vfork`, and `execve`, by which they become other programs.
 
 use crate::thread::{Action, Wait, Woken};
-use crate::{
-    Call, Island, Kernel, NEVER, Process, Program, State, Step, Thread, numbers as nr,
-};
+use crate::{Call, Island, Kernel, NEVER, Process, Program, State, Step, Thread, numbers as nr};
 
 const SHARE_MEMORY: u64 = 0x100;
 const VFORK: u64 = 0x4000;
@@ -82,6 +80,7 @@ impl Kernel {
         self.threads[left].state = State::Free;
         self.close_on_exec(process);
         self.give_back(process);
+        self.wake_lock_waiters();
         let p = &mut self.processes[process];
         (p.family, p.segments, p.islands) = (p.id, 0, [Island::default(); 8]);
         for action in &mut p.actions {

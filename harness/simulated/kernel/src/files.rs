@@ -1,93 +1,167 @@
 //! System calls on paths, files and memory mappings.
+//!
+//! Linux stores the files. The harness translates each path from the node's root to the machine ([`Request`]), and this
+//! module hides what differs from run to run: inode numbers, times, owners and the file system's properties.
 
-use crate::file::{CLOEXEC, Kind, NONBLOCK};
-use crate::{Call, Kernel, Program, Step, errno, numbers as nr, stat};
+mod attributes;
+mod data;
+mod exec;
+pub(crate) mod flags;
+mod inodes;
+mod locks;
+mod mappings;
+mod names;
+mod open;
+mod request;
+mod stat;
+mod system;
 
-/// Flags of `open` by which a file is changed: `O_WRONLY`, `O_RDWR`, `O_CREAT`, `O_TRUNC`.
-const WRITING: u64 = 0o1103;
+pub use inodes::{Inode, Inodes, Origin, Time, inode_key};
+pub use request::{Bytes, Found, Op, Request};
+pub use system::{KERNEL_RELEASE, KERNEL_VERSION};
+
+use crate::{Call, Kernel, Program, Step, address, errno, numbers as nr};
+use flags::{CREATE, EMPTY_PATH, HERE, NO_FOLLOW, REMOVE_FOLDER, TRUNCATE, WRITE_ONLY};
+use request::At;
+
+/// The longest path that Linux takes, with its terminating zero.
+pub const PATH_MAX: usize = 4096;
+/// The run's folder as every simulated program sees it, wherever it really is.
+pub const FOLDER: &str = "/squall/run";
+
+/// A call's result, or its negative error number.
+type Answer<T = i64> = Result<T, i64>;
+
+/// The kernel's state of files. All zero is the initial state.
+#[repr(C)]
+#[derive(Debug)]
+pub struct FileSystem {
+    /// The current question to the harness, and its answer.
+    pub request: Request,
+    /// The simulated properties of all files seen so far.
+    pub inodes: Inodes,
+    /// The `execve` that Linux is to make for [`Step::Exec`].
+    pub exec: Call,
+    /// The argument list of a script's interpreter.
+    arguments: [u64; exec::ARGUMENTS],
+    /// Whether a thread may be waiting for a file lock.
+    pub(crate) lock_waiters: bool,
+    /// When the harness next writes back old data.
+    pub(crate) write_back: u64,
+    read_only: mappings::ReadOnly,
+    host_names: [[u8; system::FIELD]; address::NODES + 1],
+}
+
+impl FileSystem {
+    pub(crate) const EMPTY: FileSystem = FileSystem {
+        request: Request::NONE,
+        inodes: Inodes::NONE,
+        exec: Call { number: 0, args: [0; 6] },
+        arguments: [0; exec::ARGUMENTS],
+        lock_waiters: false,
+        write_back: 0,
+        read_only: mappings::ReadOnly::NONE,
+        host_names: [[0; system::FIELD]; address::NODES + 1],
+    };
+}
+
+/// Lets Linux make a call.
+fn linux<P: Program, const N: usize>(program: &mut P, number: u64, given: [u64; N]) -> Answer {
+    let mut args = [0; 6];
+    args[..N].copy_from_slice(&given);
+    let result = program.native(&Call { number, args });
+    if result < 0 { Err(result) } else { Ok(result) }
+}
 
 impl Kernel {
-    /// Answers a call about files or mappings. Linux stores both.
+    /// Answers a call about files or mappings.
     pub(crate) fn file_call<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
-        let call = &match self.in_proc(call, program) {
-            Ok(call) => call,
-            Err(refused) => return Step::Done(refused),
+        let [a, b, c, d, ..] = call.args;
+        let step = match call.number {
+            nr::OPEN => self.open_path(At::cwd(a), b, c, program),
+            nr::OPENAT => self.open_path(At::new(a, b), c, d, program),
+            nr::CREAT => self.open_path(At::cwd(a), WRITE_ONLY | CREATE | TRUNCATE, b, program),
+            nr::FSYNC | nr::FDATASYNC | nr::SYNC_FILE_RANGE | nr::SYNC | nr::SYNCFS | nr::MSYNC => {
+                self.sync(call, program)
+            }
+            nr::PREADV2 | nr::PWRITEV2 => self.read_or_write_v2(call, program),
+            nr::FLOCK | nr::FCNTL => self.file_lock(call, program),
+            _ => {
+                self.fs.request.late = 0;
+                let Some(answer) = self.immediate_file_call(call, program) else { return Step::Unknown };
+                Ok(self.delayed(answer.unwrap_or_else(|error| error)))
+            }
         };
-        let [a, b, c, ..] = call.args;
-        Step::Done(match call.number {
-            nr::OPEN => return self.open_path(call, a, b, program),
-            nr::OPENAT => return self.open_path(call, b, c, program),
-            nr::CREAT => self.open_file(call, program),
-            nr::FTRUNCATE => self.resize(call, program),
-            nr::STAT | nr::FSTAT | nr::LSTAT | nr::NEWFSTATAT | nr::STATX => self.stat(call, program),
-            nr::CHMOD | nr::FCHMODAT | nr::CHOWN | nr::UTIMENSAT => self.set_properties(call, program),
-            nr::GETCWD | nr::READLINK | nr::READLINKAT => self.name(call, program),
-            nr::GETDENTS64 => self.list(call, program),
-            nr::STATFS | nr::FSTATFS => stat::room(call, program),
-            nr::LSEEK if self.file(a) != 0 => errno::ESPIPE,
-            nr::FSYNC | nr::FDATASYNC | nr::MSYNC | nr::SYNC_FILE_RANGE => return self.flush(0, 0),
-            nr::MMAP
-            | nr::MUNMAP
-            | nr::MPROTECT
+        step.unwrap_or_else(Step::Done)
+    }
+
+    /// The calls that wait for nothing but a slow disk.
+    fn immediate_file_call<P: Program>(&mut self, call: &Call, program: &mut P) -> Option<Answer> {
+        let [a, b, c, d, e, _] = call.args;
+        Some(match call.number {
+            nr::STAT => self.stat(At::cwd(a), b, program),
+            nr::LSTAT => self.stat(At::cwd(a).with(NO_FOLLOW), b, program),
+            nr::FSTAT => self.stat(At::descriptor(a), b, program),
+            nr::NEWFSTATAT => self.stat(At::new(a, b).with(d), c, program),
+            nr::STATX => self.statx(At::new(a, b).with(c), e, program),
+            nr::STATFS => self.statfs(At::cwd(a), b, program),
+            nr::FSTATFS => self.statfs(At::descriptor(a), b, program),
+            nr::ACCESS => self.access(At::cwd(a), b, program),
+            nr::FACCESSAT => self.access(At::new(a, b), c, program),
+            nr::FACCESSAT2 => self.access(At::new(a, b).with(d), c, program),
+
+            nr::CHMOD => self.chmod(At::cwd(a), b, program),
+            nr::FCHMOD => self.chmod(At::descriptor(a), b, program),
+            nr::FCHMODAT => self.chmod(At::new(a, b), c, program),
+            nr::FCHMODAT2 => self.chmod(At::new(a, b).with(d), c, program),
+            nr::CHOWN => self.chown(At::cwd(a), [b, c], program),
+            nr::LCHOWN => self.chown(At::cwd(a).with(NO_FOLLOW), [b, c], program),
+            nr::FCHOWN => self.chown(At::descriptor(a), [b, c], program),
+            nr::FCHOWNAT => self.chown(At::new(a, b).with(e), [c, d], program),
+            nr::UTIME | nr::UTIMES | nr::FUTIMESAT | nr::UTIMENSAT => self.set_times(call, program),
+
+            nr::GETCWD => self.getcwd(a, b, program),
+            nr::CHDIR => self.chdir(At::cwd(a), program),
+            nr::FCHDIR if self.file(a) != 0 => Err(errno::ENOTDIR),
+            nr::READLINK => self.readlink(At::cwd(a), b, c, program),
+            nr::READLINKAT => self.readlink(At::new(a, b).with(EMPTY_PATH), c, d, program),
+            nr::GETDENTS | nr::GETDENTS64 => self.getdents(call, program),
+            nr::MKDIR => self.mkdir(At::cwd(a), b, program),
+            nr::MKDIRAT => self.mkdir(At::new(a, b), c, program),
+            nr::MKNOD => self.mknod(At::cwd(a), b, program),
+            nr::MKNODAT => self.mknod(At::new(a, b), c, program),
+            nr::SYMLINK => self.symlink(a, At::cwd(b), program),
+            nr::SYMLINKAT => self.symlink(a, At::new(b, c), program),
+            nr::LINK => self.hard_link([At::cwd(a), At::cwd(b)], 0, program),
+            nr::LINKAT => self.hard_link([At::new(a, b), At::new(c, d)], e, program),
+            nr::UNLINK => self.unlink(At::cwd(a), 0, program),
+            nr::RMDIR => self.unlink(At::cwd(a), REMOVE_FOLDER, program),
+            nr::UNLINKAT => self.unlink(At::new(a, b), c, program),
+            nr::RENAME => self.rename([At::new(HERE, a), At::new(HERE, b)], 0, program),
+            nr::RENAMEAT => self.rename([At::new(a, b), At::new(c, d)], 0, program),
+            nr::RENAMEAT2 => self.rename([At::new(a, b), At::new(c, d)], e, program),
+
+            nr::MEMFD_CREATE => self.memfd(call, program),
+            nr::TRUNCATE => self.truncate(At::cwd(a), b, program),
+            nr::FTRUNCATE => self.ftruncate(call, program),
+            nr::COPY_FILE_RANGE => self.copy_range(call, program),
+            nr::LSEEK => self.lseek(a, b, c, program),
+            nr::IOCTL => self.file_ioctl(call, program),
+            nr::MMAP => self.mmap(call, program),
+            nr::MPROTECT => self.mprotect(call, program),
+            nr::UNAME => self.uname(a, program),
+            nr::MUNMAP
             | nr::MREMAP
             | nr::MADVISE
-            | nr::LSEEK
             | nr::PREAD64
             | nr::PWRITE64
             | nr::PREADV
             | nr::PWRITEV
-            | nr::ACCESS
-            | nr::FACCESSAT
-            | nr::FACCESSAT2
-            | nr::CHDIR
             | nr::FCHDIR
-            | nr::RENAME
-            | nr::RENAMEAT
-            | nr::RENAMEAT2
-            | nr::MKDIR
-            | nr::MKDIRAT
-            | nr::RMDIR
-            | nr::LINK
-            | nr::LINKAT
-            | nr::UNLINK
-            | nr::UNLINKAT
-            | nr::SYMLINK
-            | nr::SYMLINKAT
-            | nr::FCHMOD
-            | nr::FCHOWN
             | nr::UMASK
-            | nr::TRUNCATE
             | nr::FALLOCATE
-            | nr::FADVISE64
-            | nr::FLOCK
-            | nr::COPY_FILE_RANGE
-            | nr::UNAME => program.native(call),
-            // As on file systems without extended attributes.
-            nr::GETXATTR
-            | nr::LGETXATTR
-            | nr::FGETXATTR
-            | nr::LISTXATTR
-            | nr::LLISTXATTR
-            | nr::FLISTXATTR => errno::EOPNOTSUPP,
-            nr::INOTIFY_INIT1 => errno::ENOSYS,
-            _ => return Step::Unknown,
+            | nr::FADVISE64 => Ok(program.native(call)),
+            _ => return None,
         })
-    }
-
-    /// `open`: what a path leads to that would differ from run to run is simulated, or is not there.
-    fn open_path<P: Program>(&mut self, call: &Call, path: u64, flags: u64, program: &mut P) -> Step {
-        if program.text_has(path, b"/dev/urandom") || program.text_has(path, b"/dev/random") {
-            return Step::Done(self.open(Kind::Random, flags & (CLOEXEC | NONBLOCK), program));
-        }
-        let hidden: [&[u8]; 5] =
-            [b"cgroup", b"/proc/loadavg", b"/proc/stat", b"/proc/self/stat", b"/sys/devices/system/cpu"];
-        if hidden.iter().any(|part| program.text_has(path, part)) {
-            return Step::Done(errno::ENOENT);
-        }
-        // A process may change its own entries in /proc, and never the machine's settings there.
-        if flags & WRITING != 0 && program.text_begins(path, b"/proc/sys") {
-            return Step::Done(errno::EACCES);
-        }
-        Step::Done(self.open_file(call, program))
     }
 }

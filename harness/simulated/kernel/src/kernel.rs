@@ -2,17 +2,15 @@
 
 use crate::disk::Touched;
 use crate::file::{File, Rings, Tables};
-use crate::inodes::Inodes;
-use crate::listing::LISTING;
-use crate::paths::PATH_MAX;
+use crate::files::{FileSystem, PATH_MAX};
 use crate::points::Points;
 use crate::schedule::Scheduler;
 use crate::segments::{SEGMENTS, Segment};
 use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
 use crate::{
-    BEGIN, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, THREADS, Timers, Wall, address,
-    errno, numbers as nr,
+    BEGIN, Bits, Call, FILES, Links, NEVER, PROCESSES, Program, THREADS, Timers, Wall, address, errno,
+    numbers as nr,
 };
 
 /// What the shim does after a call, or an attempt at it.
@@ -136,9 +134,8 @@ pub struct Kernel {
     pub(crate) tables: Tables,
     pub(crate) files: [File; FILES],
     pub(crate) buffers: Rings,
-    pub(crate) inodes: Inodes,
-    /// Room for what Linux is asked on a program's behalf: entries of a folder, names, properties.
-    pub(crate) listing: [u8; LISTING],
+    /// Paths, inodes and file locks.
+    pub fs: FileSystem,
 }
 
 impl Kernel {
@@ -175,8 +172,7 @@ impl Kernel {
         tables: Tables::EMPTY,
         files: [File::FREE; FILES],
         buffers: Rings::EMPTY,
-        inodes: Inodes::NONE,
-        listing: [0; LISTING],
+        fs: FileSystem::EMPTY,
     };
 
     /// Makes zeroed memory the beginning of the simulation of this seed.
@@ -332,7 +328,9 @@ impl Kernel {
     pub fn again<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
         self.me().resumed = true;
         match (self.me().wait, self.me().woken) {
-            (_, Woken::Signal) => Step::Done(self.descriptor_interrupted(call, program).unwrap_or(errno::EINTR)),
+            (_, Woken::Signal) => {
+                Step::Done(self.descriptor_interrupted(call, program).unwrap_or(errno::EINTR))
+            }
             (wait @ (Wait::Disk | Wait::Flush), _) => self.disk_is_ready(wait == Wait::Flush),
             _ => self.carry_out(call, program),
         }

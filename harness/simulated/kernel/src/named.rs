@@ -3,11 +3,10 @@
 use crate::datagram::Head;
 use crate::file::Kind;
 use crate::file::ready::OUT;
-use crate::inodes::HERE;
 use crate::sockaddr::Written;
 use crate::socket::{Control, Family, option};
 use crate::stream::Span;
-use crate::{BUFFER, Call, Kernel, Program, Step, errno, numbers as nr};
+use crate::{BUFFER, Kernel, Program, Step, errno};
 
 /// The size of `sun_path`.
 const NAME_MAX: usize = 108;
@@ -61,26 +60,13 @@ impl Name {
 }
 
 impl Kernel {
-    /// The number of the file at a socket's path. With `bind`, creates that file.
-    fn socket_file<P: Program>(&mut self, name: &[u8], bind: bool, program: &mut P) -> Result<u64, i64> {
-        let mut path = [0; NAME_MAX + 1];
-        path[..name.len()].copy_from_slice(name);
-        let path = path.as_ptr() as u64;
-        if bind {
-            match program.native(&Call { number: nr::MKNODAT, args: [HERE, path, 0o140_777, 0, 0, 0] }) {
-                errno::EEXIST => return Err(errno::EADDRINUSE),
-                error if error < 0 => return Err(error),
-                _ => {}
-            }
-        }
-        self.number(&Call { number: nr::STAT, args: [path, 0, 0, 0, 0, 0] }, program)
-    }
-
     /// The socket with an abstract name. Each host and each type of socket has its own names.
     fn abstract_socket(&self, like: usize, name: &Name) -> Option<usize> {
         let host = self.files[like].host;
         self.tables.listed.iter().find(|other| {
-            self.files[*other].host == host && self.files[*other].name == *name && self.same_type(like, *other)
+            self.files[*other].host == host
+                && self.files[*other].name == *name
+                && self.same_type(like, *other)
         })
     }
 
@@ -93,7 +79,12 @@ impl Kernel {
         a == b
     }
 
-    pub(crate) fn bind_unix<P: Program>(&mut self, file: usize, at: [u64; 2], program: &mut P) -> Result<i64, i64> {
+    pub(crate) fn bind_unix<P: Program>(
+        &mut self,
+        file: usize,
+        at: [u64; 2],
+        program: &mut P,
+    ) -> Result<i64, i64> {
         let mut name = Name::get(at, program)?;
         if !self.files[file].name.is_empty() {
             return if name.is_empty() { Ok(0) } else { Err(errno::EINVAL) };
@@ -127,7 +118,12 @@ impl Kernel {
     }
 
     /// The socket that `file` reaches at a `sockaddr_un`.
-    pub(crate) fn find_unix<P: Program>(&mut self, file: usize, at: [u64; 2], program: &mut P) -> Result<usize, i64> {
+    pub(crate) fn find_unix<P: Program>(
+        &mut self,
+        file: usize,
+        at: [u64; 2],
+        program: &mut P,
+    ) -> Result<usize, i64> {
         let name = Name::get(at, program)?;
         if name.is_empty() {
             return Err(errno::EINVAL);
@@ -141,7 +137,12 @@ impl Kernel {
     }
 
     /// `connect` on a stream or seqpacket socket. It succeeds at once unless the backlog is full.
-    pub(crate) fn connect_unix<P: Program>(&mut self, file: usize, at: [u64; 2], program: &mut P) -> Result<Step, i64> {
+    pub(crate) fn connect_unix<P: Program>(
+        &mut self,
+        file: usize,
+        at: [u64; 2],
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let listener = self.find_unix(file, at, program)?;
         if self.files[listener].kind != Kind::Listener || self.files[listener].end.finished {
             return Err(errno::ECONNREFUSED);
@@ -226,7 +227,8 @@ impl Kernel {
         }
         for other in self.tables.slots.used() {
             let f = &self.files[other];
-            let may_wait = usize::from(f.end.peer) == file || (f.kind != Kind::Stream && f.writers.count() > 0);
+            let may_wait =
+                usize::from(f.end.peer) == file || (f.kind != Kind::Stream && f.writers.count() > 0);
             if f.kind != Kind::Free && f.is_unix() && may_wait {
                 self.announce(other, OUT);
             }

@@ -132,7 +132,13 @@ impl Kernel {
     }
 
     /// `sets` are those for reading, writing and exceptions. They are overwritten only if the call returns.
-    fn select<P: Program>(&mut self, len: i32, sets: [u64; 3], waits: bool, program: &mut P) -> Result<i64, i64> {
+    fn select<P: Program>(
+        &mut self,
+        len: i32,
+        sets: [u64; 3],
+        waits: bool,
+        program: &mut P,
+    ) -> Result<i64, i64> {
         let len = usize::try_from(len).map_err(|_| errno::EINVAL)?.min(DESCRIPTORS);
         let words = len.div_ceil(64);
         let mut count = 0;

@@ -53,6 +53,7 @@ impl Kernel {
         self.give_back(process);
         self.close_descriptors(process);
         self.process_files_ended(self.processes[process].id);
+        self.wake_lock_waiters();
         self.timers.set(THREADS + FILES + process, NEVER);
         let dead = &mut self.processes[process];
         (dead.life, dead.status) = (Life::Ended, status);

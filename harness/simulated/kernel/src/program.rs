@@ -27,6 +27,9 @@ pub trait Program {
     /// Ends another process, by its real id, and waits until it is gone.
     fn end(&mut self, process: u32);
 
+    /// Lets the harness answer the kernel's open [`crate::files::Request`]. No other thread runs meanwhile.
+    fn consult(&mut self, _kernel: &mut crate::Kernel) {}
+
     /// Reads a number of 4 bytes.
     fn u32(&mut self, from: u64) -> u32 {
         let mut bytes = [0; 4];

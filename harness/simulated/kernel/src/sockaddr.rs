@@ -93,13 +93,19 @@ impl Kernel {
     }
 
     /// Reads an address for an IP or netlink socket.
-    pub(crate) fn get_address<P: Program>(&self, file: usize, at: [u64; 2], program: &mut P) -> Result<Address, i64> {
+    pub(crate) fn get_address<P: Program>(
+        &self,
+        file: usize,
+        at: [u64; 2],
+        program: &mut P,
+    ) -> Result<Address, i64> {
         let written = Written::get(at, program)?;
         let (f, bytes) = (&self.files[file], &written.bytes);
         let port = u16::from_be_bytes([bytes[2], bytes[3]]);
         let four = written.family() == Family::Four as u16;
         // A UDP socket of IPv6 also takes a `sockaddr_in`.
-        let family = if four && f.kind == Kind::Datagram && f.family == Family::Six { Family::Four } else { f.family };
+        let family =
+            if four && f.kind == Kind::Datagram && f.family == Family::Six { Family::Four } else { f.family };
         let (least, ip) = match family {
             Family::Netlink => return Ok(Address::default()),
             Family::Six => (24, ip_from_six(core::array::from_fn(|n| bytes[8 + n]))),
@@ -120,7 +126,8 @@ impl Kernel {
         if foreign && !group && f.options[option::FREEBIND] == 0 {
             return errno::EADDRNOTAVAIL;
         }
-        if !matches!(f.kind, Kind::Socket | Kind::Datagram) || f.local.port != 0 || families & f.families == 0 {
+        if !matches!(f.kind, Kind::Socket | Kind::Datagram) || f.local.port != 0 || families & f.families == 0
+        {
             return errno::EINVAL;
         }
         if address.port != 0 && self.is_taken(file, address, families) {
@@ -148,7 +155,8 @@ impl Kernel {
             let last = &mut self.tables.ports[usize::from(host)];
             *last = (*last + 1) % EPHEMERALS;
             let port = EPHEMERAL + *last;
-            let has_it = |other: usize| self.files[other].host == host && self.files[other].local.port == port;
+            let has_it =
+                |other: usize| self.files[other].host == host && self.files[other].local.port == port;
             (!self.tables.listed.iter().any(has_it)).then_some(port)
         })
     }

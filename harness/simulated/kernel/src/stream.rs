@@ -127,7 +127,13 @@ impl Kernel {
     }
 
     /// Sends as much as there is room for.
-    pub(crate) fn send<P: Program>(&mut self, file: usize, span: Span, control: &Control, program: &mut P) -> i64 {
+    pub(crate) fn send<P: Program>(
+        &mut self,
+        file: usize,
+        span: Span,
+        control: &Control,
+        program: &mut P,
+    ) -> i64 {
         let f = &mut self.files[file];
         if f.end.error != 0 && !f.is_unix() {
             return if span.skip > 0 { f.end.error } else { core::mem::take(&mut f.end.error) }.into();
@@ -139,7 +145,8 @@ impl Kernel {
             return 0;
         }
         let to = usize::from(f.end.peer);
-        let room = if to == 0 { (f.end.capacity - f.end.unheard) as usize } else { self.files[to].end.room() };
+        let room =
+            if to == 0 { (f.end.capacity - f.end.unheard) as usize } else { self.files[to].end.room() };
         if room == 0 {
             return errno::EAGAIN;
         }
@@ -189,7 +196,8 @@ impl Kernel {
     /// Tells the peer that a connected socket is closed.
     pub(crate) fn hang_up(&mut self, file: usize) {
         let f = &self.files[file];
-        let (peer, unread, in_flight) = (usize::from(f.end.peer), f.end.unread() > 0, f.end.sent > f.end.arrived);
+        let (peer, unread, in_flight) =
+            (usize::from(f.end.peer), f.end.unread() > 0, f.end.sent > f.end.arrived);
         if peer == 0 {
             return;
         }

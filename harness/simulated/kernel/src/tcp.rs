@@ -19,7 +19,10 @@ const REFUSAL: u64 = 2;
 impl Kernel {
     pub(crate) fn listen(&mut self, file: usize, backlog: u32) -> i64 {
         let f = &self.files[file];
-        if !matches!(f.kind, Kind::Socket | Kind::Listener) || f.connecting || (f.is_unix() && f.name.is_empty()) {
+        if !matches!(f.kind, Kind::Socket | Kind::Listener)
+            || f.connecting
+            || (f.is_unix() && f.name.is_empty())
+        {
             return errno::EINVAL;
         }
         if f.kind == Kind::Socket && !f.is_unix() {
@@ -38,12 +41,21 @@ impl Kernel {
     }
 
     /// `connect` on a TCP socket. The call that finds the attempt finished reports its outcome.
-    pub(crate) fn connect<P: Program>(&mut self, file: usize, to: [u64; 2], program: &mut P) -> Result<Step, i64> {
+    pub(crate) fn connect<P: Program>(
+        &mut self,
+        file: usize,
+        to: [u64; 2],
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let first = !self.files[file].connecting;
         if first {
             if Written::get(to, program)?.family() == 0 {
                 let idle = self.files[file].kind == Kind::Socket;
-                return Err(if idle { 0 } else { self.unsupported(nr::CONNECT, "AF_UNSPEC on a TCP connection") });
+                return Err(if idle {
+                    0
+                } else {
+                    self.unsupported(nr::CONNECT, "AF_UNSPEC on a TCP connection")
+                });
             }
             if self.files[file].kind != Kind::Socket {
                 return Err(errno::EISCONN);
@@ -138,7 +150,9 @@ impl Kernel {
             return false;
         }
         let Some(other) = self.make(Kind::Socket, 0) else { return false };
-        let Ok([client, server, new]) = self.files.get_disjoint_mut([file, listener, other]) else { return false };
+        let Ok([client, server, new]) = self.files.get_disjoint_mut([file, listener, other]) else {
+            return false;
+        };
         (new.host, new.family, new.protocol) = (server.host, server.family, server.protocol);
         (new.packets, new.families, new.options) = (server.packets, server.families, server.options);
         (new.local, new.remote, new.made) = (client.remote, client.local, client.made);
@@ -164,7 +178,13 @@ impl Kernel {
     }
 
     /// `accept4`. `peer` is where the peer's address and its length go.
-    pub(crate) fn accept<P: Program>(&mut self, file: usize, peer: [u64; 2], flags: u64, program: &mut P) -> Result<Step, i64> {
+    pub(crate) fn accept<P: Program>(
+        &mut self,
+        file: usize,
+        peer: [u64; 2],
+        flags: u64,
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let f = &self.files[file];
         if f.kind != Kind::Listener || has_unknown(flags, NONBLOCK | CLOEXEC) {
             return Err(errno::EINVAL);

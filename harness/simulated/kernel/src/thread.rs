@@ -40,6 +40,8 @@ pub enum Wait {
     Disk,
     /// A disk that flushes a file. As [`Wait::Disk`].
     Flush,
+    /// A file lock. The key is the place of the process that holds it, or 0.
+    Lock,
 }
 
 /// What ended a wait.

@@ -53,7 +53,7 @@ pub struct Wall {
 impl Wall {
     pub(crate) const RIGHT: Wall = Wall { wrong: false, since: 0, shown: 0, rate: 0, generation: 0, seen: 0 };
 
-    fn at(&self, now: u64) -> i64 {
+    pub(crate) fn at(&self, now: u64) -> i64 {
         if !self.wrong {
             return (now + EPOCH) as i64;
         }

@@ -15,6 +15,8 @@ pub(crate) struct Question {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Ask {
+    /// Gives all hosts their names. The question's node does not matter.
+    Hosts(crate::root::Hosts),
     /// Watch this folder from now on: nothing of it is at risk yet. The seed decides which calls are harmed where a share is.
     Watch {
         folder: PathBuf,

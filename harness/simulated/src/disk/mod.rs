@@ -5,6 +5,7 @@
 //! or be slow, by the same rules as on the disks of the provider `local`.
 
 mod asked;
+mod mapped;
 mod names;
 mod node;
 mod program;
@@ -12,19 +13,21 @@ mod program;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::io;
-use std::os::unix::ffi::OsStrExt as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use squall_simulated_kernel::Kernel;
+use squall_simulated_kernel::disk::Touched;
 
 pub(crate) use asked::{Answer, Ask, Question};
 use node::NodeDisk;
 use program::Caller;
 
 use crate::start::outside;
+
+/// The folder beside a data directory that keeps removed files until their removal is durable.
+pub(crate) const ASIDE: &str = ".data.unsynced";
 
 /// All disks that are watched, by node.
 #[derive(Debug)]
@@ -45,17 +48,48 @@ impl Disks {
         self.begun + Duration::from_nanos(kernel.now)
     }
 
-    /// The running program is about to change its node's disk. Returns what [`Kernel::at_disk`] wants.
-    pub fn touched(&mut self, kernel: &Kernel) -> io::Result<i64> {
+    /// Calls `f` with the running program's disk, if that is watched.
+    fn with_disk<T: Default>(
+        &mut self,
+        kernel: &Kernel,
+        paths: [&Path; 2],
+        f: impl FnOnce(&mut NodeDisk, &Caller, Instant) -> io::Result<T>,
+    ) -> io::Result<T> {
         let now = self.now(kernel);
         let thread = &kernel.threads[kernel.current as usize];
         let process = &kernel.processes[thread.process as usize];
-        let paths = kernel.paths().map(|path| PathBuf::from(OsStr::from_bytes(path)));
-        let caller = Caller::new(process.real, thread.id, &kernel.touched, paths, &self.run);
-        match self.nodes.get_mut(&usize::from(process.host)) {
-            Some(disk) => disk.touched(&kernel.touched, &caller, now),
-            None => Ok(0),
-        }
+        let caller = Caller { process: process.real, thread: thread.id, paths };
+        self.nodes
+            .get_mut(&usize::from(process.host))
+            .map_or_else(|| Ok(T::default()), |disk| f(disk, &caller, now))
+    }
+
+    /// The running program is about to write or flush. Returns what [`Kernel::at_disk`] wants.
+    pub fn touched(&mut self, kernel: &Kernel) -> io::Result<i64> {
+        self.change(kernel, &kernel.touched, [Path::new(""); 2])
+    }
+
+    /// As [`Disks::touched`], for a call with these paths of the machine.
+    pub fn change(&mut self, kernel: &Kernel, touched: &Touched, paths: [&Path; 2]) -> io::Result<i64> {
+        self.with_disk(kernel, paths, |disk, by, now| disk.touched(touched, by, now))
+    }
+
+    /// The running program can now write to a file through memory: the one behind the descriptor, or if that is
+    /// negative the one at the address.
+    pub fn map(&mut self, kernel: &Kernel, descriptor: i32, address: u64) -> io::Result<()> {
+        self.with_disk(kernel, [Path::new(""); 2], |disk, by, now| disk.map(descriptor, address, by, now))
+    }
+
+    /// The running program begins to flush its whole disk.
+    pub fn sync(&mut self, kernel: &mut Kernel) -> io::Result<()> {
+        kernel.fs.request.late = self.with_disk(kernel, [Path::new(""); 2], NodeDisk::sync)?;
+        Ok(())
+    }
+
+    /// Makes old data durable on all disks.
+    pub fn write_back(&mut self, kernel: &Kernel) -> io::Result<()> {
+        let now = self.now(kernel);
+        self.nodes.values_mut().try_for_each(|disk| disk.write_back(now))
     }
 
     /// Answers the engine. Watching begins in the simulated kernel, too.
@@ -76,12 +110,12 @@ impl Disks {
             return Answer::Refused("disk faults are not enabled for it".into());
         };
         match &question.ask {
-            Ask::Watch { .. } => Answer::Done,
+            Ask::Watch { .. } | Ask::Hosts(_) => Answer::Done,
             Ask::Settle => {
                 disk.settle().map_or_else(|e| refused("removing the undo data", e), |()| Answer::Done)
             }
             Ask::Lose(loss) => {
-                disk.lose(*loss).map_or_else(|e| refused("discarding unsynced writes", e), Answer::Lost)
+                disk.lose(*loss, now).map_or_else(|e| refused("discarding unsynced writes", e), Answer::Lost)
             }
             Ask::SetFaults(faults) => {
                 disk.rules.set(faults).map_or_else(|e| Answer::Refused(e.to_string()), |()| Answer::Done)

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{File, Metadata};
 use std::io;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
@@ -16,11 +17,14 @@ use squall_cluster::{
 use squall_simulated_kernel::disk::{DONE, Touch, Touched};
 use squall_simulated_kernel::{NEVER, errno};
 
+use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
 use super::program::Caller;
 
 /// Data older than this is durable: kernels write it back by then.
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
+/// How often mapped files are searched for stores, to learn their age.
+const SEARCH_EVERY: Duration = Duration::from_secs(5);
 /// With more files than this at risk the one that was written first becomes durable.
 const FILES: usize = 256;
 
@@ -31,12 +35,42 @@ struct AtRisk {
     id: (u64, u64),
     file: Arc<File>,
     undo: Undo,
+    /// Present once a program can write to the file through memory.
+    shadow: Option<Shadow>,
+}
+
+impl AtRisk {
+    /// Adds the stores to a range of a mapped file to the undo log.
+    fn record_stores(&mut self, range: Range<u64>, now: Instant) -> io::Result<()> {
+        self.shadow.as_mut().map_or(Ok(()), |shadow| shadow.record(&self.file, range, &mut self.undo, now))
+    }
+
+    /// A system call is about to change a range.
+    fn before_change(&mut self, range: Range<u64>, now: Instant) -> io::Result<()> {
+        self.record_stores(range.clone(), now)?;
+        self.shadow.iter_mut().for_each(|shadow| shadow.expect(range.clone()));
+        Ok(())
+    }
+
+    fn write(&mut self, offset: u64, len: u64, now: Instant) -> io::Result<()> {
+        // Linux refuses a write that ends beyond the largest offset.
+        let Some(end) = offset.checked_add(len).filter(|end| i64::try_from(*end).is_ok()) else {
+            return Ok(());
+        };
+        self.before_change(offset..end, now)?;
+        self.undo.record_write(&self.file, offset, len, now).map(drop)
+    }
+
+    fn resize(&mut self, size: u64, now: Instant) -> io::Result<()> {
+        self.before_change(size..u64::MAX, now)?;
+        self.undo.record_resize(&self.file, size, now).map(drop)
+    }
 }
 
 /// What becomes durable when a flush is over.
 #[derive(Debug, Default)]
 struct Flush {
-    file: Option<((u64, u64), UndoMark)>,
+    files: Vec<((u64, u64), UndoMark)>,
     names: Option<u64>,
 }
 
@@ -48,29 +82,29 @@ pub(super) struct NodeDisk {
     files: Vec<AtRisk>,
     /// By thread.
     flushes: BTreeMap<u32, Flush>,
-    written_back: Instant,
+    /// When mapped files were last searched for stores.
+    searched: Instant,
     pub rules: DiskRules,
 }
 
 impl NodeDisk {
     pub fn new(folder: &Path, seed: u64, now: Instant) -> io::Result<NodeDisk> {
         let root = folder.canonicalize()?;
-        let names = Names::new(root.with_file_name(".data.unsynced"))?;
+        let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
-        Ok(NodeDisk { root, names, files, flushes, written_back: now, rules })
+        Ok(NodeDisk { root, names, files, flushes, searched: now, rules })
     }
 
     /// A program is about to change something. Returns what [`squall_simulated_kernel::Kernel::at_disk`] wants.
     pub fn touched(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
-        self.write_back(now)?;
         match touched.how {
             Touch::Not => Ok(0),
             Touch::Write => self.write(touched, by, now),
             Touch::Resize | Touch::Allocate => self.resize(touched, by, now),
-            Touch::Empty => self.empty(&by.path(0)?, now),
-            Touch::Appear => self.appear(by.path(0)?, touched.flags == 1, now),
-            Touch::Remove => self.remove(&by.path(0)?, touched.flags == 1, now),
-            Touch::Rename => self.rename(by.path(0)?, by.path(1)?, touched.flags, now),
+            Touch::Empty => self.empty(by.paths[0], now),
+            Touch::Appear => self.appear(by.paths[0].to_owned(), now),
+            Touch::Remove => self.remove(by.paths[0], touched.flags == 1, now),
+            Touch::Rename => self.rename(by.paths[0].to_owned(), by.paths[1].to_owned(), touched.flags, now),
             Touch::Flush | Touch::FlushMapped => self.flush(touched, by, now),
             Touch::Flushed => self.flushed(by, now).map(|()| 0),
         }
@@ -114,7 +148,7 @@ impl NodeDisk {
             None => {
                 self.make_room(now);
                 let file = Arc::new(File::options().read(true).write(true).open(at)?);
-                self.files.push(AtRisk { id, file, undo: Undo::default() });
+                self.files.push(AtRisk { id, file, undo: Undo::default(), shadow: None });
                 self.files.len() - 1
             }
         };
@@ -125,9 +159,10 @@ impl NodeDisk {
         if self.files.len() < FILES {
             return;
         }
-        self.files.retain(|file| !file.undo.is_empty());
+        self.files.retain(|file| !file.undo.is_empty() || file.shadow.is_some());
+        let unmapped = self.files.iter().position(|file| file.shadow.is_none());
         if self.files.len() >= FILES {
-            let mut oldest = self.files.remove(0);
+            let mut oldest = self.files.remove(unmapped.unwrap_or(0));
             oldest.undo.make_durable(oldest.undo.mark(), now);
         }
     }
@@ -140,8 +175,7 @@ impl NodeDisk {
         if decision.refuse.is_none() && metadata.is_file() {
             self.rules.counts.writes.add(1);
             self.rules.counts.written_bytes.add(touched.len);
-            let file = self.at_risk(&link, &metadata, now)?;
-            file.undo.record_write(&file.file, offset, touched.len, now)?;
+            self.at_risk(&link, &metadata, now)?.write(offset, touched.len, now)?;
         }
         Ok(answer(&decision))
     }
@@ -152,7 +186,7 @@ impl NodeDisk {
         const CLEARS: u64 = 2 | 16;
         let by_path = touched.how == Touch::Resize && touched.flags == 1;
         let found = if by_path {
-            let path = by.path(0)?;
+            let path = by.paths[0].to_owned();
             let metadata = path.metadata().ok().filter(|_| self.name(&path).is_some());
             metadata.map(|metadata| (path.clone(), path, metadata))
         } else {
@@ -175,9 +209,9 @@ impl NodeDisk {
         if decision.refuse.is_none() {
             let file = self.at_risk(&link, &metadata, now)?;
             match touched.how == Touch::Allocate && touched.flags & CLEARS != 0 {
-                true => file.undo.record_write(&file.file, touched.offset, touched.len, now)?,
-                false => file.undo.record_resize(&file.file, wanted, now)?,
-            };
+                true => file.write(touched.offset, touched.len, now)?,
+                false => file.resize(wanted, now)?,
+            }
         }
         Ok(answer(&decision))
     }
@@ -190,17 +224,13 @@ impl NodeDisk {
         }
         let decision = self.decide(DiskCall::Truncate, path, 0, false, now);
         if decision.refuse.is_none() {
-            let file = self.at_risk(path, &metadata, now)?;
-            file.undo.record_resize(&file.file, 0, now)?;
+            self.at_risk(path, &metadata, now)?.resize(0, now)?;
         }
         Ok(answer(&decision))
     }
 
-    /// Something gets a name, unless the name is taken.
-    fn appear(&mut self, path: PathBuf, empties: bool, now: Instant) -> io::Result<i64> {
-        if path.symlink_metadata().is_ok() {
-            return if empties { self.empty(&path, now) } else { Ok(0) };
-        }
+    /// Something gets a name that is free.
+    fn appear(&mut self, path: PathBuf, now: Instant) -> io::Result<i64> {
         let decision = self.decide(DiskCall::Create, &path, 0, true, now);
         if decision.refuse.is_none() && self.name(&path).is_some() {
             self.names.push(Change::Appeared(path), now);
@@ -264,13 +294,12 @@ impl NodeDisk {
     fn flush(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
         self.flushes.remove(&by.thread);
         let found = match touched.how {
-            Touch::FlushMapped => {
-                let path = by.mapped(touched.at[1])?.filter(|path| self.name(path).is_some());
-                path.and_then(|path| path.metadata().ok().map(|metadata| (path, metadata)))
-            }
-            _ => self.described(touched.at[0], by)?.map(|(_, path, metadata)| (path, metadata)),
+            Touch::FlushMapped => self
+                .mapped(touched.at[1], by)?
+                .map(|(path, metadata, offset)| (path, metadata, offset..offset.saturating_add(touched.len))),
+            _ => self.described(touched.at[0], by)?.map(|(_, path, metadata)| (path, metadata, WHOLE)),
         };
-        let Some((path, metadata)) = found else { return Ok(0) };
+        let Some((path, metadata, range)) = found else { return Ok(0) };
         let call = if metadata.is_dir() { DiskCall::FsyncFolder } else { DiskCall::Fsync };
         let decision = self.decide(call, &path, 0, false, now);
         if decision.refuse.is_some() {
@@ -281,30 +310,73 @@ impl NodeDisk {
             return Ok(answer(&decision));
         }
         let id = (metadata.dev(), metadata.ino());
-        let mark = self.files.iter().find(|file| file.id == id).map(|file| file.undo.mark());
+        let file = self.files.iter_mut().find(|file| file.id == id);
+        let mark = file.map(|file| file.record_stores(range, now).map(|()| file.undo.mark())).transpose()?;
         let changed = mark.is_some_and(|m| m.metadata_changed || (m.touched && touched.flags == 0));
         let commits = metadata.is_dir() || changed || self.names.is_new(&path);
         let names = commits.then(|| self.names.count());
-        self.flushes.insert(by.thread, Flush { file: mark.map(|mark| (id, mark)), names });
+        self.flushes
+            .insert(by.thread, Flush { files: mark.map(|mark| (id, mark)).into_iter().collect(), names });
         Ok(answer(&decision))
+    }
+
+    /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed.
+    pub fn sync(&mut self, by: &Caller, now: Instant) -> io::Result<u64> {
+        let decision = self.decide(DiskCall::Fsync, &self.root, 0, false, now);
+        self.rules.counts.fsyncs.add(1);
+        self.flushes.remove(&by.thread);
+        if decision.refuse.is_none() && !decision.lost {
+            self.record_stores(now)?;
+            let files = self.files.iter().map(|file| (file.id, file.undo.mark())).collect();
+            self.flushes.insert(by.thread, Flush { files, names: Some(self.names.count()) });
+        }
+        Ok(answer(&decision).max(0) as u64)
+    }
+
+    /// The file of the data folder that is mapped at an address, with the address's offset in it.
+    fn mapped(&self, address: u64, by: &Caller) -> io::Result<Option<(PathBuf, Metadata, u64)>> {
+        let found = by.mapped(address)?.filter(|(path, _)| self.name(path).is_some());
+        Ok(found.and_then(|(path, offset)| path.metadata().ok().map(|metadata| (path, metadata, offset))))
+    }
+
+    /// See [`super::Disks::map`].
+    pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller, now: Instant) -> io::Result<()> {
+        let found = match u64::try_from(descriptor) {
+            Ok(descriptor) => self.described(descriptor, by)?.map(|(link, _, metadata)| (link, metadata)),
+            Err(_) => self.mapped(address, by)?.map(|(path, metadata, _)| (path, metadata)),
+        };
+        let Some((at, metadata)) = found else { return Ok(()) };
+        let file = self.at_risk(&at, &metadata, now)?;
+        if file.shadow.is_none() {
+            file.shadow = Some(Shadow::of(&file.file)?);
+        }
+        Ok(())
+    }
+
+    /// Adds the stores to all mapped files to their undo logs. They may be as old as the last search.
+    fn record_stores(&mut self, now: Instant) -> io::Result<()> {
+        let since =
+            std::mem::replace(&mut self.searched, now).max(now.checked_sub(SEARCH_EVERY).unwrap_or(now));
+        self.files.iter_mut().try_for_each(|file| file.record_stores(WHOLE, since))
     }
 
     fn flushed(&mut self, by: &Caller, now: Instant) -> io::Result<()> {
         let Some(flush) = self.flushes.remove(&by.thread) else { return Ok(()) };
-        if let Some((id, mark)) = flush.file
-            && let Some(file) = self.files.iter_mut().find(|file| file.id == id)
-        {
-            file.undo.make_durable(mark, now);
+        for (id, mark) in flush.files {
+            if let Some(file) = self.files.iter_mut().find(|file| file.id == id) {
+                file.undo.make_durable(mark, now);
+            }
         }
         flush.names.map_or(Ok(()), |count| self.names.commit(count))
     }
 
     /// What is old becomes durable.
-    fn write_back(&mut self, now: Instant) -> io::Result<()> {
-        if now - self.written_back < Duration::from_secs(1) {
-            return Ok(());
+    pub fn write_back(&mut self, now: Instant) -> io::Result<()> {
+        if now - self.searched >= SEARCH_EVERY {
+            // A removed file cannot come back once it has no link left.
+            self.files.retain(|file| file.file.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
+            self.record_stores(now)?;
         }
-        self.written_back = now;
         let Some(limit) = now.checked_sub(WRITE_BACK_AFTER) else { return Ok(()) };
         for file in self.files.iter_mut().filter(|file| file.undo.since().is_some_and(|since| since < limit))
         {
@@ -315,13 +387,20 @@ impl NodeDisk {
 
     /// All that is there is durable.
     pub fn settle(&mut self) -> io::Result<()> {
-        self.files.clear();
+        self.files.retain(|file| file.shadow.is_some());
+        for file in &mut self.files {
+            // Programs may still have it mapped. The caller may change it next, which is durable too.
+            file.undo = Undo::default();
+            file.shadow.iter_mut().for_each(|shadow| shadow.expect(WHOLE));
+        }
         self.flushes.clear();
         self.names.commit(u64::MAX)
     }
 
     /// The power fails. The node's programs are gone.
-    pub fn lose(&mut self, loss: PowerLoss) -> io::Result<Discarded> {
+    pub fn lose(&mut self, loss: PowerLoss, now: Instant) -> io::Result<Discarded> {
+        self.write_back(now)?;
+        self.record_stores(now)?;
         self.flushes.clear();
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
         let mut sum = Discarded::default();

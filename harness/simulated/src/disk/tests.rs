@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::io::{Seek as _, SeekFrom, Write as _};
 use std::os::fd::AsRawFd as _;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
@@ -40,7 +40,8 @@ impl Program {
 
     fn tell(&mut self, touched: Touched, names: [&str; 2]) -> i64 {
         let paths = names.map(|name| if name.is_empty() { PathBuf::new() } else { self.path(name) });
-        let caller = Caller::new(std::process::id(), 7, &touched, paths, Path::new("/"));
+        let caller =
+            Caller { process: std::process::id(), thread: 7, paths: paths.each_ref().map(|path| &**path) };
         self.disk.touched(&touched, &caller, self.now).unwrap()
     }
 
@@ -90,7 +91,7 @@ fn what_was_flushed_survives_and_nothing_else_does() {
     let mut new = program.create("new");
     program.write(&mut new, "new");
     assert_eq!(program.disk.unsynced_bytes(), 7);
-    let lost = program.disk.lose(PowerLoss::default()).unwrap();
+    let lost = program.disk.lose(PowerLoss::default(), program.now).unwrap();
     assert_eq!((lost.bytes, lost.names, lost.files), (7, 1, 2));
     assert_eq!((program.read("log").as_deref(), program.read("new")), (Some("one "), None));
     assert_eq!(program.read("old").as_deref(), Some("old"));
@@ -109,7 +110,7 @@ fn a_file_can_be_flushed_where_it_is_mapped() {
     program.tell(Touched { how: Touch::Flushed, ..NOTHING }, ["", ""]);
     // SAFETY: it was mapped above, and nothing refers to it.
     unsafe { munmap(at, 6) }.unwrap();
-    program.disk.lose(PowerLoss::default()).unwrap();
+    program.disk.lose(PowerLoss::default(), program.now).unwrap();
     assert_eq!(program.read("log").as_deref(), Some("mapped"));
 }
 
@@ -126,7 +127,7 @@ fn a_file_that_replaces_another_does_so_once_a_flush_has_committed_it() {
             let folder = File::open(program.path("")).unwrap();
             program.flush(&folder);
         }
-        program.disk.lose(PowerLoss::default()).unwrap();
+        program.disk.lose(PowerLoss::default(), program.now).unwrap();
         let left = [program.read("old"), program.read("new")];
         let wanted = if flushed { [Some("new"), None] } else { [Some("old"), Some("new")] };
         assert_eq!(left.each_ref().map(Option::as_deref), wanted);
@@ -141,7 +142,7 @@ fn a_removed_file_comes_back_with_what_was_durable() {
     assert_eq!(program.remove("old"), DONE);
     assert_eq!(program.read("old"), None);
     assert_eq!(program.remove("old"), 0, "Linux says that it is not there");
-    program.disk.lose(PowerLoss::default()).unwrap();
+    program.disk.lose(PowerLoss::default(), program.now).unwrap();
     assert_eq!(program.read("old").as_deref(), Some("old"));
 }
 
@@ -152,7 +153,7 @@ fn after_half_a_minute_everything_is_durable() {
     program.write(&mut new, "new");
     program.now += Duration::from_secs(31);
     program.create("newer");
-    program.disk.lose(PowerLoss::default()).unwrap();
+    program.disk.lose(PowerLoss::default(), program.now).unwrap();
     assert_eq!((program.read("new").as_deref(), program.read("newer")), (Some("new"), None));
 }
 
@@ -163,7 +164,7 @@ fn torn_writes_survive_in_part_and_the_same_seed_tears_the_same() {
         let mut log = program.create("log");
         program.flush(&log);
         program.write(&mut log, &"x".repeat(4096));
-        program.disk.lose(PowerLoss { torn: Some(Torn { sector_bytes: 512, seed }) }).unwrap();
+        program.disk.lose(PowerLoss { torn: Some(Torn { sector_bytes: 512, seed }) }, program.now).unwrap();
         program.read("log").map(|text| text.len())
     };
     let lengths: Vec<_> = (0..20).map(torn).collect();
@@ -194,7 +195,7 @@ fn faults_refuse_and_delay_and_a_flush_that_lies_keeps_nothing() {
     assert_eq!(program.begin_flush(&log), 3_000_000);
     program.disk.rules.set(&[DiskFault::LostFsync { files: "log".into() }]).unwrap();
     program.flush(&log);
-    assert_eq!(program.disk.lose(PowerLoss::default()).unwrap().bytes, 3);
+    assert_eq!(program.disk.lose(PowerLoss::default(), program.now).unwrap().bytes, 3);
     let counts = program.disk.rules.counts.all(0);
     assert_eq!((counts.io_errors, counts.delayed, counts.lost_fsyncs, counts.power_losses), (1, 1, 1, 1));
 }

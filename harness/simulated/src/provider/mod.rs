@@ -106,6 +106,7 @@ fn provision(spec: &ClusterSpec, name: &dyn Fn(usize) -> String) -> Result<Clust
             SimulatedNode::new(name(index), index, &spec.dir, processes.clone(), disks).map(Arc::new)
         })
         .collect::<Result<Vec<_>, Error>>()?;
+    node::introduce(&nodes, &spec.visible)?;
     let clients = Arc::new(SimulatedNode::of_clients(spec.nodes, &spec.dir, processes)?);
     Ok(Cluster {
         teardown: Box::new(Down(nodes.iter().chain([&clients]).cloned().collect())),

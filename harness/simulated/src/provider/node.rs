@@ -23,6 +23,8 @@ use super::clock::SimulatedClock;
 use super::disk::SimulatedDisk;
 use super::points::SimulatedInterceptor;
 use super::processes::{Ending, Processes};
+use crate::disk::{Answer, Ask, Question};
+use crate::root::Hosts;
 use crate::{Start, within};
 
 /// How much of a command's output is read.
@@ -82,6 +84,17 @@ impl Running {
     fn signal(&self, signal: Signal) {
         // It may be gone.
         let _ = kill(Pid::from_raw(self.id), signal);
+    }
+}
+
+/// Gives every host its name and those of the others, and shows them these files of the machine in their private folders.
+pub(super) fn introduce(nodes: &[Arc<SimulatedNode>], visible: &[PathBuf]) -> Result<(), Error> {
+    let hosts =
+        Hosts { names: nodes.iter().map(|node| node.name.clone()).collect(), visible: visible.to_vec() };
+    match within::ask_disk(&Question { node: 0, ask: Ask::Hosts(hosts) }) {
+        Ok(Answer::Refused(why)) => Err(Error::Broken(why)),
+        Ok(_) => Ok(()),
+        Err(e) => Err(Error::io("naming the simulated hosts", e)),
     }
 }
 

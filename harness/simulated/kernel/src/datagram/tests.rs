@@ -1,7 +1,7 @@
-use crate::{Program, Step, errno};
 use crate::Policy;
 use crate::numbers as nr;
 use crate::testing::{World, simulate};
+use crate::{Program, Step, errno};
 use std::string::String;
 use std::vec::Vec;
 

@@ -35,7 +35,8 @@ impl Kernel {
             (F_GETFD | F_SETFD, _) => program.native(call),
             (F_GETFL, kind) => {
                 let access = if kind == Kind::PipeEnd { f.pipe.access() } else { 2 };
-                (access | (u64::from(f.nonblocking) * NONBLOCK) | (u64::from(f.asynchronous) * O_ASYNC)) as i64
+                (access | (u64::from(f.nonblocking) * NONBLOCK) | (u64::from(f.asynchronous) * O_ASYNC))
+                    as i64
             }
             (F_SETFL, Kind::PipeEnd) if value & O_DIRECT != 0 => self.unsupported(nr::PIPE2, "O_DIRECT"),
             (F_SETFL, _) if value & O_DIRECT != 0 => errno::EINVAL,
@@ -81,7 +82,9 @@ impl Kernel {
             (FIONREAD, _) if socket => f.end.unread(),
             (TIOCOUTQ, Kind::Stream) => self.unacknowledged(file),
             (TIOCOUTQ | SIOCATMARK, _) if socket => 0,
-            (request @ 0x8900..=0x8bff, _) if socket => return self.interface_ioctl(file, request, value, program),
+            (request @ 0x8900..=0x8bff, _) if socket => {
+                return self.interface_ioctl(file, request, value, program);
+            }
             _ => return errno::ENOTTY,
         };
         program.put_u32(value, &[answer as u32]);

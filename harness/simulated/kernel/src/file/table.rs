@@ -201,7 +201,8 @@ impl Kernel {
             return self.unsupported(nr::CLOSE_RANGE, "CLOSE_RANGE_UNSHARE with several threads");
         }
         for [from, to] in [[first, last.min(RESERVED.start() - 1)], [first.max(RESERVED.end() + 1), last]] {
-            let result = if from <= to { native(program, nr::CLOSE_RANGE, [from, to, flags & ON_EXEC]) } else { 0 };
+            let result =
+                if from <= to { native(program, nr::CLOSE_RANGE, [from, to, flags & ON_EXEC]) } else { 0 };
             if result < 0 {
                 return result;
             }

@@ -35,7 +35,8 @@ pub(crate) struct Control {
 }
 
 impl Control {
-    pub const NONE: Control = Control { descriptors: [0; RIGHTS_MAX], count: 0, class: None, hops: None, source: 0 };
+    pub const NONE: Control =
+        Control { descriptors: [0; RIGHTS_MAX], count: 0, class: None, hops: None, source: 0 };
 }
 
 /// What a call asks for besides the bytes, and what it has been given.
@@ -123,7 +124,8 @@ impl Kernel {
                         let descriptor = program.u32(data + 4 * place);
                         *control.descriptors.get_mut(control.count).ok_or(errno::EINVAL)? = descriptor;
                         control.count += 1;
-                        if self.file(descriptor.into()) == 0 && wrong_kind(descriptor.into(), 0, program) != 0 {
+                        if self.file(descriptor.into()) == 0 && wrong_kind(descriptor.into(), 0, program) != 0
+                        {
                             return Err(errno::EBADF);
                         }
                     }

@@ -28,7 +28,13 @@ fn socket_address(ip: u32) -> [u32; 4] {
 }
 
 impl Kernel {
-    pub(crate) fn interface_ioctl<P: Program>(&mut self, file: usize, request: u32, at: u64, program: &mut P) -> i64 {
+    pub(crate) fn interface_ioctl<P: Program>(
+        &mut self,
+        file: usize,
+        request: u32,
+        at: u64,
+        program: &mut P,
+    ) -> i64 {
         let ips = [LOOPBACK, address::host(self.files[file].host)];
         if request == SIOCGIFCONF {
             let (room, list) = (u64::from(program.u32(at)), program.u64(at + 8));
@@ -41,7 +47,9 @@ impl Kernel {
             return 0;
         }
         if request == SIOCGIFNAME {
-            let Some(name) = NAMES.get(program.u32(at + 16).wrapping_sub(1) as usize) else { return errno::ENODEV };
+            let Some(name) = NAMES.get(program.u32(at + 16).wrapping_sub(1) as usize) else {
+                return errno::ENODEV;
+            };
             program.write(at, *name);
             return 0;
         }

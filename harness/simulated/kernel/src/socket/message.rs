@@ -37,7 +37,8 @@ struct Header {
 
 impl Header {
     fn read<P: Program>(at: u64, program: &mut P) -> Result<Header, i64> {
-        let [name, name_len, parts, count, control, control_len] = [0, 8, 16, 24, 32, 40].map(|n| program.u64(at + n));
+        let [name, name_len, parts, count, control, control_len] =
+            [0, 8, 16, 24, 32, 40].map(|n| program.u64(at + n));
         if count > PARTS_MAX {
             return Err(errno::EMSGSIZE);
         }
@@ -110,7 +111,12 @@ impl Kernel {
     }
 
     /// The calls that send and receive on sockets.
-    pub(super) fn on_messages<P: Program>(&mut self, file: usize, call: &Call, program: &mut P) -> Result<Step, i64> {
+    pub(super) fn on_messages<P: Program>(
+        &mut self,
+        file: usize,
+        call: &Call,
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let [_, a, b, c, d, e] = call.args;
         match call.number {
             nr::SENDTO => {
@@ -119,7 +125,8 @@ impl Kernel {
             }
             nr::SENDMSG => self.send_message(file, a, b as u32, program),
             nr::RECVFROM => {
-                let (span, reception) = (Span::whole(Buffers::One(a, b), program)?, &mut Reception::plain(c as u32));
+                let (span, reception) =
+                    (Span::whole(Buffers::One(a, b), program)?, &mut Reception::plain(c as u32));
                 let step = self.receive_span(file, span, reception, program);
                 if matches!(step, Step::Done(0..)) && d != 0 {
                     self.sender_address(file, reception).put([d, e], program);
@@ -132,7 +139,12 @@ impl Kernel {
     }
 
     /// `sendmmsg` and `recvmmsg`.
-    fn several_messages<P: Program>(&mut self, file: usize, call: &Call, program: &mut P) -> Result<Step, i64> {
+    fn several_messages<P: Program>(
+        &mut self,
+        file: usize,
+        call: &Call,
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let [_, messages, count, flags, timeout, _] = call.args;
         let (count, flags) = (u64::from(count as u32).min(PARTS_MAX) as usize, flags as u32);
         let sends = call.number == nr::SENDMMSG;
@@ -164,17 +176,31 @@ impl Kernel {
         }))
     }
 
-    fn send_message<P: Program>(&mut self, file: usize, at: u64, flags: u32, program: &mut P) -> Result<Step, i64> {
+    fn send_message<P: Program>(
+        &mut self,
+        file: usize,
+        at: u64,
+        flags: u32,
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let Header { name, span, control } = Header::read(at, program)?;
         let to = Some(name).filter(|name| !name.contains(&0));
-        if control[1] == 0 || self.progress() > 0 && self.files[file].kind == Kind::Stream && !self.files[file].packets {
+        if control[1] == 0
+            || self.progress() > 0 && self.files[file].kind == Kind::Stream && !self.files[file].packets
+        {
             return self.send_span(file, span, to, &Control::NONE, flags, program);
         }
         let control = self.read_control(file, control, program)?;
         self.send_span(file, span, to, &control, flags, program)
     }
 
-    fn receive_message<P: Program>(&mut self, file: usize, at: u64, flags: u32, program: &mut P) -> Result<Step, i64> {
+    fn receive_message<P: Program>(
+        &mut self,
+        file: usize,
+        at: u64,
+        flags: u32,
+        program: &mut P,
+    ) -> Result<Step, i64> {
         let Header { name, span, control } = Header::read(at, program)?;
         let reception = &mut Reception::new(flags, control);
         let step = self.receive_span(file, span, reception, program);
@@ -229,7 +255,11 @@ impl Kernel {
         let step = self.transfer(file, OUT, dont_wait, span.len, |k, done| {
             k.send_once(file, span.after(done), to, control, program)
         });
-        Ok(self.or_broken_pipe(step, step == Step::Done(errno::EPIPE) && flags & flag::NOSIGNAL == 0, program))
+        Ok(self.or_broken_pipe(
+            step,
+            step == Step::Done(errno::EPIPE) && flags & flag::NOSIGNAL == 0,
+            program,
+        ))
     }
 
     /// Sends on any socket without blocking.
@@ -250,13 +280,21 @@ impl Kernel {
             (Kind::Stream, Family::Unix) if to.is_some() => Err(errno::EISCONN),
             (Kind::Stream, _) => Ok(self.send(file, span, control, program)),
             (Kind::Connecting, _) => Err(errno::EAGAIN),
-            (_, Family::Unix) => Err(if to.is_some() && !f.packets { errno::EOPNOTSUPP } else { errno::ENOTCONN }),
+            (_, Family::Unix) => {
+                Err(if to.is_some() && !f.packets { errno::EOPNOTSUPP } else { errno::ENOTCONN })
+            }
             _ => Err(f.end.take_error().unwrap_or(errno::EPIPE)),
         };
         result.unwrap_or_else(|error| error)
     }
 
-    fn receive_span<P: Program>(&mut self, file: usize, span: Span, reception: &mut Reception, program: &mut P) -> Step {
+    fn receive_span<P: Program>(
+        &mut self,
+        file: usize,
+        span: Span,
+        reception: &mut Reception,
+        program: &mut P,
+    ) -> Step {
         let (f, flags) = (&self.files[file], reception.flags);
         let (bytes, dont_wait) = (f.kind != Kind::Datagram && !f.packets, flags & flag::DONTWAIT != 0);
         if flags & flag::ERRQUEUE != 0 && !f.is_unix() {

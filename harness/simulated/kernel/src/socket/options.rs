@@ -156,7 +156,10 @@ impl Kernel {
     fn check_level(&self, file: usize, level: u32, reads: bool) -> Result<(), i64> {
         let f = &self.files[file];
         match (f.family, level) {
-            (_, SOCKET) | (Family::Four | Family::Six, IP) | (Family::Six, IPV6) | (Family::Netlink, NETLINK) => Ok(()),
+            (_, SOCKET)
+            | (Family::Four | Family::Six, IP)
+            | (Family::Six, IPV6)
+            | (Family::Netlink, NETLINK) => Ok(()),
             (Family::Four | Family::Six, _) if level == u32::from(f.protocol) => Ok(()),
             (Family::Unix, _) => Err(errno::EOPNOTSUPP),
             (Family::Four, _) if reads => Err(errno::EOPNOTSUPP),
@@ -167,9 +170,10 @@ impl Kernel {
     /// The answer to an option that is not simulated.
     fn other_option(&mut self, call: u64, [level, number]: [u32; 2]) -> i64 {
         match (level, number) {
-            (SOCKET, 31 | 37 | 47 | 55..=57 | 59..=61 | 77) | (TCP, 30 | 31 | 36) | (UDP, 103 | 104) | (NETLINK, _) => {
-                self.harmless(nr::SETSOCKOPT, "optional features")
-            }
+            (SOCKET, 31 | 37 | 47 | 55..=57 | 59..=61 | 77)
+            | (TCP, 30 | 31 | 36)
+            | (UDP, 103 | 104)
+            | (NETLINK, _) => self.harmless(nr::SETSOCKOPT, "optional features"),
             // No Linux has options with such numbers.
             (_, 256..) => errno::ENOPROTOOPT,
             (IP, 35..=48) | (IPV6, 20 | 21 | 42..=48) => self.unsupported(nr::SETSOCKOPT, "multicast groups"),
@@ -216,7 +220,8 @@ impl Kernel {
             _ => {
                 // SO_SNDBUFFORCE and SO_RCVBUFFORCE are like SO_SNDBUF and SO_RCVBUF.
                 let number = if level == SOCKET && matches!(number, 32 | 33) { number - 25 } else { number };
-                let option = find(level, number).ok_or_else(|| self.other_option(nr::SETSOCKOPT, [level, number]))?;
+                let option =
+                    find(level, number).ok_or_else(|| self.other_option(nr::SETSOCKOPT, [level, number]))?;
                 needs(if level == IP { 1 } else { 4 })?;
                 let mut value = [0; 4];
                 program.read(from, &mut value[..if len < 4 { 1 } else { 4 }]);
@@ -271,7 +276,9 @@ impl Kernel {
         };
         let count = match (level, number) {
             // SO_TYPE.
-            (SOCKET, 3) if f.kind == Kind::Datagram => several(&[if f.family == Family::Netlink { 3 } else { 2 }]),
+            (SOCKET, 3) if f.kind == Kind::Datagram => {
+                several(&[if f.family == Family::Netlink { 3 } else { 2 }])
+            }
             (SOCKET, 3) => several(&[if f.packets { 5 } else { 1 }]),
             // SO_ERROR.
             (SOCKET, 4) => several(&[core::mem::take(&mut self.files[file].end.error).unsigned_abs()]),
@@ -283,7 +290,12 @@ impl Kernel {
             (SOCKET, 19) => several(&[1]),
             (SOCKET, 20 | 21 | 66 | 67) => {
                 let nanos = f.options.timeouts[number as usize % 2];
-                several(&[(nanos / SECOND) as u32, ((nanos / SECOND) >> 32) as u32, (nanos % SECOND / 1000) as u32, 0])
+                several(&[
+                    (nanos / SECOND) as u32,
+                    ((nanos / SECOND) >> 32) as u32,
+                    (nanos % SECOND / 1000) as u32,
+                    0,
+                ])
             }
             // SO_BINDTODEVICE and IP_OPTIONS are empty.
             (SOCKET, 25) | (IP, 4) => 0,

@@ -114,8 +114,14 @@ impl Kernel {
             return Err(errno::ETOOMANYREFS);
         };
         let ticket = if real { parcels.deposited } else { 0 };
-        parcels.all[slot] =
-            Parcel { socket: to as u16, count: count as u16, ticket, begin: range.start, end: range.end, files };
+        parcels.all[slot] = Parcel {
+            socket: to as u16,
+            count: count as u16,
+            ticket,
+            begin: range.start,
+            end: range.end,
+            files,
+        };
         for file in files[..count].iter().filter(|file| **file != 0) {
             self.files[*file as usize].references += 1;
         }
@@ -128,7 +134,9 @@ impl Kernel {
         if self.files[file].end.parcels == 0 {
             return None;
         }
-        let within = |(_, parcel): &(usize, &Parcel)| usize::from(parcel.socket) == file && range.contains(&parcel.begin);
+        let within = |(_, parcel): &(usize, &Parcel)| {
+            usize::from(parcel.socket) == file && range.contains(&parcel.begin)
+        };
         let first = self.tables.parcels.in_flight().filter(within).min_by_key(|(_, parcel)| parcel.begin);
         first.map(|(slot, parcel)| (slot, parcel.end))
     }
@@ -140,8 +148,13 @@ impl Kernel {
         let (mut descriptors, on_exec) = ([0; RIGHTS_MAX], reception.flags & flag::CMSG_CLOEXEC);
         if ticket != 0 && wanted > 0 {
             let mut offset = [(ticket - 1 - self.tables.parcels.removed) as u32];
-            native(program, nr::SETSOCKOPT, [DEPOT_OUT, SOCKET.into(), SO_PEEK_OFF, offset.as_mut_ptr() as u64, 4]);
-            wanted = at_depot(nr::RECVMSG, flag::PEEK | on_exec, &mut descriptors[..wanted], program).max(0) as usize;
+            native(
+                program,
+                nr::SETSOCKOPT,
+                [DEPOT_OUT, SOCKET.into(), SO_PEEK_OFF, offset.as_mut_ptr() as u64, 4],
+            );
+            wanted = at_depot(nr::RECVMSG, flag::PEEK | on_exec, &mut descriptors[..wanted], program).max(0)
+                as usize;
         }
         let mut given = 0;
         for place in 0..wanted {

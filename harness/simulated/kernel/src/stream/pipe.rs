@@ -116,7 +116,8 @@ impl Kernel {
     fn attach_to_fifo(&mut self, key: u64, flags: u64) -> Result<usize, i64> {
         let is_it = |file: &usize| self.files[*file].kind == Kind::Pipe && self.files[*file].key == key;
         let known = self.tables.listed.iter().find(is_it);
-        if flags & (3 | NONBLOCK) == 1 | NONBLOCK && !known.is_some_and(|pipe| self.files[pipe].pipe.reads()) {
+        if flags & (3 | NONBLOCK) == 1 | NONBLOCK && !known.is_some_and(|pipe| self.files[pipe].pipe.reads())
+        {
             return Err(errno::ENXIO);
         }
         let pipe = known.or_else(|| self.make_pipe()).ok_or(errno::ENFILE)?;
@@ -130,7 +131,12 @@ impl Kernel {
     }
 
     /// Opens a descriptor's file again, through `/dev/fd` or `/proc/self/fd`. `None` if it is not simulated.
-    pub(crate) fn reopen<P: Program>(&mut self, descriptor: u64, flags: u64, program: &mut P) -> Option<Step> {
+    pub(crate) fn reopen<P: Program>(
+        &mut self,
+        descriptor: u64,
+        flags: u64,
+        program: &mut P,
+    ) -> Option<Step> {
         let file = self.file(descriptor);
         Some(Step::Done(match self.files[file].kind {
             Kind::Free => return None,

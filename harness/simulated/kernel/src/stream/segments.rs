@@ -104,7 +104,8 @@ impl Kernel {
             Some(takes) => {
                 if bytes > 0 && self.links.flips_bit(link, self.streams.link(link)) {
                     let (end, random) = (&self.files[to].end, self.streams.link(link));
-                    self.buffers.pieces(end, end.sent - 1 - random.below(bytes), 1)[0][0] ^= 1 << random.below(8);
+                    self.buffers.pieces(end, end.sent - 1 - random.below(bytes), 1)[0][0] ^=
+                        1 << random.below(8);
                 }
                 self.arrange(to, cargo, self.now + takes, 0);
             }
@@ -189,7 +190,8 @@ impl Kernel {
 
     /// `TCP_USER_TIMEOUT` in nanoseconds, if it is set.
     fn user_timeout(&self, file: usize) -> Option<u64> {
-        Some(u64::from(self.files[file].options[option::USER_TIMEOUT]) * 1_000_000).filter(|timeout| *timeout > 0)
+        Some(u64::from(self.files[file].options[option::USER_TIMEOUT]) * 1_000_000)
+            .filter(|timeout| *timeout > 0)
     }
 
     /// Retransmits the first segment that is in flight to `file`, unless its sender gives up.

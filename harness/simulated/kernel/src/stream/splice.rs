@@ -26,7 +26,13 @@ struct Side {
 
 impl Kernel {
     /// Checks that a descriptor is open for the direction, and can take part in a copy.
-    fn side<P: Program>(&self, descriptor: u64, offset: u64, writes: bool, program: &mut P) -> Result<Side, i64> {
+    fn side<P: Program>(
+        &self,
+        descriptor: u64,
+        offset: u64,
+        writes: bool,
+        program: &mut P,
+    ) -> Result<Side, i64> {
         let file = self.file(descriptor);
         let f = &self.files[file];
         if file == 0 {
@@ -88,8 +94,12 @@ impl Kernel {
 
     /// The call that writes `len` bytes of the scratch buffer to a file on disk.
     fn disk_write<P: Program>(&mut self, to: Side, len: usize, program: &mut P) -> Call {
-        let (number, offset) = if to.offset == 0 { (nr::WRITE, 0) } else { (nr::PWRITE64, program.u64(to.offset)) };
-        Call { number, args: [to.descriptor, self.tables.scratch.as_mut_ptr() as u64, len as u64, offset, 0, 0] }
+        let (number, offset) =
+            if to.offset == 0 { (nr::WRITE, 0) } else { (nr::PWRITE64, program.u64(to.offset)) };
+        Call {
+            number,
+            args: [to.descriptor, self.tables.scratch.as_mut_ptr() as u64, len as u64, offset, 0, 0],
+        }
     }
 
     /// Whether the harness must first hear that `len` bytes are written to a disk. The call is then made again.
@@ -162,8 +172,10 @@ impl Kernel {
         if len == 0 {
             return Ok(Step::Done(0));
         }
-        let (from, to) = (self.side(from, from_offset, false, program)?, self.side(to, to_offset, true, program)?);
-        let pipes = [from, to].map(|side| (self.files[side.file].kind == Kind::PipeEnd).then(|| self.pipe_of(side.file)));
+        let (from, to) =
+            (self.side(from, from_offset, false, program)?, self.side(to, to_offset, true, program)?);
+        let pipes = [from, to]
+            .map(|side| (self.files[side.file].kind == Kind::PipeEnd).then(|| self.pipe_of(side.file)));
         if has_unknown(flags, SPLICE_FLAGS) || pipes[0] == pipes[1] || (tee && pipes.contains(&None)) {
             return Err(errno::EINVAL);
         }
@@ -213,7 +225,11 @@ fn left_in<P: Program>(side: Side, program: &mut P) -> usize {
     let mut stat = [0_u64; 18];
     native(program, nr::FSTAT, [side.descriptor, stat.as_mut_ptr() as u64]);
     let (mode, size) = (stat[3], stat[6]);
-    if mode >> 12 & 15 == REGULAR { size.saturating_sub(position(side, program)) as usize } else { usize::MAX }
+    if mode >> 12 & 15 == REGULAR {
+        size.saturating_sub(position(side, program)) as usize
+    } else {
+        usize::MAX
+    }
 }
 
 fn advance_offset<P: Program>(side: Side, len: usize, program: &mut P) {

@@ -1,23 +1,47 @@
 //! Rows for paths, files and memory mappings.
 
-use super::{Rows, linux, unsupported};
+use super::{Rows, harmless, linux, unsupported};
+use crate::errno::{EMFILE, ENOSYS, ENOTTY, EOPNOTSUPP, EPERM};
 use crate::numbers::*;
 
 #[rustfmt::skip]
 pub(super) const ROWS: &[Rows] = &[
-    linux(&[OPEN, OPENAT, CREAT, TRUNCATE, FTRUNCATE, FALLOCATE, FADVISE64, FLOCK, COPY_FILE_RANGE]),
-    linux(&[STAT, FSTAT, LSTAT, NEWFSTATAT, STATX, STATFS, FSTATFS, ACCESS, FACCESSAT, FACCESSAT2]),
-    linux(&[CHMOD, FCHMOD, FCHMODAT, CHOWN, FCHOWN, UTIMENSAT, UMASK]),
-    linux(&[GETCWD, CHDIR, FCHDIR, READLINK, READLINKAT, GETDENTS64, UNAME]),
+    linux(&[OPEN, OPENAT, CREAT, MEMFD_CREATE, TRUNCATE, FTRUNCATE, FALLOCATE, FADVISE64, COPY_FILE_RANGE]),
+    harmless(&[OPEN, OPENAT], 0, "the file is opened without it; data is durable only after a flush either way").flag("O_DIRECT"),
+    harmless(&[OPEN, OPENAT], 0, "reads never change a file's times").flag("O_NOATIME"),
+    unsupported(&[OPENAT]).flag("pseudo-terminals"),
+    unsupported(&[OPENAT]).flag("more than 262,143 files in a run"),
+    harmless(&[OPENAT2], ENOSYS, "as before Linux 5.6; programs fall back to `openat`"),
+    linux(&[FLOCK]),
+    unsupported(&[FLOCK]).flag("LOCK_EX on a file of the machine"),
+    linux(&[STAT, FSTAT, LSTAT, NEWFSTATAT, STATX, ACCESS, FACCESSAT, FACCESSAT2]),
+    linux(&[STATFS, FSTATFS]).note("always an empty ext4 of 64 GiB, unless the store is nearly full"),
+    linux(&[CHMOD, FCHMOD, FCHMODAT, FCHMODAT2, UTIME, UTIMES, FUTIMESAT, UTIMENSAT, UMASK]),
+    linux(&[CHOWN, FCHOWN, LCHOWN, FCHOWNAT]).note("`stat` reports the owner; permissions do not depend on it"),
+    linux(&[GETCWD, CHDIR, FCHDIR, READLINK, READLINKAT, UNAME]),
+    linux(&[GETDENTS, GETDENTS64]).note("entries are sorted by name"),
     linux(&[RENAME, RENAMEAT, RENAMEAT2, MKDIR, MKDIRAT, RMDIR, LINK, LINKAT, UNLINK, UNLINKAT, SYMLINK, SYMLINKAT]),
-    linux(&[LSEEK, PREAD64, PWRITE64, PREADV, PWRITEV, FSYNC, FDATASYNC, MSYNC, SYNC_FILE_RANGE]),
+    linux(&[MKNOD, MKNODAT]),
+    harmless(&[MKNOD, MKNODAT], EPERM, "as in a container").flag("devices"),
+    linux(&[LSEEK]).note("`SEEK_HOLE` finds no holes"),
+    linux(&[PREAD64, PWRITE64, PREADV, PWRITEV, PREADV2, PWRITEV2]),
+    harmless(&[PREADV2, PWRITEV2], EOPNOTSUPP, "as on file systems without it").flag("RWF_NOWAIT"),
+    linux(&[FSYNC, FDATASYNC, MSYNC, SYNC, SYNCFS]),
+    linux(&[SYNC_FILE_RANGE]).note("makes nothing durable"),
+    harmless(&[READAHEAD], 0, "only a hint"),
+    harmless(&[IOCTL], EOPNOTSUPP, "as on file systems without them").flag("FICLONE, FICLONERANGE, FS_IOC_FIEMAP"),
+    harmless(&[IOCTL], ENOTTY, "no file is a terminal or a disk, or has attribute flags").flag("other requests on files"),
     linux(&[MMAP, MUNMAP, MPROTECT, MREMAP, MADVISE, SHMGET, SHMAT, SHMDT, SHMCTL]),
-    linux(&[GETXATTR, LGETXATTR, FGETXATTR, LISTXATTR, LLISTXATTR, FLISTXATTR, INOTIFY_INIT1]),
-    unsupported(&[SETXATTR, LSETXATTR, FSETXATTR, REMOVEXATTR, LREMOVEXATTR, FREMOVEXATTR]),
-    unsupported(&[INOTIFY_INIT, INOTIFY_ADD_WATCH, INOTIFY_RM_WATCH, FANOTIFY_INIT, FANOTIFY_MARK]),
-    unsupported(&[GETDENTS, LCHOWN, FCHOWNAT, FCHMODAT2, UTIME, UTIMES, FUTIMESAT, MKNOD, MKNODAT, OPENAT2]),
-    unsupported(&[SYNC, SYNCFS, READAHEAD, PREADV2, PWRITEV2, MEMFD_CREATE, MEMFD_SECRET, CACHESTAT]),
-    unsupported(&[NAME_TO_HANDLE_AT, OPEN_BY_HANDLE_AT, REMAP_FILE_PAGES, USTAT, SYSFS, QUOTACTL, QUOTACTL_FD]),
+    harmless(&[GETXATTR, LGETXATTR, FGETXATTR, LISTXATTR, LLISTXATTR, FLISTXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
+    harmless(&[SETXATTR, LSETXATTR, FSETXATTR, REMOVEXATTR, LREMOVEXATTR, FREMOVEXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
+    harmless(&[INOTIFY_INIT, INOTIFY_INIT1], EMFILE, "as when the user's limit is reached"),
+    unsupported(&[INOTIFY_ADD_WATCH, INOTIFY_RM_WATCH]),
+    harmless(&[FANOTIFY_INIT, OPEN_BY_HANDLE_AT], EPERM, "as in a container"),
+    harmless(&[NAME_TO_HANDLE_AT], EOPNOTSUPP, "as on file systems without handles"),
+    harmless(&[MEMFD_SECRET, CACHESTAT], ENOSYS, "as on the many kernels without it"),
+    unsupported(&[FANOTIFY_MARK, REMAP_FILE_PAGES, USTAT, SYSFS, QUOTACTL, QUOTACTL_FD]),
     unsupported(&[SETHOSTNAME, SETDOMAINNAME, CHROOT, PIVOT_ROOT, MOUNT, UMOUNT2, MOUNT_SETATTR]),
     unsupported(&[OPEN_TREE, MOVE_MOUNT, FSOPEN, FSCONFIG, FSMOUNT, FSPICK]),
 ];
+
+const NO_ATTRIBUTES: &str = "as on file systems without extended attributes";

@@ -4,7 +4,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 
-use super::{PRIVATE, is_covered};
+/// Directories that every node has for itself.
+pub const PRIVATE: [&str; 3] = ["/tmp", "/run", "/dev/shm"];
+
+/// Whether a private directory covers this path.
+pub fn is_covered(path: &Path) -> bool {
+    PRIVATE.iter().any(|directory| path.starts_with(directory))
+}
 
 /// Entries of folders that are looked through for links.
 const LOOKED_AT_MAX: usize = 10_000;
@@ -15,7 +21,7 @@ const LINKS_MAX: usize = 40;
 ///
 /// A folder is looked through for links, because a virtual environment has little more than links to an interpreter
 /// elsewhere. Whoever needs a program in a folder `bin` needs what was installed with it.
-pub(crate) fn needed(paths: &[PathBuf]) -> Vec<PathBuf> {
+pub fn needed(paths: &[PathBuf]) -> Vec<PathBuf> {
     let mut needed = Needed::default();
     needed.waiting.extend(paths.iter().cloned());
     while let Some(path) = needed.waiting.pop_front() {

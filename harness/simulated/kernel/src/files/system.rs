@@ -1,0 +1,73 @@
+//! What programs learn about their host, and what the harness needs to fill `/proc`.
+
+use super::{Answer, Time};
+use crate::{EPOCH, Kernel, Program, address};
+
+/// The kernel's release on every simulated host.
+pub const KERNEL_RELEASE: &str = "6.1.0";
+/// The kernel's version on every simulated host.
+pub const KERNEL_VERSION: &str = "#1 SMP Tue Nov 14 22:13:20 UTC 2023";
+
+/// The length of each field of `uname`, with its terminating zero.
+pub(super) const FIELD: usize = 65;
+
+/// The harness's name follows those of the nodes.
+fn name_place(host: u8) -> usize {
+    usize::from(host).min(address::NODES)
+}
+
+impl Kernel {
+    /// Names a host.
+    pub fn set_host_name(&mut self, host: u8, name: &[u8]) {
+        let field = &mut self.fs.host_names[name_place(host)];
+        *field = [0; FIELD];
+        field[..FIELD - 1].iter_mut().zip(name).for_each(|(to, byte)| *to = *byte);
+    }
+
+    pub(super) fn uname<P: Program>(&mut self, to: u64, program: &mut P) -> Answer {
+        let host = self.mine().host;
+        let name = &self.fs.host_names[name_place(host)][..];
+        let (release, version) = (KERNEL_RELEASE.as_bytes(), KERNEL_VERSION.as_bytes());
+        let mut fields = [0; 6 * FIELD];
+        for (field, text) in
+            fields.chunks_mut(FIELD).zip([b"Linux", name, release, version, b"x86_64", b"(none)"])
+        {
+            field[..text.len()].copy_from_slice(text);
+        }
+        program.write(to, &fields);
+        Ok(0)
+    }
+
+    /// The running program's wall clock, for the time of a file. The program has not seen the clock by that.
+    pub fn file_time(&self) -> Time {
+        let wall = self.walls.get(usize::from(self.processes[self.process()].host));
+        Time::of(wall.map_or(self.now + EPOCH, |wall| wall.at(self.now).max(0) as u64))
+    }
+
+    /// The running program's effective user and group.
+    pub(super) fn file_user<P: Program>(&mut self, program: &mut P) -> [u32; 2] {
+        [crate::numbers::GETEUID, crate::numbers::GETEGID]
+            .map(|n| super::linux(program, n, []).unwrap_or(0) as u32)
+    }
+
+    /// Whether the running program is the simulation's first.
+    pub fn is_engine(&self) -> bool {
+        self.process() == 1
+    }
+
+    /// The id of a process's parent.
+    pub fn parent_id(&self, process: usize) -> u32 {
+        self.processes[usize::from(self.processes[process].parent)].id.max(1)
+    }
+
+    /// The ids of a process's threads.
+    pub fn thread_ids(&self, process: usize) -> impl Iterator<Item = u32> {
+        self.owned[process].iter().map(|thread| self.threads[thread].id)
+    }
+
+    /// The mode and inode number of the simulated file behind a descriptor of the running process.
+    pub fn simulated_file(&self, descriptor: u64) -> Option<(u16, u64)> {
+        let file = self.file(descriptor);
+        (file != 0).then(|| (self.file_mode(file), self.file_number(file)))
+    }
+}

@@ -1,0 +1,217 @@
+//! The folders of processes in `/proc`. A host sees only its own processes, under their simulated ids.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use squall_simulated_kernel::{DESCRIPTORS, Life, RESERVED};
+
+use super::Generated;
+use crate::root::View;
+use crate::root::entry::number_of;
+
+/// Files that a process may write. Only the maps of a user namespace have an effect.
+pub(super) const WRITABLE: [&str; 7] =
+    ["clear_refs", "comm", "coredump_filter", "gid_map", "oom_score_adj", "setgroups", "uid_map"];
+const READ_ONLY: [&str; 16] = [
+    "auxv",
+    "cgroup",
+    "cmdline",
+    "cwd",
+    "environ",
+    "exe",
+    "fd",
+    "io",
+    "limits",
+    "maps",
+    "mountinfo",
+    "mounts",
+    "root",
+    "stat",
+    "statm",
+    "status",
+];
+/// The pages that every process is said to have mapped and resident. The real numbers depend on the machine.
+const MAPPED: u64 = 65536;
+const RESIDENT: u64 = 16384;
+/// Device, mount point and type.
+const MOUNTS: [[&str; 3]; 8] = [
+    ["/dev/sda1", "/", "ext4"],
+    ["proc", "/proc", "proc"],
+    ["sysfs", "/sys", "sysfs"],
+    ["cgroup2", "/sys/fs/cgroup", "cgroup2"],
+    ["tmpfs", "/dev", "tmpfs"],
+    ["tmpfs", "/dev/shm", "tmpfs"],
+    ["tmpfs", "/run", "tmpfs"],
+    ["tmpfs", "/tmp", "tmpfs"],
+];
+
+pub(super) fn mounts() -> String {
+    MOUNTS.map(|[device, point, kind]| format!("{device} {point} {kind} rw,noatime 0 0\n")).concat()
+}
+
+fn mount_info() -> String {
+    let line = |(id, [device, point, kind]): (u32, [&str; 3])| {
+        let number = if id == 1 { "8:1".to_owned() } else { format!("0:{id}") };
+        format!("{id} 1 {number} / {point} rw,noatime - {kind} {device} rw\n")
+    };
+    (1..).zip(MOUNTS).map(line).collect()
+}
+
+impl View<'_> {
+    /// A file in `/proc/ID`.
+    pub(super) fn process_file(&mut self, id: &str, names: &[&str]) -> Option<Generated> {
+        let id: u32 = id.parse().ok()?;
+        let place = (1..self.kernel.processes.len()).find(|place| {
+            let process = &self.kernel.processes[*place];
+            process.life == Life::Alive && process.host == self.root.host && process.id == id
+        })?;
+        let threads: Vec<_> = self.kernel.thread_ids(place).map(|id| id.to_string()).collect();
+        match names {
+            [] => Some(Generated::folder(WRITABLE.into_iter().chain(READ_ONLY).chain(["task"]))),
+            ["task"] => Some(Generated::Folder(threads)),
+            ["task", thread, rest @ ..] if threads.iter().any(|id| id == thread) => {
+                self.thread_file(place, thread.parse().ok()?, rest)
+            }
+            _ => self.thread_file(place, id, names),
+        }
+    }
+
+    fn thread_file(&mut self, place: usize, id: u32, names: &[&str]) -> Option<Generated> {
+        let real = PathBuf::from(format!("/proc/{}", self.kernel.processes[place].real));
+        let read = |name: &str| fs::read_to_string(real.join(name)).ok();
+        Some(match names {
+            [] => Generated::folder(WRITABLE.into_iter().chain(READ_ONLY)),
+            ["auxv"] => Generated::Text(without_vdso(&fs::read(real.join("auxv")).ok()?)),
+            ["cgroup"] => Generated::text("0::/\n"),
+            ["clear_refs"] => Generated::text(""),
+            [name @ ("cmdline" | "comm" | "environ")] => Generated::Text(fs::read(real.join(name)).ok()?),
+            ["coredump_filter"] => Generated::text("00000033\n"),
+            [name @ ("cwd" | "exe")] => Generated::Link(self.seen_as(&real.join(name).read_link().ok()?)),
+            ["fd"] => {
+                let names = fs::read_dir(real.join("fd")).ok()?.flatten();
+                let numbers = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+                Generated::Folder(
+                    numbers.filter(|n| !RESERVED.contains(n)).map(|n: u64| n.to_string()).collect(),
+                )
+            }
+            ["fd", number] => self.descriptor_link(place, &real, number.parse().ok()?)?,
+            [name @ ("gid_map" | "setgroups" | "uid_map")] => Generated::Real(real.join(name)),
+            ["io"] => Generated::text(
+                "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n",
+            ),
+            ["limits"] => Generated::text(limits()),
+            ["maps"] => {
+                Generated::text(self.maps(&String::from_utf8_lossy(&fs::read(real.join("maps")).ok()?)))
+            }
+            ["mountinfo"] => Generated::text(mount_info()),
+            ["mounts"] => Generated::text(mounts()),
+            ["oom_score_adj"] => Generated::text("0\n"),
+            ["root"] => Generated::Link("/".into()),
+            ["stat"] => Generated::text(self.stat(place, id, &read("stat")?)?),
+            ["statm"] => Generated::text(format!("{MAPPED} {RESIDENT} 0 1 0 {RESIDENT} 0\n")),
+            ["status"] => Generated::text(self.status(place, id, read("comm")?.trim_end())),
+            _ => return None,
+        })
+    }
+
+    fn descriptor_link(&self, place: usize, real: &Path, descriptor: i32) -> Option<Generated> {
+        let target = real.join(format!("fd/{descriptor}")).read_link().ok()?;
+        if self.process != Some(place) {
+            return Some(Generated::Link(self.seen_as(&target)));
+        }
+        let target = match self.kernel.simulated_file(descriptor as u64) {
+            None => self.seen_as(&target),
+            Some((mode, number)) => match u32::from(mode) & libc::S_IFMT {
+                libc::S_IFSOCK => format!("socket:[{number}]").into(),
+                libc::S_IFIFO => format!("pipe:[{number}]").into(),
+                libc::S_IFCHR => "/dev/urandom".into(),
+                _ => "anon_inode:[simulated]".into(),
+            },
+        };
+        Some(Generated::DescriptorLink(descriptor, target))
+    }
+
+    /// The real mappings, with the paths and inode numbers that programs see.
+    fn maps(&self, real: &str) -> String {
+        let mut maps = String::new();
+        for line in real.lines() {
+            let fields: Vec<_> = line.splitn(6, ' ').collect();
+            let [range, access, offset, _, _, name] = fields[..] else { continue };
+            let (name, device, number) = match name.trim_start() {
+                // Kernels differ in these, and simulated programs cannot use them.
+                name if name.starts_with("[v") => continue,
+                name if name.starts_with('/') => {
+                    let path = self.seen_as(Path::new(name));
+                    (path.display().to_string(), "08:01", number_of(&path))
+                }
+                name => (name.to_owned(), "00:00", 0),
+            };
+            let start = format!("{range} {access} {offset} {device} {number}");
+            let _ = if name.is_empty() {
+                writeln!(maps, "{start} ")
+            } else {
+                writeln!(maps, "{start:72} {name}")
+            };
+        }
+        maps
+    }
+
+    fn stat(&self, place: usize, id: u32, real: &str) -> Option<String> {
+        let (name, rest) = real.split_once(" (")?.1.rsplit_once(") ")?;
+        // Fields 26 to 28: the start and end of the code, and the start of the stack.
+        let addresses = rest.split(' ').collect::<Vec<_>>().get(23..26)?.join(" ");
+        let (process, parent) = (self.kernel.processes[place].id, self.kernel.parent_id(place));
+        let (state, threads) = (self.state(place), self.kernel.thread_ids(place).count());
+        Some(format!(
+            "{id} ({name}) {} {parent} {process} {process} 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 {threads} 0 100 {} \
+             {RESIDENT} {} {addresses} 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
+            &state[..1],
+            MAPPED * 4096,
+            u64::MAX
+        ))
+    }
+
+    fn state(&self, place: usize) -> &'static str {
+        if self.process == Some(place) { "R (running)" } else { "S (sleeping)" }
+    }
+
+    fn status(&self, place: usize, id: u32, name: &str) -> String {
+        let (process, parent) = (self.kernel.processes[place].id, self.kernel.parent_id(place));
+        let (state, threads) = (self.state(place), self.kernel.thread_ids(place).count());
+        let user = format!("\t{}", self.kernel.fs.request.user).repeat(4);
+        let (mapped, resident) = (MAPPED * 4, RESIDENT * 4);
+        let masks =
+            ["SigPnd", "ShdPnd", "SigBlk", "SigIgn", "SigCgt", "CapInh", "CapPrm", "CapEff", "CapBnd"];
+        let masks = masks.map(|mask| format!("{mask}:\t{:016x}\n", 0)).concat();
+        format!(
+            "Name:\t{name}\nUmask:\t0022\nState:\t{state}\nTgid:\t{process}\nPid:\t{id}\nPPid:\t{parent}\n\
+             TracerPid:\t0\nUid:{user}\nGid:{user}\nFDSize:\t{DESCRIPTORS}\nGroups:\t\nVmPeak:\t{mapped:8} kB\n\
+             VmSize:\t{mapped:8} kB\nVmLck:\t       0 kB\nVmHWM:\t{resident:8} kB\nVmRSS:\t{resident:8} kB\n\
+             VmData:\t{resident:8} kB\nVmSwap:\t       0 kB\nThreads:\t{threads}\n{masks}Cpus_allowed:\t1\n\
+             Cpus_allowed_list:\t0\nMems_allowed:\t1\nMems_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\n\
+             nonvoluntary_ctxt_switches:\t0\n"
+        )
+    }
+}
+
+fn limits() -> String {
+    let files = DESCRIPTORS.to_string();
+    let rows = [
+        ["Limit", "Soft Limit", "Hard Limit", "Units"],
+        ["Max file size", "unlimited", "unlimited", "bytes"],
+        ["Max data size", "unlimited", "unlimited", "bytes"],
+        ["Max stack size", "8388608", "unlimited", "bytes"],
+        ["Max core file size", "0", "unlimited", "bytes"],
+        ["Max processes", "unlimited", "unlimited", "processes"],
+        ["Max open files", &files, &files, "files"],
+        ["Max address space", "unlimited", "unlimited", "bytes"],
+    ];
+    rows.map(|[name, soft, hard, unit]| format!("{name:26}{soft:21}{hard:21}{unit:10}\n")).concat()
+}
+
+/// An auxiliary vector without the vDSO, through which a program would read the real clock.
+fn without_vdso(vector: &[u8]) -> Vec<u8> {
+    let is_vdso = |pair: &[u8]| pair.starts_with(&libc::AT_SYSINFO_EHDR.to_le_bytes());
+    vector.chunks(16).filter(|pair| !is_vdso(pair)).flatten().copied().collect()
+}

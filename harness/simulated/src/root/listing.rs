@@ -1,0 +1,138 @@
+//! The entries of folders, sorted by name so that the order does not depend on the file system.
+
+use std::collections::{BTreeMap, HashMap};
+use std::ffi::{OsStr, OsString};
+use std::fs::{self, FileType};
+use std::io;
+use std::ops::Bound::{Excluded, Unbounded};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::FileTypeExt as _;
+
+use super::entry::{Entry, Mount, number_of};
+use super::generated::{Generated, TOP};
+use super::{ROOTS, View, refuse};
+use crate::disk::ASIDE;
+
+/// Positions in a folder: 0 is its start, 1 and 2 follow `.` and `..`, and each later one follows a name. So a position
+/// stays valid while entries are added and removed.
+#[derive(Debug, Default)]
+pub(super) struct Positions {
+    names: Vec<OsString>,
+    known: HashMap<OsString, u64>,
+}
+
+impl Positions {
+    const FIRST: u64 = 3;
+
+    fn after(&mut self, name: &OsStr) -> u64 {
+        *self.known.entry(name.to_owned()).or_insert_with(|| {
+            self.names.push(name.to_owned());
+            self.names.len() as u64 - 1 + Positions::FIRST
+        })
+    }
+
+    fn name(&self, position: u64) -> Option<&OsString> {
+        self.names.get(position.checked_sub(Positions::FIRST)? as usize)
+    }
+}
+
+impl View<'_> {
+    /// The names in a folder. Those that only the base has come with their type.
+    pub fn names(&mut self, folder: &Entry) -> io::Result<BTreeMap<OsString, Option<FileType>>> {
+        let mut names = BTreeMap::new();
+        if let Some(Generated::Folder(generated)) = &folder.generated {
+            return Ok(generated.iter().map(|name| (name.into(), None)).collect());
+        }
+        // The machine's temporary files come and go, so they are never listed unless the target names them.
+        let is_private_top = matches!(folder.mount(), Mount::Private(_)) && folder.is_mount_point();
+        if let Some(base) = folder.base.as_ref().filter(|base| base.metadata.is_dir()) {
+            for entry in fs::read_dir(&base.real)? {
+                let entry = entry?;
+                let path = folder.path.join(entry.file_name());
+                if self.shows(&path) && (!is_private_top || self.machine.shows(&path)) {
+                    names.insert(entry.file_name(), Some(entry.file_type()?));
+                }
+            }
+        }
+        if let Some(own) = &folder.own {
+            for entry in fs::read_dir(&own.real)? {
+                names.insert(entry?.file_name(), None);
+            }
+        }
+        if folder.path.as_os_str() == "/" {
+            names.extend(TOP.map(|path| (path[1..].into(), None)));
+        }
+        if folder.mount() == Mount::Run {
+            names.retain(|name, _| name != ROOTS && name != ASIDE);
+        }
+        Ok(names)
+    }
+
+    /// Answers `getdents64` with the records after a position that fit into `room` bytes.
+    pub fn list(&mut self, descriptor: i32, room: usize, mut position: u64) -> io::Result<()> {
+        let walk = self.descriptor(descriptor)?;
+        let folder = &walk.entry;
+        if !folder.is_folder() {
+            return refuse(libc::ENOTDIR);
+        }
+        if !folder.path.is_absolute() {
+            return refuse(libc::ENOENT);
+        }
+        let names = self.names(folder)?;
+        let after = self.machine.positions.name(position).map_or(Unbounded, |name| Excluded(name.clone()));
+        let dots = [(".", folder), ("..", walk.above.last().unwrap_or(folder))];
+        let dots = dots
+            .into_iter()
+            .skip(position.min(2) as usize)
+            .map(|(name, entry)| (name.as_ref(), Some(entry), None));
+        let rest = names.range((after, Unbounded)).map(|(name, kind)| (name.as_os_str(), None, *kind));
+        let mut records = Vec::new();
+        for (name, dot, kind) in dots.chain(rest) {
+            let length = (name.len() + 20).next_multiple_of(8);
+            if records.len() + length > room {
+                if records.is_empty() {
+                    return refuse(libc::EINVAL);
+                }
+                break;
+            }
+            let (number, kind) = match (dot, kind) {
+                (Some(entry), _) => self.describe(entry),
+                (_, Some(kind)) => (number_of(&folder.path.join(name)), type_of(kind)),
+                _ => self.child(folder, name).map(|entry| self.describe(&entry))?,
+            };
+            position = if dot.is_some() { name.len() as u64 } else { self.machine.positions.after(name) };
+            let end = records.len() + length;
+            records.extend([number, position].into_iter().flat_map(u64::to_le_bytes));
+            records.extend((length as u16).to_le_bytes());
+            records.push(kind);
+            records.extend(name.as_bytes());
+            records.resize(end, 0);
+        }
+        self.kernel.fs.request.value = position;
+        self.reply_data(&records)
+    }
+
+    /// An entry's inode number and type.
+    fn describe(&mut self, entry: &Entry) -> (u64, u8) {
+        let kind = match (&entry.generated, entry.stored()) {
+            (Some(Generated::Folder(_)), _) => libc::DT_DIR,
+            (Some(Generated::Text(_)), _) => libc::DT_REG,
+            (Some(_), _) => libc::DT_LNK,
+            (None, Some(file)) => type_of(file.metadata.file_type()),
+            (None, None) => libc::DT_UNKNOWN,
+        };
+        (self.inode(entry).map_or_else(|| number_of(&entry.path), |inode| inode.number), kind)
+    }
+}
+
+fn type_of(kind: FileType) -> u8 {
+    let kinds = [
+        (kind.is_file(), libc::DT_REG),
+        (kind.is_dir(), libc::DT_DIR),
+        (kind.is_symlink(), libc::DT_LNK),
+        (kind.is_fifo(), libc::DT_FIFO),
+        (kind.is_socket(), libc::DT_SOCK),
+        (kind.is_char_device(), libc::DT_CHR),
+    ];
+    kinds.into_iter().find(|(is, _)| *is).map_or(libc::DT_BLK, |(_, number)| number)
+}

@@ -1,0 +1,246 @@
+//! The root directory of each simulated host.
+//!
+//! The simulated kernel sends every path here, and gets back the path on the machine. That needs no namespaces.
+//!
+//! ```text
+//! /                      an overlay: the host's own layer above a base, which is the machine's root
+//! ├─ tmp, run, dev/shm   the host's own; of the base only what the target names
+//! ├─ proc, sys, dev      generated
+//! └─ squall/run          the run's folder
+//! ```
+//!
+//! The harness is not confined by Landlock. So it changes only paths that it has built from the run's folder and from
+//! names that it has seen to be folders, never a path that a program gave.
+
+mod changes;
+mod entry;
+mod exec;
+mod generated;
+mod kept;
+mod listing;
+mod overlay;
+mod requests;
+mod walk;
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ffi::OsString;
+use std::fs::{self, Metadata, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde::{Deserialize, Serialize};
+use squall_cluster::private_folders::{PRIVATE, needed};
+use squall_simulated_kernel::Kernel;
+use squall_simulated_kernel::address::{self, HARNESS};
+use squall_simulated_kernel::files::Op;
+
+use crate::Start;
+use crate::disk::{Answer, Ask, Disks, Question};
+use listing::Positions;
+
+/// The folder of the run that holds the hosts' own layers while it lasts.
+const ROOTS: &str = ".roots";
+
+/// The hosts of a cluster.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Hosts {
+    /// The nodes' names, in order.
+    pub names: Vec<String>,
+    /// Files of the machine that hosts must see even in their private folders.
+    pub visible: Vec<PathBuf>,
+}
+
+/// The files of all hosts.
+#[derive(Debug)]
+pub(crate) struct Files {
+    machine: Machine,
+    roots: BTreeMap<u8, Root>,
+    disks: Disks,
+}
+
+/// What all hosts share.
+#[derive(Debug)]
+struct Machine {
+    /// The run's folder.
+    run: PathBuf,
+    /// This executable.
+    squall: PathBuf,
+    /// `None` until there is a cluster.
+    hosts: Option<Hosts>,
+    /// What [`Hosts::visible`] needs in private folders.
+    shown: OnceCell<Vec<PathBuf>>,
+    /// Files of bases, as they were when the run first looked.
+    seen: HashMap<OsString, Option<Metadata>>,
+    positions: Positions,
+}
+
+/// One host's root.
+#[derive(Debug)]
+struct Root {
+    host: u8,
+    name: String,
+    /// The tree that the host starts with.
+    base: PathBuf,
+    /// The folder with what it has written.
+    own: PathBuf,
+    /// Paths at and below which the base is hidden, because the host has removed or replaced them.
+    removed: BTreeSet<PathBuf>,
+    boot_id: Option<String>,
+}
+
+/// A host's files, as one program sees them.
+struct View<'a> {
+    machine: &'a mut Machine,
+    root: &'a mut Root,
+    disks: &'a mut Disks,
+    kernel: &'a mut Kernel,
+    /// The program's place. `None` for one that is about to be started.
+    process: Option<usize>,
+    /// Whether it finds all files of the base in private folders, as the engine and a program without a cluster do.
+    sees_all: bool,
+}
+
+impl Files {
+    /// For the run that is kept in `dir`.
+    pub fn new(dir: &Path) -> io::Result<Files> {
+        let run = dir.canonicalize()?;
+        kept::remove(&run.join(ROOTS))?;
+        fs::create_dir(run.join(ROOTS))?;
+        let squall = std::env::current_exe()?;
+        std::os::unix::fs::symlink(&squall, run.join(ROOTS).join(exec::SQUALL))?;
+        let disks = Disks::new(run.clone());
+        let (shown, seen, positions) = Default::default();
+        let machine = Machine { run, squall, hosts: None, shown, seen, positions };
+        Ok(Files { machine, roots: BTreeMap::new(), disks })
+    }
+
+    /// Answers the running program's question about a path, or hears of its write to a disk.
+    pub fn touched(&mut self, kernel: &mut Kernel) -> io::Result<i64> {
+        match kernel.fs.request.op {
+            Op::None => return self.disks.touched(kernel),
+            Op::WriteBack => self.disks.write_back(kernel)?,
+            _ => {
+                let process = kernel.process();
+                self.view(kernel.processes[process].host, Some(process), kernel)?.answer()?;
+            }
+        }
+        Ok(kernel.answer)
+    }
+
+    /// Answers the engine.
+    pub fn answer(&mut self, question: Question, kernel: &mut Kernel) -> Answer {
+        let Ask::Hosts(hosts) = question.ask else { return self.disks.answer(&question, kernel) };
+        (self.machine.hosts, self.machine.shown) = (Some(hosts), OnceCell::new());
+        let named = self.roots.values_mut().try_for_each(|root| root.write_names(&self.machine, kernel));
+        named.map_or_else(|e| Answer::Refused(format!("writing /etc/hosts: {e}")), |()| Answer::Done)
+    }
+
+    /// The command that starts a program on a host.
+    pub fn command(&mut self, start: &Start, host: u8, kernel: &mut Kernel) -> io::Result<Command> {
+        self.view(host, None, kernel)?.command(start)
+    }
+
+    fn view<'a>(
+        &'a mut self,
+        host: u8,
+        process: Option<usize>,
+        kernel: &'a mut Kernel,
+    ) -> io::Result<View<'a>> {
+        use std::collections::btree_map::Entry::{Occupied, Vacant};
+        let root = match self.roots.entry(host) {
+            Occupied(root) => root.into_mut(),
+            Vacant(place) => place.insert(Root::new(host, &self.machine, kernel)?),
+        };
+        let sees_all = self.machine.hosts.is_none() || (process.is_some() && kernel.is_engine());
+        Ok(View { machine: &mut self.machine, root, disks: &mut self.disks, kernel, process, sees_all })
+    }
+}
+
+impl Drop for Files {
+    fn drop(&mut self) {
+        // What cannot be tidied up stays in the run's folder.
+        for root in self.roots.values() {
+            let _ = kept::keep(&root.own, &self.machine.run.join("nodes").join(&root.name));
+        }
+        let _ = kept::remove(&self.machine.run.join(ROOTS));
+    }
+}
+
+impl Machine {
+    /// Whether a path in a private folder is, contains or lies in something that the target needs.
+    fn shows(&self, path: &Path) -> bool {
+        let shown =
+            self.shown.get_or_init(|| needed(self.hosts.as_ref().map_or(&[], |hosts| &hosts.visible)));
+        shown.iter().any(|shown| shown.starts_with(path) || path.starts_with(shown))
+    }
+}
+
+impl Root {
+    fn new(host: u8, machine: &Machine, kernel: &mut Kernel) -> io::Result<Root> {
+        let own = machine.run.join(ROOTS).join(host.to_string());
+        let folders = [("/", 0o755), ("/etc", 0o755)].into_iter().chain(PRIVATE.map(|path| (path, 0o1777)));
+        for (path, mode) in folders {
+            let path = below(&own, Path::new(path));
+            fs::create_dir_all(&path)?;
+            fs::set_permissions(&path, Permissions::from_mode(mode))?;
+        }
+        let (name, removed) = Default::default();
+        let mut root = Root { host, name, base: "/".into(), own, removed, boot_id: None };
+        root.write_names(machine, kernel)?;
+        Ok(root)
+    }
+
+    /// Gives the host its name, and tells it those of the others.
+    fn write_names(&mut self, machine: &Machine, kernel: &mut Kernel) -> io::Result<()> {
+        const CLIENTS: &str = "clients";
+        let names = machine.hosts.as_ref().map_or(&[][..], |hosts| &hosts.names);
+        self.name = match (self.host, names.get(usize::from(self.host))) {
+            (HARNESS, _) => CLIENTS.to_owned(),
+            (_, Some(name)) => name.clone(),
+            (host, None) => format!("n{}", host + 1),
+        };
+        kernel.set_host_name(self.host, self.name.as_bytes());
+        let nodes =
+            names.iter().enumerate().map(|(place, name)| format!("{} {name}\n", address::node(place)));
+        let hosts = format!(
+            "127.0.0.1 localhost\n::1 localhost\n{}{} {CLIENTS}\n",
+            nodes.collect::<String>(),
+            address::clients()
+        );
+        // No name server answers. One on the host itself refuses at once, where the machine's would time out.
+        let contents = [hosts, format!("{}\n", self.name), "nameserver 127.0.0.1\n".to_owned()];
+        let etc = self.own.join("etc");
+        if !etc.symlink_metadata()?.is_dir() {
+            return Err(io::Error::other("/etc is not a folder"));
+        }
+        kept::NAMES
+            .iter()
+            .zip(contents)
+            .try_for_each(|(name, text)| replace(&etc.join(name), text.as_bytes(), 0o644))
+    }
+}
+
+/// An absolute path, moved below a folder.
+fn below(folder: &Path, path: &Path) -> PathBuf {
+    match path.strip_prefix("/").unwrap_or(path) {
+        rest if rest.as_os_str().is_empty() => folder.to_owned(),
+        rest => folder.join(rest),
+    }
+}
+
+/// Writes a new file in place of whatever is there. Programs that have the old one open keep it.
+fn replace(path: &Path, contents: &[u8], mode: u32) -> io::Result<()> {
+    use std::io::Write as _;
+    kept::remove(path)?;
+    let mut file = fs::File::create_new(path)?;
+    file.set_permissions(Permissions::from_mode(mode))?;
+    file.write_all(contents)
+}
+
+/// The error that the program gets.
+fn refuse<T>(errno: i32) -> io::Result<T> {
+    Err(io::Error::from_raw_os_error(errno))
+}

@@ -1,0 +1,201 @@
+//! Path resolution, as in path_resolution(7).
+
+use std::ffi::OsStr;
+use std::io;
+use std::os::unix::ffi::OsStrExt as _;
+use std::path::{Path, PathBuf};
+
+use squall_simulated_kernel::files::Origin;
+
+use super::entry::{Entry, Mount, Stored, key};
+use super::generated::{Generated, SQUALL};
+use super::{ROOTS, View, below, refuse};
+use crate::FOLDER;
+use crate::disk::ASIDE;
+
+/// Linux follows this many links in a path.
+const LINKS: u32 = 40;
+const NAME_MAX: usize = 255;
+
+/// Where a path has led.
+#[derive(Debug, Default)]
+pub(super) struct Walk {
+    /// The folders from the root down to the entry's.
+    pub above: Vec<Entry>,
+    pub entry: Entry,
+    /// Whether the path ends with a slash.
+    pub slash: bool,
+    /// Whether its last name is `.` or `..`.
+    pub dots: bool,
+    links: u32,
+}
+
+impl Walk {
+    /// Fails unless something is there.
+    pub fn existing(self) -> io::Result<Walk> {
+        match self.entry.exists() {
+            false => refuse(libc::ENOENT),
+            true if self.slash && !self.entry.is_folder() => refuse(libc::ENOTDIR),
+            true => Ok(self),
+        }
+    }
+}
+
+impl View<'_> {
+    /// Resolves a path, which if it is relative begins at a descriptor. Only its last name may be missing.
+    pub fn walk(&mut self, at: i32, path: &Path, follow: bool) -> io::Result<Walk> {
+        let mut walk = if path.is_absolute() { Walk::default() } else { self.descriptor(at)? };
+        self.go(&mut walk, path, follow)?;
+        Ok(walk)
+    }
+
+    /// Continues a walk.
+    pub fn go(&mut self, walk: &mut Walk, path: &Path, follow: bool) -> io::Result<()> {
+        let path = path.as_os_str().as_bytes();
+        if path.starts_with(b"/") {
+            (walk.above, walk.entry) = (Vec::new(), self.top()?);
+        }
+        let mut names = path.split(|byte| *byte == b'/').filter(|name| !name.is_empty()).peekable();
+        while let Some(name) = names.next() {
+            if !walk.entry.is_folder() {
+                return refuse(if walk.entry.exists() { libc::ENOTDIR } else { libc::ENOENT });
+            }
+            self.permit(&walk.entry, 0o100)?;
+            (walk.slash, walk.dots) = (false, matches!(name, b"." | b".."));
+            match name {
+                b"." => {}
+                b".." => walk.entry = walk.above.pop().unwrap_or_else(|| walk.entry.clone()),
+                _ if name.len() > NAME_MAX => return refuse(libc::ENAMETOOLONG),
+                _ => {
+                    let child = self.child(&walk.entry, OsStr::from_bytes(name))?;
+                    self.step(walk, child, follow || names.peek().is_some())?;
+                }
+            }
+        }
+        walk.slash |= path.ends_with(b"/");
+        Ok(())
+    }
+
+    fn step(&mut self, walk: &mut Walk, child: Entry, follow: bool) -> io::Result<()> {
+        let Some(target) = (if follow { child.target()? } else { None }) else {
+            walk.above.push(std::mem::replace(&mut walk.entry, child));
+            return Ok(());
+        };
+        walk.links += 1;
+        if walk.links > LINKS {
+            return refuse(libc::ELOOP);
+        }
+        if let Some(Generated::DescriptorLink(descriptor, _)) = child.generated {
+            *walk = Walk { links: walk.links, ..self.descriptor(descriptor)? };
+            return Ok(());
+        }
+        self.go(walk, &target, true)
+    }
+
+    fn top(&mut self) -> io::Result<Entry> {
+        // Neither folder is ever replaced, so the cache of the base serves for both.
+        let (own, base) = (self.of_base(self.root.own.clone())?, self.of_base(self.root.base.clone())?);
+        Ok(Entry { path: "/".into(), own, base, generated: None })
+    }
+
+    /// What a folder has under a name.
+    pub fn child(&mut self, folder: &Entry, name: &OsStr) -> io::Result<Entry> {
+        if folder.path.as_os_str().is_empty() {
+            return refuse(libc::ENOENT);
+        }
+        let mut entry = Entry { path: folder.path.join(name), ..Entry::default() };
+        let mount = entry.mount();
+        let (is_top, path) = (folder.mount() != mount, &entry.path);
+        match mount {
+            Mount::Generated => return self.generate(entry.path),
+            Mount::Run if is_top => entry.own = self.of_base(self.machine.run.clone())?,
+            Mount::Run if name == ROOTS => {}
+            Mount::Run | Mount::Data => {
+                entry.own = in_folder(&folder.own, name).map_or(Ok(None), Stored::at)?
+            }
+            Mount::Private(_) if is_top => {
+                entry.own = Stored::at(below(&self.root.own, path))?;
+                entry.base = self.of_base(below(&self.root.base, path))?;
+            }
+            Mount::Overlay | Mount::Private(_) => {
+                entry.own = in_folder(&folder.own, name).map_or(Ok(None), Stored::at)?;
+                let base = in_folder(&folder.base, name).map_or(Ok(None), |real| self.of_base(real))?;
+                entry.base = base.filter(|_| self.shows(path));
+                if entry.base.as_ref().is_some_and(|base| base.real == self.machine.run) {
+                    (entry.base, entry.generated) = (None, Some(Generated::Link(FOLDER.into())));
+                }
+            }
+        }
+        Ok(entry)
+    }
+
+    /// Whether the base's file at a path is visible.
+    pub fn shows(&self, path: &Path) -> bool {
+        let is_covered = !self.sees_all && matches!(Mount::of(path), Mount::Private(_));
+        !self.root.removed.contains(path) && (!is_covered || self.machine.shows(path))
+    }
+
+    /// A file that the run does not change.
+    pub fn of_base(&mut self, real: PathBuf) -> io::Result<Option<Stored>> {
+        if let Some(known) = self.machine.seen.get(real.as_os_str()) {
+            return Ok(known.clone().map(|metadata| Stored { real, metadata }));
+        }
+        let found = Stored::at(real.clone())?;
+        self.machine.seen.insert(real.into(), found.as_ref().map(|file| file.metadata.clone()));
+        Ok(found)
+    }
+
+    /// The caller's folder in the machine's `/proc`.
+    pub fn real_proc(&self) -> PathBuf {
+        match self.process {
+            Some(process) => format!("/proc/{}", self.kernel.processes[process].real).into(),
+            None => "/proc/self".into(),
+        }
+    }
+
+    /// The file behind one of the caller's descriptors, or its working directory.
+    pub fn descriptor(&mut self, descriptor: i32) -> io::Result<Walk> {
+        let mut walk = Walk::default();
+        if self.process.is_some() && self.kernel.simulated_file(descriptor as u64).is_some() {
+            walk.entry.generated = Some(Generated::Simulated(descriptor));
+            return Ok(walk);
+        }
+        let name = if descriptor == libc::AT_FDCWD { "cwd".to_owned() } else { format!("fd/{descriptor}") };
+        let link = self.real_proc().join(name);
+        let real = link.read_link().or_else(|_| refuse(libc::EBADF))?;
+        let is_removed =
+            real.as_os_str().as_bytes().ends_with(b" (deleted)") || real.iter().any(|name| name == ASIDE);
+        if real.is_absolute() && !is_removed {
+            let path = self.seen_as(&real);
+            if self.go(&mut walk, &path, false).is_ok() && walk.entry.exists() {
+                return Ok(Walk { slash: false, dots: false, ..walk });
+            }
+        }
+        let file = Stored { metadata: link.metadata()?, real: link };
+        let is_own =
+            self.kernel.fs.inodes.known(key(&file.metadata)).is_some_and(|i| i.origin != Origin::Machine);
+        let (own, base) = if is_own { (Some(file), None) } else { (None, Some(file)) };
+        Ok(Walk { entry: Entry { own, base, ..Entry::default() }, ..Walk::default() })
+    }
+
+    /// The path under which programs see a file of the machine.
+    pub fn seen_as(&self, real: &Path) -> PathBuf {
+        let folders = [(&self.root.own, "/"), (&self.machine.run, FOLDER), (&self.machine.squall, SQUALL)];
+        let moved =
+            |(folder, seen): (&PathBuf, &str)| Some(below(Path::new(seen), real.strip_prefix(folder).ok()?));
+        folders.into_iter().chain([(&self.root.base, "/")]).find_map(moved).unwrap_or_else(|| real.to_owned())
+    }
+
+    /// Fails unless the caller has these of the owner's permissions.
+    pub fn permit(&mut self, entry: &Entry, wanted: u16) -> io::Result<()> {
+        let is_root = self.process.is_none() || self.kernel.fs.request.user == 0;
+        let inode =
+            entry.own.as_ref().filter(|_| !is_root).and_then(|file| self.kernel.fs.inodes.known(file.key()));
+        if inode.is_some_and(|inode| inode.withheld & wanted != 0) { refuse(libc::EACCES) } else { Ok(()) }
+    }
+}
+
+/// The real path of a name in one layer of a folder, if that layer has the folder.
+fn in_folder(folder: &Option<Stored>, name: &OsStr) -> Option<PathBuf> {
+    folder.as_ref().filter(|folder| folder.metadata.is_dir()).map(|folder| folder.real.join(name))
+}

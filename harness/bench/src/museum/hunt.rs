@@ -3,16 +3,37 @@
 use std::collections::BTreeSet;
 
 use serde::Serialize;
+use squall_campaign::campaign::Campaign;
 use squall_campaign::{Exit, Registry};
 use squall_checkers::Valid;
 use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
-use squall_search::{Hunt, HuntOptions};
+use squall_search::{Fixed, Hunt, HuntOptions};
 
 use super::MuseumObserver;
 use super::exhibit::{Exhibit, NONE};
 use super::score::first_of;
 use super::table::table;
+
+/// Which settings the hunts use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Settings {
+    /// The museum's generic campaign.
+    Campaign,
+    /// Those that `squall hunt` draws if it is given only the target.
+    Drawn,
+}
+
+pub(super) async fn prepare<'a>(registry: &'a Registry, exhibit: &Exhibit, settings: Settings) -> anyhow::Result<Hunt<'a>> {
+    if settings == Settings::Campaign {
+        return Hunt::prepare(registry, exhibit.campaign.clone()).await;
+    }
+    let mut targets = exhibit.campaign.targets.clone();
+    for options in targets.iter_mut().filter_map(|target| target.options.as_object_mut()) {
+        options.retain(|name, _| name == "bug");
+    }
+    Hunt::drawing(registry, Campaign { targets, ..Campaign::to_hunt() }, Fixed::default()).await
+}
 
 /// The result of the hunt for one bug.
 #[derive(Clone, Debug, Serialize)]
@@ -22,6 +43,7 @@ struct Row {
     /// The number of seeds tried.
     seeds: u64,
     seconds: f64,
+cpu_seconds: f64,
     /// The types of the anomalies found.
     anomalies: BTreeSet<String>,
     reason: Option<String>,
@@ -42,7 +64,7 @@ pub struct HuntScore {
 /// Hunts for each of `bugs`, or for all if it is empty. Each hunt gets its own store below that of `options`.
 pub async fn hunt(
     registry: &Registry,
-    bugs: &[String],
+    (bugs, settings): (&[String], Settings),
     options: &HuntOptions,
     stop: &Stop,
     observer: &dyn MuseumObserver,
@@ -51,7 +73,7 @@ pub async fn hunt(
     for exhibit in Exhibit::hunted(bugs)? {
         let mut options = options.clone();
         options.store = options.store.join("hunt").join(&exhibit.bug);
-        let hunted = Hunt::prepare(registry, exhibit.campaign).await?.run(&options, stop, observer).await?;
+        let hunted = prepare(registry, &exhibit, settings).await?.run(&options, stop, observer).await?;
         observer.bug_hunted(&exhibit.bug, &hunted);
         let checks = hunted.run.iter().flat_map(|run| run.checks.values()).filter(|c| c.valid == Valid::No);
         let row = Row {
@@ -59,6 +81,7 @@ pub async fn hunt(
             found: hunted.run.is_some(),
             seeds: hunted.seeds,
             seconds: hunted.seconds,
+cpu_seconds: hunted.cpu_seconds,
             anomalies: checks.flat_map(|check| &check.anomalies).map(|a| a.kind.clone()).collect(),
             reason: hunted.run.map(|run| run.reason),
         };

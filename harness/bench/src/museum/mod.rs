@@ -8,6 +8,7 @@
 
 mod exhibit;
 mod finding;
+mod guidance;
 mod hunt;
 mod runner;
 mod score;
@@ -18,7 +19,8 @@ use std::path::{Path, PathBuf};
 use squall_campaign::campaign::Shard;
 use squall_search::{HuntSummary, SearchObserver};
 
-pub use hunt::{HuntScore, hunt};
+pub use guidance::{GuidanceScore, compare_guidance};
+pub use hunt::{HuntScore, Settings, hunt};
 pub use runner::run;
 pub use score::Score;
 

@@ -22,6 +22,15 @@ pub(super) struct MuseumArgs {
     /// Hunt for each bug in simulations on every core, with one generic campaign
     #[arg(long, conflicts_with_all = ["file", "blind", "seeds", "shard", "score", "parallel"])]
     pub hunt: bool,
+    /// Hunt with the settings that `squall hunt` draws by itself, instead of the generic campaign
+    #[arg(long, requires = "hunt")]
+    pub drawn: bool,
+    /// Hunt for each bug N times with guidance and N times without, and compare the processor time
+    #[arg(long, value_name = "N", requires = "hunt", value_parser = clap::value_parser!(u64).range(1..=1000))]
+    pub compare: Option<u64>,
+    /// End each hunt after this many runs
+    #[arg(long, value_name = "N", requires = "hunt", value_parser = clap::value_parser!(u64).range(1..))]
+    pub runs: Option<u64>,
     /// Time to hunt for each bug
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "10min", requires = "hunt")]
     pub time_limit: Duration,

@@ -8,7 +8,7 @@ use std::path::Path;
 use clap::Parser as _;
 use clap::error::ErrorKind;
 use serde::Serialize;
-use squall_bench::museum::{self, MuseumObserver, MuseumOptions};
+use squall_bench::museum::{self, MuseumObserver, MuseumOptions, Settings};
 use squall_campaign::run::runtime;
 use squall_search::{HuntOptions, HuntSummary};
 
@@ -34,7 +34,14 @@ pub fn museum(registry: &Registry, args: impl IntoIterator<Item = OsString>) -> 
             let mut options = HuntOptions::new(args.store, args.time_limit);
             options.seed = args.first_seed;
             options.shrink = false;
-            let score = museum::hunt(registry, &args.bug, &options, stop, &Console).await?;
+            options.seeds = args.runs;
+            let what = (&args.bug[..], if args.drawn { Settings::Drawn } else { Settings::Campaign });
+            if let Some(pairs) = args.compare {
+                let score = museum::compare_guidance(registry, what, pairs, &options, stop, &Console).await?;
+                print_score(args.format, &score, &score.table())?;
+                return Ok(score.exit());
+            }
+            let score = museum::hunt(registry, what, &options, stop, &Console).await?;
             print_score(args.format, &score, &score.table())?;
             return Ok(score.exit());
         }

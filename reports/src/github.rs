@@ -33,11 +33,11 @@ pub fn annotations(document: &Document) -> String {
 }
 
 /// Escapes a value so that it cannot start another workflow command on a new line.
-fn message(text: &str) -> String {
+pub(crate) fn message(text: &str) -> String {
     inert(text).replace('%', "%25").replace("::", ": :")
 }
 
-fn property(text: &str) -> String {
+pub(crate) fn property(text: &str) -> String {
     inert(text).replace('%', "%25").replace(':', "%3A").replace(',', "%2C")
 }
 
@@ -103,7 +103,7 @@ pub fn triage_summary(signatures: &[Signature]) -> String {
 }
 
 /// Text that Markdown and the HTML within it leave alone.
-fn markdown(text: &str) -> String {
+pub(crate) fn markdown(text: &str) -> String {
     let mut out = String::new();
     for c in inert(text).chars() {
         match c {

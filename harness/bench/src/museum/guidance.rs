@@ -61,14 +61,19 @@ pub async fn compare_guidance(
                 options.store = options.store.join(kind).join(&exhibit.bug);
                 options.seed = options.seed.wrapping_add(pair * SEEDS_APART);
                 options.guided = kind == "guided";
-                let hunted = prepare(registry, &exhibit, settings).await?.run(&options, stop, observer).await?;
+                let hunted =
+                    prepare(registry, &exhibit, settings).await?.run(&options, stop, observer).await?;
                 observer.bug_hunted(&format!("{} ({kind})", exhibit.bug), &hunted);
                 if hunted.exit == Exit::Interrupted || hunted.tally.broke * 2 > hunted.seeds {
                     exit = hunted.exit;
                     break 'bugs;
                 }
                 efforts.push(match hunted.findings.first() {
-                    Some(first) => Effort { found: true, runs: first.first_after_runs, cpu_seconds: first.first_after_cpu_seconds },
+                    Some(first) => Effort {
+                        found: true,
+                        runs: first.first_after_runs,
+                        cpu_seconds: first.first_after_cpu_seconds,
+                    },
                     None => Effort { found: false, runs: hunted.seeds, cpu_seconds: hunted.cpu_seconds },
                 });
             }
@@ -87,7 +92,8 @@ impl Row {
     /// A hunt that missed its bug counts with what it spent, which understates a difference.
     fn new(bug: String, guided: Vec<Effort>, random: Vec<Effort>) -> Row {
         let time = |efforts: &[Effort]| median(efforts.iter().map(|effort| effort.cpu_seconds).collect());
-        let times = time(&random).zip(time(&guided)).filter(|_| guided.iter().chain(&random).any(|e| e.found));
+        let times =
+            time(&random).zip(time(&guided)).filter(|_| guided.iter().chain(&random).any(|e| e.found));
         Row { bug, guided, random, speedup: times.map(|(random, guided)| random / guided.max(0.01)) }
     }
 }
@@ -105,15 +111,27 @@ impl GuidanceScore {
 
     /// The medians as a Markdown table.
     pub fn table(&self) -> String {
-        let header = ["bug", "guided: found", "runs", "processor s", "random: found", "runs", "processor s", "speedup"];
+        let header = [
+            "bug",
+            "guided: found",
+            "runs",
+            "processor s",
+            "random: found",
+            "runs",
+            "processor s",
+            "speedup",
+        ];
         let shown = |value: Option<f64>| value.map_or("–".to_owned(), |value| format!("{value:.1}"));
         let cells = |efforts: &[Effort]| {
             let of = |measure: fn(&Effort) -> f64| shown(median(efforts.iter().map(measure).collect()));
             let found = efforts.iter().filter(|effort| effort.found).count();
             vec![format!("{found}/{}", efforts.len()), of(|e| e.runs as f64), of(|e| e.cpu_seconds)]
         };
-        let row = |row: &Row| [vec![row.bug.clone()], cells(&row.guided), cells(&row.random), vec![shown(row.speedup)]].concat();
-        let rows: Vec<_> = [header.map(str::to_owned).to_vec()].into_iter().chain(self.bugs.iter().map(row)).collect();
+        let row = |row: &Row| {
+            [vec![row.bug.clone()], cells(&row.guided), cells(&row.random), vec![shown(row.speedup)]].concat()
+        };
+        let rows: Vec<_> =
+            [header.map(str::to_owned).to_vec()].into_iter().chain(self.bugs.iter().map(row)).collect();
         format!("{}\nmedian speedup: {}\n", table(&rows), shown(self.speedup))
     }
 }
@@ -124,8 +142,12 @@ mod tests {
 
     #[test]
     fn the_speedup_is_the_ratio_of_medians_and_needs_a_find() {
-        let efforts = |found, times: &[f64]| times.iter().map(|&cpu_seconds| Effort { found, runs: 1, cpu_seconds }).collect();
-        let speedup = |found| Row::new("b".into(), efforts(found, &[9.0, 1.0, 2.0]), efforts(false, &[4.0, 8.0])).speedup;
+        let efforts = |found, times: &[f64]| {
+            times.iter().map(|&cpu_seconds| Effort { found, runs: 1, cpu_seconds }).collect()
+        };
+        let speedup = |found| {
+            Row::new("b".into(), efforts(found, &[9.0, 1.0, 2.0]), efforts(false, &[4.0, 8.0])).speedup
+        };
         assert_eq!((speedup(true), speedup(false)), (Some(3.0), None));
     }
 }

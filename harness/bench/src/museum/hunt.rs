@@ -24,7 +24,11 @@ pub enum Settings {
     Drawn,
 }
 
-pub(super) async fn prepare<'a>(registry: &'a Registry, exhibit: &Exhibit, settings: Settings) -> anyhow::Result<Hunt<'a>> {
+pub(super) async fn prepare<'a>(
+    registry: &'a Registry,
+    exhibit: &Exhibit,
+    settings: Settings,
+) -> anyhow::Result<Hunt<'a>> {
     if settings == Settings::Campaign {
         return Hunt::prepare(registry, exhibit.campaign.clone()).await;
     }
@@ -43,7 +47,7 @@ struct Row {
     /// The number of seeds tried.
     seeds: u64,
     seconds: f64,
-cpu_seconds: f64,
+    cpu_seconds: f64,
     /// The types of the anomalies found.
     anomalies: BTreeSet<String>,
     reason: Option<String>,
@@ -81,7 +85,7 @@ pub async fn hunt(
             found: hunted.run.is_some(),
             seeds: hunted.seeds,
             seconds: hunted.seconds,
-cpu_seconds: hunted.cpu_seconds,
+            cpu_seconds: hunted.cpu_seconds,
             anomalies: checks.flat_map(|check| &check.anomalies).map(|a| a.kind.clone()).collect(),
             reason: hunted.run.map(|run| run.reason),
         };

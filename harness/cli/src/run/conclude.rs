@@ -5,7 +5,7 @@ use std::io::Write as _;
 use std::path::Path;
 
 use squall_campaign::run::Finished;
-use squall_reports::{Document, RunOutcome, State};
+use squall_reports::{RunOutcome, State};
 
 use crate::args::{Format, RunArgs};
 use crate::look::{note, verdict};
@@ -28,7 +28,8 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
         }
         note(&format!("campaign: {}", folder.join("index.html").display()));
     }
-    report_to_github(&document, &past.signatures);
+    let summary = squall_reports::job_summary(&document) + &squall_reports::triage_summary(&past.signatures);
+    report_to_github(&squall_reports::annotations(&document), &summary);
     match args.format {
         Format::Json => print_json(&document)?,
         Format::Human => {}
@@ -43,21 +44,18 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
 }
 
 /// Writes annotations and the job summary under GitHub Actions. A write error does not change the verdict.
-fn report_to_github(document: &Document, signatures: &[squall_reports::Signature]) {
-    if std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true") {
+pub(super) fn report_to_github(annotations: &str, summary: &str) {
+    if std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true") && !annotations.is_empty() {
         // GitHub also reads workflow commands from standard error, which keeps standard output free for JSON.
-        let text = squall_reports::annotations(document);
-        if !text.is_empty() {
-            say(text.trim_end());
-        }
+        say(annotations.trim_end());
     }
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|p| !p.is_empty()) else { return };
-    let text = squall_reports::job_summary(document) + &squall_reports::triage_summary(signatures);
+
     let written = OpenOptions::new()
         .append(true)
         .create(true)
         .open(&path)
-        .and_then(|mut file| file.write_all(text.as_bytes()));
+        .and_then(|mut file| file.write_all(summary.as_bytes()));
     if let Err(e) = written {
         say(&format!("the job's summary {} cannot be written: {e}", Path::new(&path).display()));
     }

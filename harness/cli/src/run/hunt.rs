@@ -5,10 +5,11 @@ use std::path::Path;
 use squall_campaign::campaign::{Campaign, Choice};
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{Finding, commands};
+use squall_reports::hunt::{Finding, annotations, commands, job_summary};
 use squall_reports::text::{counted, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
+use super::conclude::report_to_github;
 use super::{Console, interruptible};
 use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
 use crate::campaign::{load, with_named_target};
@@ -24,6 +25,7 @@ pub fn hunt(registry: &Registry, args: &HuntArgs) -> anyhow::Result<Exit> {
 pub(crate) fn hunt_with(registry: &Registry, args: &HuntArgs, more: &MoreHuntArgs) -> anyhow::Result<Exit> {
     let options = options(args, more);
     let conclude = |summary: HuntSummary| {
+        report_to_github(&annotations(&summary.report), &job_summary(&summary.report));
         if args.format == Format::Json {
             print_json(&summary)?;
         }

@@ -6,7 +6,7 @@ use squall_testing::Test;
 use crate::needs::{asynchronous, can, clusters, etcd, measured, python, root};
 use crate::{
     attached, bad, blameless, clients, crash, decisions, described, descriptions, documented, evidence,
-    examples, faults, leaks, lies, machines, measured, postgresql, runs, simulated, ssh, untouched,
+    examples, faults, hunts, leaks, lies, machines, measured, postgresql, runs, simulated, ssh, untouched,
     workloads, written,
 };
 
@@ -46,6 +46,11 @@ fn simulated_time() -> Vec<Test> {
         .needs(python),
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid),
         Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
+        Test::new("hunts_merge_and_carry_over", hunts::shards_merge_and_the_next_night_knows_their_findings),
+        Test::new(
+            "hunts_of_the_first_format_resume",
+            hunts::a_hunt_of_the_first_format_is_resumed_with_its_finding,
+        ),
         Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared),
         Test::new("a_seed_gives_one_simulated_run", simulated::a_seed_gives_one_run),
         Test::new("a_seed_gives_one_simulated_run_of_etcd", simulated::etcd_gives_one_run).needs(etcd),

@@ -13,6 +13,7 @@ mod evidence;
 mod examples;
 mod faults;
 mod gate;
+mod hunts;
 mod leaks;
 mod lies;
 mod machine;

@@ -11,13 +11,12 @@ use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, Stop};
 use squall_reports::{RunOutcome, RunResult};
-use squall_simulated::Summary;
+use squall_simulated::{SiteCount, Summary};
 
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
 use super::signature::{Symptom, masked, symptoms};
-use super::sites::{self, Site};
 
 /// The folder, inside the hunt's, for runs that are discarded.
 pub(super) const SCRATCH: &str = ".tries";
@@ -59,7 +58,7 @@ pub(super) struct Attempt {
 pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub features: Features,
-    pub sites: Vec<Site>,
+    pub sites: Vec<(String, u64)>,
     /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
     pub calls: Option<u64>,
 }
@@ -197,8 +196,8 @@ fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
     if with_features {
         observed.features = Features::of(dir);
-        observed.sites = sites::read(dir);
-        observed.features.seen.extend(observed.sites.iter().map(|site| (mix(3, site.site.as_bytes()), None)));
+        observed.sites = SiteCount::of(dir).into_iter().map(|site| (site.site, site.hits)).collect();
+        observed.features.seen.extend(observed.sites.iter().map(|site| (mix(3, site.0.as_bytes()), None)));
         observed.calls = Summary::of(dir).map(|summary| summary.calls);
     }
     observed

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use squall_campaign::campaign::Shard;
 use squall_campaign::{Refused, home};
 use squall_engine::Error;
 use squall_reports::hunt::{Finding, HuntReport, Sample, Shrinking};
@@ -14,6 +15,8 @@ use super::record::{MANIFEST, REPORT, Record, State};
 
 /// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
 const DEPTH: usize = 4;
+/// The number of newest hunts that are read. Each has inherited from those before it.
+const INHERITED_MAX: usize = 256;
 /// The number of findings that are carried over.
 const CARRIED_MAX: usize = 200;
 
@@ -61,7 +64,7 @@ pub(super) struct Inheritance {
 impl Inheritance {
     pub fn of(hunts: &[PathBuf]) -> anyhow::Result<Inheritance> {
         let mut all = Inheritance::default();
-        for dir in hunts.iter().rev() {
+        for dir in hunts.iter().rev().take(INHERITED_MAX) {
             let record = read(dir)?;
             for Finding { signature, check, kind, explanation, first_seen, .. } in record.report.findings {
                 match all.findings.iter_mut().find(|finding| finding.signature == signature) {
@@ -114,6 +117,14 @@ pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
     let names: Vec<String> = parts.iter().map(name).collect();
     parts.retain(|part| !part.report.merged.iter().any(|merged| names.contains(merged)));
     Ok(parts)
+}
+
+/// The shards that belong to the given ones but are not among them.
+pub(super) fn missing_shards(parts: &[Record]) -> Vec<Shard> {
+    let given: Vec<Shard> =
+        parts.iter().filter_map(|part| part.report.shard.as_ref()?.parse().ok()).collect();
+    let of = given.iter().map(|shard| shard.of).max().unwrap_or(0);
+    (1..=of).map(|part| Shard { part, of }).filter(|shard| !given.contains(shard)).take(20).collect()
 }
 
 fn name(record: &Record) -> String {

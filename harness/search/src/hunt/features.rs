@@ -69,6 +69,10 @@ impl Features {
     fn add_log(&mut self, text: &str) {
         let mut before = 0;
         for line in text.lines() {
+            if let Some(assertion) = assertion(line) {
+                self.add(assertion, || None);
+                continue;
+            }
             let template = template(line);
             self.add(template, || trigger(line).map(Moment::Log));
             if template != before {
@@ -126,6 +130,14 @@ impl Features {
     }
 }
 
+/// What the last failpoints of the run in `dir` did, in words.
+pub(super) fn last_failpoints(dir: &Path) -> Vec<String> {
+    let Ok((history, _)) = read_log_file(&dir.join(LOG_FILE)) else { return Vec::new() };
+    let notes: Vec<_> = history.notes.iter().filter(|note| note.kind == "failpoint").collect();
+    let last = &notes[notes.len().saturating_sub(5)..];
+    last.iter().map(|note| format!("{}: {}", squall_reports::text::at(note.time), note.text)).collect()
+}
+
 fn entries(dir: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<_> =
         std::fs::read_dir(dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
@@ -154,6 +166,14 @@ fn template(line: &str) -> u64 {
     fixed.take(TEMPLATE_WORDS).fold(2, mix)
 }
 
+/// Hashes the identity and the result of an assertion that an Antithesis SDK has logged, such as a `sometimes`.
+fn assertion(line: &str) -> Option<u64> {
+    let line: serde_json::Value =
+        serde_json::from_str(line.starts_with("{\"antithesis_assert\"").then_some(line)?).ok()?;
+    let fields = ["id", "hit", "condition"].map(|field| line["antithesis_assert"][field].to_string());
+    Some(mix(4, fields.concat().as_bytes()))
+}
+
 /// The longest phrase of a line that other runs are likely to log too.
 fn trigger(line: &str) -> Option<String> {
     let phrases = line.split(|c: char| !c.is_ascii_alphabetic() && c != ' ');
@@ -180,6 +200,13 @@ mod tests {
         assert_eq!(added("13:07 n3 became follower term=9\n13:08 n3 voted for=n2\n"), 0);
         assert!(added("13:08 n3 voted for=n2\n13:09 n3 became follower term=9\n") > 0, "another order");
         assert!(added("13:08 n3 became leader term=2\n") > 0);
+        let sometimes = |holds: bool, n: u8| {
+            format!(r#"{{"antithesis_assert":{{"id":"a","details":{n},"hit":true,"condition":{holds}}}}}"#)
+        };
+        assert_eq!(
+            [(false, 1), (false, 2), (true, 2)].map(|(holds, n)| added(&sometimes(holds, n))),
+            [1, 0, 1]
+        );
     }
 
     #[test]

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use squall_campaign::Refused;
 use squall_engine::Error;
-use squall_reports::hunt::HuntReport;
+use squall_reports::hunt::{Finding, HuntReport};
 use squall_reports::text::{inert, shorten};
 
 /// Patterns of signatures that do not fail a hunt.
@@ -69,11 +69,18 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
     // Another shard, or a person, may have added lines since the hunt began.
     let listed = Known::parse(&before).unwrap_or_default();
     let mut text = String::from(if before.is_empty() || before.ends_with('\n') { "" } else { "\n" });
-    let new: Vec<_> = report.new_findings().filter(|finding| !listed.has(&finding.signature)).collect();
+    let missing = |finding: &Finding| -> String {
+        let signatures = [&finding.signature].into_iter().chain(&finding.also);
+        signatures
+            .filter(|signature| !listed.has(signature))
+            .map(|signature| format!("{signature}\n"))
+            .collect()
+    };
+    let new: Vec<_> = report.new_findings().filter(|finding| !missing(finding).is_empty()).collect();
     for finding in &new {
         let explanation = inert(&shorten(finding.explanation.lines().next().unwrap_or_default(), 160));
         text += &format!("\n# {}: {explanation}\n", inert(&finding.first_seen));
-        text.extend([&finding.signature].into_iter().chain(&finding.also).map(|line| format!("{line}\n")));
+        text += &missing(finding);
     }
     let file = OpenOptions::new().create(true).append(true).open(path);
     file.and_then(|mut file| file.write_all(if new.is_empty() { b"" } else { text.as_bytes() }))
@@ -83,8 +90,6 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
 
 #[cfg(test)]
 mod tests {
-    use squall_reports::hunt::Finding;
-
     use super::*;
 
     #[test]

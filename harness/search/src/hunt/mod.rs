@@ -29,7 +29,7 @@ mod summary;
 mod tally;
 
 use std::cell::{Cell, RefCell};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use serde_json::Value as Json;
@@ -55,8 +55,8 @@ pub use space::Fixed;
 pub use summary::HuntSummary;
 pub use tally::Tally;
 
-/// If this many first runs all break in the simulation, the hunt moves to `local`.
-const BROKEN_BEFORE_LOCAL: u64 = 6;
+/// If this many first runs all break, a hunt moves from the simulation to `local`, or ends if it is there already.
+const BROKEN_BEFORE_MOVING: u64 = 5;
 
 /// A hunt that was validated and is ready to run.
 #[derive(Debug)]
@@ -134,7 +134,7 @@ impl<'a> Hunt<'a> {
         if summary.exit == Exit::Broken
             && summary.tally.broke == summary.seeds
             && let Some(problem) = summary.problems.first()
-            && let Some(local) = self.on_local(problem.reason.clone()).await
+            && let Some(local) = self.on_local(format!("every simulated run broke: {}", problem.reason)).await
         {
             let mut options = options.clone();
             options.time_limit =
@@ -161,7 +161,7 @@ impl<'a> Hunt<'a> {
     ) -> anyhow::Result<HuntSummary> {
         if let Some(why) = &self.not_simulated {
             let why = shorten(why, 300);
-            observer.hunt_noted(&format!("this cannot be simulated: {why}"));
+            observer.hunt_noted(&format!("the simulation cannot be used: {why}"));
             observer.hunt_noted("hunting on `local` in real time; a seed does not repeat a run there, so findings are confirmed by repetition");
         }
         let (mut record, groups) = self.open(options, known.clone(), from)?;
@@ -206,11 +206,21 @@ impl<'a> Hunt<'a> {
             active: RefCell::default(),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);
-        search.run(if self.fallback.is_some() { BROKEN_BEFORE_LOCAL } else { u64::MAX }).await?;
+        let may_move = self.fallback.is_some() || self.not_simulated.is_some();
+        search.run(if may_move { BROKEN_BEFORE_MOVING } else { u64::MAX }).await?;
         let seconds = search.begun.elapsed().as_secs_f64();
         let mut summary =
             HuntSummary::of(&search.record, search.tally, search.found.take(), seconds, options.keep_going);
         summary.found_earlier = found_earlier;
+        // The user did not ask for a cluster size that squall drew, so its errors do not fail the hunt.
+        let Tally { passed, failed, broke, .. } = summary.tally;
+        if summary.exit == Exit::Broken
+            && !options.keep_going
+            && broke == search.broke_drawn
+            && broke <= passed + failed
+        {
+            summary.exit = Exit::Valid;
+        }
         if is_interrupted(stop) {
             summary.exit = Exit::Interrupted;
         }
@@ -227,8 +237,9 @@ impl<'a> Hunt<'a> {
         let root = home::expand(&options.store);
         let (mut record, lines) = if options.resume {
             let (dir, manifest) = Record::newest(&root, options.shard)?;
-            self.check_resumable(&dir, &manifest)?;
-            Record::open(&dir, true)?
+            let (record, lines) = Record::open(&dir, true)?;
+            self.check_resumable(&record, &manifest)?;
+            (record, lines)
         } else {
             let inheritance = Inheritance::of(from)?;
             let mut record =
@@ -236,17 +247,12 @@ impl<'a> Hunt<'a> {
             inheritance.pass_to(&mut record);
             (record, Vec::new())
         };
-        if Record::is_first_format(&record.dir) {
-            // From now on the hunt is compared with the campaign that continues it.
-            let manifest = squall_campaign::store::json(&self.space.draw(options.first_seed()).plan)?;
-            squall_campaign::store::write(&record.dir.join(record::MANIFEST), &manifest)?;
-        }
         let groups = ledger::catch_up(&mut record, &lines, known);
         Ok((record, groups))
     }
 
     /// Fails unless the stored plan of the first seed is what this hunt would run for it.
-    fn check_resumable(&self, dir: &Path, manifest: &Json) -> Result<(), Refused> {
+    fn check_resumable(&self, record: &Record, manifest: &Json) -> Result<(), Refused> {
         let seed = manifest["seed"].as_u64().unwrap_or_default();
         let draw = self.space.draw(seed);
         let now = serde_json::to_value(&draw.plan).unwrap_or_default();
@@ -254,12 +260,12 @@ impl<'a> Hunt<'a> {
         let given = manifest["target"]["options"].as_object().into_iter().flatten();
         let same_target = manifest["target"]["name"] == now["target"]["name"]
             && given.into_iter().all(|(key, value)| now["target"]["options"][key] == *value);
-        if now == *manifest || Record::is_first_format(dir) && !draw.choices.is_empty() && same_target {
+        if now == *manifest || record.state.first_manifest && !draw.choices.is_empty() && same_target {
             return Ok(());
         }
         Err(Refused(format!(
             "{0} cannot be resumed: it used a different campaign; pass the same file and flags, or start a new hunt with `--from {0}`",
-            dir.display()
+            record.dir.display()
         )))
     }
 }
@@ -273,6 +279,9 @@ pub fn merge_hunts(
     let known = Known::read(options.known.as_deref(), options.update_known)?;
     let parts = earlier::parts(paths)?;
     observer.hunt_noted(&format!("merging {}", counted(parts.len() as u64, "hunt")));
+    for shard in earlier::missing_shards(&parts) {
+        observer.hunt_noted(&format!("warning: shard {shard} is missing"));
+    }
     let mut record = Record::create(&home::expand(&options.store), None, None)?;
     earlier::merge(&mut record, parts)?;
     Groups::of(&mut record.report, known);

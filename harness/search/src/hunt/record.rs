@@ -72,6 +72,8 @@ pub(super) struct SeedLine {
 pub(super) struct State {
     /// The fresh seeds that were run or skipped.
     pub seeds: Seeds,
+    /// Whether the manifest was written in the first format, which drew no settings.
+    pub first_manifest: bool,
     /// The number of lines in the seeds file.
     pub lines: u64,
     pub corpus: Corpus,
@@ -123,11 +125,6 @@ impl Record {
         Ok((dir, manifest))
     }
 
-    /// Whether the hunt in `dir` has only a manifest and lines, as the first releases wrote it.
-    pub fn is_first_format(dir: &Path) -> bool {
-        !dir.join(STATE).exists() && !dir.join(REPORT).exists()
-    }
-
     /// Reads a hunt; with `lock`, in order to continue it. Also returns the lines that the report does not count yet:
     /// the last ones of a hunt that was killed, or all of one in the first format.
     pub fn open(dir: &Path, lock: bool) -> anyhow::Result<(Record, Vec<SeedLine>)> {
@@ -144,7 +141,7 @@ impl Record {
         // Truncated lines are skipped, so that their seeds are tried again.
         let lines: Vec<SeedLine> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
         let counted = state.as_ref().map_or(report.runs(), |state| state.lines);
-        let mut state = state.unwrap_or_default();
+        let mut state = state.unwrap_or(State { first_manifest: true, ..State::default() });
         state.lines = lines.len() as u64;
         lines.iter().filter(|line| line.like.is_none()).for_each(|line| state.seeds.insert(line.seed));
         if lock && !text.is_empty() && !text.ends_with('\n') {

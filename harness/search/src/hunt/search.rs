@@ -10,6 +10,7 @@ use squall_reports::hunt::Shrinking;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::attempt::{Attempt, HUNG, SCRATCH, Shared, remove};
+use super::features::last_failpoints;
 use super::guide::Guide;
 use super::ledger;
 use super::pool::Pool;
@@ -46,6 +47,8 @@ pub(super) struct Search<'a> {
     pub record: Record,
     /// The runs of this execution; the report also counts those before a resumption.
     pub tally: Tally,
+    /// How many of those that broke had a drawn number of nodes.
+    pub broke_drawn: u64,
     pub found: Option<Found>,
     pub begun: Instant,
     /// The report's elapsed time at `begun`, and the difference between its processor time and that of the process.
@@ -78,6 +81,7 @@ impl<'a> Search<'a> {
             observer,
             record,
             tally,
+            broke_drawn: 0,
             found,
             begun,
             offsets,
@@ -233,6 +237,8 @@ impl<'a> Search<'a> {
             }
         }
         self.tally.add(line.outcome);
+        self.broke_drawn +=
+            u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));
         self.recent.add(line.outcome, attempt.took);
         ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
         let (first, repeats_only) = self.enter_findings(&attempt, &line);
@@ -278,6 +284,7 @@ impl<'a> Search<'a> {
                 finding.confirmed =
                     kept.repetitions.iter().filter(|s| s.contains(&symptom.signature)).count() as u32;
                 finding.same = kept.same;
+                finding.failpoints = last_failpoints(&self.record.dir.join(&line.run));
                 self.record.state.examples.insert(symptom.signature.clone(), attempt.pick.recipe.clone());
                 if self.options.keep_going || finding.known {
                     self.observer.hunt_found(finding, &self.record.dir);

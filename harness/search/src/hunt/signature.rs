@@ -80,8 +80,9 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
 /// The kind of an anomaly. Dependency cycles are one family, because their shape depends on the seed.
 fn family(anomaly: &Anomaly) -> String {
     let name = anomaly.name();
-    let is_cycle =
-        ["G0", "G1c", "G2", "G-single", "G-nonadjacent"].iter().any(|cycle| name.starts_with(cycle));
+    let is_cycle = ["G0", "G1c", "G2", "G-single", "G-nonadjacent", "Cyclic", "WriteCO", "WriteHB"]
+        .iter()
+        .any(|cycle| name.starts_with(cycle));
     match is_cycle {
         true if name.ends_with("-realtime") || name.ends_with("-process") => "order-cycle".to_owned(),
         true => "cycle".to_owned(),

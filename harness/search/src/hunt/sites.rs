@@ -1,39 +1,21 @@
 //! Counts the call sites of simulated runs, so that failpoints prefer those that are rare or untried.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-const FILE: &str = "sites.json";
 const COUNTED_MAX: usize = 2000;
 /// The number of weights in a plan. Sites without one have the weight 1, like a site that was never tried.
 const WEIGHTS_MAX: usize = 200;
-
-/// One site of a run's `sites.json`.
-#[derive(Debug, Deserialize)]
-pub(super) struct Site {
-    pub site: String,
-    /// How often a failpoint fired there.
-    #[serde(default)]
-    pub hits: u64,
-}
-
-/// The sites of the run in `dir`; none if it was not simulated.
-pub(super) fn read(dir: &Path) -> Vec<Site> {
-    std::fs::read(dir.join(FILE))
-        .ok()
-        .and_then(|bytes| serde_json::from_slice(&bytes).ok())
-        .unwrap_or_default()
-}
 
 /// For each site, the number of runs that reached it and of runs in which a failpoint fired there.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Sites(BTreeMap<String, (u64, u64)>);
 
 impl Sites {
-    pub fn add(&mut self, sites: Vec<Site>) {
-        for Site { site, hits } in sites {
+    /// Counts a run's sites, each with the number of failpoints that fired there.
+    pub fn add(&mut self, sites: Vec<(String, u64)>) {
+        for (site, hits) in sites {
             if self.0.len() < COUNTED_MAX || self.0.contains_key(&site) {
                 let (reached, tried) = self.0.entry(site).or_default();
                 (*reached, *tried) = (*reached + 1, *tried + u64::from(hits > 0));
@@ -70,7 +52,7 @@ mod tests {
 
     #[test]
     fn untried_and_rare_sites_weigh_most() {
-        let site = |name: &str, hits| Site { site: name.into(), hits };
+        let site = |name: &str, hits| (name.to_owned(), hits);
         let mut sites = Sites::default();
         (0..9).for_each(|_| sites.add(vec![site("tried", 3), site("untried", 0)]));
         sites.add(vec![site("rare", 0)]);

@@ -100,6 +100,10 @@ pub struct Finding {
     pub common_faults: BTreeSet<String>,
     /// The folder of the example run, relative to the hunt's.
     pub run: Option<String>,
+    /// What the last failpoints of the example run did.
+    pub failpoints: Vec<String>,
+    /// How many of how many runs near the example fail too; null until that is measured.
+    pub nearby: Option<(u32, u32)>,
     /// How often the example run was repeated.
     pub repeated: u32,
     /// How many of the repetitions showed it again.

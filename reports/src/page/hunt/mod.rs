@@ -2,18 +2,20 @@
 
 mod chart;
 mod document;
+mod github;
 mod junit;
 #[cfg(test)]
 mod tests;
 
 use maud::{DOCTYPE, Markup, html};
 
-use super::head;
+use super::{head, prose};
 use crate::RunOutcome;
 use crate::text::{count, counted, cut, inert, inert_lines, percent, seconds, shorten};
 use chart::chart;
 
 pub use document::{Finding, HuntReport, Problem, Sample, Shrinking, Yield};
+pub use github::{annotations, job_summary};
 pub use junit::junit;
 
 /// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
@@ -171,7 +173,14 @@ fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
             @if !finding.common_faults.is_empty() {
                 div { dt { "faults in all its runs" } dd { (list(finding.common_faults.iter().cloned().collect())) } }
             }
+            @if let Some((failed, runs)) = finding.nearby {
+                div { dt { "nearby runs that fail" } dd { (failed) " of " (runs) } }
+            }
             @if !finding.also.is_empty() { div { dt { "together with" } dd { (list(finding.also.clone())) } } }
+        }
+        @if !finding.failpoints.is_empty() {
+            h3 { "Last failpoints of the run" }
+            ul { @for text in &finding.failpoints { li { (prose(text, false)) } } }
         }
         @if let Some(run) = &finding.run {
             h3 { "Reproduce" }

@@ -1,0 +1,82 @@
+//! Hunts that keep going: known findings, shards, later nights, and stores of the first format.
+
+use std::path::Path;
+
+use serde_json::{Value as Json, json};
+
+use crate::support::{Done, finish, squall};
+
+/// A short run that fails with almost every seed.
+const CAMPAIGN: &str = "nodes: 1\nconcurrency: 6\nrate: 1500\nwarm_up: 50ms\ntime_limit: 150ms\nfaults: [none]\n\
+    targets: [{raftkv: {bug: cas-check-outside-log}}]\nworkloads: [{register: {keys: 1, reads: 0.3, cas: 0.6}}]\n";
+const SIGNATURE: &str = "raftkv/linearizable/nonlinearizable";
+
+fn project() -> tempfile::TempDir {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    std::fs::write(dir.path().join("c.yaml"), CAMPAIGN).expect("own file");
+    dir
+}
+
+fn hunt(dir: &Path, code: i32, args: &str) -> Done {
+    let mut command = squall();
+    command.current_dir(dir).args(["hunt", "--format", "json", "--no-shrink", "--parallel", "1"]);
+    let done = finish(command.args(args.split(' ')));
+    assert_eq!(done.code, Some(code), "{args}: {}", done.stderr);
+    done
+}
+
+/// Each finding as signature, runs and whether it is known.
+fn findings(done: &Done) -> Json {
+    let findings = done.json["findings"].as_array().expect("a list");
+    findings.iter().map(|finding| json!([finding["signature"], finding["runs"], finding["known"]])).collect()
+}
+
+pub fn shards_merge_and_the_next_night_knows_their_findings() {
+    let project = project();
+    let dir = project.path();
+    let first = hunt(dir, 1, "c.yaml --keep-going --seeds 2 --shard 1/2 --store parts/a");
+    assert_eq!(findings(&first), json!([[SIGNATURE, 2, false]]));
+    let second = hunt(dir, 1, "c.yaml --keep-going --seeds 1 --shard 2/2 --store parts/b");
+    assert_ne!(first.json["run"]["seed"], second.json["run"]["seed"]);
+
+    let merged = hunt(dir, 1, "--merge parts --store all --known known.txt --update-known");
+    assert_eq!(findings(&merged), json!([[SIGNATURE, 3, false]]));
+    std::fs::remove_dir_all(dir.join("parts")).expect("own folder");
+    let example = dir.join(merged.json["findings"][0]["run"].as_str().expect("an example"));
+    assert!(example.join("report.html").exists());
+    let junit = std::fs::read_to_string(dir.join("all/latest/junit.xml")).expect("a document");
+    assert!(junit.contains("failures=\"1\"") && junit.contains(SIGNATURE), "{junit}");
+
+    // The stored example is tried first, and then seeds that no shard has had.
+    let next = hunt(dir, 0, "c.yaml --keep-going --seeds 2 --from all --known known.txt --store next");
+    assert_eq!(findings(&next), json!([[SIGNATURE, 2, true]]));
+    let lines = std::fs::read_to_string(dir.join("next/latest/seeds.jsonl")).expect("lines");
+    let lines = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
+    let runs: Json = lines.map(|line| json!([line["strategy"], line["seed"]])).collect();
+    assert_eq!((&runs[0][0], &runs[1]), (&json!("retry"), &json!(["seed", 3])));
+
+    // With the bug fixed, the example runs against the corrected target.
+    let fixed = hunt(dir, 0, "c.yaml --target raftkv --keep-going --seeds 1 --from all --store fixed");
+    assert_eq!(findings(&fixed), json!([[SIGNATURE, 0, false]]));
+
+    std::fs::write(dir.join("known.txt"), "not a signature\n").expect("own file");
+    let refused = hunt(dir, 254, "c.yaml --known known.txt --store refused");
+    assert!(refused.stderr.contains("known.txt:1:") && !dir.join("refused").exists(), "{}", refused.stderr);
+}
+
+pub fn a_hunt_of_the_first_format_is_resumed_with_its_finding() {
+    let project = project();
+    let dir = project.path();
+    let before = hunt(dir, 1, "c.yaml");
+    let folder = dir.join("store/latest");
+    for file in ["findings.json", "corpus.json", "index.html", "junit.xml"] {
+        std::fs::remove_file(folder.join(file)).expect("a file of the hunt");
+    }
+    let line = json!({"seed": 1, "run": before.json["run"]["name"], "outcome": "fail", "operations": 9, "reason": "r"});
+    std::fs::write(folder.join("seeds.jsonl"), format!("{line}\n{{\"seed\": 2, \"ru")).expect("own file");
+    for runs in [2, 3] {
+        let resumed = hunt(dir, 1, "c.yaml --resume --keep-going --seeds 1");
+        assert_eq!(findings(&resumed), json!([[SIGNATURE, runs, false]]));
+        assert_eq!(resumed.json["found_earlier"], json!([before.json["run"]["name"]]));
+    }
+}

@@ -1,22 +1,21 @@
 //! The hunt's main loop. It runs seeds in parallel, and lends one of its slots to shrinking for part of the time.
 
-use std::collections::BTreeSet;
+mod enter;
+
 use std::pin::Pin;
 
 use std::time::{Duration, Instant};
 
 use squall_engine::{Error, Stop};
+use squall_reports::RunResult;
 use squall_reports::hunt::Shrinking;
-use squall_reports::{RunOutcome, RunResult};
 
 use super::attempt::{Attempt, HUNG, SCRATCH, Shared, remove};
-use super::features::last_failpoints;
 use super::guide::Guide;
 use super::ledger;
 use super::pool::Pool;
-use super::record::{Record, SeedLine};
-use super::shrinker::{Silent, shrink};
-use super::steering::settings;
+use super::record::Record;
+use super::shrinker::{Examined, Silent, examine};
 use super::tally::{Recent, Tally};
 use crate::{HuntOptions, SearchObserver};
 
@@ -24,10 +23,8 @@ use crate::{HuntOptions, SearchObserver};
 const SAVE_EVERY: Duration = Duration::from_secs(10);
 /// The largest share of the slots' time that shrinking gets while the search goes on.
 const SHRINK_SHARE: f64 = 0.2;
-/// Each finding is shrunk for a twentieth of the hunt's time limit, within these bounds.
+/// Each finding is shrunk, and then studied, for a twentieth of the hunt's time limit, within these bounds.
 const SHRINK_BOUNDS: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(600));
-/// A run counts as wasted if each of its findings has been seen this often.
-const SEEN_ENOUGH: u64 = 2;
 
 /// The first run of this execution that showed a new finding.
 #[derive(Clone, Debug)]
@@ -58,9 +55,7 @@ pub(super) struct Search<'a> {
     saved: Instant,
 }
 
-/// A finding's signature, and the result of shrinking it.
-type Shrunk = (String, anyhow::Result<Option<String>>);
-type Shrinker<'a> = Pin<Box<dyn Future<Output = Shrunk> + 'a>>;
+type Shrinker<'a> = Pin<Box<dyn Future<Output = Examined> + 'a>>;
 type Running<'a> = Pool<'a, anyhow::Result<Option<Attempt>>>;
 
 impl<'a> Search<'a> {
@@ -104,7 +99,7 @@ impl<'a> Search<'a> {
         while running.next().await.is_some() {}
         self.observer.hunt_paused();
         if ended.is_ok() {
-            ended = self.shrink_the_rest().await;
+            ended = self.shrink_the_rest().await.map_err(Into::into);
         }
         self.record.report.running = false;
         let tidied = self.save().and_then(|()| remove(&scratch));
@@ -112,10 +107,7 @@ impl<'a> Search<'a> {
     }
 
     async fn search(&mut self, running: &mut Running<'a>, broken_max: u64) -> anyhow::Result<()> {
-        let cores = std::thread::available_parallelism().map_or(1, usize::from);
-        // Real clusters that share the processors disturb each other's timeouts.
-        let usual = if self.shared.provider.is_deterministic() { cores } else { 1 };
-        let slots = self.options.parallel.map_or(usual, |n| n as usize);
+        let slots = self.slots();
         let (mut started, stop) = (0, self.shared.stop.clone());
         let mut deadline = std::pin::pin!(tokio::time::sleep(self.options.time_limit));
         let mut progress = tokio::time::interval(self.observer.progress_interval());
@@ -126,10 +118,10 @@ impl<'a> Search<'a> {
         let mut over = stop.is_stopped();
         loop {
             let allowed = self.begun.elapsed().mul_f64(SHRINK_SHARE * slots as f64);
-            // Shrinking waits until it has earned half of its time, because early findings come in quick succession.
-            let is_due = shrink_time + self.shrink_limit() / 2 <= allowed;
+            // Shrinking waits until it has earned part of its time, because early findings come in quick succession.
+            let is_due = shrink_time + self.shrink_limit() <= allowed;
             if !over && is_due && shrinker.is_none() && running.len() < slots {
-                (shrinker, shrink_begun) = (self.next_shrinker(self.shrink_limit()), Instant::now());
+                (shrinker, shrink_begun) = (self.next_shrinker(1), Instant::now());
             }
             while !over
                 && running.len() + usize::from(shrinker.is_some()) < slots
@@ -169,6 +161,13 @@ impl<'a> Search<'a> {
                 self.halt(why);
             }
         }
+    }
+
+    fn slots(&self) -> usize {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        // Real clusters that share the processors disturb each other's timeouts.
+        let usual = if self.shared.provider.is_deterministic() { cores } else { 1 };
+        self.options.parallel.map_or(usual, |n| n as usize)
     }
 
     fn start(&mut self, running: &mut Running<'a>, number: u64) {
@@ -213,117 +212,26 @@ impl<'a> Search<'a> {
         self.record.save()
     }
 
-    /// Enters a run into the report and the corpus.
-    fn enter(&mut self, mut attempt: Attempt) -> Result<(), Error> {
-        self.update_clocks();
-        let mut line = line(&attempt, (self.record.report.seconds, self.record.report.cpu_seconds));
-        if let Some(kept) = &attempt.kept {
-            if kept.same == Some(false) {
-                self.observer.hunt_paused();
-                self.observer.seed_diverged(line.seed);
-            }
-            if line.outcome == RunOutcome::Fail && kept.run.outcome != RunOutcome::Fail {
-                line.outcome = RunOutcome::Error;
-                line.reason =
-                    Some(format!("a failure did not come again with the same seed: {}", attempt.run.reason));
-                line.signatures.clear();
-                attempt.naming.clear();
-                attempt.example_of.iter().for_each(|name| self.shared.groups().release(name));
-                self.shared.decisive.set(false);
-            }
-            if !self.options.keep_going && attempt.naming.is_empty() {
-                self.observer.hunt_paused();
-                self.observer.run_finished(&kept.run);
-            }
-        }
-        self.tally.add(line.outcome);
-        self.broke_drawn +=
-            u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));
-        self.recent.add(line.outcome, attempt.took);
-        ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
-        let (first, repeats_only) = self.enter_findings(&attempt, &line);
-        let (Record { report, state, .. }, Attempt { pick, run, observed, took, kept, .. }) =
-            (&mut self.record, attempt);
-        if line.outcome != RunOutcome::Error {
-            report.targets.insert(format!("{} {}", run.target, run.target_version).trim().to_owned());
-        }
-        if pick.is_fresh() {
-            state.seeds.insert(pick.recipe.seed);
-        }
-        let wasted = line.outcome != RunOutcome::Pass && repeats_only;
-        state.steering.add(settings(&pick.plan, &pick.recipe.choices), wasted);
-        state.sites.add(observed.sites);
-        // About 100,000 system calls are simulated in a second.
-        let cost = observed.calls.map_or(took.as_secs_f64(), |calls| calls as f64 / 1e5);
-        let recipe = (line.outcome == RunOutcome::Pass).then_some(&pick.recipe);
-        let got = report.strategies.entry(pick.strategy.to_owned()).or_default();
-        got.features += state.corpus.add(observed.features, cost, recipe);
-        got.runs += 1;
-        got.failed += u64::from(line.outcome == RunOutcome::Fail);
-        got.findings += first;
-        ledger::sample(report, state.corpus.features());
-        self.record.add(&line)?;
-        if kept.is_some() { self.save() } else { Ok(()) }
-    }
-
-    /// Returns the number of findings that the run is the first to show, and whether all were seen often before.
-    fn enter_findings(&mut self, attempt: &Attempt, line: &SeedLine) -> (u64, bool) {
-        let faults: BTreeSet<String> = attempt.run.faults.iter().map(|fault| fault.kind.clone()).collect();
-        let (mut first, mut repeats_only) = (0, true);
-        for symptom in &attempt.naming {
-            let place =
-                ledger::enter(&mut self.record.report, &self.shared.groups(), symptom, line, Some(&faults));
-            let finding = &mut self.record.report.findings[place];
-            first += u64::from(finding.runs == 1);
-            repeats_only &= finding.known || finding.runs >= SEEN_ENOUGH;
-            let Some(kept) = &attempt.kept else { continue };
-            if attempt.example_of.contains(&symptom.signature) {
-                finding.run = Some(line.run.clone());
-                finding.explanation.clone_from(&symptom.explanation);
-                finding.repeated = kept.repetitions.len() as u32;
-                finding.confirmed =
-                    kept.repetitions.iter().filter(|s| s.contains(&symptom.signature)).count() as u32;
-                finding.same = kept.same;
-                finding.failpoints = last_failpoints(&self.record.dir.join(&line.run));
-                self.record.state.examples.insert(symptom.signature.clone(), attempt.pick.recipe.clone());
-                if self.options.keep_going || finding.known {
-                    self.observer.hunt_found(finding, &self.record.dir);
-                }
-            }
-            if !finding.known && self.found.is_none() {
-                let (folder, signature) = (line.run.clone(), symptom.signature.clone());
-                self.found = Some(Found { run: kept.run.clone(), folder, signature, same: kept.same });
-                if !self.options.keep_going {
-                    self.observer.hunt_paused();
-                    self.observer.run_finished(&kept.run);
-                }
-            }
-        }
-        (first, repeats_only)
-    }
-
     fn shrink_limit(&self) -> Duration {
         (self.options.time_limit / 20).clamp(SHRINK_BOUNDS.0, SHRINK_BOUNDS.1)
     }
 
-    /// Begins to shrink the oldest new finding that still needs it.
-    fn next_shrinker(&self, limit: Duration) -> Option<Shrinker<'a>> {
+    /// Begins to examine the oldest new finding that still needs it.
+    fn next_shrinker(&self, parallel: usize) -> Option<Shrinker<'a>> {
         let mut findings =
             self.record.report.new_findings().filter(|_| self.options.shrink && self.options.keep_going);
         let finding =
             findings.find(|finding| finding.shrinking == Shrinking::Pending && finding.run.is_some())?;
-        let (shared, run, signature) = (self.shared, finding.run.clone()?, finding.signature.clone());
-        Some(Box::pin(async move {
-            let shrunk = shrink(shared, (&run, &signature), limit, &Silent).await;
-            (signature, shrunk)
-        }))
+        let (which, limit) = ((finding.run.clone()?, finding.signature.clone()), self.shrink_limit());
+        Some(Box::pin(examine(self.shared, which, (limit, limit), parallel, &Silent)))
     }
 
-    fn shrunk(&mut self, (signature, shrunk): Shrunk) -> Result<(), Error> {
-        let smallest = shrunk.unwrap_or_else(|e| {
-            self.observer.hunt_noted(&format!("{signature} could not be shrunk: {e:#}"));
-            None
-        });
+    fn shrunk(&mut self, Examined { signature, smallest, nearby }: Examined) -> Result<(), Error> {
+        let warn = |what: &str, e: anyhow::Error| {
+            self.observer.hunt_noted(&format!("{signature} could not be {what}: {e:#}"))
+        };
+        let smallest = smallest.map_err(|e| warn("shrunk", e)).ok().flatten();
+        let nearby = nearby.map_err(|e| warn("studied", e)).ok().flatten();
         let finding = self.record.report.findings.iter_mut().find(|finding| finding.signature == signature);
         if let Some(finding) = finding {
             finding.shrinking = match &smallest {
@@ -333,49 +241,32 @@ impl<'a> Search<'a> {
                 None => Shrinking::NotReproduced,
             };
             finding.smallest = smallest.or(finding.smallest.take());
+            finding.nearby = nearby.or(finding.nearby);
         }
         self.save()
     }
 
-    /// Shrinks after the search. A hunt that keeps going takes at most a further quarter of its time limit.
-    async fn shrink_the_rest(&mut self) -> anyhow::Result<()> {
-        if let Some(Found { folder, signature, .. }) = self.found.clone().filter(|_| !self.options.keep_going)
+    /// Examines findings after the search. A hunt that keeps going begins none after a further quarter of its time limit.
+    async fn shrink_the_rest(&mut self) -> Result<(), Error> {
+        let (begun, time_limit) = (Instant::now(), self.options.time_limit);
+        if let Some(Found { folder, signature, .. }) = self.found.clone()
+            && !self.options.keep_going
+            && self.options.shrink
+            && !self.shared.stop.is_stopped()
         {
-            if self.options.shrink && !self.shared.stop.is_stopped() {
-                let smallest =
-                    shrink(self.shared, (&folder, &signature), self.options.time_limit, self.observer)
-                        .await?;
-                self.shrunk((signature, Ok(smallest)))?;
-            }
-            return Ok(());
+            let limits = (time_limit, time_limit / 10);
+            let examined =
+                examine(self.shared, (folder, signature), limits, self.slots(), self.observer).await;
+            return self.shrunk(examined);
         }
-        let (begun, limit) = (Instant::now(), self.shrink_limit());
         while !self.shared.stop.is_stopped()
-            && begun.elapsed() + limit <= (self.options.time_limit / 4).max(limit + limit / 2)
-            && let Some(shrinker) = self.next_shrinker(limit)
+            && begun.elapsed() <= time_limit / 4
+            && let Some(shrinker) = self.next_shrinker(self.slots())
         {
-            self.observer.hunt_noted("shrinking a finding");
+            self.observer.hunt_noted("the search has ended; shrinking a finding");
             self.shrunk(shrinker.await)?;
         }
         Ok(())
-    }
-}
-
-fn line(attempt: &Attempt, (seconds, cpu_seconds): (f64, f64)) -> SeedLine {
-    let Attempt { pick, run, observed, .. } = attempt;
-    SeedLine {
-        seed: pick.recipe.id,
-        run: pick.folder(),
-        like: pick.like,
-        outcome: run.outcome,
-        hash: run.hash.clone(),
-        operations: run.operations.total(),
-        reason: (run.outcome != RunOutcome::Pass).then(|| run.reason.clone()),
-        signatures: observed.symptoms.iter().map(|symptom| symptom.signature.clone()).collect(),
-        choices: pick.recipe.choices.clone(),
-        strategy: pick.strategy.to_owned(),
-        seconds,
-        cpu_seconds,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Shrinks the example run of a finding.
+//! Shrinks the example run of a finding, and measures how often nearby runs fail, which `replay` needs to judge a fix.
 
 use std::time::Duration;
 
@@ -8,12 +8,15 @@ use squall_engine::Stop;
 use super::attempt::{SCRATCH, Shared, remove};
 use super::signature::symptoms;
 use crate::SearchObserver;
+use crate::replay::{Budget, study};
 use crate::rerun::Rerunner;
 use crate::shrink::Shrinking;
 use crate::stored::Stored;
 
 /// The smallest campaign's name in the folder of a run.
 pub(super) const FILE: &str = "smallest.yaml";
+/// The number of nearby runs from which a failure's rate is computed.
+const NEARBY_RUNS: u32 = 200;
 /// Tries per candidate.
 const TRIES: u32 = 3;
 
@@ -23,9 +26,37 @@ pub(super) struct Silent;
 impl RunObserver for Silent {}
 impl SearchObserver for Silent {}
 
-/// Shrinks the run in the folder `run`, keeping the finding with this signature. Returns the path of the written
-/// campaign within the hunt's folder, or `None` if the finding did not come again.
-pub(super) async fn shrink(
+/// What was learned about a finding. Each part can fail on its own.
+pub(super) struct Examined {
+    pub signature: String,
+    /// The path of the smallest campaign within the hunt's folder; `None` if the finding did not come again.
+    pub smallest: anyhow::Result<Option<String>>,
+    /// How many of how many nearby runs fail.
+    pub nearby: anyhow::Result<Option<(u32, u32)>>,
+}
+
+/// Shrinks the run in the folder `run` for up to `shrinking`, then studies it for up to `studying` with `parallel` runs.
+pub(super) async fn examine(
+    shared: &Shared<'_>,
+    (run, signature): (String, String),
+    (shrinking, studying): (Duration, Duration),
+    parallel: usize,
+    observer: &dyn SearchObserver,
+) -> Examined {
+    let smallest = shrink(shared, (&run, &signature), shrinking, observer).await;
+    let mut nearby = Ok(None);
+    if shared.provider.runs_in_simulator() && !shared.stop.is_stopped() {
+        observer.hunt_noted("measuring how often nearby runs fail, so that `squall replay` can verify a fix");
+        let budget = Budget { runs: NEARBY_RUNS, time: studying, parallel };
+        let (dir, scratch) = (shared.dir.join(&run), shared.dir.join(SCRATCH));
+        let studied = study(shared.registry, &dir, &scratch, &budget, &shared.stop).await;
+        nearby = studied.map(|nearby| nearby?.rates.first().map(|rate| (rate.failed, rate.runs)));
+    }
+    Examined { signature, smallest, nearby }
+}
+
+/// Shrinks the run in the folder `run`, keeping the finding with this signature.
+async fn shrink(
     shared: &Shared<'_>,
     (run, signature): (&str, &str),
     limit: Duration,

@@ -1,0 +1,125 @@
+//! What the loop does with a run that has ended.
+
+use std::collections::BTreeSet;
+
+use squall_engine::Error;
+use squall_reports::RunOutcome;
+
+use super::{Found, Search};
+use crate::hunt::attempt::Attempt;
+use crate::hunt::features::last_failpoints;
+use crate::hunt::ledger;
+use crate::hunt::record::{Record, SeedLine};
+use crate::hunt::steering::settings;
+
+/// A run counts as wasted if each of its findings has been seen this often.
+const SEEN_ENOUGH: u64 = 2;
+
+impl Search<'_> {
+    /// Enters a run into the report and the corpus.
+    pub(super) fn enter(&mut self, mut attempt: Attempt) -> Result<(), Error> {
+        self.update_clocks();
+        let mut line = line(&attempt, (self.record.report.seconds, self.record.report.cpu_seconds));
+        if let Some(kept) = &attempt.kept {
+            if kept.same == Some(false) {
+                self.observer.hunt_paused();
+                self.observer.seed_diverged(line.seed);
+            }
+            if line.outcome == RunOutcome::Fail && kept.run.outcome != RunOutcome::Fail {
+                line.outcome = RunOutcome::Error;
+                line.reason =
+                    Some(format!("a failure did not come again with the same seed: {}", attempt.run.reason));
+                line.signatures.clear();
+                attempt.naming.clear();
+                attempt.example_of.iter().for_each(|name| self.shared.groups().release(name));
+                self.shared.decisive.set(false);
+            }
+            if !self.options.keep_going && attempt.naming.is_empty() {
+                self.observer.hunt_paused();
+                self.observer.run_finished(&kept.run);
+            }
+        }
+        self.tally.add(line.outcome);
+        self.broke_drawn +=
+            u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));
+        self.recent.add(line.outcome, attempt.took);
+        ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
+        let (first, repeats_only) = self.enter_findings(&attempt, &line);
+        let (Record { report, state, .. }, Attempt { pick, run, observed, took, kept, .. }) =
+            (&mut self.record, attempt);
+        if line.outcome != RunOutcome::Error {
+            report.targets.insert(format!("{} {}", run.target, run.target_version).trim().to_owned());
+        }
+        if pick.is_fresh() {
+            state.seeds.insert(pick.recipe.seed);
+        }
+        let wasted = line.outcome != RunOutcome::Pass && repeats_only;
+        state.steering.add(settings(&pick.plan, &pick.recipe.choices), wasted);
+        state.sites.add(observed.sites);
+        // About 100,000 system calls are simulated in a second.
+        let cost = observed.calls.map_or(took.as_secs_f64(), |calls| calls as f64 / 1e5);
+        let recipe = (line.outcome == RunOutcome::Pass).then_some(&pick.recipe);
+        let got = report.strategies.entry(pick.strategy.to_owned()).or_default();
+        got.features += state.corpus.add(observed.features, cost, recipe);
+        got.runs += 1;
+        got.failed += u64::from(line.outcome == RunOutcome::Fail);
+        got.findings += first;
+        ledger::sample(report, state.corpus.features());
+        self.record.add(&line)?;
+        if kept.is_some() { self.save() } else { Ok(()) }
+    }
+
+    /// Returns the number of findings that the run is the first to show, and whether all were seen often before.
+    fn enter_findings(&mut self, attempt: &Attempt, line: &SeedLine) -> (u64, bool) {
+        let faults: BTreeSet<String> = attempt.run.faults.iter().map(|fault| fault.kind.clone()).collect();
+        let (mut first, mut repeats_only) = (0, true);
+        for symptom in &attempt.naming {
+            let place =
+                ledger::enter(&mut self.record.report, &self.shared.groups(), symptom, line, Some(&faults));
+            let finding = &mut self.record.report.findings[place];
+            first += u64::from(finding.runs == 1);
+            repeats_only &= finding.known || finding.runs >= SEEN_ENOUGH;
+            let Some(kept) = &attempt.kept else { continue };
+            if attempt.example_of.contains(&symptom.signature) {
+                finding.run = Some(line.run.clone());
+                finding.explanation.clone_from(&symptom.explanation);
+                finding.repeated = kept.repetitions.len() as u32;
+                finding.confirmed =
+                    kept.repetitions.iter().filter(|s| s.contains(&symptom.signature)).count() as u32;
+                finding.same = kept.same;
+                finding.failpoints = last_failpoints(&self.record.dir.join(&line.run));
+                self.record.state.examples.insert(symptom.signature.clone(), attempt.pick.recipe.clone());
+                if self.options.keep_going || finding.known {
+                    self.observer.hunt_found(finding, &self.record.dir);
+                }
+            }
+            if !finding.known && self.found.is_none() {
+                let (folder, signature) = (line.run.clone(), symptom.signature.clone());
+                self.found = Some(Found { run: kept.run.clone(), folder, signature, same: kept.same });
+                if !self.options.keep_going {
+                    self.observer.hunt_paused();
+                    self.observer.run_finished(&kept.run);
+                }
+            }
+        }
+        (first, repeats_only)
+    }
+}
+
+fn line(attempt: &Attempt, (seconds, cpu_seconds): (f64, f64)) -> SeedLine {
+    let Attempt { pick, run, observed, .. } = attempt;
+    SeedLine {
+        seed: pick.recipe.id,
+        run: pick.folder(),
+        like: pick.like,
+        outcome: run.outcome,
+        hash: run.hash.clone(),
+        operations: run.operations.total(),
+        reason: (run.outcome != RunOutcome::Pass).then(|| run.reason.clone()),
+        signatures: observed.symptoms.iter().map(|symptom| symptom.signature.clone()).collect(),
+        choices: pick.recipe.choices.clone(),
+        strategy: pick.strategy.to_owned(),
+        seconds,
+        cpu_seconds,
+    }
+}

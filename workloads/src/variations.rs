@@ -67,7 +67,7 @@ pub(crate) fn watch() -> WorkloadVariations {
     let options = [
         Varied::new("keys", HALF, [2, 40]),
         Varied::new("stay", 0.8, [2, 3, 1_000_000, 1_000_000]),
-        Varied::new("bookmarks", 0.2, [true]),
+        Varied::new("bookmarks", 0.15, [true]),
         Varied::new("look_back", HALF, [0.0, 0.8]),
         Varied::new("look_ahead", 0.3, [0.3, 0.7]),
         Varied::new("stall", 0.3, ["200ms", "2s"]),

@@ -14,13 +14,13 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
 use squall_checkers::workload::watch::Watch as Told;
-use squall_checkers::{Budget, Check, IncrementalCheck};
+use squall_checkers::{Budget, Check, IncrementalCheck, Verdict};
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_engine::vary::WorkloadVariations;
 use squall_engine::{Error, Operation, units};
-use squall_history::{Event, EventKind, Value};
+use squall_history::{Event, EventKind, History, Value};
 
 use crate::common::number;
 
@@ -130,7 +130,7 @@ impl Workload for Watch {
 
     /// Watch guarantees do not depend on the consistency model of reads.
     fn checks(&self, _consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
-        Ok(vec![Box::new(Told)])
+        Ok(vec![Box::new(LateFirst)])
     }
 
     fn live(&self, _consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
@@ -143,6 +143,25 @@ impl Workload for Watch {
 
     fn floors(&self) -> Vec<(&'static str, u64)> {
         vec![("change", 20), ("watch", 10)]
+    }
+}
+
+/// The check of watches. If a bookmark came too early, only that is reported: a watcher that continues from it misses
+/// and repeats events, which would look like other bugs.
+struct LateFirst;
+
+impl Check for LateFirst {
+    fn name(&self) -> &str {
+        Told.name()
+    }
+
+    fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        let mut verdict = Told.check(history, budget);
+        if verdict.anomalies.iter().any(|anomaly| anomaly.kind == "late") {
+            let consequences = ["missed", "before-its-start", "compacted-too-much"];
+            verdict.anomalies.retain(|anomaly| !consequences.contains(&anomaly.kind.as_str()));
+        }
+        verdict
     }
 }
 

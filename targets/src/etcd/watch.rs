@@ -119,7 +119,10 @@ impl Stream {
                     self.next = self.next.max(told.last + 1);
                     events += told.events.len();
                     answers.push(Value::list(told.events));
-                    until = until.min(Instant::now() + LINGER);
+                    // After a bookmark the slice goes on, so that it shows the events that come too late.
+                    if !told.is_bookmark {
+                        until = until.min(Instant::now() + LINGER);
+                    }
                 }
                 Some(Answered::Compacted(at)) => return Ok(Slice::Compacted(at)),
                 Some(Answered::Ended(why)) => return Err(Completion::fail("canceled", why)),
@@ -184,6 +187,7 @@ enum Answered {
 struct Events {
     events: Vec<Value>,
     last: i64,
+    is_bookmark: bool,
 }
 
 fn answer(line: &[u8]) -> Option<Answered> {
@@ -202,11 +206,19 @@ fn answer(line: &[u8]) -> Option<Answered> {
     }
     if reply.events.is_empty() {
         let last: i64 = reply.header.revision.parse().ok()?;
-        return Some(Answered::Told(Events { events: vec![Value::list([last.into()])], last }));
+        return Some(Answered::Told(Events {
+            events: vec![Value::list([last.into()])],
+            last,
+            is_bookmark: true,
+        }));
     }
     let events: Vec<(i64, Value)> = reply.events.iter().map(event).collect::<Option<_>>()?;
     let last = events.iter().map(|(at, _)| *at).max()?;
-    Some(Answered::Told(Events { events: events.into_iter().map(|(_, event)| event).collect(), last }))
+    Some(Answered::Told(Events {
+        events: events.into_iter().map(|(_, event)| event).collect(),
+        last,
+        is_bookmark: false,
+    }))
 }
 
 /// `[revision, key, value, value before]`.

@@ -118,7 +118,7 @@ impl Faults<'_> {
         let Some(sure) = dice.pick("maintenance.task", &tasks) else { return };
         for task in self.tasks {
             if task == sure || dice.chance(&format!("maintenance.{task}"), 0.2) {
-                let every = [("50ms", 1), ("200ms", 3), ("1s", 1)];
+                let every = [("100ms", 1), ("300ms", 3), ("1s", 1)];
                 let every = dice.pick(&format!("maintenance.{task}.every"), &every);
                 let options = json!({ "kinds": [task], "every": every });
                 plan.schedule

@@ -15,7 +15,9 @@ const NODES: [(u32, u32); 3] = [(1, 2), (3, 9), (5, 1)];
 /// Lengths of the main phase in seconds.
 const SECONDS: [(u64, u32); 3] = [(6, 4), (12, 4), (24, 1)];
 /// Operations in the main phase.
-const OPERATIONS: [(u64, u32); 4] = [(400, 10), (1200, 12), (3000, 4), (9000, 1)];
+const OPERATIONS: [(u64, u32); 4] = [(150, 24), (400, 28), (1200, 9), (6000, 1)];
+/// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
+const OPERATIONS_OF_PART: u64 = 100;
 /// Clients for each node and each part of the workload.
 const CLIENTS: [(u32, u32); 3] = [(2, 4), (4, 3), (10, 2)];
 /// The most clients of a run. The simulation has addresses for a few more.
@@ -37,7 +39,8 @@ pub(super) fn draw(plan: &mut RunPlan, open: &Open, parts: u32, dice: &mut Dice<
         plan.time_limit = Duration::from_secs(dice.pick("seconds", &SECONDS)?);
     }
     if open.has("rate") {
-        let rate = dice.pick("operations", &OPERATIONS)? as f64 / plan.time_limit.as_secs_f64();
+        let operations = dice.pick("operations", &OPERATIONS)?.max(OPERATIONS_OF_PART * u64::from(parts));
+        let rate = operations as f64 / plan.time_limit.as_secs_f64();
         plan.rate = Rate(Some(rate.ceil()));
     }
     if open.has("concurrency") {

@@ -103,6 +103,14 @@ impl Target for Maelstrom {
         Ok(bin.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default())
     }
 
+    /// The program's folder, its interpreter and the files among its arguments: a simulated node has its own `/tmp`.
+    fn uses(&self) -> Vec<PathBuf> {
+        let folder = self.bin().ok().and_then(|bin| bin.parent().map(PathBuf::from));
+        let command = self.command().unwrap_or_default().into_iter().map(PathBuf::from);
+        let named = command.chain(self.options.args.iter().map(PathBuf::from));
+        folder.into_iter().chain(named.filter(|path| path.is_absolute() && path.exists())).collect()
+    }
+
     fn programs(&self, _node: usize, _layout: &Layout) -> Vec<Program> {
         // `prepare` has already checked that the command resolves.
         let command = self.command().unwrap_or_else(|_| vec![self.options.bin.clone().into()]);

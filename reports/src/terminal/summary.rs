@@ -61,7 +61,11 @@ pub fn summary(run: &RunResult) -> String {
     if let Some(note) = file_systems(run) {
         line(&mut out, &format!("  note: {note}"));
     }
-    let told = |warning: &&String| run.outcome == RunOutcome::Error && run.reason.contains(&**warning);
+    // A simulated engine words its last warning with the paths that it sees, so the texts can differ.
+    let told = |warning: &&String| {
+        run.outcome == RunOutcome::Error
+            && (run.reason.contains(&**warning) || warning.starts_with("the run broke: "))
+    };
     for warning in run.warnings.iter().filter(|warning| !told(warning)) {
         line(&mut out, &format!("  warning: {}", inert(warning)));
     }

@@ -124,6 +124,9 @@ fn real_time() -> Vec<Test> {
         clusters("raftkv_keeps_its_promise_under_partitions_and_kills", runs::raftkv_is_valid),
         clusters("a_store_that_skips_read_index_is_found_out", runs::unsafe_reads_are_found),
         clusters("bad_links_are_survived_and_proven", runs::bad_links_are_survived),
+        clusters("a_power_loss_leaves_the_same_in_both_providers", crate::power_loss::on_a_few_nodes)
+            .needs(can(Disk))
+            .needs(python),
         clusters("a_loss_of_power_is_survived", runs::power_loss_is_survived).needs(can(Disk)),
         clusters("a_store_without_fsync_is_found_out", runs::a_store_without_fsync_is_found_out)
             .needs(can(Disk)),

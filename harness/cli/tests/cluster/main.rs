@@ -24,6 +24,7 @@ mod needs;
 mod nightly;
 mod operations;
 mod postgresql;
+mod power_loss;
 mod replay;
 mod runs;
 mod simulated;

@@ -19,6 +19,9 @@ fn campaigns() -> Vec<Test> {
     vec![
         clusters("a_failure_is_found_again_and_made_smaller", faults::again_and_smaller).needs(can(Clock)),
         clusters("two_holders_of_an_unfenced_lock_are_found", workloads::two_holders_are_found).needs(etcd),
+        clusters("many_power_losses_leave_the_same_in_both_providers", crate::power_loss::on_many_nodes)
+            .needs(can(Disk))
+            .needs(python),
         clusters("example_raftkv_without_fsync", examples::raftkv_without_fsync).needs(can(Disk)),
         clusters("example_etcd_without_fsync", examples::etcd_without_fsync).needs(can(Disk)).needs(etcd),
         clusters("example_power_loss", examples::power_loss).needs(can(Disk)).needs(etcd),

@@ -88,6 +88,9 @@ impl Kernel {
             // The harness ends the simulation if this fails.
             let _ = self.consult(Op::WriteBack, [0; 2], program);
         }
+        if self.fs.watched_events != 0 {
+            self.inotify_descriptor(call, program);
+        }
         let [a, b, c, d, ..] = call.args;
         match call.number {
             nr::WRITE

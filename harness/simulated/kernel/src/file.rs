@@ -31,6 +31,8 @@ pub(crate) enum Kind {
     /// A `pidfd`.
     Process,
     Epoll,
+    /// An inotify instance. Its `count` is the number of queued bytes.
+    Inotify,
     /// A stream socket that is not connected.
     Socket,
     Connecting,
@@ -240,6 +242,7 @@ impl Kernel {
             Kind::Event => when(f.count > 0, 1) | when(f.count < u64::MAX - 1, 4),
             Kind::Timer => when(f.count > 0, 1),
             Kind::Signals => when(self.waiting_signals(file) != 0, 1),
+            Kind::Inotify => when(f.count > 0, IN),
             Kind::Process => when(f.end.finished, IN),
             Kind::Epoll => when(self.epoll_ready(file), IN),
             Kind::Listener => {

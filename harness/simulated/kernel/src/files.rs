@@ -8,6 +8,7 @@ mod data;
 mod exec;
 pub(crate) mod flags;
 mod inodes;
+mod inotify;
 mod locks;
 mod mappings;
 mod names;
@@ -48,6 +49,8 @@ pub struct FileSystem {
     pub(crate) lock_waiters: bool,
     /// When the harness next writes back old data.
     pub(crate) write_back: u64,
+    /// All events that an inotify watch has ever asked for.
+    pub watched_events: u32,
     read_only: mappings::ReadOnly,
     host_names: [[u8; system::FIELD]; address::NODES + 1],
 }
@@ -60,6 +63,7 @@ impl FileSystem {
         arguments: [0; exec::ARGUMENTS],
         lock_waiters: false,
         write_back: 0,
+        watched_events: 0,
         read_only: mappings::ReadOnly::NONE,
         host_names: [[0; system::FIELD]; address::NODES + 1],
     };
@@ -141,6 +145,9 @@ impl Kernel {
             nr::RENAMEAT => self.rename([At::new(a, b), At::new(c, d)], 0, program),
             nr::RENAMEAT2 => self.rename([At::new(a, b), At::new(c, d)], e, program),
 
+            nr::INOTIFY_INIT => self.inotify_init(0, program),
+            nr::INOTIFY_INIT1 => self.inotify_init(a, program),
+            nr::INOTIFY_ADD_WATCH | nr::INOTIFY_RM_WATCH => self.inotify_watch(call, program),
             nr::MEMFD_CREATE => self.memfd(call, program),
             nr::TRUNCATE => self.truncate(At::cwd(a), b, program),
             nr::FTRUNCATE => self.ftruncate(call, program),

@@ -25,8 +25,8 @@ impl View<'_> {
 
     /// Prepares the creation of the request's first or second path.
     pub fn create(&mut self, which: usize, is_folder: bool) -> io::Result<()> {
-        let walk = self.new_name(which, is_folder)?;
-        self.appear(which, walk)
+        let mut walk = self.new_name(which, is_folder)?;
+        self.appear(which, &mut walk, is_folder)
     }
 
     fn new_name(&mut self, which: usize, is_folder: bool) -> io::Result<Walk> {
@@ -37,16 +37,17 @@ impl View<'_> {
         }
     }
 
-    pub fn appear(&mut self, which: usize, mut walk: Walk) -> io::Result<()> {
-        let real = self.place(&mut walk)?;
+    pub fn appear(&mut self, which: usize, walk: &mut Walk, is_folder: bool) -> io::Result<()> {
+        let real = self.place(walk)?;
         self.tell_disk(Touch::Appear, [0; 2], [&real, Path::new("")])?;
-        self.modify_folder(&walk);
+        self.modify_folder(walk);
+        self.notify_as(walk, libc::IN_CREATE, is_folder);
         self.reply(which, &real)
     }
 
     pub fn link(&mut self) -> io::Result<()> {
         let mut from = self.lookup()?.existing()?;
-        let to = self.new_name(1, false)?;
+        let mut to = self.new_name(1, false)?;
         if from.entry.path.is_absolute() && from.entry.mount() != to.entry.mount() {
             return refuse(libc::EXDEV);
         }
@@ -54,7 +55,7 @@ impl View<'_> {
             return refuse(libc::EPERM);
         }
         let real = self.writable(&mut from)?;
-        self.appear(1, to)?;
+        self.appear(1, &mut to, false)?;
         self.change_status(&from.entry);
         self.reply(0, &real)
     }
@@ -80,6 +81,7 @@ impl View<'_> {
         let real = self.writable(&mut walk)?;
         self.tell_disk(Touch::Resize, [1, size], [&real, Path::new("")])?;
         self.modify(&walk.entry);
+        self.notify(&walk, libc::IN_MODIFY);
         self.reply(0, &real)
     }
 
@@ -110,6 +112,8 @@ impl View<'_> {
         self.change_status(&walk.entry);
         self.hide_base(&walk.entry);
         self.modify_folder(&walk);
+        self.notify_unlinked(&walk);
+        self.notify(&walk, libc::IN_DELETE);
         Ok(())
     }
 
@@ -148,7 +152,19 @@ impl View<'_> {
             self.hide_base(&walk.entry);
             self.modify_folder(walk);
         }
+        self.notify_moved(&from, &to);
+        if exchanges {
+            self.notify_moved(&to, &from);
+        } else if to.entry.exists() {
+            self.notify_unlinked(&to);
+        }
         Ok(())
+    }
+
+    fn notify_moved(&mut self, from: &Walk, to: &Walk) {
+        self.notify(from, libc::IN_MOVED_FROM);
+        self.notify_as(to, libc::IN_MOVED_TO, from.entry.is_folder());
+        self.notify(from, libc::IN_MOVE_SELF);
     }
 
     fn check_rename(&mut self, from: &Entry, to: &Entry, exchanges: bool) -> io::Result<()> {

@@ -19,7 +19,6 @@ use super::entry::key;
 use super::walk::Walk;
 use super::{ROOTS, View, refuse};
 use crate::Start;
-use crate::start::outside;
 
 /// The link to this executable, among the hosts' layers.
 pub(super) const SQUALL: &str = "squall";
@@ -72,16 +71,18 @@ impl View<'_> {
         Ok(command)
     }
 
+    /// Opens the file for a program's output. Like any other path, it cannot lead to a file of the machine.
     fn log(&mut self, path: &Path) -> io::Result<File> {
-        let path = outside(path, &self.machine.run);
-        let is_new = !path.exists();
-        let file = OpenOptions::new().create(true).append(true).open(&path)?;
-        if path.starts_with(&self.machine.run) {
-            let (key, now) = (key(&file.metadata()?), self.kernel.file_time());
-            match is_new {
-                true => drop(self.kernel.fs.inodes.create(key, Origin::Log, None, now)),
-                false => self.kernel.fs.inodes.get(key, Origin::Log, None).origin = Origin::Log,
-            }
+        let mut walk = self.walk(libc::AT_FDCWD, path, true)?;
+        let is_new = !walk.entry.exists();
+        let real = if is_new { self.place(&mut walk)? } else { self.open_for_writing(&mut walk, false)? };
+        let file = OpenOptions::new().create(true).append(true).open(real)?;
+        let (metadata, now) = (file.metadata()?, self.kernel.file_time());
+        let inodes = &mut self.kernel.fs.inodes;
+        if is_new {
+            inodes.create(key(&metadata), Origin::Log, None, now);
+        } else if metadata.is_file() {
+            inodes.get(key(&metadata), Origin::Log, None).origin = Origin::Log;
         }
         Ok(file)
     }

@@ -16,6 +16,7 @@ mod changes;
 mod entry;
 mod exec;
 mod generated;
+mod inotify;
 mod kept;
 mod listing;
 mod overlay;
@@ -89,6 +90,7 @@ struct Root {
     /// Paths at and below which the base is hidden, because the host has removed or replaced them.
     removed: BTreeSet<PathBuf>,
     boot_id: Option<String>,
+    inotify: inotify::Inotify,
 }
 
 /// A host's files, as one program sees them.
@@ -187,8 +189,8 @@ impl Root {
             fs::create_dir_all(&path)?;
             fs::set_permissions(&path, Permissions::from_mode(mode))?;
         }
-        let (name, removed) = Default::default();
-        let mut root = Root { host, name, base: "/".into(), own, removed, boot_id: None };
+        let (name, removed, inotify) = Default::default();
+        let mut root = Root { host, name, base: "/".into(), own, removed, boot_id: None, inotify };
         root.write_names(machine, kernel)?;
         Ok(root)
     }

@@ -35,6 +35,9 @@ impl View<'_> {
                 }
                 let real =
                     if op == Op::Look { self.readable(&mut walk.entry)? } else { self.writable(&mut walk)? };
+                if op == Op::Change {
+                    self.notify(&walk, libc::IN_ATTRIB);
+                }
                 self.reply(0, &real)
             }
             Op::Access => self.access(flags as i32),
@@ -54,6 +57,10 @@ impl View<'_> {
             },
             Op::Exec => self.exec(),
             Op::List => self.list(at, flags as usize, value),
+            Op::Watch => self.watch(value, flags as u32),
+            Op::Unwatch => self.unwatch(value, flags as i32),
+            Op::Events => self.events(value, flags as usize),
+            Op::Notify => self.descriptor(at).map(|walk| self.notify(&walk, flags as u32)),
             Op::Map => self.disks.map(self.kernel, at, value).map_err(io::Error::other),
             Op::Sync => self.disks.sync(self.kernel).map_err(io::Error::other),
         }
@@ -109,13 +116,18 @@ impl View<'_> {
     fn open(&mut self, given: i32) -> io::Result<()> {
         let flags = if given & libc::O_PATH == 0 { given } else { libc::O_PATH };
         let has = |flag: i32| flags & flag == flag;
+        if has(libc::O_CREAT) && self.kernel.fs.request.paths[0].get().ends_with(b"/") {
+            return self.name(0).and_then(|_| refuse(libc::EISDIR));
+        }
         let mut walk = self.lookup()?;
         if has(libc::O_CREAT) && !walk.entry.exists() {
             if walk.slash {
                 return refuse(libc::EISDIR);
             }
             self.kernel.fs.request.found = Found::New;
-            return self.appear(0, walk);
+            self.appear(0, &mut walk, false)?;
+            self.notify(&walk, libc::IN_OPEN);
+            return Ok(());
         }
         walk = walk.existing()?;
         if has(libc::O_CREAT | libc::O_EXCL) {
@@ -140,6 +152,12 @@ impl View<'_> {
             true => self.open_for_writing(&mut walk, has(libc::O_TRUNC))?,
             false => self.readable(&mut walk.entry)?,
         };
+        if !has(libc::O_PATH) {
+            self.notify(&walk, libc::IN_OPEN);
+        }
+        if has(libc::O_TRUNC) {
+            self.notify(&walk, libc::IN_MODIFY);
+        }
         self.reply(0, &real)
     }
 
@@ -159,7 +177,7 @@ impl View<'_> {
         }
     }
 
-    fn open_for_writing(&mut self, walk: &mut Walk, empties: bool) -> io::Result<PathBuf> {
+    pub fn open_for_writing(&mut self, walk: &mut Walk, empties: bool) -> io::Result<PathBuf> {
         let is_file = walk.entry.stored().is_some_and(|file| file.metadata.is_file());
         match walk.entry.mount() {
             _ if walk.entry.is_folder() => return refuse(libc::EISDIR),

@@ -31,6 +31,11 @@ pub(super) struct Walk {
 }
 
 impl Walk {
+    /// An entry without its folders.
+    pub fn of(entry: Entry) -> Walk {
+        Walk { entry, ..Walk::default() }
+    }
+
     /// Fails unless something is there.
     pub fn existing(self) -> io::Result<Walk> {
         match self.entry.exists() {
@@ -175,7 +180,7 @@ impl View<'_> {
         let is_own =
             self.kernel.fs.inodes.known(key(&file.metadata)).is_some_and(|i| i.origin != Origin::Machine);
         let (own, base) = if is_own { (Some(file), None) } else { (None, Some(file)) };
-        Ok(Walk { entry: Entry { own, base, ..Entry::default() }, ..Walk::default() })
+        Ok(Walk::of(Entry { own, base, ..Entry::default() }))
     }
 
     /// The path under which programs see a file of the machine.

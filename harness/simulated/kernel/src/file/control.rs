@@ -77,6 +77,7 @@ impl Kernel {
             }
             (FIONREAD | TIOCOUTQ, Kind::Listener) => return errno::EINVAL,
             (FIONREAD, Kind::PipeEnd) => self.files[self.pipe_of(file)].end.unread(),
+            (FIONREAD, Kind::Inotify) => f.count as usize,
             (FIONREAD, Kind::Datagram) => self.next_datagram_len(file),
             (FIONREAD, Kind::Stream) if f.packets => self.all_datagrams_len(file),
             (FIONREAD, _) if socket => f.end.unread(),

@@ -44,6 +44,14 @@ pub enum Op {
     List,
     /// The file that is mapped at the address `value` can now be written through memory.
     Map,
+    /// Let the inotify instance `value` watch a file, with the mask `flags`. Sets `value` to the watch's id.
+    Watch,
+    /// End the watch `flags` of the inotify instance `value`.
+    Unwatch,
+    /// Move at most `flags` bytes of events from the inotify instance `value` into `data`.
+    Events,
+    /// The inotify event `flags` happens to the file behind the first descriptor.
+    Notify,
     /// A flush of the whole disk begins.
     Sync,
     /// Time has passed: old data becomes durable.

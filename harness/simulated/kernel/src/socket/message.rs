@@ -61,6 +61,7 @@ impl Kernel {
             Kind::PipeEnd => self.read_pipe(file, span, program),
             Kind::Event | Kind::Timer | Kind::Random => self.read_value(file, span, program),
             Kind::Signals => self.read_signals(file, buffers, program),
+            Kind::Inotify => self.read_inotify(file, span, program),
             Kind::Epoll | Kind::Process => errno::EINVAL,
             _ if span.len == 0 => 0,
             _ => {
@@ -93,6 +94,7 @@ impl Kernel {
             }
             Kind::Event => self.write_event(file, span, program),
             Kind::Random => span.len as i64,
+            Kind::Inotify => errno::EBADF,
             Kind::Timer | Kind::Signals | Kind::Epoll | Kind::Process => errno::EINVAL,
             _ => {
                 let flags = u32::from(dont_wait) * flag::DONTWAIT;

@@ -47,7 +47,10 @@ impl Kernel {
             return Err(errno::EBADF);
         } else if offset != 0 {
             return Err(if f.kind == Kind::PipeEnd { errno::ESPIPE } else { errno::EINVAL });
-        } else if matches!(f.kind, Kind::Event | Kind::Timer | Kind::Signals | Kind::Process | Kind::Epoll) {
+        } else if matches!(
+            f.kind,
+            Kind::Event | Kind::Timer | Kind::Signals | Kind::Process | Kind::Epoll | Kind::Inotify
+        ) {
             return Err(errno::EINVAL);
         }
         Ok(Side { descriptor, file, offset })

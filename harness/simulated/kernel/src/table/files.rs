@@ -1,7 +1,7 @@
 //! Rows for paths, files and memory mappings.
 
 use super::{Rows, harmless, linux, unsupported};
-use crate::errno::{EMFILE, ENOSYS, ENOTTY, EOPNOTSUPP, EPERM};
+use crate::errno::{ENOSYS, ENOTTY, EOPNOTSUPP, EPERM};
 use crate::numbers::*;
 
 #[rustfmt::skip]
@@ -34,8 +34,8 @@ pub(super) const ROWS: &[Rows] = &[
     linux(&[MMAP, MUNMAP, MPROTECT, MREMAP, MADVISE, SHMGET, SHMAT, SHMDT, SHMCTL]),
     harmless(&[GETXATTR, LGETXATTR, FGETXATTR, LISTXATTR, LLISTXATTR, FLISTXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
     harmless(&[SETXATTR, LSETXATTR, FSETXATTR, REMOVEXATTR, LREMOVEXATTR, FREMOVEXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
-    harmless(&[INOTIFY_INIT, INOTIFY_INIT1], EMFILE, "as when the user's limit is reached"),
-    unsupported(&[INOTIFY_ADD_WATCH, INOTIFY_RM_WATCH]),
+    linux(&[INOTIFY_INIT, INOTIFY_INIT1, INOTIFY_RM_WATCH]),
+    linux(&[INOTIFY_ADD_WATCH]).note("`IN_CLOSE` is reported for each `close`, and not when a process ends"),
     harmless(&[FANOTIFY_INIT, OPEN_BY_HANDLE_AT], EPERM, "as in a container"),
     harmless(&[NAME_TO_HANDLE_AT], EOPNOTSUPP, "as on file systems without handles"),
     harmless(&[MEMFD_SECRET, CACHESTAT], ENOSYS, "as on the many kernels without it"),

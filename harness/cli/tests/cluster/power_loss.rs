@@ -1,0 +1,43 @@
+//! The same file operations leave the same files after a power loss on `local` and `simulated`.
+//!
+//! Each node makes its own random sequence of calls (`power_loss/node.py`), with relative paths, replaced folders and
+//! mapped files. It prints its files whenever it starts.
+
+use std::path::Path;
+
+use crate::support::{finish, only_run, run};
+
+pub fn on_a_few_nodes() {
+    compare(4);
+}
+
+pub fn on_many_nodes() {
+    compare(32);
+}
+
+fn compare(nodes: usize) {
+    let [local, simulated] = ["local", "simulated"].map(|provider| files(provider, nodes));
+    for (node, (local, simulated)) in (1..).zip(local.iter().zip(&simulated)) {
+        assert_eq!(local, simulated, "n{node} on `local` and on `simulated`");
+    }
+    assert!(local.iter().any(|[before, after]| before != after), "nothing was lost: {local:?}");
+    assert!(local.iter().any(|[_, after]| after != "files:"), "nothing survived: {local:?}");
+}
+
+/// Each node's files before and after the power loss.
+fn files(provider: &str, nodes: usize) -> Vec<[String; 2]> {
+    let store = tempfile::tempdir().expect("a folder");
+    let campaign = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/power_loss/campaign.yaml");
+    let done =
+        finish(run(store.path(), &["--provider", provider, "--nodes", &nodes.to_string()]).arg(campaign));
+    // A run this short may be `unknown`.
+    assert!(matches!(done.code, Some(0 | 2)), "{provider}: {}", done.stderr);
+    let shown = |node: usize| {
+        let log = std::fs::read_to_string(only_run(store.path()).join(format!("nodes/n{node}/show.log")));
+        let log = log.expect("the node's log");
+        let lines: Vec<_> =
+            log.lines().filter(|line| line.starts_with("files:")).map(str::to_owned).collect();
+        lines.try_into().unwrap_or_else(|_| panic!("{provider}: n{node} did not start twice: {log}"))
+    };
+    (1..=nodes).map(shown).collect()
+}

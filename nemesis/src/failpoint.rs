@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use schemars::{JsonSchema, Schema};
+use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
@@ -78,7 +78,7 @@ kind!(Errors, "failpoint-error", Error, "disk-error", 0);
 /// Acts right before or after a file operation or a send, again and again until the fault ends.
 #[derive(Debug, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default, bound = "K: Kind")]
-#[schemars(bound = "K: Kind", rename = "Failpoints", transform = hide_unused::<K>)]
+#[schemars(bound = "K: Kind", rename = "Failpoints")]
 pub(crate) struct Failpoints<K> {
     /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
@@ -86,7 +86,7 @@ pub(crate) struct Failpoints<K> {
     #[serde(with = "units::duration")]
     #[schemars(with = "DurationText")]
     every: Duration,
-    /// Longest time for which the thread at the failpoint is stalled while the others run on.
+    /// Longest time for which the thread at the failpoint is stalled while the others run on. Not for `failpoint-error`.
     #[serde(with = "units::duration")]
     #[schemars(with = "DurationText")]
     stall: Duration,
@@ -98,17 +98,10 @@ pub(crate) struct Failpoints<K> {
     times: Option<u32>,
     /// Factors from 0 to 1000 for the chances of sites, by their names in a run's `sites.json`.
     sites: BTreeMap<String, f64>,
-    /// Affects at most a minority of nodes during the whole run.
+    /// Only for `failpoint-error`: affects at most a minority of nodes at a time.
     bounded: Option<bool>,
     #[serde(skip)]
     kind: PhantomData<K>,
-}
-
-/// Removes from the schema the option that the fault rejects.
-fn hide_unused<K: Kind>(schema: &mut Schema) {
-    if let Some(Json::Object(options)) = schema.get_mut("properties") {
-        options.remove(if K::ACTION == Action::Error { "stall" } else { "bounded" });
-    }
 }
 
 impl<K: Kind> Default for Failpoints<K> {
@@ -173,10 +166,10 @@ impl<K: Kind> Validate for Failpoints<K> {
             }
         }
         if grave && !self.stall.is_zero() {
-            return wrong("stall", "does not exist; use the fault `failpoint-stall`".into());
+            return wrong("stall", "does not apply; use the fault `failpoint-stall`".into());
         }
         if !grave && self.bounded.is_some() {
-            return wrong("bounded", "does not exist, because this fault has no limit".into());
+            return wrong("bounded", "does not apply, because this fault has no limit".into());
         }
         if self.times == Some(0) {
             return wrong("times", "must be at least 1, not 0".into());

@@ -17,6 +17,9 @@ const OPERATIONS: usize = 100;
 const FAULTS: usize = 6;
 /// The key of these faults in an anomaly's `details`.
 const KEY: &str = "nearby_faults";
+/// The maximum number of failpoints that are named for one anomaly, and their key in its `details`.
+const FAILPOINTS: usize = 3;
+const FAILPOINTS_KEY: &str = "failpoints";
 
 /// A fault that was active during an operation of an anomaly, between two of them, or shortly before one.
 #[derive(Debug, Serialize, Deserialize)]
@@ -57,6 +60,12 @@ pub(crate) fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, window
     if !nearby.is_empty() {
         anomaly.details.insert(KEY.to_owned(), serde_json::json!(nearby));
     }
+    let hits = history.notes.iter().rev().filter(|note| note.kind == "failpoint" && note.time <= ops[0].end);
+    let hits: Vec<String> =
+        hits.take(FAILPOINTS).map(|hit| format!("at {:.3} s, {}", seconds(hit.time), hit.text)).collect();
+    if !hits.is_empty() {
+        anomaly.details.insert(FAILPOINTS_KEY.to_owned(), serde_json::json!(hits));
+    }
 }
 
 /// A sentence that names the faults which [`add_nearby_faults`] found, if any.
@@ -69,7 +78,10 @@ pub(crate) fn nearby_faults(anomaly: &Anomaly) -> Option<String> {
             None => format!("{name} was active during #{operation}"),
         }
     };
-    Some(format!("Faults at that time: {}.", nearby.into_iter().map(phrase).collect::<Vec<_>>().join("; ")))
+    let faults = nearby.into_iter().map(phrase).collect::<Vec<_>>().join("; ");
+    let hits = anomaly.details.get(FAILPOINTS_KEY).and_then(|hits| Vec::<String>::deserialize(hits).ok());
+    let hits = hits.map_or_else(String::new, |hits| format!(" Latest failpoints: {}.", hits.join("; ")));
+    Some(format!("Faults at that time: {faults}.{hits}"))
 }
 
 /// Says on which file systems a finding can happen, if a simulated power failure discarded data in its run.

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::{Error, Provider};
 
 /// The faults that need an [`Interceptor`].
-const FAULTS: [&str; 5] =
+pub const FAULTS: [&str; 5] =
     ["failpoint-kill", "failpoint-power-loss", "failpoint-stall", "failpoint-error", "threads"];
 
 /// Why `provider` cannot inject `fault`, although it has the capabilities that the fault needs.

@@ -74,6 +74,12 @@ pub(super) async fn run(
     let description = wording::summary(&hits.iter().map(|hit| hit.text.as_str()).collect::<Vec<_>>());
     let mut measured = Map::new();
     measured.insert("hits".into(), hits.len().into());
+    if settings.action == Action::PowerLoss {
+        for key in ["discarded_bytes", "discarded_names"] {
+            measured
+                .insert(key.into(), hits.iter().filter_map(|hit| hit.data[key].as_u64()).sum::<u64>().into());
+        }
+    }
     Ok(Evidence { effective: !hits.is_empty(), description, measured })
 }
 

@@ -51,14 +51,14 @@ pub const DARK: [(Colour, Colour); 19] = [
 pub fn kind_colour(kind: &str) -> Colour {
     let place = match kind {
         "partition" | "flap" | "half-open" | "reset" => 0,
-        "kill" | "crash-loop" | "topple" => 1,
+        "kill" | "failpoint-kill" | "crash-loop" | "topple" => 1,
         "delay" | "bandwidth" | "reorder" => 2,
         // Far from the colour of `info`, which often follows it.
         "clock" => 3,
         "membership" | "upgrade" | "maintenance" | "restore" => 5,
-        "pause" | "cpu" | "memory" => 6,
+        "pause" | "failpoint-stall" | "threads" | "cpu" | "memory" => 6,
         "stop" | "restart-all" | "rolling-restart" => 7,
-        "power-loss" => 8,
+        "power-loss" | "failpoint-power-loss" => 8,
         "loss" | "duplicate" | "corrupt" => 9,
         // What harms disks, and what others have added.
         _ => 4,

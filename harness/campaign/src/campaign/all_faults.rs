@@ -1,7 +1,7 @@
 //! Expands the fault set `all`.
 
 use squall_cluster::Provider;
-use squall_cluster::interception::refusal;
+use squall_cluster::interception::{self, refusal};
 
 use super::{ALL, Campaign, Choice};
 use crate::Registry;
@@ -14,13 +14,19 @@ impl Campaign {
     /// Expands `all` into every fault that the provider does not refuse. Faults that the machine or the target does
     /// not support are dropped later.
     pub fn spell_out(&mut self, registry: &Registry, provider: Option<&dyn Provider>) {
+        let own = &self.provider;
         for set in &mut self.faults {
             let at = match set.as_slice() {
                 [all] if all.name == ALL => all.at,
                 _ => continue,
             };
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
-            let had = |name: &str| provider.is_none_or(|p| refusal(p, name).is_none());
+            let had = |name: &str| match provider {
+                Some(provider) => refusal(provider, name).is_none(),
+                None => {
+                    !interception::FAULTS.contains(&name) || own.make().is_ok_and(|p| p.intercepts_calls())
+                }
+            };
             *set = registry.faults().iter().filter(|k| had(k.name)).map(|k| named(k.name)).collect();
         }
     }

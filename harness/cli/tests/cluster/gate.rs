@@ -14,6 +14,7 @@ use crate::{
 pub fn tests() -> Vec<Test> {
     let (real, mut simulated) = (real_time(), simulated_time());
     simulated.extend(lies::tests());
+    simulated.extend(crate::planted::gate());
     let stride = real.len() / simulated.len();
     let (mut real, mut tests) = (real.into_iter(), Vec::new());
     for test in simulated {

@@ -23,6 +23,7 @@ mod measured;
 mod needs;
 mod nightly;
 mod operations;
+mod planted;
 mod postgresql;
 mod power_loss;
 mod replay;

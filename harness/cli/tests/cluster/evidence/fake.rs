@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;
+use squall_cluster::interception::{Failpoint, Interceptor, Point, Schedule, Stalls};
 use squall_cluster::{
     ClientNet, Clock, ClockChange, ClockReading, Damage, Damaged, Discarded, Disk, DiskCounters, DiskFault,
     Endpoint, Error, Exit, ExitEvent, Limits, LinkCounters, LinkPolicy, Links, Node, Output, PowerLoss,
@@ -30,6 +31,8 @@ pub enum Part {
     /// Disk faults and damage.
     Disk,
     Power,
+    /// Failpoints and thread schedules.
+    Calls,
     /// Only the target knows whether it ran a task or saved a snapshot, so an inert one refuses these.
     Target,
 }
@@ -43,6 +46,7 @@ struct Host {
     clock: ClockReading,
     faults: Vec<DiskFault>,
     disk: DiskCounters,
+    stalls: Stalls,
 }
 
 #[derive(Debug)]
@@ -120,6 +124,37 @@ impl FakeNode {
     }
 }
 
+impl Interceptor for FakeNode {
+    fn weigh(&self, _: &str, _: f64) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn arm(&self, _: &Failpoint) -> Result<u64, Error> {
+        Ok(0)
+    }
+
+    fn fired(&self, _: u64) -> Result<Option<(Point, Duration)>, Error> {
+        let point = Point { after: None, before: Some("write state".into()) };
+        Ok(self.fake.act(Part::Calls, self.index, |_| (point, Duration::ZERO)))
+    }
+
+    fn disarm(&self, _: u64) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn begin_schedule(&self, _: Schedule, _: Duration) -> Result<(), Error> {
+        self.accept(Part::Calls, |host| host.stalls.count += 1)
+    }
+
+    fn end_schedule(&self, _: Schedule) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn stalls(&self) -> Result<Stalls, Error> {
+        Ok(self.host().stalls)
+    }
+}
+
 #[async_trait]
 impl Node for FakeNode {
     fn name(&self) -> &str {
@@ -193,6 +228,10 @@ impl Node for FakeNode {
     }
 
     fn disk(&self) -> Option<Arc<dyn Disk>> {
+        Some(Arc::new(self.clone()))
+    }
+
+    fn interceptor(&self) -> Option<Arc<dyn Interceptor>> {
         Some(Arc::new(self.clone()))
     }
 

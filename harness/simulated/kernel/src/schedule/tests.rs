@@ -1,1 +1,111 @@
+use std::vec::Vec;
 
+use super::decode::{Instruction, decode};
+use super::*;
+use crate::testing::{World, simulate};
+use crate::{Program as _, errno};
+
+fn enter(w: &mut World, number: u64) -> bool {
+    w.k.enter(&Call { number, args: [2, 0, 0, 0, 0, 0] })
+}
+
+#[test]
+fn instructions_are_classified_by_their_access_to_shared_memory() {
+    let cases: [(&[u8], Instruction); 11] = [
+        (&[0x48, 0x89, 0x07], Instruction::Store),          // mov [rdi], rax
+        (&[0xf0, 0x0f, 0xb1, 0x17], Instruction::Store),    // lock cmpxchg [rdi], edx
+        (&[0x48, 0x89, 0x05, 0, 0, 0], Instruction::Store), // mov [rip], rax
+        (&[0x49, 0x89, 0x04, 0x24], Instruction::Store),    // mov [r12], rax
+        (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),    // mov [rsp], rax
+        (&[0x48, 0x89, 0xc7], Instruction::Other),          // mov rdi, rax
+        (&[0x8b, 0x07], Instruction::Load),                 // mov eax, [rdi]
+        (&[0x83, 0x45, 0xfc, 0x01], Instruction::Count(false)), // add [rbp - 4], 1
+        (&[0xf3, 0x48, 0xab], Instruction::Repeated),       // rep stosq
+        (&[0x0f, 0x05], Instruction::Barrier),              // syscall
+        (&[0x9c], Instruction::Barrier),                    // pushf
+    ];
+    for (code, expected) in cases {
+        assert_eq!(decode(code, true), expected, "{code:x?}");
+    }
+}
+
+#[test]
+fn a_log_line_takes_no_time_but_a_loop_of_them_does() {
+    simulate(&[0], |w| {
+        w.k.current = 1;
+        let begun = w.k.now;
+        assert!((0..DISCOUNTS_MAX).all(|_| !enter(w, nr::WRITE)));
+        assert_eq!(w.k.now, begun);
+        enter(w, nr::WRITE);
+        assert_eq!(w.k.now, begun + CALL_COST);
+    });
+}
+
+#[test]
+fn stalls_take_about_half_of_the_time_and_end_with_their_schedule() {
+    simulate(&[0], |w| {
+        w.k.current = 1;
+        let begun = w.k.now;
+        w.k.begin_schedule(0, Mode::Stall as u64, 10_000_000);
+        for _ in 0..20_000 {
+            w.k.now += 20_000;
+            enter(w, nr::STAT);
+            assert_eq!(w.k.pick(), Some(1));
+        }
+        let share = w.k.scheduled(0)[2] as f64 / (w.k.now - begun) as f64;
+        assert!((0.4..0.52).contains(&share), "{share}");
+        let stalls = w.k.scheduled(0)[0];
+        while w.k.scheduled(0)[0] == stalls {
+            enter(w, nr::STAT);
+        }
+        let now = w.k.now;
+        w.k.end_schedule(0, Mode::Stall as u64);
+        assert_eq!((w.k.pick(), w.k.now), (Some(1), now));
+    });
+}
+
+#[test]
+fn the_first_thread_by_priority_runs_until_it_yields() {
+    simulate(&[0, 0, 0], |w| {
+        w.k.current = 1;
+        w.k.begin_schedule(0, Mode::Priorities as u64, 1000);
+        let mut order = Vec::new();
+        for _ in 0..3 {
+            let first = w.k.pick().unwrap();
+            assert!(!order.contains(&first) && (0..20).all(|_| w.k.pick() == Some(first)));
+            order.push(first);
+            w.k.current = first as u16;
+            enter(w, nr::SCHED_YIELD);
+        }
+    });
+}
+
+/// Probes a thread whose register goes through `states`. Returns the state in which it is preempted.
+fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
+    (w.k.current, w.memory.answer) = (1, errno::EINVAL);
+    w.k.end_stepping();
+    assert!(w.k.begins_probe());
+    for state in states {
+        let at = Position { rip: 0x5000, registers: [&[state], &[]], ..Position::default() };
+        match w.k.stepped(&at, &mut w.memory) {
+            Stepped::Continue => {}
+            Stepped::Release => return None,
+            Stepped::Preempt => return Some(state),
+        }
+    }
+    None
+}
+
+#[test]
+fn a_spin_is_preempted_in_one_state_wherever_it_was_interrupted() {
+    simulate(&[0], |w| {
+        let states: Vec<_> = (0..7).map(|start| probed(w, (start..).map(|n| n % 7))).collect();
+        assert!(states[0].is_some() && states.iter().all(|state| *state == states[0]), "{states:?}");
+        let hash = w.k.hash;
+        assert_eq!(probed(w, 0..), None, "it computes");
+        // inc dword [rdi]
+        w.memory.write(0x5000, &[0xff, 0x07]);
+        assert_eq!(probed(w, core::iter::repeat(1)), None, "it counts in memory");
+        assert_eq!(w.k.hash, hash);
+    });
+}

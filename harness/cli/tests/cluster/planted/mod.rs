@@ -1,0 +1,174 @@
+//! Small servers with one planted bug each, and sound ones beside them: races, and crashes between two file calls.
+
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use serde_json::Value as Json;
+use squall_testing::Test;
+
+use crate::needs::python;
+use crate::support::{Done, finish, only_run, run, squall};
+
+/// The variants of the servers in this folder that have a bug.
+const BUGS: [&str; 17] = [
+    "race-plain",
+    "race-computing",
+    "race-between-locks",
+    "race-stat",
+    "race-pwrite",
+    "race-fsync",
+    "go-race-write",
+    "go-race-plain",
+    "write-unflushed",
+    "sqlite-unflushed",
+    "mmap-unflushed",
+    "rename-unflushed-file",
+    "rename-unflushed-folder",
+    "crash-between-flushes",
+    "crash-between-writes",
+    "crash-after-truncate",
+    "crash-after-unlink",
+];
+const SOUND: [&str; 6] =
+    ["sound", "sound-rename", "sound-mmap", "sound-spin-lock", "go-sound", "sqlite-sound"];
+/// A hunt must find each bug within so many runs, and no alarm in a sound server.
+const RUNS_TO_A_BUG: &str = "100";
+const RUNS_WITHOUT_ALARM: &str = "30";
+
+pub fn gate() -> Vec<Test> {
+    let tests = [
+        Test::new("a_failpoint_kills_between_two_calls", a_failpoint_kills_between_two_calls),
+        Test::new("preemption_shows_a_race_repeatably", preemption_shows_a_race_repeatably),
+        Test::new("a_spinning_thread_is_preempted_repeatably", a_spinning_thread_is_preempted_repeatably),
+    ];
+    tests.map(|test| test.needs_program("gcc", "gcc")).into()
+}
+
+pub fn nightly() -> Vec<Test> {
+    let test = |variant: &'static str, name: &str, body: fn(&str)| {
+        let name = format!("{name}_{}", variant.replace('-', "_"));
+        let test = Test::new(&name, move || body(variant)).needs_program("gcc", "gcc");
+        match language(variant) {
+            "go" => test.needs_program("go", "golang-go"),
+            "sqlite" => test.needs(python),
+            _ => test,
+        }
+    };
+    let bugs = BUGS.map(|variant| test(variant, "a_hunt_finds_planted", a_hunt_finds));
+    bugs.into_iter()
+        .chain(SOUND.map(|variant| test(variant, "a_hunt_spares_planted", a_hunt_spares)))
+        .collect()
+}
+
+fn language(variant: &str) -> &str {
+    variant.split('-').next().unwrap_or_default()
+}
+
+/// A server, built and described in a temporary folder.
+struct Planted(tempfile::TempDir);
+
+impl Planted {
+    fn new(variant: &str) -> Planted {
+        let dir = tempfile::tempdir().expect("a temporary folder");
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/planted");
+        let build = |compiler: &[&str], program: &str, source: &str| {
+            let mut command = Command::new(compiler[0]);
+            command.args(&compiler[1..]).arg("-o").arg(dir.path().join(program)).arg(sources.join(source));
+            assert!(command.status().expect("the compiler starts").success(), "{command:?}");
+        };
+        let gcc = ["gcc", "-O1", "-pthread"];
+        build(&gcc, "client", "client.c");
+        let mut server = "'{dir}/server'";
+        match language(variant) {
+            "go" => build(&["go", "build"], "server", "server.go"),
+            "sqlite" => {
+                std::fs::copy(sources.join("server.py"), dir.path().join("server.py")).expect("a copy");
+                server = "/usr/bin/python3, -S, '{dir}/server.py'";
+            }
+            _ => build(&gcc, "server", "server.c"),
+        }
+        let description = format!(
+            "name: planted\nports: {{client: 7000}}\npromises: linearizable\nsupports: [counter.add, counter.read]\n\
+             programs: [{{name: server, command: [{server}, '{{address}}', {variant}]}}]\nready: {{port: client}}\n\
+             client: {{command: ['{{dir}}/client'], per_process: true}}\n"
+        );
+        std::fs::write(dir.path().join("target.yaml"), description).expect("a description");
+        Planted(dir)
+    }
+
+    fn path(&self, name: &str) -> PathBuf {
+        self.0.path().join(name)
+    }
+
+    /// One short run with a schedule of one step, into the store of this name.
+    fn run(&self, store: &str, step: &str) -> Done {
+        let campaign = format!(
+            "provider: simulated\nseed: 1\nnodes: 1\nwarm_up: 100ms\ntargets: [./target.yaml]\nconcurrency: 4\nrate: 300\n\
+             workloads: [{{counter: {{keys: 1, negative: 0}}}}]\ntime_limit: 1500ms\nschedule: [{step}]\n"
+        );
+        std::fs::write(self.path("campaign.yaml"), campaign).expect("a campaign");
+        finish(run(&self.path(store), &[]).arg(self.path("campaign.yaml")))
+    }
+
+    fn hunt(&self, runs: &str) -> Done {
+        let mut hunt = squall();
+        hunt.args(["hunt", "--nodes", "1", "--seed", "1", "--parallel", "1", "--no-shrink", "--seeds", runs]);
+        finish(hunt.arg("--target").arg(self.path("target.yaml")).arg("--store").arg(self.path("store")))
+    }
+}
+
+fn a_failpoint_kills_between_two_calls() {
+    let planted = Planted::new("crash-after-truncate");
+    let step =
+        |point: &str| format!("{{at: 500ms, for: 500ms, fault: {{failpoint-kill: {{{point}, times: 1}}}}}}");
+    let lost = planted.run("lost", &step("after: truncate state, before: write state"));
+    assert_eq!(lost.code, Some(1), "{}", lost.stderr);
+    assert!(
+        lost.stderr.contains("n1 was killed after truncating `state` and before writing it"),
+        "{}",
+        lost.stderr
+    );
+
+    let sites = std::fs::read(only_run(&planted.path("lost")).join("sites.json")).expect("the sites");
+    let sites: Vec<Json> = serde_json::from_slice(&sites).expect("a list");
+    let hit: Vec<_> = sites.iter().filter(|site| site["hits"] != 0).collect();
+    let name = hit[0]["site"].as_str().expect("a name");
+    assert!(hit.len() == 1 && name.starts_with("truncate state > write state"), "{sites:?}");
+
+    let kept = planted.run("kept", &step("after: write state, before: flush state"));
+    assert_eq!(kept.code, Some(0), "one call later the data is in the file: {}", kept.stderr);
+    let missed = planted.run("missed", &step("before: rename"));
+    assert_eq!(missed.json["runs"][0]["faults"][0]["effective"], false, "{}", missed.stderr);
+}
+
+const PREEMPT: &str =
+    "{at: 0s, for: 1400ms, fault: {threads: {modes: [preempt]}}, plan: {stall_seconds: 0.02}}";
+
+/// Runs twice with preemptions, and returns the exit code of the identical runs.
+fn preempted(variant: &str) -> Option<i32> {
+    let planted = Planted::new(variant);
+    let [first, second] = ["first", "second"].map(|store| planted.run(store, PREEMPT));
+    let run = &first.json["runs"][0];
+    assert!(run["faults"][0]["evidence"]["preemptions"].as_u64() > Some(20), "{run}\n{}", first.stderr);
+    assert_eq!(run["hash"], second.json["runs"][0]["hash"]);
+    first.code
+}
+
+fn preemption_shows_a_race_repeatably() {
+    assert_eq!(preempted("race-plain"), Some(1));
+}
+
+/// A thread that is preempted while it holds a spin lock makes the others spin without system calls.
+fn a_spinning_thread_is_preempted_repeatably() {
+    assert_eq!(preempted("sound-spin-lock"), Some(0));
+}
+
+fn a_hunt_finds(variant: &str) {
+    let done = Planted::new(variant).hunt(RUNS_TO_A_BUG);
+    assert!(done.code == Some(1) && done.stderr.contains("(counter)"), "{}", done.stderr);
+}
+
+fn a_hunt_spares(variant: &str) {
+    let done = Planted::new(variant).hunt(RUNS_WITHOUT_ALARM);
+    assert_eq!(done.code, Some(0), "{}", done.stderr);
+}

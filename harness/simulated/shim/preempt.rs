@@ -23,9 +23,9 @@ const PROGRAM_FLAGS: u64 = 0xcd5;
 
 /// Words of a `ucontext_t`.
 const REGISTERS: usize = 5;
-const RBP: usize = REGISTERS + 10;
+/// Where `rax`, `rcx` and so on are among the registers, in the order of their numbers in instructions.
+const GENERAL: [usize; 16] = [13, 14, 12, 11, 15, 10, 9, 8, 0, 1, 2, 3, 4, 5, 6, 7];
 const RCX: usize = REGISTERS + 14;
-const RSP: usize = REGISTERS + 15;
 const RIP: usize = REGISTERS + 16;
 const FLAGS: usize = REGISTERS + 17;
 const VECTORS: usize = REGISTERS + 23;
@@ -97,13 +97,11 @@ unsafe extern "C" fn on_signal(signal: u32, info: *const u32, raw: *mut u64) {
     } else if signal == SIGURG && !turn.with(|k| k.begins_probe()) {
         return;
     }
-    let mut general = [0; FLAGS + 1 - REGISTERS];
-    general.copy_from_slice(&context[REGISTERS..=FLAGS]);
-    general[FLAGS - REGISTERS] &= PROGRAM_FLAGS;
+    let general = GENERAL.map(|place| context[REGISTERS + place]);
     // SAFETY: the saved vector state is aligned, and has the x87 and SSE registers from byte 32 to byte 416.
     let vectors = unsafe { core::slice::from_raw_parts((context[VECTORS] + 32) as *const u64, 48) };
-    let [rip, rsp, rbp, rcx] = [RIP, RSP, RBP, RCX].map(|register| context[register]);
-    match turn.with(|k| k.stepped(&Position { rip, rsp, rbp, rcx, registers: [&general, vectors] }, user)) {
+    let at = Position { rip: context[RIP], flags: context[FLAGS] & PROGRAM_FLAGS, general, vectors };
+    match turn.with(|k| k.stepped(&at, user)) {
         Stepped::Continue => context[FLAGS] |= TRAP_FLAG,
         Stepped::Release => context[FLAGS] &= !TRAP_FLAG,
         // SAFETY: `context` is this handler's, and the thread's stack in the shim is free while the program runs.

@@ -101,9 +101,9 @@ impl Planted {
     }
 
     /// One short run with a schedule of one step, into the store of this name.
-    fn run(&self, store: &str, step: &str) -> Done {
+    fn run(&self, store: &str, seed: u64, step: &str) -> Done {
         let campaign = format!(
-            "provider: simulated\nseed: 1\nnodes: 1\nwarm_up: 100ms\ntargets: [./target.yaml]\nconcurrency: 4\nrate: 300\n\
+            "provider: simulated\nseed: {seed}\nnodes: 1\nwarm_up: 100ms\ntargets: [./target.yaml]\nconcurrency: 4\nrate: 300\n\
              workloads: [{{counter: {{keys: 1, negative: 0}}}}]\ntime_limit: 1500ms\nschedule: [{step}]\n"
         );
         std::fs::write(self.path("campaign.yaml"), campaign).expect("a campaign");
@@ -121,7 +121,7 @@ fn a_failpoint_kills_between_two_calls() {
     let planted = Planted::new("crash-after-truncate");
     let step =
         |point: &str| format!("{{at: 500ms, for: 500ms, fault: {{failpoint-kill: {{{point}, times: 1}}}}}}");
-    let lost = planted.run("lost", &step("after: truncate state, before: write state"));
+    let lost = planted.run("lost", 1, &step("after: truncate state, before: write state"));
     assert_eq!(lost.code, Some(1), "{}", lost.stderr);
     assert!(
         lost.stderr.contains("n1 was killed after truncating `state` and before writing it"),
@@ -135,32 +135,37 @@ fn a_failpoint_kills_between_two_calls() {
     let name = hit[0]["site"].as_str().expect("a name");
     assert!(hit.len() == 1 && name.starts_with("truncate state > write state"), "{sites:?}");
 
-    let kept = planted.run("kept", &step("after: write state, before: flush state"));
+    let kept = planted.run("kept", 1, &step("after: write state, before: flush state"));
     assert_eq!(kept.code, Some(0), "one call later the data is in the file: {}", kept.stderr);
-    let missed = planted.run("missed", &step("before: rename"));
+    let missed = planted.run("missed", 1, &step("before: rename"));
     assert_eq!(missed.json["runs"][0]["faults"][0]["effective"], false, "{}", missed.stderr);
 }
 
 const PREEMPT: &str =
     "{at: 0s, for: 1400ms, fault: {threads: {modes: [preempt]}}, plan: {stall_seconds: 0.02}}";
 
-/// Runs twice with preemptions, and returns the exit code of the identical runs.
-fn preempted(variant: &str) -> Option<i32> {
-    let planted = Planted::new(variant);
-    let [first, second] = ["first", "second"].map(|store| planted.run(store, PREEMPT));
-    let run = &first.json["runs"][0];
-    assert!(run["faults"][0]["evidence"]["preemptions"].as_u64() > Some(20), "{run}\n{}", first.stderr);
-    assert_eq!(run["hash"], second.json["runs"][0]["hash"]);
-    first.code
+/// Runs with preemptions, and returns the exit code and the hash.
+fn preempted(planted: &Planted, seed: u64) -> (Option<i32>, String) {
+    let done = planted.run("store", seed, PREEMPT);
+    let run = &done.json["runs"][0];
+    assert!(run["faults"][0]["evidence"]["preemptions"].as_u64() > Some(20), "{run}\n{}", done.stderr);
+    (done.code, run["hash"].as_str().expect("a hash").to_owned())
 }
 
+/// About every second seed shows the race; which ones depends on the compiler and the C library.
 fn preemption_shows_a_race_repeatably() {
-    assert_eq!(preempted("race-plain"), Some(1));
+    let planted = Planted::new("race-plain");
+    let mut runs = (1..=20).map(|seed| (seed, preempted(&planted, seed)));
+    let (seed, found) = runs.find(|(_, (code, _))| *code == Some(1)).expect("a seed shows the race");
+    assert_eq!(preempted(&planted, seed), found);
 }
 
 /// A thread that is preempted while it holds a spin lock makes the others spin without system calls.
 fn a_spinning_thread_is_preempted_repeatably() {
-    assert_eq!(preempted("sound-spin-lock"), Some(0));
+    let planted = Planted::new("sound-spin-lock");
+    let first = preempted(&planted, 1);
+    assert_eq!(first.0, Some(0));
+    assert_eq!(preempted(&planted, 1), first);
 }
 
 fn a_hunt_finds(variant: &str) {

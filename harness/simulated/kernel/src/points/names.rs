@@ -53,7 +53,7 @@ pub(super) fn of_path<P: Program>(path: u64, program: &mut P) -> Entry {
     if path == 0 {
         return Entry::NONE;
     }
-    let mut start = [0; 32];
+    let mut start = [0; 8];
     let (mut last, mut len, mut complete) = ([0; 256], 0, false);
     for (offset, at) in (path..).take(PATH_MAX).enumerate() {
         // Byte by byte, because the memory after the terminating zero may not be mapped.
@@ -77,8 +77,7 @@ pub(super) fn of_path<P: Program>(path: u64, program: &mut P) -> Entry {
         }
     }
     let special: [&[u8]; 3] = [b"/dev/", b"/proc/", b"/sys/"];
-    let in_run = start.starts_with(crate::FOLDER.as_bytes());
-    if !in_run && special.iter().any(|folder| start.starts_with(folder)) {
+    if special.iter().any(|folder| start.starts_with(folder)) {
         return Entry::NONE;
     }
     Entry { name: Name::masked(&last[..len]), exact: digest(0, &last[..len]) as u16 }

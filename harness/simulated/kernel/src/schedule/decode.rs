@@ -1,6 +1,14 @@
 //! Just enough of x86-64 to tell where a preemption is worth trying. An instruction that is classified wrongly makes the
 //! search less efficient, and never changes what the program computes.
 
+use super::stepping::Position;
+
+/// The numbers of `rsp` and `rbp` in instructions.
+const RSP: u8 = 4;
+const RBP: u8 = 5;
+/// Memory at most so far from the stack pointer is taken for the thread's stack, if `rsp` or `rbp` addresses it.
+const FRAME_MAX: u64 = 1 << 16;
+
 /// What the next instruction does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Instruction {
@@ -8,17 +16,17 @@ pub(super) enum Instruction {
     Barrier,
     /// A string instruction with `rep`, which traps once for each element.
     Repeated,
-    /// It reads memory outside the stack.
-    Load,
-    /// It writes memory outside the stack, perhaps atomically.
-    Store,
-    /// It adds to memory, so that repeating it makes progress. True if that is outside the stack.
-    Count(bool),
+    /// It reads this address outside the stack.
+    Load(u64),
+    /// It writes this address outside the stack, perhaps atomically.
+    Store(u64),
+    /// It adds to memory, so that repeating it makes progress. The address is given if it is outside the stack.
+    Count(Option<u64>),
     Other,
 }
 
-/// Classifies the instruction at the start of `code`. `frame_on_stack`: `rbp` points into the stack.
-pub(super) fn decode(code: &[u8], frame_on_stack: bool) -> Instruction {
+/// Classifies the instruction at the start of `code`.
+pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
     let is_prefix = |byte: &u8| matches!(byte, 0x26 | 0x2e | 0x36 | 0x3e | 0x64..=0x67 | 0xf0 | 0xf2 | 0xf3);
     let (prefixes, rest) = code.split_at(code.iter().take_while(|byte| is_prefix(byte)).count());
     let (rex, rest) = match rest {
@@ -34,24 +42,49 @@ pub(super) fn decode(code: &[u8], frame_on_stack: bool) -> Instruction {
         [] => return Instruction::Other,
     };
     let Some(&modrm) = operand.first().filter(|modrm| **modrm < 0xc0) else { return Instruction::Other };
-    let (mode, extension) = (modrm >> 6, modrm >> 3 & 7);
-    let base = if modrm & 7 == 4 { operand.get(1).map_or(0, |sib| sib & 7) } else { modrm & 7 };
-    let on_stack = rex & 1 == 0 && (base == 4 || base == 5 && mode != 0 && frame_on_stack);
+    let immediate = match opcode {
+        0x80 | 0x83 | 0xc6 => 1,
+        0x81 | 0xc7 => 4,
+        _ => 0,
+    };
+    let next_without_operand = at.rip.wrapping_add((code.len() - operand.len() + immediate) as u64);
     // Memory addressed through `fs` is thread-local.
-    let shared = !on_stack && !prefixes.contains(&0x64);
-    let kind = match (opcode, extension) {
+    let shared = address(operand, rex, next_without_operand, at).filter(|_| !prefixes.contains(&0x64));
+    match (opcode, modrm >> 3 & 7) {
         // add, adc, sbb, sub, xadd, inc, dec.
         (0x00 | 0x01 | 0x10 | 0x11 | 0x18 | 0x19 | 0x28 | 0x29 | 0x1c0 | 0x1c1, _)
         | (0x80 | 0x81 | 0x83, 0 | 2 | 3 | 5)
-        | (0xfe | 0xff, 0 | 1) => return Instruction::Count(shared),
+        | (0xfe | 0xff, 0 | 1) => Instruction::Count(shared),
         // or, and, xor, xchg, mov, cmpxchg, bts, btr, and moves from vector registers.
         (0x08 | 0x09 | 0x20 | 0x21 | 0x30 | 0x31 | 0x86..=0x89 | 0xc6 | 0xc7, _)
         | (0x1b0 | 0x1b1 | 0x1c7 | 0x1ab | 0x1b3 | 0x111 | 0x129 | 0x17f | 0x1d6, _)
-        | (0x80 | 0x81 | 0x83, 1 | 4 | 6) => Instruction::Store,
+        | (0x80 | 0x81 | 0x83, 1 | 4 | 6) => shared.map_or(Instruction::Other, Instruction::Store),
         // add, cmp, mov, movzx, movsx.
         (0x03 | 0x38..=0x3b | 0x63 | 0x8a | 0x8b | 0x1b6 | 0x1b7 | 0x1be | 0x1bf, _)
-        | (0x80 | 0x81 | 0x83, 7) => Instruction::Load,
+        | (0x80 | 0x81 | 0x83, 7) => shared.map_or(Instruction::Other, Instruction::Load),
         _ => Instruction::Other,
+    }
+}
+
+/// The address of a memory operand, which begins with its ModRM byte. `None` if it is on the stack.
+fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>) -> Option<u64> {
+    let register = |number: u8| at.general[usize::from(number)];
+    let (mode, has_sib) = (operand.first()? >> 6, operand.first()? & 7 == RSP);
+    let (last, rest) = operand.get(usize::from(has_sib)..)?.split_first()?;
+    let no_base = mode == 0 && last & 7 == RBP;
+    let displacement = match mode {
+        0 if !no_base => 0,
+        1 => i64::from(*rest.first()? as i8),
+        _ => i64::from(i32::from_le_bytes(*rest.first_chunk()?)),
     };
-    if shared { kind } else { Instruction::Other }
+    let (base, index) = (last & 7 | (rex & 1) << 3, last >> 3 & 7 | (rex & 2) << 2);
+    let start = match (no_base, has_sib) {
+        (false, _) => register(base),
+        (true, true) => 0,
+        (true, false) => next_without_operand.wrapping_add(5),
+    };
+    let scaled = if has_sib && index != RSP { register(index) << (last >> 6) } else { 0 };
+    let address = start.wrapping_add(scaled).wrapping_add_signed(displacement);
+    let on_stack = !no_base && matches!(base, RSP | RBP) && address.abs_diff(register(RSP)) < FRAME_MAX;
+    (!on_stack).then_some(address)
 }

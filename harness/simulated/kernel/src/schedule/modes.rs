@@ -10,7 +10,7 @@ const STALL_PRICE: u64 = 2;
 /// An unused budget accumulates for at most so long.
 const SAVINGS: u64 = 20_000_000;
 /// A stall is between the longest one and that divided by two to this power.
-const STALL_OCTAVES: u64 = 8;
+pub(super) const STALL_OCTAVES: u64 = 8;
 /// One in so many calls is stalled, if the budget allows.
 const STALL_ODDS: u64 = 16;
 /// One in so many calls lowers its thread's priority.
@@ -115,7 +115,7 @@ impl Kernel {
         let stalls = schedule.has(Mode::Stall) || schedule.has(Mode::Preempt) && self.is_alone(node);
         let random = self.streams.threads(node as u8);
         if stalls && affordable && random.below(STALL_ODDS) == 0 {
-            self.stall_at_random(node);
+            self.stall_at_random(node, STALL_OCTAVES);
             return true;
         }
         if schedule.has(Mode::Switch) && affordable && random.below(SWITCH_ODDS) == 0 {
@@ -126,7 +126,7 @@ impl Kernel {
         if schedule.has(Mode::Priorities) && (yields || random.below(CHANGE_ODDS) == 0) {
             self.marks(self.current as usize).demoted = now;
             if affordable && !yields {
-                self.stall_at_random(node);
+                self.stall_at_random(node, STALL_OCTAVES);
             }
             return true;
         }
@@ -139,10 +139,10 @@ impl Kernel {
         self.processes[self.process()].threads == 1 && here().count() == 1
     }
 
-    /// Stalls the running thread for a time whose logarithm is about uniform.
-    pub(super) fn stall_at_random(&mut self, node: usize) {
+    /// Stalls the running thread for a time whose logarithm is about uniform, within so many octaves of the longest.
+    pub(super) fn stall_at_random(&mut self, node: usize, octaves: u64) {
         let random = self.streams.threads(node as u8);
-        let most = (self.scheduler.nodes[node].longest >> random.below(STALL_OCTAVES)).max(2);
+        let most = (self.scheduler.nodes[node].longest >> random.below(octaves)).max(2);
         let length = most - random.below(most / 2);
         self.stall_for(node, length);
     }

@@ -52,12 +52,13 @@ impl Kernel {
         if probe.len == STEPS || matches!(instruction, Instruction::Count(_) | Instruction::Repeated) {
             return Stepped::Release;
         }
-        let [general, vectors] = at.registers.map(|registers| {
-            registers.iter().fold(0, |digest: u64, register| {
+        let digest = |from: u64, registers: &[u64]| {
+            registers.iter().fold(from, |digest, register| {
                 let digest = (digest ^ register).wrapping_mul(0x9e37_79b9_7f4a_7c15);
                 digest ^ digest >> 29
             })
-        });
+        };
+        let (general, vectors) = (digest(digest(0, &[at.rip, at.flags]), &at.general), digest(0, at.vectors));
         // The general registers decide the order of states, because the saved vector state has undefined padding.
         probe.states[probe.len] = general << 32 | vectors >> 32;
         probe.len += 1;

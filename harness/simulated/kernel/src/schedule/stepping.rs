@@ -2,7 +2,7 @@
 //! what to do. Counting instructions needs no performance counters, and gives the same place in every run.
 
 use super::decode::{Instruction, decode};
-use super::modes::{Mode, spend};
+use super::modes::{Mode, STALL_OCTAVES, spend};
 use crate::points::is_readable;
 use crate::{Call, Kernel, Program, numbers as nr};
 
@@ -10,32 +10,44 @@ const PAGE: u64 = 4096;
 /// A step takes about 10 µs of real time, and this much from the budget of virtual time.
 const STEP_PRICE: u64 = 40_000;
 /// A stretch has between `STEPS_MIN` instructions and that times two to the power of `STEP_OCTAVES`.
-const STEPS_MIN: u64 = 128;
-const STEP_OCTAVES: u64 = 6;
+const STEPS_MIN: u64 = 1024;
+const STEP_OCTAVES: u64 = 3;
 /// A stretch begins after one in so many calls that deliver a request, and after one in so many others.
 const INPUT_ODDS: u64 = 2;
 const OTHER_ODDS: u64 = 16;
-/// A thread is preempted before one in so many untried stores and loads.
-const STORE_ODDS: u64 = 8;
-const LOAD_ODDS: u64 = 128;
+/// A thread is preempted before one in so many untried stores and loads: to memory that another thread has used, and to
+/// other memory.
+const STORE_ODDS: [u64; 2] = [1, 32];
+const LOAD_ODDS: [u64; 2] = [16, 512];
 /// Longer string instructions end a stretch.
 const REPEATS_MAX: u64 = 64;
-/// `rbp` is taken for a frame pointer if it is at most so far above `rsp`.
-const FRAME_MAX: u64 = 1 << 16;
+/// Registers by their numbers in instructions.
+const RCX: usize = 1;
 const ADDRESSES: usize = if cfg!(test) { 256 } else { 1 << 16 };
 
-/// How often threads were preempted at each instruction, by a hash of its address.
+/// What single-stepping has shown so far, by hashes of addresses.
 #[repr(C)]
 #[derive(Debug)]
 pub(super) struct Addresses {
+    /// How often threads were preempted at each instruction.
     tried: [u8; ADDRESSES],
+    /// The thread that last used each word of memory, and whether another one did before.
+    users: [(u16, bool); ADDRESSES],
 }
 
 impl Addresses {
-    pub const ZERO: Addresses = Addresses { tried: [0; ADDRESSES] };
+    pub const ZERO: Addresses = Addresses { tried: [0; ADDRESSES], users: [(0, false); ADDRESSES] };
 
-    fn tried(&mut self, address: u64) -> &mut u8 {
-        &mut self.tried[(address.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40) as usize % ADDRESSES]
+    fn place(address: u64) -> usize {
+        (address.wrapping_mul(0x9e37_79b9_7f4a_7c15) >> 40) as usize % ADDRESSES
+    }
+
+    /// Notes an access by a thread of a process. Returns whether other threads use that word, too.
+    fn is_contended(&mut self, address: u64, process: usize, thread: u16) -> bool {
+        let (user, contended) = &mut self.users[Addresses::place(address >> 3 ^ (process as u64) << 48)];
+        *contended |= ![0, thread].contains(user);
+        *user = thread;
+        *contended
     }
 }
 
@@ -44,14 +56,12 @@ impl Addresses {
 pub struct Position<'a> {
     /// The address of the next instruction.
     pub rip: u64,
-    /// The stack pointer.
-    pub rsp: u64,
-    /// The frame pointer, in programs that have one.
-    pub rbp: u64,
-    /// The count of a string instruction.
-    pub rcx: u64,
-    /// All general registers with the flags, and the vector registers.
-    pub registers: [&'a [u64]; 2],
+    /// The arithmetic flags.
+    pub flags: u64,
+    /// The general registers, by their numbers in instructions.
+    pub general: [u64; 16],
+    /// The x87 and SSE registers.
+    pub vectors: &'a [u64],
 }
 
 /// What the shim does with a thread that is being single-stepped.
@@ -115,37 +125,43 @@ impl Kernel {
     }
 
     fn counted_step(&mut self, node: usize, at: &Position<'_>, instruction: Instruction) -> Stepped {
-        let odds = match instruction {
+        let access = match instruction {
             // Processors differ in how often they trap within such an instruction, so it is not counted.
-            Instruction::Repeated if at.rcx <= REPEATS_MAX => return Stepped::Continue,
+            Instruction::Repeated if at.general[RCX] <= REPEATS_MAX => return Stepped::Continue,
             Instruction::Repeated => return Stepped::Release,
             _ if !self.scheduler.nodes[node].has(Mode::Preempt) => return Stepped::Release,
-            Instruction::Store | Instruction::Count(true) => Some(STORE_ODDS),
-            Instruction::Load => Some(LOAD_ODDS),
+            Instruction::Store(address) | Instruction::Count(Some(address)) => Some((address, STORE_ODDS)),
+            Instruction::Load(address) => Some((address, LOAD_ODDS)),
             _ => None,
         };
+        let (process, thread) = (self.process(), self.current);
+        let odds = access.map(|(address, odds)| {
+            odds[usize::from(!self.scheduler.addresses.is_contended(address, process, thread))]
+        });
         spend(&mut self.scheduler.nodes[node].steps_from, self.now, STEP_PRICE);
         let marks = self.marks(self.current as usize);
         marks.steps -= 1;
         let last = marks.steps == 0;
-        let tried = self.scheduler.addresses.tried(at.rip);
+        let tried = &mut self.scheduler.addresses.tried[Addresses::place(at.rip)];
         let random = self.streams.threads(node as u8);
-        if !last && odds.is_none_or(|odds| random.below(odds * (1 + u64::from(*tried)).pow(2)) != 0) {
+        if !last && odds.is_none_or(|odds| random.below(odds * (1 + u64::from(*tried))) != 0) {
             return Stepped::Continue;
         }
         *tried = tried.saturating_add(1);
         self.scheduler.nodes[node].preemptions += 1;
-        self.stall_at_random(node);
+        // A race shows only if another thread gets to the same memory meanwhile, so the likeliest places get long stalls.
+        self.stall_at_random(node, if odds == Some(STORE_ODDS[0]) { 1 } else { STALL_OCTAVES });
         Stepped::Preempt
     }
 }
 
 fn next_instruction<P: Program>(at: &Position<'_>, program: &mut P) -> Instruction {
-    let mut code = [0; 8];
-    // Fewer than eight bytes before unmapped memory, or a jump to a bad address: let the processor deal with it.
-    if at.rip < PAGE || !is_readable(at.rip, program) {
+    let mut code = [0; 16];
+    // After a jump to a bad address the processor must fault, and not the shim.
+    let crosses = at.rip % PAGE > PAGE - code.len() as u64;
+    if at.rip < PAGE || !is_readable(at.rip, program) || crosses && !is_readable(at.rip + 8, program) {
         return Instruction::Barrier;
     }
     program.read(at.rip, &mut code);
-    decode(&code, at.rbp.wrapping_sub(at.rsp) < FRAME_MAX)
+    decode(&code, at)
 }

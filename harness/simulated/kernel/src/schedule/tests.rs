@@ -11,21 +11,25 @@ fn enter(w: &mut World, number: u64) -> bool {
 
 #[test]
 fn instructions_are_classified_by_their_access_to_shared_memory() {
-    let cases: [(&[u8], Instruction); 11] = [
-        (&[0x48, 0x89, 0x07], Instruction::Store),          // mov [rdi], rax
-        (&[0xf0, 0x0f, 0xb1, 0x17], Instruction::Store),    // lock cmpxchg [rdi], edx
-        (&[0x48, 0x89, 0x05, 0, 0, 0], Instruction::Store), // mov [rip], rax
-        (&[0x49, 0x89, 0x04, 0x24], Instruction::Store),    // mov [r12], rax
-        (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),    // mov [rsp], rax
-        (&[0x48, 0x89, 0xc7], Instruction::Other),          // mov rdi, rax
-        (&[0x8b, 0x07], Instruction::Load),                 // mov eax, [rdi]
-        (&[0x83, 0x45, 0xfc, 0x01], Instruction::Count(false)), // add [rbp - 4], 1
-        (&[0xf3, 0x48, 0xab], Instruction::Repeated),       // rep stosq
-        (&[0x0f, 0x05], Instruction::Barrier),              // syscall
-        (&[0x9c], Instruction::Barrier),                    // pushf
+    let mut at = Position { rip: 0x40_0000, ..Position::default() };
+    at.general = core::array::from_fn(|number| 0x1000 * number as u64);
+    let cases: [(&[u8], Instruction); 13] = [
+        (&[0x48, 0x89, 0x07], Instruction::Store(0x7000)), // mov [rdi], rax
+        (&[0xf0, 0x0f, 0xb1, 0x57, 0xfc], Instruction::Store(0x6ffc)), // lock cmpxchg [rdi - 4], edx
+        (&[0x48, 0x89, 0x05, 0x10, 0, 0, 0], Instruction::Store(0x40_0017)), // mov [rip + 16], rax
+        (&[0xc7, 0x05, 0x0d, 0, 0, 0, 1, 0, 0, 0], Instruction::Store(0x40_0017)), // mov dword [rip + 13], 1
+        (&[0x4a, 0x89, 0x04, 0xfa], Instruction::Store(0x7_a000)), // mov [rdx + 8 * r15], rax
+        (&[0x49, 0x89, 0x04, 0x24], Instruction::Store(0xc000)), // mov [r12], rax
+        (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),   // mov [rsp], rax
+        (&[0x48, 0x89, 0xc7], Instruction::Other),         // mov rdi, rax
+        (&[0x8b, 0x07], Instruction::Load(0x7000)),        // mov eax, [rdi]
+        (&[0x83, 0x45, 0xfc, 0x01], Instruction::Count(None)), // add [rbp - 4], 1
+        (&[0xf3, 0x48, 0xab], Instruction::Repeated),      // rep stosq
+        (&[0x0f, 0x05], Instruction::Barrier),             // syscall
+        (&[0x9c], Instruction::Barrier),                   // pushf
     ];
     for (code, expected) in cases {
-        assert_eq!(decode(code, true), expected, "{code:x?}");
+        assert_eq!(decode(code, &at), expected, "{code:x?}");
     }
 }
 
@@ -86,7 +90,7 @@ fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
     w.k.end_stepping();
     assert!(w.k.begins_probe());
     for state in states {
-        let at = Position { rip: 0x5000, registers: [&[state], &[]], ..Position::default() };
+        let at = Position { rip: 0x5000, general: [state; 16], ..Position::default() };
         match w.k.stepped(&at, &mut w.memory) {
             Stepped::Continue => {}
             Stepped::Release => return None,
@@ -99,6 +103,8 @@ fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
 #[test]
 fn a_spin_is_preempted_in_one_state_wherever_it_was_interrupted() {
     simulate(&[0], |w| {
+        // nop
+        w.memory.write(0x5000, &[0x90]);
         let states: Vec<_> = (0..7).map(|start| probed(w, (start..).map(|n| n % 7))).collect();
         assert!(states[0].is_some() && states.iter().all(|state| *state == states[0]), "{states:?}");
         let hash = w.k.hash;

@@ -3,13 +3,15 @@
 use core::arch::global_asm;
 
 use crate::frame::Frame;
-use crate::{STATE, process, switch, system_call};
+use crate::{STATE, faulted, process, switch, system_call};
 
 unsafe extern "C" {
     /// Patched call sites come here: the call's registers, the return address in rcx.
     pub fn shim_entry();
     /// A new thread begins here, on its stack in the shim, above which its frame lies.
     pub fn shim_child();
+    /// A call that has met a bad address goes on here, with its frame on the stack.
+    pub fn shim_faulted();
     /// What real signal handlers return to.
     pub fn shim_restorer();
     /// Leaves one stack for another.
@@ -47,6 +49,12 @@ global_asm!(
     ".globl shim_child",
     "shim_child:",
     "call {child}",
+    "jmp 2f",
+    ".globl shim_faulted",
+    "shim_faulted:",
+    "mov rdi, rsp",
+    "cld",
+    "call {faulted}",
     "jmp 2f",
     ".globl shim_entry",
     "shim_entry:",
@@ -144,5 +152,6 @@ global_asm!(
     forked = sym process::forked,
     child = sym switch::begin,
     system_call = sym system_call,
+    faulted = sym faulted,
     state = const STATE,
 );

@@ -3,11 +3,12 @@
 //! A program's handler gets a frame on its stack just as Linux makes it, and its `rt_sigreturn` is Linux' own in the end: that
 //! restores every register.
 
-use core::arch::x86_64::__cpuid_count;
+use core::sync::atomic::{Ordering::SeqCst, compiler_fence};
 
-use squall_simulated_kernel::{Action, Delivery, Program as _, numbers as nr};
+use squall_simulated_kernel::{Action, Delivery, Info, Program as _, numbers as nr};
 
-use crate::entry::{shim_entry, shim_restorer, shim_sigreturn};
+use crate::cpuid::cpuid;
+use crate::entry::{shim_entry, shim_faulted, shim_restorer, shim_sigreturn};
 use crate::frame::Frame;
 use crate::linux::{User, syscall};
 use crate::patch::patch;
@@ -16,8 +17,6 @@ use crate::switch::VECTORS;
 use crate::turn::Turn;
 use crate::{SHARED, STATE};
 
-/// `SA_RESTART`.
-pub const RESTART: u64 = 0x1000_0000;
 const ON_STACK: u64 = 0x0800_0000;
 const ILLEGAL: u32 = 4;
 const BUS: u32 = 7;
@@ -39,6 +38,7 @@ mod at {
 /// Places of registers in a context.
 const RDI: usize = 8;
 const RSI: usize = 9;
+const RBX: usize = 11;
 const RDX: usize = 12;
 const RAX: usize = 13;
 const RCX: usize = 14;
@@ -79,6 +79,10 @@ pub unsafe fn adopt(process: usize) {
     const PARENT_DEATH_SIGNAL: u64 = 1;
     // SAFETY: PR_SET_PDEATHSIG takes no pointers.
     unsafe { syscall(nr::PRCTL, &[PARENT_DEATH_SIGNAL, 9]) };
+    const ALLOW_TRACER: u64 = 0x5961_6d61;
+    // Where Yama restricts tracing, a process that kills this one must still be able to release its robust futexes.
+    // SAFETY: `getppid` and PR_SET_PTRACER take no pointers.
+    unsafe { syscall(nr::PRCTL, &[ALLOW_TRACER, syscall(nr::GETPPID, &[]) as u64]) };
     let stack = trap_stack(process);
     // SAFETY: `stack` is a `stack_t` for memory that is reserved for this process.
     unsafe { syscall(nr::SIGALTSTACK, &[stack.as_ptr() as u64, 0]) };
@@ -144,25 +148,25 @@ unsafe extern "C" fn on_call(_: u32, _: *const u8, context: *mut u64) {
 pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u64) {
     // SAFETY: a `ucontext_t` has 23 registers from its sixth word on, and `si_code` is the third field of `siginfo_t`.
     let (registers, code) = unsafe { (&mut *context.add(5).cast::<[u64; 23]>(), *info.add(2)) };
-    let at = registers[RIP];
-    if at >> 32 == STATE >> 32 {
-        panic!(
-            "memory fault at {at:#x} in a system call, probably from a bad address; EFAULT is not simulated"
-        );
-    }
-    // SAFETY: the fault is in the program, which runs only while it has the turn. `user` gets only the program's stack.
+    // SAFETY: only the thread that has the turn runs. If the shim itself has faulted, the code that used its `Turn`
+    // never resumes. `user` gets only the program's stack.
     let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
+    if registers[RIP] >> 32 == STATE >> 32 {
+        return abandon_call(turn, signal, registers);
+    }
     // SAFETY: a general protection fault (code 128) leaves the instruction pointer in mapped code.
-    if signal == MEMORY && code == 128 && unsafe { read_counter(turn, registers) } {
+    if signal == MEMORY && code == 128 && unsafe { emulate(turn, registers) } {
         return;
     }
-    let action = turn.with(|k| k.action(signal));
-    if action.handler < 2 {
+    if !turn.with(|k| k.handles_fault(signal)) {
         end(turn, signal);
     }
+    let action = turn.with(|k| k.action(signal));
     let blocked = turn.with(|k| k.begin_handler(signal));
-    // SAFETY: Linux wrote `context`, and the program installed the handler.
-    unsafe { enter_handler(turn, user, context, &Delivery { signal, action, blocked }) };
+    // SAFETY: Linux wrote `context` with its `siginfo_t`, and the program installed the handler.
+    unsafe {
+        enter_handler(turn, user, context, &Delivery { signal, info: Info::default(), action, blocked })
+    };
 }
 
 /// Copies a signal frame to the program's stack, and changes `context` so that returning from it enters the handler.
@@ -170,7 +174,7 @@ pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u
 /// # Safety
 /// `context` must be the `ucontext_t` of a complete signal frame on one of the shim's stacks.
 pub unsafe fn enter_handler(turn: &mut Turn, user: &mut User, context: *mut u64, delivery: &Delivery) {
-    let Delivery { signal, action, blocked } = *delivery;
+    let Delivery { signal, action, blocked, .. } = *delivery;
     // SAFETY: the frame and the vector state are on a stack of the shim. `room` reserves space for both on the
     // program's stack, so the copies do not overlap.
     unsafe {
@@ -190,14 +194,45 @@ pub unsafe fn enter_handler(turn: &mut Turn, user: &mut User, context: *mut u64,
     }
 }
 
-/// Answers `rdtsc` and `rdtscp` with virtual time.
+/// Handles a fault in the shim, which a program's bad address has caused: the call fails with `EFAULT`. As on Linux, the
+/// process ends if the address is that of a signal frame.
+fn abandon_call(turn: &mut Turn, signal: u32, registers: &mut [u64; 23]) {
+    if !matches!(signal, MEMORY | BUS) {
+        panic!("internal error: signal {signal} in the shim at {:#x}", registers[RIP]);
+    }
+    let (top, framing) = turn.with(|k| (k.me().stack, k.me().framing));
+    let in_call = top.wrapping_sub(registers[RSP]) < size_of::<squall_simulated_kernel::Stack>() as u64;
+    if framing || !in_call {
+        end(turn, MEMORY);
+    }
+    registers[RSP] = top - size_of::<Frame>() as u64;
+    registers[RIP] = shim_faulted as *const () as u64;
+}
+
+/// Runs `access`, which reads or writes a signal frame on the program's stack.
+pub fn framing<R>(turn: &mut Turn, access: impl FnOnce(&mut Turn) -> R) -> R {
+    turn.with(|k| k.me().framing = true);
+    compiler_fence(SeqCst);
+    let result = access(turn);
+    compiler_fence(SeqCst);
+    turn.with(|k| k.me().framing = false);
+    result
+}
+
+/// Answers `cpuid`, and `rdtsc` and `rdtscp` with virtual time. False for any other instruction.
 ///
 /// # Safety
 /// Three bytes at the instruction pointer must be readable.
-unsafe fn read_counter(turn: &mut Turn, registers: &mut [u64; 23]) -> bool {
+unsafe fn emulate(turn: &mut Turn, registers: &mut [u64; 23]) -> bool {
     // SAFETY: the caller guarantees three readable bytes at the instruction pointer.
     let code = unsafe { (registers[RIP] as *const [u8; 3]).read_unaligned() };
     let len = match code {
+        [0x0f, 0xa2, _] => {
+            let answer = cpuid(turn, registers[RAX] as u32, registers[RCX] as u32);
+            [registers[RAX], registers[RBX], registers[RCX], registers[RDX]] = answer.map(u64::from);
+            registers[RIP] += 2;
+            return true;
+        }
         [0x0f, 0x31, _] => 2,
         [0x0f, 0x01, 0xf9] => {
             registers[RCX] = 0;
@@ -258,14 +293,26 @@ pub unsafe fn deliver(
     delivery: &Delivery,
     again: Option<u64>,
 ) {
-    const TKILL: u32 = -6_i32 as u32;
+    // SAFETY: the caller guarantees that `frame` belongs to the running thread.
+    framing(turn, |turn| unsafe { push_frame(turn, user, frame, delivery, again) });
+}
+
+/// # Safety
+/// As for [`deliver`].
+unsafe fn push_frame(
+    turn: &mut Turn,
+    user: &mut User,
+    frame: &mut Frame,
+    delivery: &Delivery,
+    again: Option<u64>,
+) {
     const CODE_AND_DATA: u64 = 0x002b_0000_0000_0033;
     let f = *frame;
-    let len = saved_len();
+    let len = saved_len(turn);
     // The second mark follows the state.
     let (area, at) = room(turn, f.rsp, delivery.action.flags, len + 4);
     // SAFETY: `room` reserved `len + 4` bytes, aligned to 64, on the program's stack.
-    unsafe { save(user, area, len, &f) };
+    unsafe { save(turn, user, area, len, &f) };
     let (rip, rax) = match again {
         Some(number) => (shim_entry as *const () as u64, number),
         None => (f.rip, f.rax),
@@ -299,8 +346,18 @@ pub unsafe fn deliver(
     user.put_u64(at + at::CONTEXT, &[7, 0]);
     user.put_u64(at + at::REGISTERS, &registers);
     user.put_u64(at + at::REGISTERS + 8 * registers.len() as u64, &[0; 8]);
-    user.put_u64(at + at::INFO, &[0; 16]);
-    user.put_u32(at + at::INFO, &[delivery.signal, 0, TKILL]);
+    return_into_handler(turn, user, frame, delivery, [area, at]);
+}
+
+/// Completes the signal frame at `at`, whose vector state is at `area`, and lets the call return into the handler.
+fn return_into_handler(
+    turn: &mut Turn,
+    user: &mut User,
+    frame: &mut Frame,
+    delivery: &Delivery,
+    [area, at]: [u64; 2],
+) {
+    delivery.info.write(at + at::INFO, user);
     finish(turn, user, at, area, delivery.action.restorer, delivery.blocked);
     (frame.rsp, frame.rip, frame.rax) = (at, delivery.action.handler, 0);
     (frame.rdi, frame.rsi, frame.rdx) = (u64::from(delivery.signal), at + at::INFO, at + at::CONTEXT);
@@ -308,12 +365,12 @@ pub unsafe fn deliver(
 
 /// The length of the vector state that Linux reads when a handler returns: more than what `VECTORS` stands for, but without the
 /// matrices of AMX, which programs have to ask for.
-fn saved_len() -> u64 {
+fn saved_len(turn: &mut Turn) -> u64 {
     const READ: u32 = 0x1_ffff;
-    let parts = __cpuid_count(0xd, 0).eax & READ;
+    let parts = cpuid(turn, 0xd, 0)[0] & READ;
     let ends = (2..17).filter(|part| parts >> part & 1 == 1).map(|part| {
-        let part = __cpuid_count(0xd, part);
-        part.eax + part.ebx
+        let [len, offset, ..] = cpuid(turn, 0xd, part);
+        offset + len
     });
     u64::from(ends.fold(576, u32::max))
 }
@@ -322,7 +379,7 @@ fn saved_len() -> u64 {
 ///
 /// # Safety
 /// `area` must be aligned to 64 and have `len + 4` unused, writable bytes, where `len` is `saved_len()`.
-unsafe fn save(user: &mut User, area: u64, len: u64, frame: &Frame) {
+unsafe fn save(turn: &mut Turn, user: &mut User, area: u64, len: u64, frame: &Frame) {
     const HEADER: u64 = 512;
     const XMM: u64 = 160;
     const MARKS: u64 = 464;
@@ -335,25 +392,39 @@ unsafe fn save(user: &mut User, area: u64, len: u64, frame: &Frame) {
     }
     let present = user.u64(area + HEADER) | 2;
     user.put_u64(area + HEADER, &[present]);
-    let parts = __cpuid_count(0xd, 0).eax & VECTORS;
+    let parts = cpuid(turn, 0xd, 0)[0] & VECTORS;
     user.put_u32(area + MARKS, &[0x4650_5853, len as u32 + 4, parts, 0, len as u32, 0, 0, 0, 0, 0, 0, 0]);
     user.put_u32(area + len, &[0x4650_5845]);
 }
 
-/// A program's handler has returned.
+/// A program's handler has returned. This returns only if that has unblocked another signal, whose handler `frame` then
+/// enters with the same context.
 ///
 /// # Safety
 /// `frame` must hold the registers of the running thread's `rt_sigreturn`.
-pub unsafe fn back(turn: &mut Turn, user: &mut User, frame: &Frame) -> ! {
+pub unsafe fn back(turn: &mut Turn, user: &mut User, frame: &mut Frame) {
     let start = frame.rsp - at::CONTEXT;
-    let blocked = user.u64(start + at::MASK);
-    let process = turn.with(|k| {
-        k.returned(blocked);
-        k.process()
+    let blocked = framing(turn, |_| user.u64(start + at::MASK));
+    turn.with(|k| k.returned(blocked));
+    let Some(delivery) = crate::next_handler(turn) else {
+        // The real signal mask and signal stack must remain those of the shim.
+        user.put_u64(start + at::MASK, &[0]);
+        user.put_u64(start + at::STACK, &trap_stack(turn.with(|k| k.process())));
+        // SAFETY: the stack pointer is at the signal frame of the handler that has just returned.
+        unsafe { shim_sigreturn(frame.rsp) }
+    };
+    framing(turn, |turn| {
+        let (vectors, stack) =
+            (user.u64(start + at::VECTORS), user.u64(start + at::REGISTERS + 8 * RSP as u64));
+        // SAFETY: the old frame is intact. The new one is in the same place or on another stack, where `room` has
+        // reserved space for it.
+        let places = unsafe {
+            let len = vector_len(vectors as *const u8);
+            let (area, at) = room(turn, stack, delivery.action.flags, len);
+            core::ptr::copy(vectors as *const u8, area as *mut u8, len as usize);
+            core::ptr::copy(start as *const u8, at as *mut u8, at::LEN as usize);
+            [area, at]
+        };
+        return_into_handler(turn, user, frame, &delivery, places);
     });
-    // The real signal mask and signal stack must remain those of the shim.
-    user.put_u64(start + at::MASK, &[0]);
-    user.put_u64(start + at::STACK, &trap_stack(process));
-    // SAFETY: the stack pointer is at the signal frame of the handler that has just returned.
-    unsafe { shim_sigreturn(frame.rsp) }
 }

@@ -1,5 +1,7 @@
 //! A program's registers while the shim runs.
 
+use squall_simulated_kernel::Call;
+
 /// What the entry code leaves on the shim's stack.
 #[repr(C, align(16))]
 #[derive(Clone, Copy)]
@@ -22,4 +24,11 @@ pub struct Frame {
     pub unused: u64,
     pub rsp: u64,
     pub rip: u64,
+}
+
+impl Frame {
+    /// The system call that these registers ask for.
+    pub fn call(&self) -> Call {
+        Call { number: self.rax, args: [self.rdi, self.rsi, self.rdx, self.r10, self.r8, self.r9] }
+    }
 }

@@ -25,8 +25,8 @@ pub unsafe fn syscall(number: u64, args: &[u64]) -> i64 {
     result
 }
 
-/// Permission to access memory and make system calls on behalf of the calling program. An unmapped address does not give
-/// `EFAULT`: it faults, and the fault handler ends the simulation with an error.
+/// Permission to access memory and make system calls on behalf of the calling program. A bad address faults, and the
+/// fault handler then abandons the call with `EFAULT`.
 pub struct User(());
 
 impl User {
@@ -71,6 +71,11 @@ impl Program for User {
             // SAFETY: `User::new` requires that the range belongs to the program and that no other thread runs.
             unsafe { (at as *mut u64).write_unaligned(*value) }
         }
+    }
+
+    fn stack_pointer(&mut self) -> u64 {
+        // SAFETY: the running thread's frame is at the top of its stack in the shim.
+        unsafe { (*((*crate::SHARED).stack as *const crate::frame::Frame).sub(1)).rsp }
     }
 
     fn native(&mut self, call: &Call) -> i64 {

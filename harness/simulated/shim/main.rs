@@ -10,6 +10,7 @@
 #![cfg_attr(freestanding, no_main)]
 #![cfg(all(target_arch = "x86_64", target_os = "linux"))]
 
+mod cpuid;
 mod entry;
 mod fault;
 mod frame;
@@ -22,7 +23,7 @@ mod switch;
 mod turn;
 
 use squall_simulated_kernel::points::Before;
-use squall_simulated_kernel::{Ask, Call, Program as _, Shared, Step, errno, numbers as nr, own};
+use squall_simulated_kernel::{Ask, Call, Delivery, Program as _, Shared, Step, errno, numbers as nr};
 
 use frame::Frame;
 use linux::User;
@@ -41,8 +42,7 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     let frame = unsafe { &mut *frame };
     // SAFETY: a program runs only while it has the turn. `user` gets only the program's own calls, pointers and stack.
     let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
-    let call =
-        Call { number: frame.rax, args: [frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8, frame.r9] };
+    let call = frame.call();
     if turn.with(|k| k.enter(&call)) {
         switch::others(turn);
     }
@@ -50,61 +50,98 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     if before == Before::Held {
         switch::others(turn);
     }
+    let known = if let Before::Fail(error) = before { Some(error) } else { None };
+    // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
+    unsafe { complete(turn, user, &call, frame, known) }
+}
+
+/// Ends a system call in which the shim has met a bad address.
+///
+/// # Safety
+/// Only `shim_faulted` may call this, with the frame of the call that was abandoned.
+unsafe extern "C" fn faulted(frame: *mut Frame) {
+    // SAFETY: the frame is intact at the top of this thread's stack, and the code that used the earlier `Turn` never resumes.
+    let (frame, turn, user) = unsafe { (&mut *frame, &mut Turn::assume(), &mut User::new()) };
+    let call = frame.call();
+    // `exit` cannot fail, and has forgotten the bad address by now.
+    let result = (call.number != nr::EXIT).then_some(errno::EFAULT);
+    // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
+    unsafe { complete(turn, user, &call, frame, result) }
+}
+
+/// Answers a call, unless its result is `known`, and then delivers signals.
+///
+/// # Safety
+/// `call` and `frame` must be the running thread's system call and its registers.
+#[inline(always)]
+unsafe fn complete(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Frame, mut known: Option<i64>) {
     loop {
-        let result = match before {
-            Before::Fail(error) => error,
-            // SAFETY: `frame` holds this thread's registers, and `call` was read from it.
-            _ => unsafe { answer(turn, user, &call, frame) },
+        // SAFETY: the caller guarantees that both belong to the running thread.
+        let Some(result) = known.take().or_else(|| unsafe { answer(turn, user, call, frame) }) else {
+            return;
         };
         frame.rax = result as u64;
-        record(turn, &call, result);
-        if turn.with(|k| k.after_call(&call, result, user)) {
+        record(turn, call, result);
+        // A call that has met a bad address must not have its arguments read again.
+        if result != errno::EFAULT && turn.with(|k| k.after_call(call, result, user)) {
             switch::others(turn);
         }
         let mut interrupted = result == errno::EINTR;
-        while let Some(delivery) = turn.with(|k| k.deliver()) {
-            if delivery.action.handler == 0 {
-                process::end(turn, delivery.signal);
-            }
+        while let Some(delivery) = next_handler(turn) {
             // The first handler runs within the call; the rest come after it.
-            let again = interrupted && restarts(call.number) && delivery.action.flags & fault::RESTART != 0;
+            let again = interrupted && delivery.restarts(call);
             // SAFETY: `frame` holds this thread's registers, and the program installed the handler.
             unsafe { fault::deliver(turn, user, frame, &delivery, again.then_some(call.number)) };
             interrupted = false;
         }
         if !interrupted {
-            if turn.with(|k| k.begins_stepping(&call, result)) {
+            if turn.with(|k| k.begins_stepping(call, result)) {
                 preempt::begin_stepping(frame);
             }
             return;
         }
-        // Another thread took the signal.
+        // No handler ran after all, so the call goes on.
     }
 }
 
+/// The next pending signal that has a handler. Those without one stop or end the process on the way.
+#[inline(always)]
+fn next_handler(turn: &mut Turn) -> Option<Delivery> {
+    loop {
+        let delivery = turn.with(|k| k.deliver())?;
+        match delivery.action.handler {
+            0 if turn.with(|k| k.stops(delivery.signal)) => switch::others(turn),
+            0 => process::end(turn, delivery.signal),
+            _ => return Some(delivery),
+        }
+    }
+}
+
+/// The call's result. `None` if `frame` has been set up to enter a signal handler instead.
+///
 /// # Safety
 /// `call` and `frame` must be the running thread's system call and its registers.
-unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Frame) -> i64 {
+unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Frame) -> Option<i64> {
     let mut step = turn.with(|k| k.call(call, user));
     loop {
         match step {
-            Step::Done(result) => return result,
+            Step::Done(result) => return Some(result),
             Step::Wait => {
                 switch::others(turn);
                 step = turn.with(|k| k.again(call, user));
             }
             Step::Yield => {
                 switch::others(turn);
-                return 0;
+                return Some(0);
             }
             // SAFETY: the kernel returns this step only for the program's own `clone`.
-            Step::Clone => return unsafe { switch::clone(turn, user, frame) },
+            Step::Clone => return Some(unsafe { switch::clone(turn, user, frame) }),
             // SAFETY: the kernel returns this step only for the program's own `fork`, `vfork` or `clone`.
-            Step::Fork(flags) => return unsafe { process::fork(turn, user, call, flags, frame) },
+            Step::Fork(flags) => return Some(unsafe { process::fork(turn, user, call, flags, frame) }),
             Step::Exec => {
                 let call = turn.with(|k| k.fs.exec);
                 // SAFETY: the kernel returns this step only for the program's own `execve`, which it has translated.
-                return unsafe { process::exec(turn, &call) };
+                return Some(unsafe { process::exec(turn, &call) });
             }
             Step::Gone => switch::leave(turn),
             Step::Exit(code) => process::exit(turn, code),
@@ -112,7 +149,7 @@ unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fram
                 pass_message(turn, user, call);
                 switch::harness(turn);
                 pass_reply(turn, user, call);
-                return turn.with(|k| k.answer);
+                return Some(turn.with(|k| k.answer));
             }
             Step::Disk => {
                 turn.with(|k| k.ask = Ask::Touched);
@@ -122,9 +159,10 @@ unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fram
             Step::SignalReturn => {
                 record(turn, call, 0);
                 // SAFETY: the kernel returns this step only for the program's own `rt_sigreturn`.
-                unsafe { fault::back(turn, user, frame) }
+                unsafe { fault::back(turn, user, frame) };
+                return None;
             }
-            Step::Unknown => unknown(call),
+            Step::Unknown => unreachable!("internal error: the table has not answered a call"),
         }
     }
 }
@@ -154,35 +192,4 @@ fn record(turn: &mut Turn, call: &Call, result: i64) {
         turn.with(|k| k.ask = Ask::Records);
         switch::harness(turn);
     }
-}
-
-/// Whether Linux restarts this call after a handler with `SA_RESTART`.
-fn restarts(number: u64) -> bool {
-    matches!(
-        number,
-        nr::READ
-            | nr::READV
-            | nr::WRITE
-            | nr::WRITEV
-            | nr::RECVFROM
-            | nr::RECVMSG
-            | nr::SENDTO
-            | nr::SENDMSG
-            | nr::CONNECT
-            | nr::ACCEPT
-            | nr::ACCEPT4
-            | nr::FLOCK
-            | nr::FCNTL
-            | nr::FUTEX
-            | nr::WAIT4
-            | own::START
-    )
-}
-
-fn unknown(call: &Call) -> ! {
-    let name = nr::name(call.number).unwrap_or("?");
-    panic!(
-        "the system call {name} ({}) is not simulated yet (arguments: {:x?}); use the provider `local`",
-        call.number, call.args
-    )
 }

@@ -9,7 +9,7 @@ use crate::entry::{shim_restorer, shim_sigreturn};
 use crate::frame::Frame;
 use crate::linux::{User, syscall};
 use crate::turn::Turn;
-use crate::{STATE, fault, process, switch};
+use crate::{STATE, fault, switch};
 
 const SIGTRAP: u32 = 5;
 /// Sent by the harness to a process that makes no calls. It is ignored until the handler is installed.
@@ -133,21 +133,18 @@ unsafe fn leave_signal_stack(context: &Context, top: u64) -> ! {
 /// # Safety
 /// `context` must hold the registers of the running thread, on its stack in the shim.
 unsafe extern "C" fn preempted(context: &mut Context) -> ! {
-    const TKILL: u64 = -6_i32 as u32 as u64;
     // SAFETY: the thread has the turn, and the handler's `Turn` is not used again. `user` gets only the program's stack.
     let (turn, user) = unsafe { (&mut Turn::assume(), &mut User::new()) };
     switch::others(turn);
     turn.with(|k| k.preemption_ends());
     context[FLAGS] &= !TRAP_FLAG;
-    if let Some(delivery) = turn.with(|k| k.deliver()) {
-        if delivery.action.handler == 0 {
-            process::end(turn, delivery.signal);
-        }
+    if let Some(delivery) = crate::next_handler(turn) {
         turn.with(|k| k.end_stepping());
-        context[INFO..].fill(0);
-        (context[INFO], context[INFO + 1]) = (delivery.signal.into(), TKILL);
+        delivery.info.write(context[INFO..].as_mut_ptr() as u64, user);
         // SAFETY: `context` is a complete signal frame, and the program installed the handler.
-        unsafe { fault::enter_handler(turn, user, context.as_mut_ptr(), &delivery) };
+        fault::framing(turn, |turn| unsafe {
+            fault::enter_handler(turn, user, context.as_mut_ptr(), &delivery)
+        });
         context[FLAGS] &= !DIRECTION_FLAG;
     } else if turn.with(|k| k.is_stepped()) {
         context[FLAGS] |= TRAP_FLAG;

@@ -1,13 +1,13 @@
 //! How real processes begin, become other programs, and end. All of them are the harness's children.
 
-use squall_simulated_kernel::{Ask, Call, Program as _, errno, numbers as nr};
+use squall_simulated_kernel::{Ask, Call, Program as _, numbers as nr};
 
 use crate::entry::shim_fork;
 use crate::frame::Frame;
 use crate::linux::{User, syscall};
 use crate::switch::{harness, others, resumed};
 use crate::turn::Turn;
-use crate::{SHARED, fault};
+use crate::{SHARED, cpuid, fault};
 
 const STOP: u64 = 19;
 
@@ -35,6 +35,7 @@ pub unsafe extern "C" fn boot(frame: *const Frame) {
         fault::prepare(process);
         Turn::first(process)
     };
+    cpuid::intercept(turn);
     if size != size_of::<squall_simulated_kernel::Shared>() as u64 {
         panic!("internal error: the shim and the harness disagree about the size of the shared memory");
     }
@@ -49,9 +50,12 @@ pub unsafe fn fork(turn: &mut Turn, user: &mut User, call: &Call, flags: u64, fr
     const CHILD_OF_PARENT: u64 = 0x8000;
     const SHARE_MEMORY: u64 = 0x100;
     const SET_PARENT_TID: u64 = 0x10_0000;
+    const PIDFD: u64 = 0x1000;
     const CHILD: u64 = 17;
     let [_, stack, parent_id, child_id, ..] = call.args;
-    let Some((process, new)) = turn.with(|k| k.fork(flags, child_id)) else { return errno::EAGAIN };
+    let Some((process, new)) = turn.with(|k| k.fork(flags, child_id)) else {
+        return turn.with(|k| k.no_room());
+    };
     let stack = if call.number == nr::CLONE && stack != 0 { stack } else { frame.rsp };
     // SAFETY: the new thread's stack in the shim is free, and large enough for its frame.
     let begin = unsafe {
@@ -76,6 +80,10 @@ pub unsafe fn fork(turn: &mut Turn, user: &mut User, call: &Call, flags: u64, fr
     harness(turn);
     if flags & SET_PARENT_TID != 0 {
         user.put_u32(parent_id, &[id]);
+    }
+    if flags & PIDFD != 0 {
+        let descriptor = turn.with(|k| k.pidfd_open(id.into(), 0, user));
+        user.put_u32(parent_id, &[descriptor.max(-1) as u32]);
     }
     if turn.with(|k| k.lend(flags, process)) {
         others(turn);
@@ -128,6 +136,8 @@ pub unsafe fn exec(turn: &mut Turn, call: &Call) -> i64 {
 pub fn end(turn: &mut Turn, signal: u32) -> ! {
     turn.with(|k| {
         let process = k.process();
+        // SAFETY: this thread has the turn, and the kernel passes only calls that tolerate bad addresses.
+        k.release_robust_futexes(process, &mut unsafe { User::new() });
         k.die(process, signal);
     });
     exit(turn, 128 + u64::from(signal))

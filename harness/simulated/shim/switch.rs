@@ -118,7 +118,7 @@ pub unsafe fn clone(turn: &mut Turn, user: &mut User, frame: &Frame) -> i64 {
     const SET_TLS: u64 = 0x8_0000;
     let (flags, stack, parent_id, child_id, tls) = (frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8);
     let Some(new) = turn.with(|k| k.clone_thread(flags, child_id)) else {
-        return squall_simulated_kernel::errno::EAGAIN;
+        return turn.with(|k| k.no_room());
     };
     let mut fs = tls;
     // SAFETY: the new thread's stack in the shim is free, and large enough for its frame and a few registers.

@@ -17,7 +17,7 @@ use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::Pid;
-use squall_simulated_kernel::RESERVED;
+use squall_simulated_kernel::{DESCRIPTORS, RESERVED, STACK_LIMIT};
 
 use crate::fence::{Fence, confine};
 use crate::memory::State;
@@ -52,11 +52,12 @@ impl Inherited {
         let fence = self.fence.descriptor();
         let before = move || {
             personality::set(Persona::ADDR_NO_RANDOMIZE)?;
+            fix_limits()?;
             confine(fence)?;
             // SAFETY: plain system calls on descriptors of this new process.
             unsafe {
                 libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
-                libc::syscall(libc::SYS_close_range, 3, 199, libc::CLOSE_RANGE_CLOEXEC);
+                libc::syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_CLOEXEC);
                 for (number, file) in (200..).zip(files) {
                     if libc::dup2(file, number) < 0 {
                         return Err(io::Error::last_os_error());
@@ -87,6 +88,30 @@ impl Inherited {
             }
         }
     }
+}
+
+/// Sets the real limits that would otherwise change a run: the stack's decides where Linux maps memory.
+fn fix_limits() -> io::Result<()> {
+    let wanted = [
+        (libc::RLIMIT_STACK, STACK_LIMIT),
+        (libc::RLIMIT_NOFILE, DESCRIPTORS as u64),
+        (libc::RLIMIT_CORE, 0),
+    ];
+    for (resource, soft) in wanted {
+        let mut old = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+        // SAFETY: each call gets a valid `rlimit`.
+        let failed = unsafe {
+            libc::getrlimit(resource, &mut old);
+            let set =
+                |rlim_cur, rlim_max| libc::setrlimit(resource, &libc::rlimit { rlim_cur, rlim_max }) == 0;
+            // Root may raise a hard limit; others get as much as it allows.
+            !set(soft, old.rlim_max.max(soft)) && !set(old.rlim_max, old.rlim_max)
+        };
+        if failed {
+            return Err(io::Error::last_os_error());
+        }
+    }
+    Ok(())
 }
 
 /// A program is about to become another one by `execve`, as its first thread's place and `random` want it; see `bear`. False: there

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::Parser;
-use squall_simulated::{Simulation, Start, simulate};
+use squall_simulated::{Gaps, Simulation, Start, simulate};
 use squall_simulated_kernel::address::HARNESS;
 
 /// Runs an unmodified program in virtual time, with every decision from a seed: the same seed, the same run.
@@ -38,7 +38,11 @@ fn main() -> ExitCode {
         errors: output.into(),
         pipes: None,
     };
-    match simulate(&Simulation { seed: args.seed, dir: args.dir, first }, &|| false) {
+    let ended = simulate(&Simulation { seed: args.seed, dir: args.dir.clone(), first }, &|| false);
+    for call in Gaps::of(&args.dir).unsupported {
+        eprintln!("squall-simulate: unsupported: {call}");
+    }
+    match ended {
         Ok(end) => {
             let (seconds, calls, hash) = (end.lasted.as_secs_f64(), end.calls, end.hash);
             println!("{seconds:.6} virtual seconds, {calls} system calls, hash {hash:016x}");

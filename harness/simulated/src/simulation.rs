@@ -18,10 +18,12 @@ use crate::birth::{self, Inherited};
 use crate::calls::Writer;
 use crate::disk::Answer;
 use crate::fence::Fence;
+use crate::gaps::Gaps;
 use crate::memory::{self, State};
 use crate::processor::Processor;
 use crate::root::Files;
 use crate::run::Monitor;
+use crate::stall::{self, Real};
 
 /// What to simulate.
 #[derive(Clone, Debug)]
@@ -66,7 +68,7 @@ pub enum Failed {
     Stopped,
 }
 
-/// So long a program may compute without a system call.
+/// How long a program may compute without a system call, or be blocked in a real one.
 const COMPUTING: Duration = Duration::from_secs(20);
 /// How often it is looked whether all is well.
 const LOOK: Duration = Duration::from_millis(20);
@@ -90,7 +92,10 @@ pub(crate) fn simulate_with(
         Failed::Io(format!("{program} cannot be started in the simulation"), e)
     })?;
     world.state.kernel.current = first as u16;
-    let status = world.live(stop, monitor)?;
+    let status = world.live(stop, monitor);
+    let gaps = Gaps::met_by(&world.state.kernel).keep(&simulation.dir);
+    let status = status?;
+    gaps.map_err(|e| Failed::Io("cannot write the list of unsupported calls".into(), e))?;
     world.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     let kernel = &world.state.kernel;
     crate::sites::keep(kernel, &simulation.dir)
@@ -174,6 +179,7 @@ impl World {
             Ok(child) => {
                 self.state.kernel.processes[process].real = child.as_raw() as u32;
                 self.children.0.push(child);
+                self.name(thread, child);
                 Ok(thread)
             }
             Err(e) => {
@@ -183,11 +189,20 @@ impl World {
         }
     }
 
+    /// Names a new program as Linux does.
+    fn name(&mut self, thread: usize, child: Pid) {
+        let name = std::fs::read(format!("/proc/{child}/comm")).unwrap_or_default();
+        self.state.kernel.set_name(thread, name.trim_ascii_end());
+    }
+
     /// Gives away the turn and answers what the harness is asked, until the first program has ended. Returns its status.
     fn live(&mut self, stop: &dyn Fn() -> bool, monitor: &mut Monitor) -> Result<u32, Failed> {
         let mut ask = Ask::Start;
         loop {
             monitor.look(&mut self.state, ask, stop)?;
+            if stop() {
+                return Err(Failed::Stopped);
+            }
             self.turn(stop)?;
             ask = std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing);
             match ask {
@@ -214,10 +229,10 @@ impl World {
                     }
                     match self.state.kernel.pick() {
                         Some(next) => self.state.kernel.current = next as u16,
-                        None => return Err(self.broken(DEADLOCK.to_owned())),
+                        None => return Err(self.deadlock()),
                     }
                 }
-                Ask::Deadlock => return Err(self.broken(DEADLOCK.to_owned())),
+                Ask::Deadlock => return Err(self.deadlock()),
                 Ask::Trouble => {
                     let why = String::from_utf8_lossy(self.state.message.get()).into_owned();
                     return Err(self.broken(format!("{}: {why}", self.running())));
@@ -236,7 +251,7 @@ impl World {
         let (mine, theirs) = (&self.state.turns[0], &self.state.turns[process]);
         theirs.store(1, Ordering::SeqCst);
         futex(theirs, libc::FUTEX_WAKE, 1, None);
-        let (mut calls, mut since, mut looks) = (0, Instant::now(), 0);
+        let (mut calls, mut since, mut looks, mut used) = (0, Instant::now(), 0, None);
         while mine.load(Ordering::SeqCst) == 0 {
             futex(mine, libc::FUTEX_WAIT, 0, Some(LOOK));
             if mine.load(Ordering::SeqCst) != 0 {
@@ -247,50 +262,49 @@ impl World {
             }
             let now = calls_so_far(&self.state);
             if now != calls {
-                (calls, since, looks) = (now, Instant::now(), 0);
+                (calls, since, looks, used) = (now, Instant::now(), 0, None);
                 continue;
             }
             looks += 1;
             crate::spin::interrupt(&self.state.kernel, looks);
             if since.elapsed() > LOOK * 25 {
-                self.still_alive(since)?;
+                self.still_alive(since, &mut used)?;
             }
         }
         mine.store(0, Ordering::SeqCst);
         Ok(())
     }
 
-    /// Nothing has happened for a while: whoever has the turn is dead, waits for the processor, or computes.
-    fn still_alive(&self, since: Instant) -> Result<(), Failed> {
-        let kernel = &self.state.kernel;
-        let process = &kernel.processes[kernel.threads[kernel.current as usize].process as usize];
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", process.real)).unwrap_or_default();
-        let state = stat.rsplit(") ").next().and_then(|rest| rest.chars().next());
-        if matches!(state, None | Some('Z' | 'X')) {
-            return Err(self.broken(format!("{} died outside the simulation", self.running())));
-        }
-        if state == Some('R') && since.elapsed() > COMPUTING {
-            let seconds = COMPUTING.as_secs();
-            return Err(self.broken(format!(
-                "{} has made no system call for {seconds} s of real time: it is probably in a busy loop, which a \
-                 simulation cannot interrupt",
-                self.running()
-            )));
-        }
-        Ok(())
+    /// Checks on the process that has the turn and has made no system call `since`. `used` is its processor time at
+    /// the first check, so that a busy machine does not make it look stuck.
+    fn still_alive(&self, since: Instant, used: &mut Option<Duration>) -> Result<(), Failed> {
+        let id = self.state.kernel.processes[self.state.kernel.process()].real;
+        let why = match Real::of(id) {
+            None => "died outside the simulation".to_owned(),
+            Some(real) if real.used.saturating_sub(*used.get_or_insert(real.used)) > COMPUTING => format!(
+                "has computed for {} s without a system call: it is probably in a busy loop",
+                COMPUTING.as_secs()
+            ),
+            Some(real) if real.state == 'S' && since.elapsed() > COMPUTING => format!(
+                "has been blocked for {} s in {}, which the simulation passes on to Linux",
+                COMPUTING.as_secs(),
+                stall::real_call(id)
+            ),
+            Some(_) => return Ok(()),
+        };
+        Err(self.broken(format!("{} {why}{}", self.running(), stall::waits(&self.state))))
+    }
+
+    fn deadlock(&self) -> Failed {
+        self.broken(format!(
+            "deadlock: every thread is blocked and no timer is pending{}",
+            stall::waits(&self.state)
+        ))
     }
 
     /// The running thread, for people.
     fn running(&self) -> String {
-        let kernel = &self.state.kernel;
-        let thread = &kernel.threads[kernel.current as usize];
-        let process = &kernel.processes[thread.process as usize];
-        let name = std::fs::read_to_string(format!("/proc/{}/comm", process.real)).unwrap_or_default();
-        let host = match process.host {
-            HARNESS => "the harness".to_owned(),
-            node => format!("n{}", node + 1),
-        };
-        format!("{} on {host} (thread {})", name.trim(), thread.id)
+        stall::thread_name(&self.state, self.state.kernel.current.into())
     }
 
     fn broken(&self, why: String) -> Failed {
@@ -332,8 +346,9 @@ impl World {
         let child = Pid::from_raw(kernel.processes[kernel.process()].real as i32);
         let random = [kernel.chance(), kernel.chance()];
         if birth::exec(child, thread, &mut self.state, random)? {
+            self.state.kernel.executed();
+            self.name(thread, child);
             let kernel = &mut self.state.kernel;
-            kernel.executed();
             // A call that does not return, so nobody else keeps it.
             let (record, full) = kernel.leave(&Call { number: numbers::EXECVE, args: [0; 6] }, 0);
             let place = kernel.calls as usize % self.state.records.len();
@@ -349,7 +364,9 @@ impl World {
     fn bury(&mut self) {
         let kernel = &self.state.kernel;
         let alive = |child: &Pid| {
-            kernel.processes.iter().any(|p| p.life == Life::Alive && p.real == child.as_raw() as u32)
+            kernel.processes[kernel.places()]
+                .iter()
+                .any(|p| p.life == Life::Alive && p.real == child.as_raw() as u32)
         };
         self.children.0.retain(|child| alive(child) || birth::wait(*child).is_err());
     }
@@ -364,8 +381,6 @@ impl World {
         Ok(())
     }
 }
-
-const DEADLOCK: &str = "deadlock: every thread is blocked and no timer is pending";
 
 /// Read while others run: only whether it changes matters.
 fn calls_so_far(state: &State) -> u64 {

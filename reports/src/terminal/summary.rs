@@ -70,7 +70,9 @@ pub fn summary(run: &RunResult) -> String {
         line(&mut out, &format!("  warning: {}", inert(warning)));
     }
     if let Some(hash) = &run.hash {
-        line(&mut out, &format!("  simulated, hash {}: the same seed gives the same run", inert(hash)));
+        let repeats = !run.warnings.iter().any(|warning| warning.contains("(RDRAND)"));
+        let promise = if repeats { ": the same seed gives the same run" } else { "" };
+        line(&mut out, &format!("  simulated, hash {}{promise}", inert(hash)));
     }
     if let Some(report) = &run.report {
         line(&mut out, &format!("  report: {}", inert(report)));

@@ -1,5 +1,7 @@
 //! Benchmarks the simulator: the time of a typical hunt run, throughput on all cores, and system call cost.
 
+mod share;
+
 use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Arc;
@@ -60,11 +62,13 @@ pub(super) async fn rows() -> anyhow::Result<Vec<Row>> {
 
     let (few, all) = (make(0, dir.path()).await?, make(COUNT, dir.path()).await?);
     let call = Row::new("simulated/call", (all - few) / COUNT as f64 * 1e6, "µs").reach(0.3);
-    Ok(vec![
+    let mut rows = vec![
         Row { note: Some(note.into()), ..one },
         Row { note: Some(format!("the same on {cores} cores")), ..many },
         Row { note: Some("getppid, kept in the run's folder".into()), ..call },
-    ])
+    ];
+    rows.extend(share::rows(dir.path()).await?);
+    Ok(rows)
 }
 
 /// A run of the hunt's campaign with partitions and kills.

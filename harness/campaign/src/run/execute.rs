@@ -8,18 +8,20 @@ use squall_cluster::Provider;
 use squall_engine::protocol::Workload;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, RunSpec, Stop};
-use squall_history::History;
 use squall_history::runlog::read_log_file;
+use squall_history::{History, RunHeader};
 use squall_reports::{Facts, RunResult};
-use squall_simulated::Summary;
+use squall_simulated::{Gaps, Summary};
 
 use super::judge::judge;
 use super::options::JudgeOptions;
-use super::{logs, messages, simulation, watch};
+use super::{gaps, logs, messages, simulation, watch};
 use crate::store::{self, MESSAGES_PAGE, json, resume};
 
 /// The time limit for all checks of a run. Whatever is undecided by then is reported as unknown.
 const JUDGE_LIMIT: Duration = Duration::from_secs(300);
+/// The limit for the tries of a hunt or a shrink, where one hard history must not hold up the search.
+const TRY_JUDGE_LIMIT: Duration = Duration::from_secs(30);
 
 /// Executes, checks and stores a run. A run that fails midway is checked as far as its log goes; an error is
 /// returned only if nothing can be checked.
@@ -32,6 +34,13 @@ pub(crate) async fn run(
 ) -> Result<RunResult, Error> {
     let dir = spec.dir.clone();
     let workload = spec.workload.clone();
+    let header = RunHeader {
+        name: spec.name.clone(),
+        target: spec.target.name().to_owned(),
+        workload: workload.name().to_owned(),
+        seed: spec.seed,
+        ..RunHeader::default()
+    };
     std::fs::create_dir(&dir).map_err(|e| Error::io(format!("{} cannot be created", dir.display()), e))?;
     let _warnings = crate::warnings::RunWarnings::of(&dir);
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
@@ -44,6 +53,18 @@ pub(crate) async fn run(
         squall_engine::run(spec, provider, stop, progress.clone(), watcher).await.map(drop)
     };
     progress.phase("check");
+    let gaps = Gaps::of(&dir);
+    let has_log = || read_log_file(&dir.join(LOG_FILE)).is_ok_and(|(history, _)| history.run.is_some());
+    if let Err(error) = &ended
+        && !gaps.unsupported.is_empty()
+        && !has_log()
+    {
+        return unsupported_at_start(&dir, header, options, &gaps, error);
+    }
+    let ended = ended.map_err(|error| match (error, gaps::refusals(&gaps)) {
+        (Error::Broken(why), Some(hint)) if !has_log() => Error::Broken(format!("{why}\n{hint}")),
+        (error, _) => error,
+    });
     let mut still_harmed = Vec::new();
     let error = match ended {
         Ok(()) => None,
@@ -63,6 +84,25 @@ pub(crate) async fn run(
         false => judge_and_store(&dir, &*workload, &options, None, failure),
     });
     judged.await.map_err(|e| Error::Broken(format!("the checker task panicked: {e}")))?
+}
+
+/// Stores the result of a simulated run that met an unsupported call and has not got as far as its log.
+fn unsupported_at_start(
+    dir: &Path,
+    header: RunHeader,
+    options: &JudgeOptions,
+    gaps: &Gaps,
+    error: &Error,
+) -> Result<RunResult, Error> {
+    let mut history = History::default();
+    history.run = Some(Box::new(header));
+    let mut facts =
+        Facts { expected: options.expected.clone(), error: Some(error.to_string()), ..Facts::default() };
+    let mut verdicts = Vec::new();
+    gaps::apply(gaps, &mut verdicts, &mut facts);
+    let results = squall_reports::results(&history, &verdicts, &facts);
+    store::write(&dir.join(store::RESULTS), &json(&results)?)?;
+    Ok(results.run)
 }
 
 /// Failures of the harness, as opposed to the system under test.
@@ -108,8 +148,9 @@ fn judge_log(
         }
     };
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
-    let judged = judge(&history, workload, consistency.unwrap_or(stored), options, JUDGE_LIMIT)?;
-    let facts = Facts {
+    let limit = if options.result_only { TRY_JUDGE_LIMIT } else { JUDGE_LIMIT };
+    let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, limit)?;
+    let mut facts = Facts {
         expected: options.expected.clone(),
         liveness_is_warning: options.liveness_is_warning,
         error: failure.error.or(judged.broken),
@@ -119,6 +160,7 @@ fn judge_log(
         hash: Summary::of(dir).map(|simulation| simulation.hash),
         ..Facts::default()
     };
+    gaps::apply(&Gaps::of(dir), &mut judged.verdicts, &mut facts);
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }
 

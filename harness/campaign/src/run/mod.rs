@@ -3,6 +3,7 @@
 mod analyze;
 mod execute;
 mod fit;
+mod gaps;
 mod job;
 mod judge;
 mod logs;
@@ -22,6 +23,7 @@ pub use fit::{Fitted, fit};
 pub use job::Job;
 pub use observer::{CampaignObserver, RunObserver};
 pub use runner::{Finished, Runner};
+pub use squall_simulated::Gaps;
 
 /// The stop reason when a user or a supervisor ends the work.
 pub const INTERRUPTED: &str = "interrupted";

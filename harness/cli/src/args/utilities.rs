@@ -46,8 +46,8 @@ pub struct DoctorArgs {
     /// Start this target once, by name or by the path of its description, instead of checking the machine
     #[arg(value_name = "TARGET")]
     pub target: Option<Choice>,
-    /// Check this provider instead of this machine, by name or with options
-    #[arg(long, value_name = "NAME", conflicts_with = "target")]
+    /// Check this provider instead of this machine, by name or with options; a TARGET runs on `local` or `simulated`
+    #[arg(long, value_name = "NAME")]
     pub provider: Option<ProviderChoice>,
     /// Output format, on standard output
     #[arg(long, value_enum, default_value_t, env = "SQUALL_FORMAT")]

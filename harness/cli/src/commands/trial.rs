@@ -7,7 +7,7 @@ use anyhow::Context;
 use serde::Serialize;
 use serde_json::Value as Json;
 use squall_campaign::declared::check_nodes;
-use squall_campaign::run::is_interrupted;
+use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -15,10 +15,11 @@ use squall_history::runlog::read_log_file;
 use squall_history::{History, Note, Outcome, SCHEMA_VERSION};
 use squall_local::LocalProvider;
 use squall_nemesis::Storm;
+use squall_reports::RunOutcome;
 use squall_reports::text::{counted, inert_lines};
 
 use crate::args::{DoctorArgs, Format};
-use crate::campaign::Cell;
+use crate::campaign::{Campaign, Cell};
 use crate::output::{print, print_json, say};
 use crate::registry::suits;
 use crate::{Exit, Refused, Registry};
@@ -67,6 +68,15 @@ pub(crate) fn trial_on(
     nodes: Option<u32>,
 ) -> anyhow::Result<Exit> {
     let nodes = nodes.unwrap_or(DEFAULT_NODES) as usize;
+    let simulated = match args.provider.as_ref().map(|provider| provider.name()) {
+        None | Some("local") => None,
+        Some("simulated") => args.provider.clone(),
+        Some(other) => {
+            let why =
+                format!("a target is tried on `local` or `simulated`, not `{other}`; use `squall run` there");
+            return Err(Refused::new(why).into());
+        }
+    };
     let target = registry.make_target(&cell.name, &cell.options)?;
     check_nodes(cell, nodes)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
@@ -82,7 +92,6 @@ pub(crate) fn trial_on(
     let dir = tempfile::Builder::new().prefix("squall-doctor-").tempdir();
     let dir = dir.context("no temporary folder can be made")?;
     let run_dir = dir.path().join("run");
-    std::fs::create_dir(&run_dir)?;
     let asked = workload.consistency(target.promises());
     // The trial only checks that the target works, not its consistency.
     let consistency = if workload.checks(&asked).is_ok() { asked } else { "linearizable".to_owned() };
@@ -107,6 +116,18 @@ pub(crate) fn trial_on(
         pcap: false,
         watchdog: None,
     };
+    let job = match simulated {
+        Some(provider) => {
+            let workloads = vec![Cell::named(kind.name)];
+            let campaign =
+                Campaign { provider, targets: vec![cell.clone()], workloads, ..Campaign::default() };
+            Some(simulated_job(registry, campaign, &spec)?)
+        }
+        None => {
+            std::fs::create_dir(&run_dir)?;
+            None
+        }
+    };
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.context("cannot start the async runtime")?;
     let begun = Instant::now();
@@ -115,7 +136,15 @@ pub(crate) fn trial_on(
         let _signals = crate::run::Signals::watch(stop.clone())?;
         let progress = Progress::default();
         let telling = tokio::spawn(tell_what_is_awaited(progress.clone(), begun));
-        let ended = squall_engine::run(spec, &LocalProvider::new(), stop.clone(), progress, None).await;
+        let ended = match job {
+            Some(job) => match job.run(stop.clone(), progress).await {
+                run if run.outcome == RunOutcome::Error => Err(squall_engine::Error::Broken(run.reason)),
+                run => Ok(run.target_version),
+            },
+            None => squall_engine::run(spec, &LocalProvider::new(), stop.clone(), progress, None)
+                .await
+                .map(|finished| finished.target_version),
+        };
         telling.abort();
         anyhow::Ok(if is_interrupted(&stop) { Err(squall_engine::Error::Interrupted) } else { ended })
     })?;
@@ -133,20 +162,40 @@ pub(crate) fn trial_on(
         logs: None,
     };
     match ended {
-        Ok(finished) => document.version = finished.target_version,
+        Ok(version) => document.version = version,
         Err(squall_engine::Error::Interrupted) => return Ok(Exit::Interrupted),
         Err(e) => document.problems.push(e.to_string()),
     }
+    let gaps = Gaps::of(&run_dir);
     if let Ok((history, _)) = read_log_file(&run_dir.join(LOG_FILE)) {
         look(&history, &needed, &mut document);
         document.logs = Some(dir.keep().join("run").to_string_lossy().into_owned());
     }
+    if !document.problems.is_empty() {
+        document
+            .problems
+            .extend(gaps.refused.iter().map(|call| format!("refused by the simulation: {call}")));
+    }
+    // They come first, because the other problems may be their consequences.
+    document.problems.splice(..0, gaps.unsupported.iter().map(|call| format!("not simulated: {call}")));
     document.ready = document.problems.is_empty();
     match args.format {
         Format::Json => print_json(&document)?,
         Format::Human => print(&text(&document))?,
     }
     Ok(if document.ready { Exit::Valid } else { Exit::Invalid })
+}
+
+/// The trial as a run of a campaign, because the simulated engine reads its plan from a file.
+fn simulated_job(registry: &Registry, mut campaign: Campaign, spec: &RunSpec) -> anyhow::Result<Job> {
+    (campaign.seed, campaign.nodes, campaign.rate.0) = (spec.seed, spec.nodes as u32, spec.rate);
+    (campaign.warm_up, campaign.time_limit) = (spec.warm_up, spec.time_limit);
+    (campaign.recovery_limit, campaign.ready_limit) = (spec.recovery_limit, spec.ready_limit);
+    campaign.faults = vec![Vec::new()];
+    campaign.workloads[0].options = serde_json::json!({"consistency": spec.consistency});
+    let mut plan = campaign.resolve(registry)?.pop().context("the trial has no run")?;
+    (plan.workers, plan.op_timeout) = (spec.workers as u32, spec.op_timeout);
+    Job::new(registry, &plan, false, spec.dir.clone(), campaign.make_provider()?)
 }
 
 async fn tell_what_is_awaited(progress: Progress, begun: Instant) {

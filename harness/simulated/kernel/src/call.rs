@@ -1,14 +1,18 @@
 //! The entry point of system calls, and the dispatcher for processes, signals and clocks.
 
-use crate::{Call, Change, Kernel, Policy, Program, Step, address, errno, numbers as nr, own};
+use crate::{Call, Change, Kernel, Policy, Program, Step, address, errno, numbers as nr, options, own};
 
-/// Processors that programs are told of. One thread runs at a time. With more, runtimes such as Go's would let threads wait for
-/// each other without a system call, for ever.
-const PROCESSORS: u64 = 1;
+/// The size of `robust_list_head`.
+const ROBUST_HEAD: u64 = 24;
 
 impl Kernel {
     /// Answers a call, or begins to wait.
     pub fn call<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
+        if self.mine().identity.mapping
+            && let Some(result) = self.mapping_call(call, program)
+        {
+            return Step::Done(result);
+        }
         if self.touches_disk(call, program) { Step::Disk } else { self.carry_out(call, program) }
     }
 
@@ -21,85 +25,72 @@ impl Kernel {
     }
 
     pub(crate) fn dispatch<P: Program>(&mut self, call: &Call, program: &mut P) -> Step {
+        let [a, b, c, ..] = call.args;
+        match call.number {
+            nr::FUTEX => return self.futex(call.args, program),
+            nr::CLOCK_GETTIME => return Step::Done(self.clock_gettime(a, b, program)),
+            _ => {}
+        }
         if let Some(step) = self.descriptor_call(call, program) {
             return step;
         }
-        let [a, b, c, d, ..] = call.args;
+        if let Some(step) = self.signal_call(call, program).or_else(|| self.clock_call(call, program)) {
+            return step;
+        }
+        if let Some(result) = self.identity_call(call, program).or_else(|| self.priority_call(call, program))
+        {
+            return Step::Done(result);
+        }
         Step::Done(match call.number {
-            nr::FUTEX => return self.futex(call.args, program),
-            nr::CLOCK_GETTIME => self.clock_gettime(a, b, program),
-            nr::GETTIMEOFDAY => self.gettimeofday(a, program),
-            nr::TIME => {
-                let now = self.wall() / 1_000_000_000;
-                if a != 0 {
-                    program.put_u64(a, &[now]);
-                }
-                now as i64
-            }
-            nr::CLOCK_GETRES => {
-                if b != 0 {
-                    program.put_time(b, 1);
-                }
-                0
-            }
-            nr::NANOSLEEP => {
-                let until = program.time(a);
-                return self.sleep(self.slack(until));
-            }
-            nr::CLOCK_NANOSLEEP => return self.clock_sleep(call.args, program),
-            nr::SCHED_YIELD => return Step::Yield,
-            nr::GETRUSAGE => self.usage(b, program),
-            nr::TIMES => {
-                if a != 0 {
-                    program.put_u64(a, &[0; 4]);
-                }
-                (self.now / 10_000_000) as i64
-            }
-            nr::SYSINFO => self.sysinfo(a, program),
-            nr::ALARM => {
-                self.set_alarm(a * 1_000_000_000, 0);
-                0
-            }
-            nr::SETITIMER => self.setitimer(call.args, program),
-
-            nr::SIGNALFD => self.open_signals(call.args, 0, program),
-            nr::SIGNALFD4 => self.open_signals(call.args, d, program),
+            nr::SCHED_YIELD => return self.yield_turn(),
             nr::SHMGET | nr::SHMAT | nr::SHMDT | nr::SHMCTL => return self.shared_memory(call, program),
+            nr::SEMGET | nr::SEMOP | nr::SEMTIMEDOP | nr::SEMCTL => {
+                return self.semaphore_call(call, program);
+            }
             nr::CLONE | nr::FORK | nr::VFORK => return self.clone_step(call),
-            nr::EXECVE => match self.locate_program(call, program) {
+            nr::EXECVE | nr::EXECVEAT => match self.locate_program(call, program) {
                 Ok(()) => return self.exec(program),
                 Err(error) => error,
             },
             nr::EXIT | nr::EXIT_GROUP => return self.exit(call.number, a, program),
-            nr::WAIT4 => return self.wait_child(call.args, program),
-            nr::KILL => return self.kill_process(a, b, program),
-            nr::TKILL => return self.kill_thread(a, b, program),
-            nr::TGKILL => return self.kill_thread(b, c, program),
-            nr::RT_SIGRETURN => return Step::SignalReturn,
-            nr::RT_SIGACTION => self.sigaction(call.args, program),
-            nr::RT_SIGPROCMASK => self.sigprocmask(call.args, program),
-            nr::RT_SIGSUSPEND => return self.sigsuspend(a, program),
-            nr::SIGALTSTACK => self.sigaltstack(a, b, program),
-            nr::GETPID | nr::GETPGRP | nr::GETPGID | nr::GETSID | nr::SETSID => i64::from(self.mine().id),
+            nr::WAIT4 => return self.wait4(call.args, program),
+            nr::WAITID => return self.waitid(call.args, program),
+            nr::PIDFD_OPEN => self.pidfd_open(a, b, program),
+            nr::PIDFD_SEND_SIGNAL => return self.pidfd_send_signal(call.args, program),
+            nr::GETPID => self.mine().id.into(),
             nr::GETPPID => match self.mine().parent {
                 0 => 1,
-                parent => i64::from(self.processes[parent as usize].id),
+                parent => self.processes[parent as usize].id.into(),
             },
-            nr::GETTID => i64::from(self.me().id),
+            nr::GETTID => self.me().id.into(),
+            nr::GETPGRP => self.mine().group.into(),
+            nr::GETPGID => self.process_meant(a).map_or(errno::ESRCH, |p| self.processes[p].group.into()),
+            nr::GETSID => self.process_meant(a).map_or(errno::ESRCH, |p| self.processes[p].session.into()),
+            nr::SETPGID => self.setpgid(a, b),
+            nr::SETSID => self.setsid(),
             nr::SET_TID_ADDRESS => {
                 self.me().clear = a;
-                i64::from(self.me().id)
+                self.me().id.into()
             }
-            nr::SCHED_GETAFFINITY => {
-                program.put_u64(c, &[(1 << PROCESSORS) - 1]);
-                8
-            }
-            nr::GETCPU => {
-                for to in [a, b].into_iter().filter(|to| *to != 0) {
-                    program.put_u32(to, &[0]);
-                }
+            nr::SET_ROBUST_LIST if b != ROBUST_HEAD => errno::EINVAL,
+            nr::SET_ROBUST_LIST => {
+                self.me().robust = a;
                 0
             }
+            nr::GET_ROBUST_LIST => self.thread_meant(a).map_or(errno::ESRCH, |thread| {
+                program.put_u64(b, &[self.threads[thread].robust]);
+                program.put_u64(c, &[ROBUST_HEAD]);
+                0
+            }),
+            nr::GETRLIMIT => self.prlimit([0, a, 0, b], program),
+            nr::SETRLIMIT => self.prlimit([0, a, b, 0], program),
+            nr::PRLIMIT64 => self.prlimit([a, b, c, call.args[3]], program),
+            nr::PRCTL => self.prctl(a as u32, b, program),
+            nr::ARCH_PRCTL => self.arch_prctl(call, program),
+            nr::PERSONALITY => self.personality(a as u32),
+            nr::MEMBARRIER => options::membarrier(a as u32),
+            nr::MINCORE => options::mincore(call, program),
+            nr::BRK => program.native(call),
             nr::GETRANDOM => self.fill(a, b, program),
 
             own::START => return self.ask_to_start(),
@@ -133,31 +124,6 @@ impl Kernel {
             own::IS_STOPPED => self
                 .process_of(a as u32)
                 .map_or(errno::ESRCH, |process| self.processes[process].stopped.into()),
-            // A user namespace changes who a program is, and nothing that is simulated.
-            nr::UNSHARE if a == 0x1000_0000 => program.native(call),
-            // PR_SET_PDEATHSIG.
-            nr::PRCTL if a == 1 && b <= 64 => {
-                self.mine().bereaved = b as u8;
-                0
-            }
-            nr::PRCTL if !matches!(a, 4 | 15 | 16 | 23 | 0x5356_4d41) => {
-                self.harmless(nr::PRCTL, "other options")
-            }
-            nr::BRK
-            | nr::MINCORE
-            | nr::MLOCK
-            | nr::MUNLOCK
-            | nr::GETUID
-            | nr::GETGID
-            | nr::GETEUID
-            | nr::GETEGID
-            | nr::GETRESUID
-            | nr::GETRESGID
-            | nr::GETRLIMIT
-            | nr::PRLIMIT64
-            | nr::ARCH_PRCTL
-            | nr::PRCTL => program.native(call),
-            nr::SET_ROBUST_LIST | nr::SCHED_SETAFFINITY | nr::SETPGID => 0,
             _ => return self.file_call(call, program),
         })
     }

@@ -8,22 +8,31 @@ const VFORK: u64 = 0x4000;
 /// Memory is shared only while the parent waits.
 const LENT: u64 = SHARE_MEMORY | VFORK;
 const THREAD: u64 = 0x10000;
-/// CLONE_PARENT_SETTID, CLONE_CHILD_CLEARTID, CLONE_CHILD_SETTID, and the signal at the end: SIGCHLD.
-const HARMLESS: u64 = 0x10_0000 | 0x20_0000 | 0x100_0000 | 17;
+/// CLONE_PIDFD, CLONE_PARENT_SETTID, CLONE_CHILD_CLEARTID, CLONE_CHILD_SETTID and CLONE_UNTRACED.
+const HARMLESS: u64 = 0x1000 | 0x10_0000 | 0x20_0000 | 0x100_0000 | 0x80_0000;
+/// The signal that the parent gets when the child ends.
+const EXIT_SIGNAL: u64 = 0xff;
+const TOO_MANY: &str = "more threads or processes";
 
 impl Kernel {
     /// `clone`, `fork` and `vfork`.
-    pub(crate) fn clone_step(&self, call: &Call) -> Step {
+    pub(crate) fn clone_step(&mut self, call: &Call) -> Step {
         let flags = match call.number {
             nr::FORK => 17,
             nr::VFORK => LENT | 17,
             _ => call.args[0],
         };
-        match flags & !HARMLESS {
+        match (flags & !HARMLESS & !EXIT_SIGNAL, flags & EXIT_SIGNAL) {
             _ if flags & THREAD != 0 => Step::Clone,
-            0 | VFORK | LENT => Step::Fork(flags),
-            _ => Step::Unknown,
+            (0 | VFORK | LENT, 0 | 17) => Step::Fork(flags),
+            _ => Step::Done(self.unsupported_value(nr::CLONE, "flags", flags)),
         }
+    }
+
+    /// Records that the simulation has no room for another thread or process. Returns the error for the program.
+    pub fn no_room(&mut self) -> i64 {
+        self.unsupported(nr::CLONE, TOO_MANY);
+        crate::errno::EAGAIN
     }
 
     /// A process for [`Step::Fork`]: the running one again, with one thread. The places of both.
@@ -33,11 +42,14 @@ impl Kernel {
         let (process, thread) = self.spawn(self.processes[parent].host, parent)?;
         self.take_after(thread, flags, child_id);
         self.threads[thread].alternate = alternate;
-        let Process { actions, islands, family, segments, name, .. } = self.processes[parent];
+        let Process { actions, islands, segments, name, .. } = self.processes[parent];
+        let Process { group, session, identity, limits, undumpable, .. } = self.processes[parent];
         self.inherit_descriptors(parent, process);
         let new = &mut self.processes[process];
         (new.actions, new.islands) = (actions, islands);
-        (new.family, new.segments, new.name) = (family, segments, name);
+        (new.segments, new.name, new.group, new.session) = (segments, name, group, session);
+        (new.identity, new.limits, new.undumpable) = (identity, limits, undumpable);
+        new.quiet = flags & EXIT_SIGNAL == 0;
         new.borrows = flags & SHARE_MEMORY != 0;
         Some((process, thread))
     }
@@ -82,15 +94,18 @@ impl Kernel {
         self.give_back(process);
         self.wake_lock_waiters();
         let p = &mut self.processes[process];
-        (p.family, p.segments, p.islands) = (p.id, 0, [Island::default(); 8]);
+        (p.segments, p.islands, p.executed, p.undumpable) = (0, [Island::default(); 8], true, false);
+        p.identity.executed();
         for action in &mut p.actions {
             // What was ignored still is.
             *action =
                 Action { handler: action.handler & u64::from(action.handler == 1), ..Action::default() };
         }
         let (id, me) = (p.id, &mut self.threads[at]);
-        let Thread { state, blocked, pending, stack, .. } = *me;
-        *me = Thread { state, blocked, pending, stack, id, process: process as u16, ..Thread::FREE };
+        let Thread { state, blocked, pending, stack, process: owner, calls, priority, .. } = *me;
+        *me = Thread { state, blocked, pending, stack, id, process: owner, calls, priority, ..Thread::FREE };
+        self.delete_timers(process, false);
+        self.assign_signals(process);
     }
 }
 
@@ -113,7 +128,7 @@ mod tests {
             assert!(w.k.processes[child].borrows && w.k.lend(LENT, child));
             assert_eq!(w.done(thread, nr::KILL, &[own, 10]), 0);
             assert!((0..100).all(|_| w.k.pick() == Some(thread)), "no signal ends the wait");
-            assert_eq!(w.call(thread, nr::EXECVE, &[]), Step::Exec);
+            assert_eq!(w.k.exec(&mut w.memory), Step::Exec);
             w.k.executed();
             assert!(!w.k.processes[child].borrows);
             assert!((0..100).any(|_| w.k.pick() == Some(1)));

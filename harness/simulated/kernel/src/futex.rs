@@ -1,31 +1,27 @@
 //! Futexes within a process, and between processes that share memory.
 
+mod owned;
+
 use crate::thread::{Wait, Woken, after};
-use crate::{Bits, Kernel, NEVER, PROCESSES, Program, Step, errno};
+use crate::{Kernel, NEVER, Program, Step, errno, numbers as nr};
 
 const ALL: u32 = u32::MAX;
-/// The time is the wall clock's.
+/// The timeout refers to the wall clock.
 const REALTIME: u64 = 256;
-/// Nobody outside of the process is concerned.
+/// The futex is not shared with other processes.
 const PRIVATE: u64 = 128;
+const PAGE: u64 = 4096;
 
 impl Kernel {
-    /// The threads that an operation of the running one may concern. Shared memory has the same address in all of a family.
-    fn concerned(&self, operation: u64) -> Bits {
-        if operation & PRIVATE != 0 {
-            return self.owned(self.process());
-        }
-        let family = self.processes[self.process()].family;
-        let kin = (1..PROCESSES).filter(|&p| self.processes[p].family == family);
-        kin.fold(Bits::EMPTY, |all, process| all.or(&self.owned(process)))
+    pub(crate) fn futex_wake(&mut self, operation: u64, address: u64, count: u32, bits: u32) -> i64 {
+        self.wake_futex_of(self.process(), operation, address, count, bits)
     }
 
-    /// Wakes so many who wait at an address, the longest-waiting first.
-    pub(crate) fn futex_wake(&mut self, operation: u64, address: u64, count: u32, bits: u32) -> i64 {
-        let concerned = self.concerned(operation);
+    /// Wakes up to `count` threads that wait at an address of a process, the longest-waiting first.
+    fn wake_futex_of(&mut self, process: usize, operation: u64, address: u64, count: u32, bits: u32) -> i64 {
         let mut woken = 0;
-        while woken < i64::from(count) {
-            let waiting = self.on_futexes.and(&concerned);
+        while woken < count {
+            let waiting = self.on_futexes.and(&self.owned[process]);
             let first = waiting
                 .iter()
                 .filter(|&t| self.threads[t].key == address && self.threads[t].bits & bits != 0)
@@ -34,12 +30,42 @@ impl Kernel {
             self.wake(first, Woken::Event);
             woken += 1;
         }
+        if operation & PRIVATE == 0 && woken < count {
+            woken += self.wake_other_processes(process, address, bits);
+        }
+        woken.min(count).into()
+    }
+
+    /// Shared memory may have another address in each process, but always the same offset within its page. So this
+    /// wakes all that may wait for the futex. Programs must expect spurious wake-ups on Linux too.
+    fn wake_other_processes(&mut self, process: usize, address: u64, bits: u32) -> u32 {
+        let (host, waiting, mut woken) = (self.processes[process].host, self.on_futexes, 0);
+        for thread in waiting.iter() {
+            let t = &self.threads[thread];
+            let may_be_it = t.shares_futex && t.key % PAGE == address % PAGE && t.bits & bits != 0;
+            if may_be_it && t.process as usize != process && self.processes[t.process as usize].host == host {
+                self.wake(thread, Woken::Event);
+                woken += 1;
+            }
+        }
         woken
+    }
+
+    /// Wakes the thread that waits for the end of the running one.
+    pub(crate) fn wake_joiner(&mut self, address: u64) {
+        self.futex_wake(PRIVATE, address, 1, ALL);
+    }
+
+    fn begin_futex_wait(&mut self, operation: u64, bits: u32) {
+        let me = self.me();
+        (me.bits, me.shares_futex) = (bits, operation & PRIVATE == 0);
     }
 
     pub(crate) fn futex<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> Step {
         let [address, operation, value, time, other, last] = args;
         Step::Done(match operation & 127 {
+            _ if !address.is_multiple_of(4) => errno::EINVAL,
+            9 | 10 if last as u32 == 0 => errno::EINVAL,
             0 | 9 => return self.futex_wait(args, program),
             1 => self.futex_wake(operation, address, value as u32, ALL),
             10 => self.futex_wake(operation, address, value as u32, last as u32),
@@ -47,14 +73,17 @@ impl Kernel {
             4 if program.u32(address) != last as u32 => errno::EAGAIN,
             3 | 4 => {
                 let woken = self.futex_wake(operation, address, value as u32, ALL);
-                woken + self.futex_move(operation, address, other, time as usize)
+                woken + self.futex_move(operation, address, other, time as u32 as usize)
             }
             5 => {
                 let met = futex_operation(other, last as u32, program);
                 let woken = self.futex_wake(operation, address, value as u32, ALL);
                 woken + if met { self.futex_wake(operation, other, time as u32, ALL) } else { 0 }
             }
-            _ => return Step::Unknown,
+            6 | 8 | 13 => return self.futex_lock(args, program),
+            7 => self.futex_unlock(address, operation, program),
+            11 | 12 => self.unsupported(nr::FUTEX, "requeueing to a futex with priority inheritance"),
+            _ => errno::ENOSYS,
         })
     }
 
@@ -76,21 +105,24 @@ impl Kernel {
         if until <= self.now {
             return Step::Done(errno::ETIMEDOUT);
         }
-        self.me().bits = if with_bits { bits as u32 } else { ALL };
+        self.begin_futex_wait(operation, if with_bits { bits as u32 } else { ALL });
         self.wait(Wait::Futex, address, until)
     }
 
     /// Lets those who wait at one address wait at another.
     fn futex_move(&mut self, operation: u64, from: u64, to: u64, most: usize) -> i64 {
-        let waiting = self.on_futexes.and(&self.concerned(operation));
-        let mut moved = 0;
+        let waiting = self.on_futexes.and(&self.owned[self.process()]);
+        // The new address is unknown in other processes, so their threads wake up instead.
+        let shared = operation & PRIVATE == 0 && most > 0;
+        let mut moved =
+            if shared { self.wake_other_processes(self.process(), from, ALL) as usize } else { 0 };
         for thread in waiting.iter() {
             if self.threads[thread].key == from && moved < most {
                 self.threads[thread].key = to;
                 moved += 1;
             }
         }
-        moved as i64
+        moved.min(most) as i64
     }
 }
 
@@ -125,15 +157,15 @@ mod tests {
     use crate::{Step, numbers as nr};
 
     #[test]
-    fn a_family_shares_futexes_unless_they_are_private() {
+    fn a_host_shares_futexes_unless_they_are_private() {
         const WAKE: u64 = 1;
-        simulate(&[0, 0], |w| {
+        simulate(&[0, 1], |w| {
             w.k.current = 1;
             let (_, thread) = w.k.fork(17, 0).unwrap();
             assert_eq!(w.call(thread, nr::FUTEX, &[8, 0, 0, 0]), Step::Wait);
             assert_eq!(w.done(1, nr::FUTEX, &[8, WAKE | super::PRIVATE, 1]), 0);
-            assert_eq!(w.done(2, nr::FUTEX, &[8, WAKE, 1]), 0, "a stranger");
-            assert_eq!(w.done(1, nr::FUTEX, &[8, WAKE, 1]), 1);
+            assert_eq!(w.done(2, nr::FUTEX, &[8, WAKE, 1]), 0, "another host");
+            assert_eq!(w.done(1, nr::FUTEX, &[0x5008, WAKE, 1]), 1, "mapped elsewhere");
         });
     }
 }

@@ -1,11 +1,13 @@
 //! The state of a simulation, and whose turn it is.
 
+use crate::alarms::{ALARMS, Alarm};
 use crate::disk::Touched;
 use crate::file::{File, Rings, Tables};
 use crate::files::{FileSystem, PATH_MAX};
 use crate::points::Points;
 use crate::schedule::Scheduler;
 use crate::segments::{SEGMENTS, Segment};
+use crate::semaphores::Semaphores;
 use crate::streams::Streams;
 use crate::thread::{Life, Process, State, Thread, Wait, Woken};
 use crate::{
@@ -110,6 +112,12 @@ pub struct Kernel {
     pub current: u16,
     /// What programs have asked for that is not simulated.
     pub uses: crate::Uses,
+    /// What `cpuid` answers.
+    pub cpuid: crate::Cpuid,
+    pub(crate) alarms: [Alarm; ALARMS],
+    pub(crate) semaphores: Semaphores,
+    /// The highest place that a process has had.
+    pub(crate) last_place: usize,
     last_id: u32,
     order: u64,
     pub(crate) streams: Streams,
@@ -153,6 +161,10 @@ impl Kernel {
         touched: Touched::NOT,
         current: 0,
         uses: crate::Uses::NONE,
+        cpuid: crate::Cpuid::EMPTY,
+        alarms: [Alarm::FREE; ALARMS],
+        semaphores: Semaphores::NONE,
+        last_place: 0,
         last_id: 0,
         order: 0,
         streams: Streams::ZERO,
@@ -213,9 +225,15 @@ impl Kernel {
         let process = (1..PROCESSES).find(|&p| self.processes[p].life == Life::Free)?;
         let id = (self.last_id / 1000 + 1) * 1000;
         self.last_id = id - 1;
-        self.processes[process] =
-            Process { life: Life::Alive, host, parent: parent as u16, id, family: id, ..Process::FREE };
-        let thread = self.thread(process)?;
+        self.last_place = self.last_place.max(process);
+        let new = &mut self.processes[process];
+        *new = Process::FREE;
+        (new.life, new.host, new.parent) = (Life::Alive, host, parent as u16);
+        (new.id, new.group, new.session, new.limits) = (id, id, id, crate::limits::DEFAULT);
+        let Some(thread) = self.thread(process) else {
+            self.processes[process].life = Life::Free;
+            return None;
+        };
         Some((process, thread))
     }
 
@@ -249,6 +267,8 @@ impl Kernel {
     pub(crate) fn bury(&mut self, thread: usize) {
         let process = self.threads[thread].process as usize;
         self.processes[process].threads -= 1;
+        self.processes[process].calls += core::mem::take(&mut self.threads[thread].calls);
+        self.processes[process].queue.retain(|_, to| to != thread);
         self.owned[process].set(thread, false);
         self.runnable.set(thread, false);
         self.still(thread);
@@ -329,6 +349,7 @@ impl Kernel {
         self.me().resumed = true;
         match (self.me().wait, self.me().woken) {
             (_, Woken::Signal) => {
+                self.sleep_interrupted(call, program);
                 Step::Done(self.descriptor_interrupted(call, program).unwrap_or(errno::EINTR))
             }
             (wait @ (Wait::Disk | Wait::Flush), _) => self.disk_is_ready(wait == Wait::Flush),
@@ -339,6 +360,7 @@ impl Kernel {
     /// Records a call that returns. True: the ring of records is full, and the harness has to take them first.
     pub fn leave(&mut self, call: &Call, result: i64) -> (Record, bool) {
         self.calls += 1;
+        self.me().calls += 1;
         let mut args = [call.args[0], call.args[1], call.args[2]];
         // What is left in the other registers may come from the real machine.
         args[nr::arguments(call.number)..].fill(0);

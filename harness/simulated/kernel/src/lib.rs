@@ -12,9 +12,12 @@
 extern crate std;
 
 pub mod address;
+mod alarms;
 mod bits;
 mod call;
+mod children;
 mod clock;
+mod cpuid;
 mod datagram;
 mod descriptors;
 pub mod disk;
@@ -27,21 +30,26 @@ mod file;
 #[doc(hidden)]
 pub mod files;
 mod futex;
+mod identity;
 mod kernel;
+mod limits;
 #[cfg(test)]
 mod link_contract;
 mod links;
 mod named;
 mod netlink;
 pub mod numbers;
+mod options;
 pub mod points;
 mod poll;
+mod priority;
 mod process;
 mod program;
 mod queue;
 mod random;
 mod schedule;
 pub mod segments;
+mod semaphores;
 mod shared;
 mod signal;
 mod signalfd;
@@ -62,15 +70,17 @@ mod wall;
 mod watch;
 
 pub use bits::Bits;
+pub use cpuid::Cpuid;
 pub use file::RESERVED;
 pub use files::{FOLDER, PATH_MAX};
 pub use kernel::{Ask, Kernel, Record, Step};
+pub use limits::STACK_LIMIT;
 pub use links::{Counters, Links};
 pub use program::{Call, Program};
 pub use random::Random;
 pub use schedule::{Mode, Position, Stepped};
 pub use shared::{Message, Shared, Stack, Vectors};
-pub use signal::Delivery;
+pub use signal::{Delivery, Info};
 pub use squall_link::{Policy, Shape};
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
@@ -88,7 +98,7 @@ pub const BEGIN: u64 = 1_000_000_000;
 /// Threads that there can be.
 pub const THREADS: usize = 1024;
 /// Processes that there can be.
-pub const PROCESSES: usize = 128;
+pub const PROCESSES: usize = if cfg!(test) { 32 } else { 512 };
 /// Descriptors of a process.
 pub const DESCRIPTORS: usize = if cfg!(test) { 1024 } else { 16384 };
 /// Simulated files (sockets, pipes, timers and the like) that there can be. Tests make do with fewer.

@@ -86,7 +86,47 @@ numbers! {
 pub fn arguments(number: u64) -> usize {
     match number {
         GETPID | GETPPID | GETTID | GETPGRP | GETUID | GETGID | GETEUID | GETEGID | SETSID | SCHED_YIELD
-        | RT_SIGRETURN => 0,
+        | RT_SIGRETURN | PAUSE | FORK | VFORK | MUNLOCKALL | SYNC | INOTIFY_INIT => 0,
+        SETUID
+        | SETGID
+        | TIMER_DELETE
+        | TIMER_GETOVERRUN
+        | SCHED_GETSCHEDULER
+        | SCHED_GET_PRIORITY_MAX
+        | SCHED_GET_PRIORITY_MIN
+        | MLOCKALL
+        | PERSONALITY
+        | UNSHARE
+        | ADJTIMEX
+        | SHMDT
+        | SYNCFS
+        | INOTIFY_INIT1
+        | PRCTL => 1,
+        SETPGID
+        | SETREUID
+        | SETREGID
+        | GETGROUPS
+        | SETGROUPS
+        | CAPGET
+        | CAPSET
+        | RT_SIGPENDING
+        | GETITIMER
+        | TIMER_GETTIME
+        | SETRLIMIT
+        | GETPRIORITY
+        | SCHED_GETPARAM
+        | SCHED_SETPARAM
+        | IOPRIO_GET
+        | SCHED_RR_GET_INTERVAL
+        | CLOCK_ADJTIME
+        | PKEY_ALLOC
+        | IO_SETUP
+        | IO_URING_SETUP
+        | CLONE3
+        | PIDFD_OPEN
+        | MEMFD_CREATE
+        | MEMBARRIER
+        | GETCPU => 2,
         CLOSE | BRK | EXIT | EXIT_GROUP | FSYNC | FDATASYNC | DUP | TIME | ALARM | SYSINFO | TIMES
         | UNAME | EVENTFD | EPOLL_CREATE | EPOLL_CREATE1 | PIPE | CHDIR | FCHDIR | RMDIR | UNLINK | UMASK
         | SET_TID_ADDRESS | GETPGID | GETSID => 1,

@@ -30,6 +30,11 @@ pub trait Program {
     /// Lets the harness answer the kernel's open [`crate::files::Request`]. No other thread runs meanwhile.
     fn consult(&mut self, _kernel: &mut crate::Kernel) {}
 
+    /// Its stack pointer at the call.
+    fn stack_pointer(&mut self) -> u64 {
+        0
+    }
+
     /// Reads a number of 4 bytes.
     fn u32(&mut self, from: u64) -> u32 {
         let mut bytes = [0; 4];

@@ -1,119 +1,283 @@
-//! Signals. Nothing of them is real: they are delivered when a program returns from a system call.
+//! Signals. None is real: they are queued here and delivered when a program returns from a system call.
+//!
+//! In every set of signals, bit `n - 1` is signal `n`, as in Linux.
 
-use crate::thread::{Action, Life, Wait, Woken};
-use crate::{Kernel, Program, Step, errno};
+mod calls;
+mod queue;
 
+pub use queue::Info;
+pub(crate) use queue::Queue;
+
+use crate::thread::{Action, Life, State, Wait, Woken};
+use crate::{Call, Kernel, numbers as nr, own};
+
+pub(crate) const HANG_UP: u32 = 1;
 pub(crate) const KILL: u32 = 9;
-pub(crate) const ALARM: u32 = 14;
 pub(crate) const CHILD: u32 = 17;
 pub(crate) const CONTINUE: u32 = 18;
 pub(crate) const STOP: u32 = 19;
-/// SIGCHLD, SIGURG and SIGWINCH: ignored unless somebody wants them.
-const IDLE: [u32; 3] = [CHILD, 23, 28];
-/// A handler that is none: the default, or to ignore it.
+/// The handlers `SIG_DFL` and `SIG_IGN`.
+const DEFAULT: u64 = 0;
 pub(crate) const IGNORE: u64 = 1;
 
-/// Whether nothing happens at a signal for which there is no handler.
-fn idle(signal: u32) -> bool {
-    IDLE.contains(&signal) || signal == CONTINUE
+/// SIGCHLD, SIGCONT, SIGURG and SIGWINCH are ignored by default.
+const IDLE: u64 = bit(CHILD) | bit(CONTINUE) | bit(23) | bit(28);
+/// SIGSTOP, SIGTSTP, SIGTTIN and SIGTTOU stop a process by default.
+const STOPPING: u64 = bit(STOP) | bit(20) | bit(21) | bit(22);
+const UNBLOCKABLE: u64 = bit(KILL) | bit(STOP);
+
+const SA_RESTART: u64 = 0x1000_0000;
+const SA_NODEFER: u64 = 0x4000_0000;
+const SA_RESETHAND: u64 = 0x8000_0000;
+
+pub(crate) const fn bit(signal: u32) -> u64 {
+    1 << (signal - 1)
 }
 
-/// A handler is to run. Without one the signal, which was blocked when it came, ends the process now.
+fn ignores(action: &Action, signal: u32) -> bool {
+    action.handler == IGNORE || (action.handler == DEFAULT && bit(signal) & IDLE != 0)
+}
+
+/// A signal that the running thread has to act on: by its handler, or without one by [`Kernel::stops`].
 #[derive(Clone, Copy, Debug)]
 pub struct Delivery {
-    /// For this signal.
+    /// Its number.
     pub signal: u32,
-    /// It, and how it wants to be called.
+    /// Who sent it, and why.
+    pub info: Info,
+    /// The handler and its flags.
     pub action: Action,
-    /// What was blocked before, and is again afterwards: bit n is signal n + 1.
+    /// The signal mask to restore after the handler.
     pub blocked: u64,
 }
 
+impl Delivery {
+    /// Whether Linux makes this interrupted call again after the handler.
+    pub fn restarts(&self, call: &Call) -> bool {
+        let asked = self.action.flags & SA_RESTART != 0;
+        match call.number {
+            // FUTEX_LOCK_PI and FUTEX_LOCK_PI2 never fail with EINTR.
+            nr::FUTEX if matches!(call.args[1] & 127, 6 | 13) => true,
+            nr::FUTEX => asked && call.args[3] == 0,
+            nr::READ | nr::READV | nr::WRITE | nr::WRITEV | nr::PREADV2 | nr::PWRITEV2 => asked,
+            nr::RECVFROM | nr::RECVMSG | nr::RECVMMSG | nr::SENDTO | nr::SENDMSG | nr::SENDMMSG => asked,
+            nr::CONNECT | nr::ACCEPT | nr::ACCEPT4 | nr::SENDFILE | nr::SPLICE | nr::TEE => asked,
+            nr::OPEN | nr::OPENAT | nr::FCNTL | nr::FLOCK | nr::WAIT4 | nr::WAITID | own::START => asked,
+            _ => false,
+        }
+    }
+}
+
 impl Kernel {
-    /// Signals that a thread would have to deal with now.
+    /// Signals that a thread has to act on now.
     pub(crate) fn deliverable(&self, thread: usize) -> u64 {
         let t = &self.threads[thread];
-        (t.pending | self.processes[t.process as usize].pending) & !t.blocked
+        (t.pending | t.assigned) & !t.blocked
     }
 
-    /// Sends a process a signal. True: it is to end.
-    pub(crate) fn post(&mut self, process: usize, signal: u32, thread: Option<usize>) -> bool {
+    /// Sends a signal to a process, or to one of its threads. True: it is fatal, and the caller has to end the process.
+    pub(crate) fn post(&mut self, process: usize, info: Info, thread: Option<usize>) -> bool {
+        let signal = info.signal;
         if self.processes[process].life != Life::Alive || signal == 0 {
             return false;
         }
+        let bit = bit(signal);
         match signal {
             KILL => return true,
-            STOP => self.hold(process, true),
-            CONTINUE => self.hold(process, false),
+            CONTINUE => {
+                self.discard_signals(process, STOPPING);
+                self.set_stopped(process, None);
+            }
+            _ if bit & STOPPING != 0 => self.discard_signals(process, self::bit(CONTINUE)),
             _ => {}
         }
-        let handler = self.processes[process].actions[signal as usize].handler;
-        let ignored = handler == IGNORE || (handler == 0 && idle(signal));
-        let bit = 1 << signal;
+        let action = self.processes[process].actions[signal as usize];
         let owned = self.owned(process);
-        let willing = |k: &Kernel, t: usize| k.threads[t].blocked & bit == 0;
-        let to = thread.or_else(|| owned.iter().find(|&t| willing(self, t)));
-        let wanted = to.is_some_and(|t| willing(self, t));
-        // Who blocks a signal may want it later, even if it is ignored now.
-        if signal == STOP || (ignored && wanted) {
-            return false;
+        let mut candidates = owned.iter().filter(|t| thread.is_none_or(|only| only == *t));
+        // A signal that is blocked stays pending even if it is ignored now.
+        if candidates.any(|t| self.threads[t].blocked & bit == 0) && self.awaiting(process, bit).is_none() {
+            if ignores(&action, signal) {
+                return false;
+            }
+            if action.handler == DEFAULT && bit & STOPPING != 0 {
+                self.stop(process, signal);
+                return false;
+            }
+            if action.handler == DEFAULT && !self.processes[process].stopped {
+                return true;
+            }
         }
-        if handler == 0 && wanted {
-            return true;
-        }
-        match thread {
-            Some(thread) => self.threads[thread].pending |= bit,
-            None => self.processes[process].pending |= bit,
-        }
-        match to.filter(|_| wanted) {
-            Some(thread) => self.wake(thread, Woken::Signal),
-            None => self.signal_files_changed(process),
-        }
+        self.make_pending(process, info, thread);
         false
     }
 
-    /// Sends a process a signal that never ends it from here.
-    pub(crate) fn notify(&mut self, process: usize, signal: u32) {
-        // An alarm without a handler would end the process; those who set one have one.
-        let _ends = self.post(process, signal, None);
+    /// Sends a signal from the kernel itself. If it is fatal, the process ends when it runs next.
+    pub(crate) fn notify(&mut self, process: usize, info: Info, thread: Option<usize>) {
+        if self.post(process, info, thread) {
+            self.hold(process, false);
+            self.make_pending(process, info, thread);
+        }
     }
 
-    /// The next signal that the running thread has to deal with.
+    fn make_pending(&mut self, process: usize, info: Info, thread: Option<usize>) {
+        let bit = bit(info.signal);
+        let pending = match thread {
+            Some(thread) => &mut self.threads[thread].pending,
+            None => &mut self.processes[process].pending,
+        };
+        let repeated = *pending & bit != 0;
+        *pending |= bit;
+        self.processes[process].queue.push(info, thread.unwrap_or(0), repeated);
+        match thread {
+            Some(thread) if self.awaits(thread, bit) => self.wake(thread, Woken::Event),
+            Some(thread) if self.deliverable(thread) != 0 => self.wake(thread, Woken::Signal),
+            Some(_) => {}
+            None => self.assign_signals(process),
+        }
+        if thread.is_none_or(|thread| self.threads[thread].blocked & bit != 0) {
+            self.signal_files_changed(process);
+        }
+    }
+
+    /// Whether a thread waits for one of these signals in `sigtimedwait`.
+    fn awaits(&self, thread: usize, set: u64) -> bool {
+        let t = &self.threads[thread];
+        t.state == State::Waiting && t.wait == Wait::Signal && t.key & set != 0
+    }
+
+    fn awaiting(&self, process: usize, set: u64) -> Option<usize> {
+        self.owned[process].iter().find(|&t| self.awaits(t, set))
+    }
+
+    /// Chooses a thread for each pending signal of the process that has none. As in Linux, the main thread comes first.
+    pub(crate) fn assign_signals(&mut self, process: usize) {
+        let mut open = self.processes[process].pending;
+        if open == 0 {
+            return;
+        }
+        let owned = self.owned(process);
+        for thread in owned.iter() {
+            let t = &mut self.threads[thread];
+            t.assigned &= open & !t.blocked;
+            open &= !t.assigned;
+        }
+        while open != 0 {
+            let bit = 1 << open.trailing_zeros();
+            open &= !bit;
+            let willing = owned.iter().filter(|&t| self.threads[t].blocked & bit == 0);
+            match (self.awaiting(process, bit), willing.min_by_key(|&t| self.threads[t].id)) {
+                (Some(thread), _) => self.wake(thread, Woken::Event),
+                (None, Some(thread)) => {
+                    self.threads[thread].assigned |= bit;
+                    self.wake(thread, Woken::Signal);
+                }
+                (None, None) => {}
+            }
+        }
+    }
+
+    /// Forgets pending signals of a process and of all its threads.
+    fn discard_signals(&mut self, process: usize, set: u64) {
+        self.processes[process].pending &= !set;
+        self.processes[process].queue.retain(|info, _| bit(info.signal) & set == 0);
+        for thread in self.owned(process).iter() {
+            self.threads[thread].pending &= !set;
+            self.threads[thread].assigned &= !set;
+        }
+    }
+
+    /// Signals that are pending for the running thread or its process.
+    pub(crate) fn pending_signals(&self) -> u64 {
+        self.threads[self.current as usize].pending | self.processes[self.process()].pending
+    }
+
+    /// Takes the first of these signals that is pending for the running thread or its process.
+    pub(crate) fn take_signal(&mut self, set: u64) -> Option<Info> {
+        let (at, process) = (self.current as usize, self.process());
+        let own = self.threads[at].pending & set;
+        let (found, thread) = if own != 0 { (own, at) } else { (self.processes[process].pending & set, 0) };
+        if found == 0 {
+            return None;
+        }
+        let signal = found.trailing_zeros() + 1;
+        let (info, more) = self.processes[process].queue.pop(signal, thread);
+        if !more && thread != 0 {
+            self.threads[at].pending &= !bit(signal);
+        } else if !more {
+            self.processes[process].pending &= !bit(signal);
+            for thread in self.owned(process).iter() {
+                self.threads[thread].assigned &= !bit(signal);
+            }
+        }
+        self.timer_signal_taken(process, &info);
+        Some(info)
+    }
+
+    /// The next signal that the running thread has to act on.
+    #[inline]
     pub fn deliver(&mut self) -> Option<Delivery> {
         let at = self.current as usize;
+        if self.deliverable(at) == 0 && !self.threads[at].keeps { None } else { self.next_delivery() }
+    }
+
+    #[cold]
+    fn next_delivery(&mut self) -> Option<Delivery> {
+        let at = self.current as usize;
         loop {
-            let wanted = self.deliverable(at);
-            if wanted == 0 {
+            let Some(info) = self.take_signal(self.deliverable(at)) else {
+                if !self.me().keeps {
+                    return None;
+                }
                 self.restore_mask();
-                return None;
-            }
-            let signal = wanted.trailing_zeros();
-            self.threads[at].pending &= !(1 << signal);
-            self.mine().pending &= !(1 << signal);
-            let action = self.mine().actions[signal as usize];
-            if action.handler == IGNORE || (action.handler == 0 && idle(signal)) {
+                continue;
+            };
+            let signal = info.signal;
+            let action = self.action(signal);
+            if ignores(&action, signal) {
                 continue;
             }
-            let me = self.me();
-            let before = if core::mem::take(&mut me.keeps) { me.kept } else { me.blocked };
-            let own = if action.flags & 0x4000_0000 == 0 { 1 << signal } else { 0 };
-            me.blocked |= action.mask << 1 | own;
-            return Some(Delivery { signal, action, blocked: before >> 1 });
+            let blocked =
+                if action.handler == DEFAULT { self.me().blocked } else { self.begin_handler(signal) };
+            return Some(Delivery { signal, info, action, blocked });
         }
+    }
+
+    /// Takes the default action for a delivered signal if that is to stop the process. False: the signal is fatal.
+    pub fn stops(&mut self, signal: u32) -> bool {
+        let stopping = bit(signal) & STOPPING != 0;
+        if stopping {
+            self.stop(self.process(), signal);
+        }
+        stopping
+    }
+
+    fn stop(&mut self, process: usize, signal: u32) {
+        // Nobody could continue an orphaned group, so only SIGSTOP stops it.
+        if signal == STOP || !self.is_orphaned(self.processes[process].group) {
+            self.set_stopped(process, Some(signal));
+        }
+    }
+
+    /// Changes the running thread's signal mask.
+    fn set_mask(&mut self, set: u64) {
+        self.me().blocked = set & !UNBLOCKABLE;
+        self.assign_signals(self.process());
     }
 
     /// Replaces the running thread's signal mask until its call returns, as `ppoll` does.
     pub(crate) fn mask_during_call(&mut self, set: u64) {
         let me = self.me();
         if !core::mem::replace(&mut me.keeps, true) {
-            (me.kept, me.blocked) = (me.blocked, set << 1);
+            me.kept = me.blocked;
+            self.set_mask(set);
         }
     }
 
     pub(crate) fn restore_mask(&mut self) {
         let me = self.me();
         if core::mem::take(&mut me.keeps) {
-            me.blocked = me.kept;
+            let kept = me.kept;
+            self.set_mask(kept);
         }
     }
 
@@ -122,73 +286,26 @@ impl Kernel {
         self.mine().actions[signal as usize]
     }
 
-    /// The running thread's handler of a signal from the processor begins. Returns what was blocked before, see
-    /// [`Delivery::blocked`].
+    /// Whether a handler takes this fault of the processor. As in Linux, a blocked or ignored fault is fatal.
+    pub fn handles_fault(&mut self, signal: u32) -> bool {
+        self.action(signal).handler > IGNORE && self.me().blocked & bit(signal) == 0
+    }
+
+    /// Blocks what the handler of a signal asks for. Returns the mask to restore after it.
     pub fn begin_handler(&mut self, signal: u32) -> u64 {
-        let mask = self.action(signal).mask;
+        let action = self.action(signal);
+        if action.flags & SA_RESETHAND != 0 {
+            self.mine().actions[signal as usize].handler = DEFAULT;
+        }
         let me = self.me();
-        let before = me.blocked;
-        me.blocked |= mask << 1 | 1 << signal;
-        before >> 1
+        let (now, own) = (me.blocked, if action.flags & SA_NODEFER == 0 { bit(signal) } else { 0 });
+        let before = if core::mem::take(&mut me.keeps) { me.kept } else { now };
+        self.set_mask(now | action.mask | own);
+        before
     }
 
-    /// A handler has returned: what was blocked before it is blocked again.
+    /// A handler has returned, with the mask in its frame.
     pub fn returned(&mut self, blocked: u64) {
-        self.me().blocked = blocked << 1;
-    }
-
-    pub(crate) fn sigaction<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
-        let [signal, new, old, ..] = args;
-        if !(1..=64).contains(&signal) || (new != 0 && matches!(signal as u32, KILL | STOP)) {
-            return errno::EINVAL;
-        }
-        let action = &mut self.mine().actions[signal as usize];
-        let before = *action;
-        if new != 0 {
-            let [handler, flags, restorer, mask] = [0, 8, 16, 24].map(|at| program.u64(new + at));
-            *action = Action { handler, flags, restorer, mask };
-        }
-        if old != 0 {
-            program.put_u64(old, &[before.handler, before.flags, before.restorer, before.mask]);
-        }
-        0
-    }
-
-    pub(crate) fn sigprocmask<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> i64 {
-        let [how, new, old, ..] = args;
-        let me = self.me();
-        let before = me.blocked;
-        if new != 0 {
-            let set = program.u64(new) << 1 & !(1 << KILL | 1 << STOP);
-            me.blocked = match how {
-                0 => before | set,
-                1 => before & !set,
-                2 => set,
-                _ => return errno::EINVAL,
-            };
-        }
-        if old != 0 {
-            program.put_u64(old, &[before >> 1]);
-        }
-        0
-    }
-
-    pub(crate) fn sigsuspend<P: Program>(&mut self, set: u64, program: &mut P) -> Step {
-        self.mask_during_call(program.u64(set));
-        self.wait(Wait::Signal, 0, crate::NEVER)
-    }
-
-    pub(crate) fn sigaltstack<P: Program>(&mut self, new: u64, old: u64, program: &mut P) -> i64 {
-        const DISABLED: u64 = 2;
-        let me = self.me();
-        let [start, len] = me.alternate;
-        if new != 0 {
-            let off = u64::from(program.u32(new + 8)) & DISABLED != 0;
-            me.alternate = if off { [0; 2] } else { [program.u64(new), program.u64(new + 16)] };
-        }
-        if old != 0 {
-            program.put_u64(old, &[start, if len == 0 { DISABLED } else { 0 }, len]);
-        }
-        0
+        self.set_mask(blocked);
     }
 }

@@ -11,7 +11,7 @@ impl Kernel {
     /// `signalfd4`: a new file, or other signals for one that there is.
     pub(crate) fn open_signals<P: Program>(&mut self, args: [u64; 6], flags: u64, program: &mut P) -> i64 {
         let [descriptor, mask, ..] = args;
-        let wanted = program.u64(mask) << 1;
+        let wanted = program.u64(mask);
         if descriptor as i32 >= 0 {
             let file = self.file(descriptor);
             if self.files[file].kind != Kind::Signals {
@@ -26,10 +26,9 @@ impl Kernel {
         self.describe(file, flags, program)
     }
 
-    /// Signals of the running thread and its process that can be read from a file: bit n is signal n.
+    /// Signals of the running thread and its process that can be read from a file.
     pub(crate) fn waiting_signals(&self, file: usize) -> u64 {
-        let pending = self.threads[self.current as usize].pending | self.processes[self.process()].pending;
-        pending & self.files[file].count
+        self.pending_signals() & self.files[file].count
     }
 
     pub(crate) fn read_signals<P: Program>(&mut self, file: usize, buffers: Buffers, program: &mut P) -> i64 {
@@ -38,12 +37,10 @@ impl Kernel {
             return errno::EINVAL;
         }
         let mut read = 0;
-        while read + RECORD <= len && self.waiting_signals(file) != 0 {
-            let signal = self.waiting_signals(file).trailing_zeros();
-            self.me().pending &= !(1 << signal);
-            self.mine().pending &= !(1 << signal);
-            program.put_u64(to + read, &[0; RECORD as usize / 8]);
-            program.put_u32(to + read, &[signal]);
+        while read + RECORD <= len
+            && let Some(info) = self.take_signal(self.files[file].count)
+        {
+            info.write_record(to + read, program);
             read += RECORD;
         }
         if read == 0 { errno::EAGAIN } else { read as i64 }

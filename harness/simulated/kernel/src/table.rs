@@ -9,7 +9,7 @@ mod process;
 #[cfg(test)]
 mod tests;
 
-use crate::{Call, Kernel, Step};
+use crate::{Call, Kernel, Step, numbers as nr};
 
 /// How faithful the simulation is to a call, flag or option.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -93,6 +93,10 @@ impl Kernel {
     pub(crate) fn unhandled(&mut self, call: &Call) -> Step {
         Step::Done(match class(call.number, "") {
             Some(Class::Linux) => self.unsupported(call.number, "these arguments"),
+            // Not every program can do without these two, so they are recorded as refused.
+            _ if matches!(call.number, nr::IO_SETUP | nr::IO_URING_SETUP) => {
+                self.unsupported(call.number, "")
+            }
             _ => self.harmless(call.number, ""),
         })
     }

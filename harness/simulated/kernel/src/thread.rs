@@ -1,6 +1,10 @@
 //! Threads and processes as the simulated kernel keeps them.
 
 use crate::NEVER;
+use crate::identity::Identity;
+use crate::limits::Limits;
+use crate::priority::Priority;
+use crate::signal::Queue;
 
 /// What a thread does.
 #[repr(u8)]
@@ -34,8 +38,10 @@ pub enum Wait {
     Child,
     /// That a child, by its process's place, gives back the memory that it was lent. No signal ends this.
     Exec,
-    /// A signal.
+    /// A signal. The key is the set that `sigtimedwait` takes.
     Signal,
+    /// A System V semaphore.
+    Semaphore,
     /// A slow disk. No signal ends this. The key is what the call returns.
     Disk,
     /// A disk that flushes a file. As [`Wait::Disk`].
@@ -70,6 +76,21 @@ pub struct Thread {
     pub(crate) resumed: bool,
     /// Whether `kept` comes back into force when its signals are delivered.
     pub(crate) keeps: bool,
+    /// Whether the futex that it waits for may be shared with other processes.
+    pub(crate) shares_futex: bool,
+    /// For the shim: whether it is reading or writing a signal frame, where a bad address is fatal.
+    pub framing: bool,
+    pub(crate) priority: Priority,
+    /// Its name, for messages.
+    pub name: crate::Text<16>,
+    /// How many system calls it has made.
+    pub(crate) calls: u64,
+    /// The count of calls at its last `sched_yield`, and how many of those came in a row.
+    pub(crate) yields: [u64; 2],
+    /// The head of its list of robust futexes.
+    pub(crate) robust: u64,
+    /// Pending signals of its process that it was chosen to take.
+    pub(crate) assigned: u64,
     /// Its process, by place.
     pub process: u16,
     /// Its id, as programs see it.
@@ -80,7 +101,7 @@ pub struct Thread {
     pub(crate) order: u64,
     /// When it was last given the processor.
     pub since: u64,
-    /// Signals that it does not want now, and those that wait for it: bit n is signal n.
+    /// Signals that it blocks, and those that are pending for it.
     pub blocked: u64,
     pub(crate) pending: u64,
     pub(crate) kept: u64,
@@ -105,6 +126,14 @@ impl Thread {
         woken: Woken::Not,
         resumed: false,
         keeps: false,
+        shares_futex: false,
+        framing: false,
+        priority: Priority::DEFAULT,
+        name: crate::Text::EMPTY,
+        calls: 0,
+        yields: [0; 2],
+        robust: 0,
+        assigned: 0,
         process: 0,
         id: 0,
         bits: 0,
@@ -134,7 +163,7 @@ pub struct Action {
     pub flags: u64,
     /// Where the handler returns to.
     pub restorer: u64,
-    /// What is blocked meanwhile: bit n is signal n + 1.
+    /// What is blocked meanwhile.
     pub mask: u64,
 }
 
@@ -167,7 +196,7 @@ pub struct Process {
     /// How far it has got.
     pub life: Life,
     /// Whether SIGSTOP holds it.
-    pub(crate) stopped: bool,
+    pub stopped: bool,
     /// Its host, see [`crate::address`].
     pub host: u8,
     /// The signal that it gets when its parent ends; 0 for none.
@@ -184,8 +213,19 @@ pub struct Process {
     pub real: u32,
     /// How it ended, as `wait4` says it.
     pub status: u32,
-    /// Processes that came from one by `fork` are of one family: they may share memory.
-    pub(crate) family: u32,
+    /// The wait status of its last stop or continuation, until its parent has asked; otherwise 0.
+    pub(crate) change: u32,
+    pub(crate) group: u32,
+    pub(crate) session: u32,
+    /// Whether it has called `execve`.
+    pub(crate) executed: bool,
+    /// Whether it adopts the orphans among its descendants.
+    pub(crate) subreaper: bool,
+    pub(crate) undumpable: bool,
+    /// The system calls of its threads that have ended, and the processor time of the children that it has waited for.
+    pub(crate) calls: u64,
+    pub(crate) children_time: u64,
+    pub(crate) identity: Identity,
     /// Segments of shared memory that it has, a bit each.
     pub(crate) segments: u32,
     /// Whether its end is told only to a parent that waits for such children, as Linux has it for those that send no SIGCHLD.
@@ -193,8 +233,8 @@ pub struct Process {
     /// Whether its memory is its parent's, until it becomes another program: see `vfork`.
     pub borrows: bool,
     pub(crate) pending: u64,
-    /// When SIGALRM comes, and how often after that; 0 for never.
-    pub(crate) alarm: [u64; 2],
+    pub(crate) queue: Queue,
+    pub(crate) limits: Limits,
     pub(crate) actions: [Action; 65],
     /// For the shim.
     pub islands: [Island; 8],
@@ -213,12 +253,21 @@ impl Process {
         name: crate::Text::EMPTY,
         real: 0,
         status: 0,
-        family: 0,
+        change: 0,
+        group: 0,
+        session: 0,
+        executed: false,
+        subreaper: false,
+        undumpable: false,
+        calls: 0,
+        children_time: 0,
+        identity: Identity::ROOT,
         segments: 0,
         quiet: false,
         borrows: false,
         pending: 0,
-        alarm: [0; 2],
+        queue: Queue::EMPTY,
+        limits: [[0; 2]; 16],
         actions: [Action { handler: 0, flags: 0, restorer: 0, mask: 0 }; 65],
         islands: [Island { at: 0, used: 0 }; 8],
     };

@@ -1,7 +1,7 @@
 //! What happens at which time: a heap with one place for each thing that may wait.
 
 /// How many things may wait.
-const SIZE: usize = crate::THREADS + crate::FILES + crate::PROCESSES;
+const SIZE: usize = crate::THREADS + crate::FILES + crate::alarms::ALARMS;
 
 /// The heap. All zero is an empty one.
 #[repr(C)]

@@ -1,6 +1,6 @@
 //! The record of what programs asked for and the simulation cannot do. Any entry makes the run's verdict `unknown`.
 
-use crate::{Kernel, errno};
+use crate::{Kernel, errno, numbers as nr};
 
 /// How many different entries are kept. One is enough for the verdict.
 const ENTRIES: usize = 64;
@@ -34,6 +34,8 @@ pub struct Use {
     pub program: Text<16>,
     /// The host of the first use.
     pub host: u8,
+    /// Whether the call was only refused, as some kernels do. That leaves the verdict alone, but may explain a failure.
+    pub refused: bool,
     /// Whether `value` belongs to the detail.
     pub has_value: bool,
     /// The call's number.
@@ -59,7 +61,17 @@ pub struct Uses {
 impl Uses {
     pub(crate) const NONE: Uses = {
         let (program, detail) = (Text::EMPTY, Text::EMPTY);
-        let entry = Use { program, host: 0, has_value: false, call: 0, detail, value: 0, first: 0, count: 0 };
+        let entry = Use {
+            program,
+            host: 0,
+            refused: false,
+            has_value: false,
+            call: 0,
+            detail,
+            value: 0,
+            first: 0,
+            count: 0,
+        };
         Uses { len: 0, entries: [entry; ENTRIES] }
     };
 
@@ -99,6 +111,7 @@ impl Kernel {
         self.uses.add(Use {
             program: process.name,
             host: process.host,
+            refused: matches!(call, nr::IO_SETUP | nr::IO_URING_SETUP),
             has_value: value.is_some(),
             call,
             detail: Text::new(detail.as_bytes()),

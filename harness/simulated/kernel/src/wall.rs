@@ -83,7 +83,12 @@ impl Wall {
 impl Kernel {
     /// What the wall clock shows to the running program.
     pub(crate) fn wall(&mut self) -> u64 {
-        let (host, now) = (self.mine().host as usize, self.now);
+        let host = self.mine().host;
+        self.wall_of(host)
+    }
+
+    pub(crate) fn wall_of(&mut self, host: u8) -> u64 {
+        let (host, now) = (host as usize, self.now);
         let Some(wall) = self.walls.get_mut(host) else { return now + EPOCH };
         wall.seen = wall.generation;
         wall.at(now).max(0) as u64

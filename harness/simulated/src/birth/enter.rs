@@ -33,7 +33,8 @@ pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 
     const SYSCALL: u64 = 0x050f;
     ptrace::setoptions(child, ptrace::Options::PTRACE_O_EXITKILL)?;
     let begin = ptrace::getregs(child)?;
-    set_auxiliary(child, begin.rsp, random)?;
+    let ids = state.kernel.ids(state.kernel.threads[thread].process.into());
+    set_auxiliary(child, begin.rsp, random, ids)?;
     let code = peek(child, begin.rip)?;
     poke(child, begin.rip, code & !0xffff | SYSCALL)?;
     let (shim, shared) = (SHIM.len().next_multiple_of(PAGE as usize), State::len());
@@ -91,9 +92,12 @@ fn map(child: Pid, begin: &libc::user_regs_struct, what: [u64; 3], flags: i32, f
     }
 }
 
-/// Changes what Linux tells a program at its start: no vDSO, which would read the real clock, and known random bytes.
-fn set_auxiliary(child: Pid, stack: u64, random: [u64; 2]) -> io::Result<()> {
+/// Changes what Linux tells a program at its start: no vDSO, which would read the real clock, known random bytes, and
+/// the simulated user and group.
+fn set_auxiliary(child: Pid, stack: u64, random: [u64; 2], ids: [u32; 4]) -> io::Result<()> {
     const IGNORE: u64 = 1;
+    const USER: u64 = 11;
+    const EFFECTIVE_GROUP: u64 = 14;
     const RANDOM: u64 = 25;
     const VDSO: u64 = 33;
     // Arguments and environment come first, each ended by a zero.
@@ -106,6 +110,7 @@ fn set_auxiliary(child: Pid, stack: u64, random: [u64; 2]) -> io::Result<()> {
         match peek(child, at)? {
             0 => return Ok(()),
             VDSO => poke(child, at, IGNORE)?,
+            key @ USER..=EFFECTIVE_GROUP => poke(child, at + 8, ids[(key - USER) as usize].into())?,
             RANDOM => {
                 let bytes = peek(child, at + 8)?;
                 poke(child, bytes, random[0])?;

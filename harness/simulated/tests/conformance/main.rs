@@ -1,5 +1,6 @@
 //! The same small programs on Linux and in a simulation: they must say the same. This executable is the programs, too.
 
+mod processes;
 mod programs;
 
 use std::path::Path;
@@ -7,7 +8,7 @@ use std::process::Command;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use programs::PROGRAMS;
-use squall_simulated::{FOLDER, Simulation, Start, simulate};
+use squall_simulated::{FOLDER, Gaps, Simulation, Start, simulate};
 use squall_simulated_kernel::address::HARNESS;
 
 const PROGRAM: &str = "be-the-program";
@@ -20,13 +21,17 @@ fn main() {
         match &**name {
             "hosts" => return programs::hosts(),
             "server" => return programs::server(),
+            "unsupported" => return processes::unsupported(),
+            "stuck" => return processes::stuck(),
             _ => {}
         }
-        let program = PROGRAMS.iter().find(|p| p.0 == name).expect("a program's name");
+        let program =
+            PROGRAMS.iter().chain(processes::PROGRAMS).find(|p| p.0 == name).expect("a program's name");
         return program.1();
     }
     let mut trials: Vec<_> = PROGRAMS
         .iter()
+        .chain(processes::PROGRAMS)
         .map(|(name, _)| {
             // There is nothing to compare with on a machine without it.
             let missing = *name == "ipv6" && std::net::UdpSocket::bind("[::1]:0").is_err();
@@ -37,6 +42,7 @@ fn main() {
     trials.push(Trial::test("ten_runs_of_a_seed_are_one", ten_runs));
     trials.push(Trial::test("hosts_talk_unless_their_link_is_cut", hosts));
     trials.push(Trial::test("what_is_not_simulated_is_named", not_simulated));
+    trials.push(Trial::test("a_deadlock_lists_what_each_thread_waits_for", deadlock));
     trials.push(Trial::test("it_makes_no_difference_where_a_run_is_kept", one_run_anywhere));
     trials.push(Trial::test("the_machines_files_stay_as_they_are", files_stay));
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
@@ -103,8 +109,23 @@ fn hosts() -> Result<(), Failed> {
 }
 
 fn not_simulated() -> Result<(), Failed> {
-    match simulated(1, &["/bin/sync"]) {
-        Err(e) if e.message().is_some_and(|m| m.contains("the system call SYNC (162)")) => Ok(()),
+    let dir = tempfile::tempdir()?;
+    simulated_in(dir.path(), 1, &["/proc/self/exe", PROGRAM, "unsupported"])?;
+    match &Gaps::of(dir.path()).unsupported[..] {
+        [first, second] if first.starts_with("ptrace, called by exe") && second.starts_with("msgget") => {
+            Ok(())
+        }
+        other => Err(format!("{other:?}").into()),
+    }
+}
+
+fn deadlock() -> Result<(), Failed> {
+    match simulated(1, &["/bin/sh", "-c", "kill -STOP $$ | cat; wait"]) {
+        Err(e) if e.message().is_some_and(|m| m.contains("sh on the harness (thread 1000) is stopped")) => {}
+        other => return Err(format!("{other:?}").into()),
+    }
+    match simulated(1, &["/proc/self/exe", PROGRAM, "stuck"]) {
+        Err(e) if e.message().is_some_and(|m| m.contains("(thread 1001, reader) waits in read(3)")) => Ok(()),
         other => Err(format!("{other:?}").into()),
     }
 }

@@ -44,7 +44,7 @@ impl Kernel {
         if owner > 0
             && let Some(process) = self.process_of(owner as u32)
         {
-            self.notify(process, SIGIO);
+            self.notify(process, crate::Info::kernel(SIGIO), None);
         }
     }
 

@@ -39,7 +39,7 @@ impl Kernel {
 
     pub(super) fn chown<P: Program>(&mut self, at: At, owner: [u64; 2], program: &mut P) -> Answer {
         let Some(real) = self.file_to_change(at, program)? else { return Ok(0) };
-        let (user, owner) = (self.file_user(program), owner.map(|id| id as u32));
+        let (user, owner) = (self.user(), owner.map(|id| id as u32));
         let given = [0, 1].into_iter().filter(|n| owner[*n] != u32::MAX);
         if user[0] != 0 && given.clone().any(|n| owner[n] != user[n]) {
             return Err(errno::EPERM);

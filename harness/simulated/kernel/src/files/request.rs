@@ -229,7 +229,7 @@ impl Kernel {
 
     /// Asks the harness about the paths that were taken.
     pub(crate) fn consult<P: Program>(&mut self, op: Op, values: [u64; 2], program: &mut P) -> Answer<Found> {
-        let user = self.file_user(program)[0];
+        let user = self.user()[0];
         let request = &mut self.fs.request;
         [request.flags, request.value] = values;
         (request.op, request.user, request.found) = (op, user, Found::File);

@@ -100,7 +100,7 @@ impl Kernel {
             Some((descriptor, 0)) => Real::of_descriptor(descriptor, program)?,
             Some((_, file)) => {
                 let (number, mode) = (self.file_number(file), self.file_mode(file));
-                let (owner, times) = (self.file_user(program), [Time::BEGIN; 4]);
+                let (owner, times) = (self.user(), [Time::BEGIN; 4]);
                 return Ok(Status { number, mode, links: 1, owner, size: 0, represents: 0, times });
             }
         };
@@ -115,7 +115,7 @@ impl Kernel {
             times: [inode.accessed, inode.born, inode.changed, inode.modified],
         };
         if inode.origin != Origin::Machine {
-            let user = self.file_user(program);
+            let user = self.user();
             status.owner = [0, 1].map(|n| if inode.has_owner[n] { inode.owner[n] } else { user[n] });
         } else if real.kind() == REGULAR {
             // Interpreters compare this time with the one in their cache of compiled code.

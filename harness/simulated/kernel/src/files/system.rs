@@ -44,12 +44,6 @@ impl Kernel {
         Time::of(wall.map_or(self.now + EPOCH, |wall| wall.at(self.now).max(0) as u64))
     }
 
-    /// The running program's effective user and group.
-    pub(super) fn file_user<P: Program>(&mut self, program: &mut P) -> [u32; 2] {
-        [crate::numbers::GETEUID, crate::numbers::GETEGID]
-            .map(|n| super::linux(program, n, []).unwrap_or(0) as u32)
-    }
-
     /// Whether the running program is the simulation's first.
     pub fn is_engine(&self) -> bool {
         self.process() == 1

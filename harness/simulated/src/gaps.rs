@@ -1,0 +1,76 @@
+//! Where a run has left what the simulation can do faithfully. It is kept in the run's folder however the run ends.
+
+use std::io;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
+use squall_simulated_kernel::address::HARNESS;
+use squall_simulated_kernel::{BEGIN, Kernel, Use, numbers};
+
+const FILE: &str = "unsupported.json";
+
+/// The gaps between a simulated run and Linux.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Gaps {
+    /// Each unsupported call, flag or option, with the program that used it. Any of them makes the run `unknown`.
+    pub unsupported: Vec<String>,
+    /// Calls that were refused as some kernels refuse them, with the programs. They may explain a failure.
+    pub refused: Vec<String>,
+    /// Whether programs could find the processor's random instructions, which no seed controls.
+    pub hardware_random: bool,
+}
+
+impl Gaps {
+    /// Reads them from a run's folder. A run that was not simulated has none.
+    pub fn of(dir: &Path) -> Gaps {
+        let unreadable = |e: &dyn std::fmt::Display| Gaps {
+            unsupported: vec![format!("see {FILE}: {e}")],
+            ..Gaps::default()
+        };
+        match std::fs::read(dir.join(FILE)) {
+            Ok(bytes) => serde_json::from_slice(&bytes).unwrap_or_else(|e| unreadable(&e)),
+            Err(e) if e.kind() == io::ErrorKind::NotFound => Gaps::default(),
+            Err(e) => unreadable(&e),
+        }
+    }
+
+    pub(crate) fn met_by(kernel: &Kernel) -> Gaps {
+        let texts =
+            |refused| kernel.uses.all().iter().filter(|u| u.refused == refused).map(describe).collect();
+        Gaps { unsupported: texts(false), refused: texts(true), hardware_random: kernel.cpuid.exposed }
+    }
+
+    pub(crate) fn keep(&self, dir: &Path) -> io::Result<()> {
+        if *self == Gaps::default() {
+            return Ok(());
+        }
+        std::fs::write(dir.join(FILE), serde_json::to_string_pretty(self)? + "\n")
+    }
+}
+
+pub(crate) fn host_name(host: u8) -> String {
+    match host {
+        HARNESS => "the harness".to_owned(),
+        node => format!("n{}", node + 1),
+    }
+}
+
+pub(crate) fn call_name(number: u64) -> String {
+    numbers::name(number).map_or_else(|| format!("system call {number}"), str::to_lowercase)
+}
+
+fn describe(used: &Use) -> String {
+    let detail = String::from_utf8_lossy(used.detail.bytes());
+    let detail = match used.has_value {
+        true => format!(" ({detail} {:#x})", used.value),
+        false if detail.is_empty() => String::new(),
+        false => format!(" ({detail})"),
+    };
+    format!(
+        "{}{detail}, called by {} on {} at {:.3} s",
+        call_name(used.call),
+        String::from_utf8_lossy(used.program.bytes()),
+        host_name(used.host),
+        used.first.saturating_sub(BEGIN) as f64 / 1e9
+    )
+}

@@ -5,7 +5,7 @@ use std::path::Path;
 use squall_campaign::campaign::{Campaign, Choice};
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{Finding, annotations, commands, job_summary};
+use squall_reports::hunt::{Finding, Shrinking, annotations, commands, job_summary};
 use squall_reports::text::{counted, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
@@ -144,6 +144,10 @@ fn print_findings(summary: &HuntSummary, status: &str) {
         } else {
             note(&format!("absent {seen}; an earlier hunt saw it"));
         }
+    }
+    let pending = report.new_findings().filter(|finding| finding.shrinking == Shrinking::Pending).count();
+    if pending > 0 && report.merged.is_empty() {
+        note(&format!("{} not shrunk yet; `--resume` does that", counted(pending as u64, "finding")));
     }
     let verdict = match report.new_findings().count() as u64 {
         0 if report.is_inconclusive() => "too few runs have a verdict".to_owned(),

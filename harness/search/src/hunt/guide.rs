@@ -18,8 +18,7 @@ use super::steering::settings;
 
 /// The runs before the corpus is used. Until then every feature is rare.
 const WARM_UP_RUNS: u64 = 8;
-/// The share of runs that vary a corpus entry.
-const GUIDED_SHARE: f64 = 0.5;
+
 /// The number of candidates in a row that may be skipped.
 const SKIPS_MAX: usize = 30;
 /// The number of added faults, and of branches, that a recipe keeps.
@@ -83,7 +82,8 @@ impl<'a> Guide<'a> {
                 return pick;
             }
         }
-        let vary = self.guided && state.corpus.runs() >= WARM_UP_RUNS && self.rng.chance(GUIDED_SHARE);
+        let vary =
+            self.guided && state.corpus.runs() >= WARM_UP_RUNS && self.rng.chance(state.balance.share());
         let mut skips = 0;
         loop {
             let varied = if vary { self.variation(state) } else { None };
@@ -186,4 +186,51 @@ impl<'a> Guide<'a> {
 
 fn keep_last(steps: &mut Vec<StepPlan>) {
     steps.drain(..steps.len().saturating_sub(EDITS_MAX));
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use squall_campaign::campaign::Campaign;
+
+    use super::*;
+    use crate::Fixed;
+    use crate::hunt::features::Features;
+
+    /// 200 picks from a corpus whose runs have a rare log line and a rare moment.
+    async fn picks(faults: &str, guided: bool) -> Vec<Pick> {
+        let (registry, text) = (Registry::default(), format!("provider: simulated\nfaults: [[{faults}]]\n"));
+        let campaign = Campaign::parse("c", &text).unwrap();
+        let space = Space::prepare(&registry, campaign, &Fixed::everything()).await.unwrap();
+        let mut state = State::default();
+        for seed in 0..WARM_UP_RUNS {
+            let moments = [Moment::At(3000), Moment::Log("installed a snapshot".into())];
+            let seen = (2 * seed..).zip(moments.map(Some)).collect();
+            state.corpus.add(Features { seen, main_millis: 1000 }, 1.0, Some(&Recipe::fresh(seed)));
+        }
+        let mut guide = Guide::new(&registry, &space, &state, (guided, true), 100, Vec::new());
+        (0..200).map(|_| guide.next(&mut state)).collect()
+    }
+
+    #[tokio::test]
+    async fn variations_add_only_faults_that_the_user_allows_on_any_nodes() {
+        let picks = picks("pause, {kill: {targets: [one]}}, clock", true).await;
+        let strategies: BTreeSet<_> = picks.iter().map(|pick| pick.strategy).collect();
+        assert_eq!(strategies, ["branch", "seed", "sibling", "trigger"].into());
+        let steps = picks.iter().flat_map(|pick| &pick.plan.schedule);
+        let added: BTreeSet<_> = steps.map(|step| &*step.faults[0].name).collect();
+        assert_eq!(added, ["pause"].into());
+        assert_eq!(picks.iter().map(Pick::folder).collect::<BTreeSet<_>>().len(), picks.len());
+        for branch in picks.iter().filter(|pick| pick.strategy == "branch") {
+            assert_eq!(Some(branch.plan.seed), branch.like);
+            assert!(branch.plan.schedule.iter().all(|step| step.at > Some(Duration::from_secs(2))));
+        }
+    }
+
+    #[tokio::test]
+    async fn without_guidance_seeds_are_consecutive() {
+        let seeds: Vec<_> = picks("pause", false).await.iter().map(|pick| pick.plan.seed).collect();
+        assert_eq!(seeds, (100..300).collect::<Vec<_>>());
+    }
 }

@@ -7,6 +7,7 @@
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
 mod attempt;
+mod balance;
 mod corpus;
 mod earlier;
 mod features;

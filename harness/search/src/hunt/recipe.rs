@@ -78,5 +78,10 @@ pub(super) fn addable(plan: &RunPlan) -> Vec<Choice> {
         None => true,
         Some(targets) => targets.as_array().is_some_and(|targets| targets.iter().any(|t| t == "all")),
     };
-    plan.faults.iter().filter(|fault| ADDABLE.contains(&&*fault.name) && any_nodes(fault)).cloned().collect()
+    // A single lane promises that faults never overlap.
+    plan.faults
+        .iter()
+        .filter(|fault| plan.lanes != Some(1) && ADDABLE.contains(&&*fault.name) && any_nodes(fault))
+        .cloned()
+        .collect()
 }

@@ -17,6 +17,7 @@ use squall_history::SCHEMA_VERSION;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{HuntReport, junit, page};
 
+use super::balance::Balance;
 use super::corpus::Corpus;
 use super::recipe::Recipe;
 use super::seeds::Seeds;
@@ -76,6 +77,7 @@ pub(super) struct State {
     pub first_manifest: bool,
     /// The number of lines in the seeds file.
     pub lines: u64,
+    pub balance: Balance,
     pub corpus: Corpus,
     pub steering: Steering,
     pub sites: Sites,

@@ -260,7 +260,7 @@ impl<'a> Search<'a> {
             return self.shrunk(examined);
         }
         while !self.shared.stop.is_stopped()
-            && begun.elapsed() <= time_limit / 4
+            && (begun.elapsed() <= time_limit / 4 || self.begun.elapsed() <= time_limit)
             && let Some(shrinker) = self.next_shrinker(self.slots())
         {
             self.observer.hunt_noted("the search has ended; shrinking a finding");

@@ -6,7 +6,7 @@ use squall_campaign::run::{INTERRUPTED, RunObserver};
 use squall_engine::Stop;
 
 use super::attempt::{SCRATCH, Shared, remove};
-use super::signature::symptoms;
+use super::signature::{family, symptoms};
 use crate::SearchObserver;
 use crate::replay::{Budget, study};
 use crate::rerun::Rerunner;
@@ -76,7 +76,10 @@ async fn shrink(
     let mut shrinking = Shrinking::new(shared.registry, runs, &stored, TRIES, limit);
     let symptom = symptoms(&stored.dir, &stored.result).into_iter().find(|s| s.signature == signature);
     if let Some(symptom) = symptom.filter(|_| shared.keep_going) {
-        shrinking.keep_only(symptom.check, symptom.kind);
+        let anomalies = stored.result.checks.get(&symptom.check).map_or(&[][..], |check| &check.anomalies);
+        let its_family = anomalies.iter().find(|anomaly| anomaly.kind == symptom.kind).map(family);
+        let related = anomalies.iter().filter(|anomaly| Some(family(anomaly)) == its_family);
+        shrinking.keep_only(related.map(|anomaly| (symptom.check.clone(), anomaly.kind.clone())).collect());
     }
     let file = stored.dir.join(&name);
     let mut work = std::pin::pin!(shrinking.run(&stored, &file));

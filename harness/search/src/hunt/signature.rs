@@ -16,6 +16,9 @@ const WORDS: usize = 14;
 /// Words that mark the line of a log that says why a program ended, the most telling first.
 const LAST_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "error", "fail"];
 
+const CYCLE: &str = "cycle";
+const ORDER_CYCLE: &str = "order-cycle";
+
 /// One thing that is wrong in a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Symptom {
@@ -31,8 +34,11 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
         return Vec::new();
     }
     let failed = run.checks.iter().filter(|(_, check)| check.valid == Valid::No);
-    let anomalies: Vec<(&str, &Anomaly)> =
-        failed.flat_map(|(name, check)| check.anomalies.iter().map(move |a| (&**name, a))).collect();
+    let direct = failed.flat_map(|(name, check)| {
+        let least = check.anomalies.iter().map(indirectness).min();
+        check.anomalies.iter().filter(move |a| Some(indirectness(a)) == least).map(move |a| (&**name, a))
+    });
+    let anomalies: Vec<(&str, &Anomaly)> = direct.collect();
     let node = |anomaly: &Anomaly| anomaly.details.get("node").and_then(Json::as_str).map(str::to_owned);
     let panicked: Vec<_> =
         anomalies.iter().filter(|(_, a)| a.kind == "panic").map(|(_, a)| node(a)).collect();
@@ -78,16 +84,22 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
 }
 
 /// The kind of an anomaly. Dependency cycles are one family, because their shape depends on the seed.
-fn family(anomaly: &Anomaly) -> String {
+pub(super) fn family(anomaly: &Anomaly) -> String {
+    const CYCLES: &str = "G0 G1c G2 G-single G-nonadjacent G-MSR Cyclic WriteCO WriteHB lost-update fractured-read \
+                          causality-violation non-monotonic-atomic-view";
     let name = anomaly.name();
-    let is_cycle = ["G0", "G1c", "G2", "G-single", "G-nonadjacent", "Cyclic", "WriteCO", "WriteHB"]
-        .iter()
-        .any(|cycle| name.starts_with(cycle));
-    match is_cycle {
-        true if name.ends_with("-realtime") || name.ends_with("-process") => "order-cycle".to_owned(),
-        true => "cycle".to_owned(),
+    match CYCLES.split(' ').any(|cycle| name.starts_with(cycle)) {
+        true if name.ends_with("-realtime") || name.ends_with("-process") => ORDER_CYCLE.to_owned(),
+        true => CYCLE.to_owned(),
         false => name.replace(char::is_whitespace, "-"),
     }
+}
+
+/// How directly an anomaly shows its cause, the lowest first. Wrong data causes cycles, and one cycle causes more with
+/// real-time order, so only the most direct anomalies of a check are symptoms.
+fn indirectness(anomaly: &Anomaly) -> usize {
+    let family = family(anomaly);
+    [CYCLE, ORDER_CYCLE].iter().position(|cycle| *cycle == family).map_or(0, |place| place + 1)
 }
 
 /// The line of a panic. Rust prints the message on the next line, which is taken from the node's logs.
@@ -147,11 +159,15 @@ mod tests {
 
     use super::*;
 
-    /// The signatures of a run with these anomalies, each given as check, type and explanation.
+    /// The signatures of a run with these anomalies, each given as check, types and explanation.
     fn signatures(dir: &Path, anomalies: &[(&str, &str, &str)]) -> Vec<String> {
         let verdict = |&(check, kind, text): &(&str, &str, &str)| {
             let anomaly = json!({"type": kind, "signature": "x/code-1", "explanation": text, "operations": [], "details": {"node": "n1"}});
-            Verdict::from_anomalies(check, vec![serde_json::from_value(anomaly).unwrap()])
+            let of_kind = |kind: &str| Anomaly {
+                kind: kind.into(),
+                ..serde_json::from_value(anomaly.clone()).unwrap()
+            };
+            Verdict::from_anomalies(check, kind.split(' ').map(of_kind).collect())
         };
         let verdicts: Vec<_> = anomalies.iter().map(verdict).collect();
         let run = RunResult {
@@ -200,6 +216,8 @@ mod tests {
         assert_eq!(of("watch.watch", "missed"), ["kv/watch/missed"]);
         assert_eq!(of("append", "G-single"), of("append", "G1c"));
         assert_ne!(of("append", "G-single"), of("append", "G-single-realtime"));
+        assert_eq!(of("append", "G0-process fractured-read G-single"), ["kv/append/cycle"]);
+        assert_eq!(of("append", "G0 incompatible-order"), ["kv/append/incompatible-order"]);
         assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
     }
 }

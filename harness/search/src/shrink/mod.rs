@@ -128,9 +128,9 @@ impl<'a> Shrinking<'a> {
         }
     }
 
-    /// Accepts only candidates with this one of the run's anomalies.
-    pub fn keep_only(&mut self, check: String, kind: String) {
-        self.wanted = [(check, kind)].into();
+    /// Accepts only candidates with one of these of the run's anomalies.
+    pub fn keep_only(&mut self, wanted: BTreeSet<Finding>) {
+        self.wanted = wanted;
     }
 
     /// Shrinks the run and writes the campaign to `file`. Writes nothing if the failure cannot be reproduced.

@@ -176,7 +176,7 @@ fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
             @if let Some((failed, runs)) = finding.nearby {
                 div { dt { "nearby runs that fail" } dd { (failed) " of " (runs) } }
             }
-            @if !finding.also.is_empty() { div { dt { "together with" } dd { (list(finding.also.clone())) } } }
+            @if !finding.also.is_empty() { div { dt { "with" } dd { (list(finding.also.clone())) } } }
         }
         @if !finding.failpoints.is_empty() {
             h3 { "Last failpoints of the run" }

@@ -60,7 +60,11 @@ impl Search<'_> {
         let cost = observed.calls.map_or(took.as_secs_f64(), |calls| calls as f64 / 1e5);
         let recipe = (line.outcome == RunOutcome::Pass).then_some(&pick.recipe);
         let got = report.strategies.entry(pick.strategy.to_owned()).or_default();
-        got.features += state.corpus.add(observed.features, cost, recipe);
+        let features = state.corpus.add(observed.features, cost, recipe);
+        if pick.is_fresh() || pick.like.is_some() {
+            state.balance.add(pick.is_fresh(), features, first);
+        }
+        got.features += features;
         got.runs += 1;
         got.failed += u64::from(line.outcome == RunOutcome::Fail);
         got.findings += first;

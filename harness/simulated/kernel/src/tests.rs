@@ -308,3 +308,91 @@ fn room_on_a_disk_is_the_same_unless_it_is_little() {
         assert_eq!(free(100), 100);
     });
 }
+
+fn set_option(w: &mut World, thread: usize, socket: u64, [level, name]: [u64; 2], value: u32) {
+    w.memory.put_u32(THERE, &[value]);
+    assert_eq!(w.done(thread, nr::SETSOCKOPT, &[socket, level, name, THERE, 4]), 0);
+}
+
+/// Blocks thread 1 in a read. Returns its result, and after how many whole seconds it came.
+fn read_ends(w: &mut World, socket: u64) -> (i64, u64) {
+    let begun = w.k.now;
+    assert_eq!(w.call(1, nr::READ, &[socket, THERE, 9]), Step::Wait);
+    (w.finish(1, nr::READ, &[socket, THERE, 9]), (w.k.now - begun + 1_000_000) / 1_000_000_000)
+}
+
+#[test]
+fn a_sender_gives_up_on_a_cut_link() {
+    simulate(&[0, 1], |w| {
+        let (client, _) = connected(w);
+        set_link(w, 0, 1, CUT);
+        assert_eq!(w.done(1, nr::WRITE, &[client, HERE, 4]), 4);
+        assert_eq!(read_ends(w, client), (errno::ETIMEDOUT, 924));
+    });
+    simulate(&[0, 1], |w| {
+        let (client, _) = connected(w);
+        // TCP_USER_TIMEOUT.
+        set_option(w, 1, client, [6, 18], 20_000);
+        set_link(w, 0, 1, CUT);
+        assert_eq!(w.done(1, nr::WRITE, &[client, HERE, 4]), 4);
+        assert_eq!(read_ends(w, client), (errno::ETIMEDOUT, 20));
+    });
+}
+
+#[test]
+fn keepalive_ends_a_connection_only_if_its_probes_get_no_answer() {
+    simulate(&[0, 1], |w| {
+        let (client, _) = connected(w);
+        // SO_KEEPALIVE, TCP_KEEPIDLE, TCP_KEEPINTVL and TCP_KEEPCNT.
+        for (option, value) in [([1, 9], 1), ([6, 4], 10), ([6, 5], 2), ([6, 6], 3)] {
+            set_option(w, 1, client, option, value);
+        }
+        w.memory_time(HERE, 100_000_000_000);
+        assert_eq!(w.call(1, nr::NANOSLEEP, &[HERE, 0]), Step::Wait);
+        assert_eq!(w.finish(1, nr::NANOSLEEP, &[HERE, 0]), 0);
+        set_link(w, 1, 0, CUT);
+        assert_eq!(read_ends(w, client), (errno::ETIMEDOUT, 10 + 3 * 2));
+    });
+}
+
+#[test]
+fn data_for_a_closed_socket_is_rejected_once_the_link_works_again() {
+    simulate(&[0, 1], |w| {
+        let (client, server) = connected(w);
+        set_link(w, 0, 1, CUT);
+        assert_eq!(w.done(2, nr::CLOSE, &[server]), 0);
+        assert_eq!(read_ends(w, client).0, 0);
+        let all = crate::BUFFER as u64;
+        assert_eq!(w.done(1, nr::SENDTO, &[client, HERE, all, 0x4000]), all as i64);
+        set_link(w, 0, 1, Policy::CLEAR);
+        assert_eq!(w.call(1, nr::SENDTO, &[client, HERE, 1, 0x4000]), Step::Wait);
+        assert_eq!(w.finish(1, nr::SENDTO, &[client, HERE, 1, 0x4000]), errno::EPIPE);
+    });
+}
+
+#[test]
+fn a_change_wakes_only_those_who_wait_for_that_file() {
+    simulate(&[0], |w| {
+        let [watched, other] = [(); 2].map(|()| w.done(1, nr::EVENTFD2, &[0, 0]) as u64);
+        let writer = w.k.clone_thread(0, 0).unwrap();
+        w.memory.put_u32(THERE, &[watched as u32, 1]);
+        w.memory.put_u64(HERE, &[1]);
+        assert_eq!(w.call(1, nr::POLL, &[THERE, 1, u64::MAX]), Step::Wait);
+        assert_eq!(w.done(writer, nr::WRITE, &[other, HERE, 8]), 8);
+        assert_eq!(w.k.threads[1].state, crate::State::Waiting);
+        assert_eq!(w.done(writer, nr::WRITE, &[watched, HERE, 8]), 8);
+        assert_eq!(w.k.threads[1].state, crate::State::Runnable);
+    });
+}
+
+#[test]
+fn socket_features_that_are_missing_are_recorded() {
+    simulate(&[0, 1], |w| {
+        let (client, _) = connected(w);
+        // MSG_OOB, IP_ADD_MEMBERSHIP and SO_ATTACH_FILTER.
+        assert!(w.done(1, nr::SENDTO, &[client, HERE, 1, 1]) < 0);
+        assert!(w.done(1, nr::SETSOCKOPT, &[client, 0, 35, HERE, 8]) < 0);
+        assert!(w.done(1, nr::SETSOCKOPT, &[client, 1, 26, HERE, 16]) < 0);
+        assert_eq!(w.k.uses.all().len(), 3);
+    });
+}

@@ -235,7 +235,7 @@ impl Kernel {
                 self.set_unix_peer(file, peer);
             }
             _ => {
-                let (to, _) = self.route_datagram(file, self.get_address(file, at, program)?)?;
+                let (to, _) = self.route_datagram(file, self.get_destination(file, at, program)?)?;
                 let ip = self.source_ip(file, to);
                 let f = &mut self.files[file];
                 // `count` remembers that the address came from `connect`, not from `bind`.
@@ -282,7 +282,7 @@ impl Kernel {
     ) -> Result<i64, i64> {
         let to = match to {
             Some(at) => {
-                Some(self.get_address(file, at, program)?).filter(|to| to.port != 0).ok_or(errno::EINVAL)
+                Some(self.get_destination(file, at, program)?).filter(|to| to.port != 0).ok_or(errno::EINVAL)
             }
             None => Some(self.files[file].remote).filter(|to| to.port != 0).ok_or(errno::EDESTADDRREQ),
         };

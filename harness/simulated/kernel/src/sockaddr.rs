@@ -92,14 +92,21 @@ impl Kernel {
         Written { bytes, len }
     }
 
-    /// Reads an address for an IP or netlink socket.
-    pub(crate) fn get_address<P: Program>(
+    /// Reads a destination. For an IPv6 socket too, the unspecified IPv4 address means `127.0.0.1`.
+    pub(crate) fn get_destination<P: Program>(
         &self,
         file: usize,
         at: [u64; 2],
         program: &mut P,
     ) -> Result<Address, i64> {
         let written = Written::get(at, program)?;
+        let to = self.parse_address(file, &written)?;
+        let four = written.family() == Family::Four as u16 || written.bytes[8..24] == MAPPED.to_be_bytes();
+        Ok(if four && to.ip == 0 { Address { ip: address::LOOPBACK, ..to } } else { to })
+    }
+
+    /// Interprets an address for an IP or netlink socket.
+    pub(crate) fn parse_address(&self, file: usize, written: &Written) -> Result<Address, i64> {
         let (f, bytes) = (&self.files[file], &written.bytes);
         let port = u16::from_be_bytes([bytes[2], bytes[3]]);
         let four = written.family() == Family::Four as u16;

@@ -13,6 +13,7 @@ pub(crate) use rights::Parcels;
 
 use crate::address::{FOUR, SIX};
 use crate::file::{CLOEXEC, Kind, NONBLOCK, has_unknown, wrong_kind};
+use crate::sockaddr::Written;
 use crate::{BUFFER, Call, Kernel, Program, Step, errno, numbers as nr};
 
 /// A socket's address family, by Linux's number.
@@ -109,7 +110,7 @@ impl Kernel {
         let (unix, datagrams) = (f.is_unix(), f.kind == Kind::Datagram);
         Ok(Step::Done(match call.number {
             nr::BIND if unix => self.bind_unix(file, [a, b], program)?,
-            nr::BIND => self.bind(file, self.get_address(file, [a, b], program)?),
+            nr::BIND => self.bind(file, self.parse_address(file, &Written::get([a, b], program)?)?),
             nr::LISTEN | nr::ACCEPT | nr::ACCEPT4 if datagrams => errno::EOPNOTSUPP,
             nr::LISTEN => self.listen(file, a as u32),
             nr::CONNECT if datagrams => self.connect_datagrams(file, [a, b], program)?,

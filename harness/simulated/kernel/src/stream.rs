@@ -36,9 +36,10 @@ impl Kernel {
         if f.kind == Kind::Stream && peer != 0 {
             let own = if f.is_unix() { 0 } else { f.options[option::RCVBUF] as usize };
             let capacity = (own + self.files[peer].options[option::SNDBUF] as usize).min(BUFFER);
-            let was_roomy = core::mem::replace(&mut self.files[file].end.capacity, capacity as u32) == 0
-                || self.files[file].end.sent == self.files[file].end.read;
-            if !was_roomy && self.files[file].end.is_roomy() {
+            let end = &mut self.files[file].end;
+            let was_roomy = end.is_roomy();
+            end.capacity = capacity as u32;
+            if !was_roomy && end.is_roomy() {
                 self.announce(peer, OUT);
             }
         }
@@ -73,7 +74,7 @@ impl Kernel {
         f.end.unheard as usize + (peer.sent - if f.is_unix() { peer.read } else { peer.arrived }) as usize
     }
 
-    /// Takes what has arrived. A pending error is left for the next call if this one has already received something.
+    /// Takes what has arrived. TCP leaves a pending error for the next call if this one has already received something.
     pub(crate) fn receive<P: Program>(
         &mut self,
         file: usize,
@@ -88,7 +89,7 @@ impl Kernel {
                 _ if end.fin => 0,
                 0 if end.finished => 0,
                 0 => errno::EAGAIN,
-                error if span.skip > 0 => error.into(),
+                error if span.skip > 0 && !unix => error.into(),
                 _ => core::mem::take(&mut end.error).into(),
             };
         }

@@ -60,7 +60,7 @@ impl Kernel {
             if self.files[file].kind != Kind::Socket {
                 return Err(errno::EISCONN);
             }
-            let (to, _) = self.route(file, self.get_address(file, to, program)?)?;
+            let (to, _) = self.route(file, self.get_destination(file, to, program)?)?;
             let port = match self.files[file].local.port {
                 0 => self.free_port(file).ok_or(errno::EADDRNOTAVAIL)?,
                 port => port,

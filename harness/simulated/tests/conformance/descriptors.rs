@@ -15,17 +15,21 @@ const SEQUENCES: [&str; 2] = ["150", "5000"];
 /// Runs the program that the arguments name, if they name one of these.
 pub fn run_program(args: &[String]) -> bool {
     match args {
-        [_, word, name] if word == WORD => match blocking::PROGRAMS.iter().find(|program| program.0 == name) {
-            Some(program) => program.1(),
-            None => (0..name.parse().expect("a name or a count")).for_each(sequences::run),
-        },
+        [_, word, name] if word == WORD => {
+            match blocking::PROGRAMS.iter().find(|program| program.0 == name) {
+                Some(program) => program.1(),
+                None => (0..name.parse().expect("a name or a count")).for_each(sequences::run),
+            }
+        }
         _ => return false,
     }
     true
 }
 
 pub fn trials() -> impl Iterator<Item = Trial> {
-    let named = blocking::PROGRAMS.iter().map(|(name, _)| Trial::test(format!("descriptors::{name}"), || compare(name)));
+    let named = blocking::PROGRAMS
+        .iter()
+        .map(|(name, _)| Trial::test(format!("descriptors::{name}"), || compare(name)));
     named.chain(SEQUENCES.map(|count| {
         Trial::test(format!("descriptors::{count}_random_sequences"), move || compare(count))
             .with_ignored_flag(count != SEQUENCES[0])

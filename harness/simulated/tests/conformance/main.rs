@@ -1,5 +1,6 @@
 //! The same small programs on Linux and in a simulation: they must say the same. This executable is the programs, too.
 
+mod descriptors;
 mod processes;
 mod programs;
 
@@ -15,6 +16,9 @@ const PROGRAM: &str = "be-the-program";
 
 fn main() {
     let args: Vec<String> = std::env::args().collect();
+    if descriptors::run_program(&args) {
+        return;
+    }
     if let [_, word, name] = &args[..]
         && word == PROGRAM
     {
@@ -45,6 +49,7 @@ fn main() {
     trials.push(Trial::test("a_deadlock_lists_what_each_thread_waits_for", deadlock));
     trials.push(Trial::test("it_makes_no_difference_where_a_run_is_kept", one_run_anywhere));
     trials.push(Trial::test("the_machines_files_stay_as_they_are", files_stay));
+    trials.extend(descriptors::trials());
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
 }
 

@@ -59,6 +59,7 @@ impl Kernel {
         let span = Span::whole(buffers, program)?;
         let result = match self.files[file].kind {
             Kind::PipeEnd => self.read_pipe(file, span, program),
+            _ if span.is_empty_list() => 0,
             Kind::Event | Kind::Timer | Kind::Random => self.read_value(file, span, program),
             Kind::Signals => self.read_signals(file, buffers, program),
             Kind::Inotify => self.read_inotify(file, span, program),
@@ -92,6 +93,7 @@ impl Kernel {
                 });
                 return Ok(self.or_broken_pipe(step, broken, program));
             }
+            _ if span.is_empty_list() => 0,
             Kind::Event => self.write_event(file, span, program),
             Kind::Random => span.len as i64,
             Kind::Inotify => errno::EBADF,

@@ -76,6 +76,11 @@ impl Span {
         Ok(Span { buffers, skip: 0, len: buffers.len(program)? })
     }
 
+    /// `readv` and `writev` of nothing do not reach the file, unlike `read` and `write`.
+    pub fn is_empty_list(self) -> bool {
+        self.len == 0 && matches!(self.buffers, Buffers::List(..))
+    }
+
     pub fn after(self, done: usize) -> Span {
         Span { skip: self.skip + done, len: self.len.saturating_sub(done), ..self }
     }

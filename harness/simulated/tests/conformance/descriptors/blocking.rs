@@ -34,7 +34,9 @@ fn pattern() -> Vec<u8> {
 }
 
 fn read_to_end(descriptor: i64) -> Vec<u8> {
-    std::iter::from_fn(|| sys::read(descriptor, 50_000).ok().filter(|bytes| !bytes.is_empty())).collect::<Vec<_>>().concat()
+    std::iter::from_fn(|| sys::read(descriptor, 50_000).ok().filter(|bytes| !bytes.is_empty()))
+        .collect::<Vec<_>>()
+        .concat()
 }
 
 fn large_transfers() {
@@ -80,7 +82,11 @@ fn small_pipe_writes() {
     sys!(SYS_close, to);
     sleep(MOMENT);
     let bytes = read_to_end(from);
-    println!("{} {}", bytes.len(), bytes.chunks(RECORD).all(|record| record.iter().all(|byte| *byte == record[0])));
+    println!(
+        "{} {}",
+        bytes.len(),
+        bytes.chunks(RECORD).all(|record| record.iter().all(|byte| *byte == record[0]))
+    );
 }
 
 static SIGNALS: AtomicU32 = AtomicU32::new(0);
@@ -100,7 +106,11 @@ fn timeouts_and_signals() {
         println!("{:?}", sys::option::<4>(a, SOL_SOCKET, option));
     }
     println!("timeout: {:?}", sys::read(a, 1));
-    println!("partial: {}, then {}", (1..LARGE as i64).contains(&sys::write(a, &data)), show(sys::write(a, &data)));
+    println!(
+        "partial: {}, then {}",
+        (1..LARGE as i64).contains(&sys::write(a, &data)),
+        show(sys::write(a, &data))
+    );
     sys!(SYS_close, b);
     println!("{} {}", show(sys!(SYS_sendto, a, data.as_ptr(), 1, libc::MSG_NOSIGNAL)), SIGNALS.load(SeqCst));
     println!("{} {}", show(sys::write(a, b"x")), SIGNALS.load(SeqCst));
@@ -146,13 +156,20 @@ fn options_and_listeners() {
     let port = u16::from_be(address[1]);
     println!("{} {}", show(bound(port, &[]).1), show(bound(port, &[libc::SO_REUSEADDR]).1));
     let (second, _) = bound(port, &[libc::SO_REUSEPORT]);
-    let clients: Vec<_> = (0..40).map(|_| TcpStream::connect(("127.0.0.1", port)).expect("a connection")).collect();
+    let clients: Vec<_> =
+        (0..40).map(|_| TcpStream::connect(("127.0.0.1", port)).expect("a connection")).collect();
     for listener in [first, second] {
         let accepted = sys!(SYS_accept, listener, 0, 0);
         println!("inherited: {:?}", sys::option::<1>(accepted, SOL_SOCKET, libc::SO_REUSEPORT));
     }
     drop(clients);
-    for (level, option, value) in [(1, libc::SO_RCVBUF, 5000), (1, libc::SO_KEEPALIVE, 7), (6, libc::TCP_KEEPIDLE, 0), (6, libc::TCP_KEEPCNT, 3), (41, 26, 1)] {
+    for (level, option, value) in [
+        (1, libc::SO_RCVBUF, 5000),
+        (1, libc::SO_KEEPALIVE, 7),
+        (6, libc::TCP_KEEPIDLE, 0),
+        (6, libc::TCP_KEEPCNT, 3),
+        (41, 26, 1),
+    ] {
         let set = sys::set_option(first, level, option, value);
         println!("{} {:?}", show(set), (set == 0).then(|| sys::option::<1>(first, level, option)));
     }
@@ -163,6 +180,11 @@ fn options_and_listeners() {
     sleep(MOMENT);
     println!("shutdown: {}", sys!(SYS_shutdown, descriptor, libc::SHUT_RDWR));
     println!("{:?} {:?}", accepting.join().expect("the thread").0, kind(TcpStream::connect(address)));
+
+    // `getaddrinfo` relies on this to sort its results.
+    if let Ok(socket) = std::net::UdpSocket::bind("[::]:0") {
+        println!("{:?} {:?}", socket.connect("0.0.0.0:9"), socket.local_addr().map(|own| own.ip()));
+    }
 
     let mut request = [0_u8; 40];
     request[..2].copy_from_slice(b"lo");
@@ -176,11 +198,21 @@ fn unix_names() {
     std::env::set_current_dir(folder.path()).expect("the folder");
     let listener = UnixListener::bind("door").expect("a listener");
     let client = UnixStream::connect("door").expect("a connection");
-    println!("{:?} {:?} {:?}", client.peer_addr(), client.local_addr(), listener.accept().map(|(_, from)| from));
+    println!(
+        "{:?} {:?} {:?}",
+        client.peer_addr(),
+        client.local_addr(),
+        listener.accept().map(|(_, from)| from)
+    );
     let credentials = sys::option::<1>(client.as_raw_fd().into(), SOL_SOCKET, libc::SO_PEERCRED);
     println!("{}", credentials == Ok([std::process::id() as i32]));
     let [a, b] = ["a", "b"].map(|name| UnixDatagram::bind(name).expect("a socket"));
-    println!("{:?} {:?} {:?}", kind(UnixListener::bind("door")), kind(UnixStream::connect("nothing")), a.connect("door"));
+    println!(
+        "{:?} {:?} {:?}",
+        kind(UnixListener::bind("door")),
+        kind(UnixStream::connect("nothing")),
+        a.connect("door")
+    );
     // More than any queue holds: the sender waits, and nothing is lost.
     let sender = spawn(move || (0..1000_u16).all(|number| a.send_to(&number.to_le_bytes(), "b").is_ok()));
     sleep(MOMENT);
@@ -217,7 +249,12 @@ fn between_processes() {
     let [from, to] = sys::pipe();
     let high = sys!(SYS_fcntl, to, libc::F_DUPFD, 300);
     sys!(SYS_close, to);
-    println!("{} {:?} {}", sys!(SYS_close_range, 100, u32::MAX, 0), sys::read(from, 1), show(sys::write(high, b"x")));
+    println!(
+        "{} {:?} {}",
+        sys!(SYS_close_range, 100, u32::MAX, 0),
+        sys::read(from, 1),
+        show(sys::write(high, b"x"))
+    );
     println!("{}", sys::pipe()[0] >= 0);
 }
 

@@ -72,7 +72,11 @@ impl Sequence {
         let any = self.random.below(self.open.len() as u64) as usize;
         let (slot, other) = (self.pick(&[0, 1, any]), self.random.below(self.open.len() as u64) as usize);
         let ((descriptor, kind), (second, second_kind)) = (self.open[slot], self.open[other]);
-        let len = self.pick(&[0, 1, 8, 8, 20, 100]);
+        // Versions of Linux differ on longer writes to an eventfd, and on unread empty packets.
+        let len = match (kind, self.pick(&[0, 1, 8, 8, 20, 100])) {
+            ("eventfd" | "received", 9..) | ("seqpacket", 0) => 8,
+            (_, len) => len,
+        };
         let mut bytes: Vec<u8> = (0..len).map(|_| self.random.below(16) as u8).collect();
         let at = bytes.as_mut_ptr();
         let mut parts = [at as usize, len / 2, at as usize + len / 2, len - len / 2];
@@ -84,20 +88,24 @@ impl Sequence {
         }
         let (call, result) = match self.random.below(24) {
             0..=2 => (format!("write {len}"), sys::write(descriptor, &bytes)),
-            3 if kind != "eventfd" => (format!("writev {len}"), sys!(SYS_writev, descriptor, parts.as_ptr(), 2)),
+            3 if !matches!(kind, "eventfd" | "received") => {
+                (format!("writev {len}"), sys!(SYS_writev, descriptor, parts.as_ptr(), 2))
+            }
             4 => (format!("send {len}"), sys!(SYS_sendto, descriptor, at, len, libc::MSG_NOSIGNAL)),
             5 | 6 => (format!("read {len}"), sys!(SYS_read, descriptor, at, len)),
             7 => (format!("readv {len}"), sys!(SYS_readv, descriptor, parts.as_mut_ptr(), 2)),
-            8 | 9 if len > 0 => {
-                let flags = self.pick(&[0, MSG_PEEK, MSG_TRUNC, MSG_WAITALL]);
+            8 if len > 0 => (format!("peek {len}"), sys!(SYS_recvfrom, descriptor, at, len, MSG_PEEK)),
+            9 if len > 0 => {
+                let flags = self.pick(&[0, MSG_TRUNC, MSG_WAITALL]);
                 let (result, reported, received) = sys::message(descriptor, &mut bytes, flags, None);
                 self.open.extend(received.map(|received| (received, "received")));
                 (format!("recvmsg {len} {flags:#x} -> {reported:#x} {}", received.is_some()), result)
             }
             // Sockets in flight are collected in the background, so only other files are sent.
-            10 if unix && second >= 0 && plain(second_kind) => {
-                (format!("sendmsg {len} with {other}"), sys::message(descriptor, &mut bytes, 0, Some(second)).0)
-            }
+            10 if unix && second >= 0 && plain(second_kind) => (
+                format!("sendmsg {len} with {other}"),
+                sys::message(descriptor, &mut bytes, 0, Some(second)).0,
+            ),
             11 => {
                 let how = self.random.below(3);
                 (format!("shutdown {how}"), sys!(SYS_shutdown, descriptor, how))
@@ -116,9 +124,17 @@ impl Sequence {
                 let result = sys!(SYS_ioctl, descriptor, libc::FIONREAD, &raw mut unread);
                 (format!("FIONREAD -> {unread}"), result)
             }
-            16 => (format!("SO_ERROR -> {:?}", sys::option::<1>(descriptor, libc::SOL_SOCKET, libc::SO_ERROR)), 0),
+            16 => (
+                format!("SO_ERROR -> {:?}", sys::option::<1>(descriptor, libc::SOL_SOCKET, libc::SO_ERROR)),
+                0,
+            ),
             17 => {
-                let operation = self.pick(&[libc::EPOLL_CTL_ADD, libc::EPOLL_CTL_ADD, libc::EPOLL_CTL_MOD, libc::EPOLL_CTL_DEL]);
+                let operation = self.pick(&[
+                    libc::EPOLL_CTL_ADD,
+                    libc::EPOLL_CTL_ADD,
+                    libc::EPOLL_CTL_MOD,
+                    libc::EPOLL_CTL_DEL,
+                ]);
                 let events = self.pick(&[1, 4, 0x2001, 0]) | self.pick(&[0, libc::EPOLLONESHOT]);
                 let result = sys::epoll_control(self.epoll, operation, descriptor, events, slot as u64);
                 (format!("epoll_ctl {operation} {events:#x}"), result)
@@ -128,9 +144,10 @@ impl Sequence {
                 let result = sys!(SYS_sendfile, descriptor, self.source, &raw mut offset, len);
                 (format!("sendfile {len} -> {offset}"), result)
             }
-            20 if second >= 0 && second_kind == "pipe" && matches!(kind, "pipe" | "stream" | "tcp") => {
-                (format!("splice {len} from {other}"), sys!(SYS_splice, second, 0, descriptor, 0, len, libc::SPLICE_F_NONBLOCK))
-            }
+            20 if second >= 0 && second_kind == "pipe" && matches!(kind, "pipe" | "stream" | "tcp") => (
+                format!("splice {len} from {other}"),
+                sys!(SYS_splice, second, 0, descriptor, 0, len, libc::SPLICE_F_NONBLOCK),
+            ),
             21 if matches!(kind, "file" | "pipe" | "tcp") => match self.random.below(4) {
                 0 => (format!("lseek {offset}"), sys!(SYS_lseek, descriptor, offset, 0)),
                 1 => (format!("ftruncate {offset}"), sys!(SYS_ftruncate, descriptor, offset)),
@@ -141,10 +158,16 @@ impl Sequence {
                 self.open.push((sys!(SYS_dup, descriptor), kind));
                 ("dup".into(), 0)
             }
-            23 if kind == "tcp" => ("SO_LINGER 0".into(), sys::set_option(descriptor, libc::SOL_SOCKET, libc::SO_LINGER, [1, 0])),
+            23 if kind == "tcp" => {
+                ("SO_LINGER 0".into(), sys::set_option(descriptor, libc::SOL_SOCKET, libc::SO_LINGER, [1, 0]))
+            }
             _ => return None,
         };
-        let digest = bytes.iter().fold(0_u16, |digest, byte| digest.wrapping_mul(31).wrapping_add((*byte).into()));
+        // They also differ on which of these errors a datagram socket reports if both apply.
+        let either = kind == "dgram" && result == -i64::from(libc::ENOTCONN);
+        let result = if either { -i64::from(libc::EPIPE) } else { result };
+        let digest =
+            bytes.iter().fold(0_u16, |digest, byte| digest.wrapping_mul(31).wrapping_add((*byte).into()));
         Some(format!("{slot} {call} = {} #{digest:x}", show(result)))
     }
 }

@@ -74,7 +74,8 @@ pub fn option<const N: usize>(socket: i64, level: i32, name: i32) -> Result<[i32
 
 /// `sendmsg` or `recvmsg` with room for one descriptor. Returns the result, the flags and the received descriptor.
 pub fn message(socket: i64, bytes: &mut [u8], flags: i32, sent: Option<i64>) -> (i64, i32, Option<i64>) {
-    let mut control = sent.map_or([0; 6], |descriptor| [20, 0, libc::SOL_SOCKET, libc::SCM_RIGHTS, descriptor as i32, 0]);
+    let mut control =
+        sent.map_or([0; 6], |descriptor| [20, 0, libc::SOL_SOCKET, libc::SCM_RIGHTS, descriptor as i32, 0]);
     let mut part = [bytes.as_mut_ptr() as usize, bytes.len()];
     let mut header = [0, 0, part.as_mut_ptr() as usize, 1, control.as_mut_ptr() as usize, 20, 0];
     let result = match sent {

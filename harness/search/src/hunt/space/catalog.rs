@@ -124,7 +124,7 @@ mod tests {
     #[test]
     fn every_variant_is_a_valid_fault() {
         let registry = Registry::default();
-        for kind in KINDS.iter().filter(|kind| kind.weight > 0) {
+        for kind in &KINDS {
             for text in kind.variants.iter().chain(&["null"]) {
                 let options: Json = serde_yaml::from_str(text).unwrap();
                 registry.make_fault(kind.name, &options).unwrap();

@@ -23,6 +23,8 @@ const FAILPOINTS: [(&str, &str, f64); 4] = [
     ("pause", "failpoint-stall", 0.2),
     ("disk-error", "failpoint-error", 0.5),
 ];
+/// Below this many operations per second few of them overlap, so the schedule of threads matters less.
+const RATE_OF_RACES: f64 = 100.0;
 /// How long one round of maintenance lasts. Each round draws its nodes anew, so a node that hangs delays only one.
 const ROUND: Duration = Duration::from_secs(2);
 
@@ -80,9 +82,16 @@ impl Faults<'_> {
         }
         let named = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
         let is_named = named.into_iter().any(|fault| fault.name == "threads");
-        let share = if plan.faults.is_empty() && plan.schedule.is_empty() { 0.7 } else { 0.25 };
+        let share = match plan.rate.0 {
+            _ if plan.faults.is_empty() && plan.schedule.is_empty() => 0.7,
+            Some(rate) if rate < RATE_OF_RACES => 0.15,
+            _ => 0.5,
+        };
         if threads && !is_named && self.has("threads") && dice.chance("threads", share) {
-            plan.schedule.push(rounds(step("threads", Json::Null, Duration::ZERO, ROUND), plan.time_limit));
+            plan.schedule.push(rounds(
+                step("threads", json!({ "targets": ["all"] }), Duration::ZERO, ROUND),
+                plan.time_limit,
+            ));
         }
     }
 
@@ -90,7 +99,7 @@ impl Faults<'_> {
     fn outage(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) -> bool {
         let ways = [("partition", 4), ("kill", 2), ("pause", 1)]
             .map(|(name, weight)| (name, weight * u32::from(self.has(name))));
-        if plan.nodes < 3 || !dice.chance("outage", 0.3) {
+        if plan.nodes < 3 || plan.time_limit <= ROUND || !dice.chance("outage", 0.3) {
             return false;
         }
         let Some(way) = dice.pick("outage.by", &ways) else { return false };

@@ -12,8 +12,8 @@ use super::fixed::Open;
 
 /// Sizes of a cluster, with weights, unless the target declares its own.
 const NODES: [(u32, u32); 3] = [(1, 2), (3, 9), (5, 1)];
-/// Lengths of the main phase in seconds.
-const SECONDS: [(u64, u32); 3] = [(6, 4), (12, 4), (24, 1)];
+/// Lengths of the main phase in seconds. The shortest packs its operations so densely that they overlap.
+const SECONDS: [(u64, u32); 4] = [(2, 2), (6, 4), (12, 5), (24, 1)];
 /// Operations in the main phase.
 const OPERATIONS: [(u64, u32); 4] = [(150, 24), (400, 28), (1200, 9), (6000, 1)];
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
@@ -51,7 +51,9 @@ pub(super) fn draw(plan: &mut RunPlan, open: &Open, parts: u32, dice: &mut Dice<
     }
     if open.has("timing") {
         let ms = Duration::from_millis;
-        let (on, off, min, max) = match dice.pick("pace", &[("quick", 1), ("medium", 1), ("slow", 1)])? {
+        let fits = |seconds| u32::from(plan.time_limit.as_secs() >= seconds);
+        let paces = [("quick", 1), ("medium", fits(3)), ("slow", fits(5))];
+        let (on, off, min, max) = match dice.pick("pace", &paces)? {
             // Many crashes, each of which may hit a narrow window.
             "quick" => (200, 500, 50, 1500),
             "medium" => (1000, 1200, 400, 4000),

@@ -72,6 +72,7 @@ async fn a_blind_hunt_varies_everything_but_nothing_that_breaks_correct_systems(
     for Draw { plan, choices } in &draws {
         assert!(!choices.is_empty(), "no run was possible for seed {}", plan.seed);
         let workload = plan.workload.to_string();
+        assert!(!["idle", "lin-kv", "txn-list-append"].contains(&workload.as_str()));
         assert_eq!(workload.contains("lock"), workload.contains("\"fenced\":true"), "{workload}");
         assert!(plan.nodes > 1 || faults(plan).all(|f| f != "partition"), "{plan:?}");
     }

@@ -38,17 +38,20 @@ impl Workloads<'_> {
     /// The workloads that the target supports with some of their options, each with an example of such options.
     pub fn candidates(self) -> Vec<(Candidate, Choice)> {
         let candidate = |name: &'static str| {
-            let variations = self.registry.make_workload(name, &Json::Null).ok()?.variations();
+            let made = self.registry.make_workload(name, &Json::Null).ok()?;
+            // A workload without operations suits every target and checks nothing.
+            let variations = (!made.functions().is_empty()).then(|| made.variations())?;
             let mixes = self.registry.make_workload(MIX, &json!({ "of": [name] })).is_ok();
             let candidate = Candidate { name, variations, mixes };
             let example = self.with_options(&candidate, false, &mut Dice::new(0, None))?;
             (candidate.variations.weight > 0).then_some((candidate, example))
         };
-        // Maelstrom's `lin-kv` is another name of `register`.
-        let is_alias =
-            |name: &str| self.registry.make_workload(name, &Json::Null).is_ok_and(|w| w.name() != name);
-        let names = self.registry.workloads().iter().map(|kind| kind.name);
-        names.filter(|name| !is_alias(name)).filter_map(candidate).collect()
+        let all = self.registry.workloads().iter().filter_map(|kind| candidate(kind.name));
+        // The built-in workloads that cannot be mixed are Maelstrom's, which mostly repeat the others.
+        let built_in = Registry::default();
+        let is_maelstrom = |c: &Candidate| !c.mixes && built_in.workloads().iter().any(|k| k.name == c.name);
+        let (maelstrom, others): (Vec<_>, Vec<_>) = all.partition(|(candidate, _)| is_maelstrom(candidate));
+        if others.is_empty() { maelstrom } else { others }
     }
 
     /// Chooses among `candidates`. Returns the workload, and the names of its parts.

@@ -5,7 +5,7 @@
 
 use core::sync::atomic::{Ordering::SeqCst, compiler_fence};
 
-use squall_simulated_kernel::{Action, Delivery, Info, Program as _, numbers as nr};
+use squall_simulated_kernel::{Action, Delivery, Program as _, numbers as nr};
 
 use crate::cpuid::cpuid;
 use crate::entry::{shim_entry, shim_faulted, shim_restorer, shim_sigreturn};
@@ -164,9 +164,7 @@ pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u
     let action = turn.with(|k| k.action(signal));
     let blocked = turn.with(|k| k.begin_handler(signal));
     // SAFETY: Linux wrote `context` with its `siginfo_t`, and the program installed the handler.
-    unsafe {
-        enter_handler(turn, user, context, &Delivery { signal, info: Info::default(), action, blocked })
-    };
+    unsafe { enter_handler(turn, user, context, &Delivery { signal, action, blocked }) };
 }
 
 /// Copies a signal frame to the program's stack, and changes `context` so that returning from it enters the handler.
@@ -174,7 +172,7 @@ pub unsafe extern "C" fn on_fault(signal: u32, info: *const u32, context: *mut u
 /// # Safety
 /// `context` must be the `ucontext_t` of a complete signal frame on one of the shim's stacks.
 pub unsafe fn enter_handler(turn: &mut Turn, user: &mut User, context: *mut u64, delivery: &Delivery) {
-    let Delivery { signal, action, blocked, .. } = *delivery;
+    let Delivery { signal, action, blocked } = *delivery;
     // SAFETY: the frame and the vector state are on a stack of the shim. `room` reserves space for both on the
     // program's stack, so the copies do not overlap.
     unsafe {
@@ -357,7 +355,7 @@ fn return_into_handler(
     delivery: &Delivery,
     [area, at]: [u64; 2],
 ) {
-    delivery.info.write(at + at::INFO, user);
+    turn.with(|k| k.delivered()).write(at + at::INFO, user);
     finish(turn, user, at, area, delivery.action.restorer, delivery.blocked);
     (frame.rsp, frame.rip, frame.rax) = (at, delivery.action.handler, 0);
     (frame.rdi, frame.rsi, frame.rdx) = (u64::from(delivery.signal), at + at::INFO, at + at::CONTEXT);

@@ -140,7 +140,7 @@ unsafe extern "C" fn preempted(context: &mut Context) -> ! {
     context[FLAGS] &= !TRAP_FLAG;
     if let Some(delivery) = crate::next_handler(turn) {
         turn.with(|k| k.end_stepping());
-        delivery.info.write(context[INFO..].as_mut_ptr() as u64, user);
+        turn.with(|k| k.delivered()).write(context[INFO..].as_mut_ptr() as u64, user);
         // SAFETY: `context` is a complete signal frame, and the program installed the handler.
         fault::framing(turn, |turn| unsafe {
             fault::enter_handler(turn, user, context.as_mut_ptr(), &delivery)

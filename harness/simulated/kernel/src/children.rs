@@ -2,7 +2,7 @@
 
 use crate::signal::{self, Info};
 use crate::thread::{Life, State, Wait, Woken};
-use crate::{Kernel, NEVER, Process, Program, Step, errno};
+use crate::{Call, Kernel, NEVER, Process, Program, Step, errno, numbers as nr};
 
 const NO_HANG: u32 = 1;
 const STOPPED: u32 = 2;
@@ -191,7 +191,16 @@ impl Kernel {
 
     pub(crate) fn pidfd_send_signal<P: Program>(&mut self, args: [u64; 6], program: &mut P) -> Step {
         let [descriptor, signal, info, flags, ..] = args;
-        let Some((id, _)) = self.process_of_descriptor(descriptor) else { return Step::Done(errno::EBADF) };
+        let Some((id, _)) = self.process_of_descriptor(descriptor) else {
+            const GET_FLAGS: u64 = 3;
+            const DIRECTORY: i64 = 0o200_000;
+            let opened =
+                program.native(&Call { number: nr::FCNTL, args: [descriptor, GET_FLAGS, 0, 0, 0, 0] });
+            return Step::Done(match opened >= 0 && opened & DIRECTORY != 0 {
+                true => self.unsupported(nr::PIDFD_SEND_SIGNAL, "a folder of /proc as the descriptor"),
+                false => errno::EBADF,
+            });
+        };
         let info =
             if info == 0 { self.sent(signal, Info::USER) } else { Info::read(signal as u32, info, program) };
         match self.process_meant(id.into()) {

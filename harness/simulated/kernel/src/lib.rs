@@ -98,7 +98,7 @@ pub const BEGIN: u64 = 1_000_000_000;
 /// Threads that there can be.
 pub const THREADS: usize = 1024;
 /// Processes that there can be.
-pub const PROCESSES: usize = if cfg!(test) { 32 } else { 512 };
+pub const PROCESSES: usize = 128;
 /// Descriptors of a process.
 pub const DESCRIPTORS: usize = if cfg!(test) { 1024 } else { 16384 };
 /// Simulated files (sockets, pipes, timers and the like) that there can be. Tests make do with fewer.

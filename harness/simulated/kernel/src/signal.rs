@@ -43,8 +43,6 @@ fn ignores(action: &Action, signal: u32) -> bool {
 pub struct Delivery {
     /// Its number.
     pub signal: u32,
-    /// Who sent it, and why.
-    pub info: Info,
     /// The handler and its flags.
     pub action: Action,
     /// The signal mask to restore after the handler.
@@ -238,8 +236,14 @@ impl Kernel {
             }
             let blocked =
                 if action.handler == DEFAULT { self.me().blocked } else { self.begin_handler(signal) };
-            return Some(Delivery { signal, info, action, blocked });
+            self.mine().queue.delivered = info;
+            return Some(Delivery { signal, action, blocked });
         }
+    }
+
+    /// Who has sent the signal that [`Kernel::deliver`] returned last, and why.
+    pub fn delivered(&mut self) -> Info {
+        self.mine().queue.delivered
     }
 
     /// Takes the default action for a delivered signal if that is to stop the process. False: the signal is fatal.

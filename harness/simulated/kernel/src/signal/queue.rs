@@ -66,6 +66,8 @@ impl Info {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Queue {
+    /// The one that was delivered last.
+    pub delivered: Info,
     len: usize,
     /// The thread that each is for; 0 for the process.
     threads: [u16; LEN],
@@ -73,10 +75,9 @@ pub(crate) struct Queue {
 }
 
 impl Queue {
-    pub const EMPTY: Queue = Queue {
-        len: 0,
-        threads: [0; LEN],
-        infos: [Info { signal: 0, code: 0, sender: 0, user: 0, value: 0 }; LEN],
+    pub const EMPTY: Queue = {
+        let none = Info { signal: 0, code: 0, sender: 0, user: 0, value: 0 };
+        Queue { delivered: none, len: 0, threads: [0; LEN], infos: [none; LEN] }
     };
 
     pub fn is_full(&self) -> bool {

@@ -8,6 +8,7 @@ use crate::numbers::*;
 pub(super) const ROWS: &[Rows] = &[
     linux(&[CLONE, FORK, VFORK, EXECVE, EXECVEAT, EXIT, EXIT_GROUP, WAIT4, WAITID, SET_TID_ADDRESS, BRK]),
     unsupported(&[CLONE]).flag("flags").note("namespaces, and processes that share memory or descriptors"),
+    unsupported(&[PIDFD_SEND_SIGNAL]).flag("a folder of /proc as the descriptor"),
     unsupported(&[CLONE]).flag("more threads or processes"),
     linux(&[GETPID, GETPPID, GETTID, GETPGRP, GETPGID, SETPGID, GETSID, SETSID, PIDFD_OPEN, PIDFD_SEND_SIGNAL]),
     harmless(&[CLONE3, RSEQ, FUTEX_WAITV, FUTEX_WAKE, FUTEX_WAIT, FUTEX_REQUEUE, SCHED_SETATTR, SCHED_GETATTR,

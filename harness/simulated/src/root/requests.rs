@@ -116,14 +116,12 @@ impl View<'_> {
     fn open(&mut self, given: i32) -> io::Result<()> {
         let flags = if given & libc::O_PATH == 0 { given } else { libc::O_PATH };
         let has = |flag: i32| flags & flag == flag;
-        if has(libc::O_CREAT) && self.kernel.fs.request.paths[0].get().ends_with(b"/") {
-            return self.name(0).and_then(|_| refuse(libc::EISDIR));
-        }
-        let mut walk = self.lookup()?;
+        let request = &self.kernel.fs.request;
+        let mut walk = match has(libc::O_CREAT) {
+            true => self.walk_to_create(request.at[0], &self.path(0), request.follow)?,
+            false => self.lookup()?,
+        };
         if has(libc::O_CREAT) && !walk.entry.exists() {
-            if walk.slash {
-                return refuse(libc::EISDIR);
-            }
             self.kernel.fs.request.found = Found::New;
             self.appear(0, &mut walk, false)?;
             self.notify(&walk, libc::IN_OPEN);
@@ -132,6 +130,9 @@ impl View<'_> {
         walk = walk.existing()?;
         if has(libc::O_CREAT | libc::O_EXCL) {
             return refuse(libc::EEXIST);
+        }
+        if has(libc::O_CREAT) && walk.entry.is_folder() {
+            return refuse(libc::EISDIR);
         }
         if given & libc::O_DIRECTORY != 0 && !walk.entry.is_folder() {
             return refuse(libc::ENOTDIR);

@@ -6,6 +6,7 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use squall_simulated_kernel::files::Origin;
+use squall_simulated_kernel::numbers;
 
 use super::entry::{Entry, Mount, Stored, key};
 use super::generated::{Generated, SQUALL};
@@ -16,6 +17,8 @@ use crate::disk::ASIDE;
 /// Linux follows this many links in a path.
 const LINKS: u32 = 40;
 const NAME_MAX: usize = 255;
+/// The longest path from a host's root. The rest of Linux's 4096 bytes is left for the path of the run's folder.
+const DEEPEST: usize = 3072;
 
 /// Where a path has led.
 #[derive(Debug, Default)]
@@ -28,6 +31,8 @@ pub(super) struct Walk {
     /// Whether its last name is `.` or `..`.
     pub dots: bool,
     links: u32,
+    /// Whether the path being resolved names a regular file that may be created.
+    creates: bool,
 }
 
 impl Walk {
@@ -54,6 +59,14 @@ impl View<'_> {
         Ok(walk)
     }
 
+    /// As [`View::walk`], for `open` with `O_CREAT`.
+    pub fn walk_to_create(&mut self, at: i32, path: &Path, follow: bool) -> io::Result<Walk> {
+        let mut walk = if path.is_absolute() { Walk::default() } else { self.descriptor(at)? };
+        walk.creates = true;
+        self.go(&mut walk, path, follow)?;
+        Ok(walk)
+    }
+
     /// Continues a walk.
     pub fn go(&mut self, walk: &mut Walk, path: &Path, follow: bool) -> io::Result<()> {
         let path = path.as_os_str().as_bytes();
@@ -71,9 +84,19 @@ impl View<'_> {
                 b"." => {}
                 b".." => walk.entry = walk.above.pop().unwrap_or_else(|| walk.entry.clone()),
                 _ if name.len() > NAME_MAX => return refuse(libc::ENAMETOOLONG),
+                _ if walk.entry.path.as_os_str().len() + name.len() >= DEEPEST => {
+                    self.kernel.unsupported(numbers::OPENAT, "files more than 3,072 bytes below the root");
+                    return refuse(libc::ENAMETOOLONG);
+                }
                 _ => {
+                    let (is_last, creates) = (names.peek().is_none(), walk.creates);
+                    if is_last && creates && path.ends_with(b"/") {
+                        return refuse(libc::EISDIR);
+                    }
                     let child = self.child(&walk.entry, OsStr::from_bytes(name))?;
-                    self.step(walk, child, follow || names.peek().is_some())?;
+                    walk.creates &= is_last;
+                    self.step(walk, child, follow || !is_last)?;
+                    walk.creates = creates;
                 }
             }
         }

@@ -10,6 +10,7 @@ pub(super) const ROWS: &[Rows] = &[
     harmless(&[OPEN, OPENAT], 0, "the file is opened without it; data is durable only after a flush either way").flag("O_DIRECT"),
     harmless(&[OPEN, OPENAT], 0, "reads never change a file's times").flag("O_NOATIME"),
     unsupported(&[OPENAT]).flag("pseudo-terminals"),
+    unsupported(&[OPENAT]).flag("files more than 3,072 bytes below the root"),
     unsupported(&[OPENAT]).flag("more than 262,143 files in a run"),
     harmless(&[OPENAT2], ENOSYS, "as before Linux 5.6; programs fall back to `openat`"),
     linux(&[FLOCK]),

@@ -32,7 +32,7 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
         checks: registry.checks().to_vec(),
         expected: serde_json::from_value(option("expected")).unwrap_or(Expected::Valid),
         liveness_is_warning: option("liveness") == "warn",
-        reproduce: option("reproduce").as_str().map(str::to_owned),
+        reproduce: option("reproduce").as_str().map(|command| super::target_folder::restore(command, dir)),
         stop_on_anomaly: false,
         plan: String::new(),
         result_only: false,

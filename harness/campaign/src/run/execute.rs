@@ -136,7 +136,7 @@ fn judge_log(
     failure: HarnessFailure,
 ) -> Result<JudgedLog, Error> {
     let log = dir.join(LOG_FILE);
-    let (history, skipped) = match read_log_file(&log) {
+    let (mut history, skipped) = match read_log_file(&log) {
         Ok(read) => read,
         Err(e) => {
             let unreadable = format!("{}: {e}", log.display());
@@ -147,13 +147,18 @@ fn judge_log(
             return Err(if left.is_empty() { Error::Broken(why) } else { Error::Harmed { why, left } });
         }
     };
+    if let Some(serde_json::Value::String(command)) =
+        history.run.as_mut().and_then(|run| run.options.get_mut("reproduce"))
+    {
+        *command = super::target_folder::restore(command, dir);
+    }
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
     let limit = if options.result_only { TRY_JUDGE_LIMIT } else { JUDGE_LIMIT };
     let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, limit)?;
     let mut facts = Facts {
         expected: options.expected.clone(),
         liveness_is_warning: options.liveness_is_warning,
-        error: failure.error.or(judged.broken),
+        error: failure.error.map(|error| super::target_folder::restore(&error, dir)).or(judged.broken),
         still_harmed: failure.still_harmed,
         skipped,
         reproduce: options.reproduce.clone(),

@@ -12,6 +12,7 @@ mod observer;
 mod options;
 mod runner;
 pub mod simulation;
+mod target_folder;
 mod watch;
 
 use anyhow::Context as _;

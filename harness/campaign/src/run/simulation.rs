@@ -57,6 +57,7 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
     // Nor the warnings, which say for example where a moved file was found.
     plan.warnings.clear();
+    super::target_folder::fix(&mut plan, &spec.dir)?;
     let text = serde_yaml::to_string(&plan).map_err(|e| Error::Broken(e.to_string()))?;
     store::write(&spec.dir.join(ENGINE_PLAN), text.as_bytes())?;
     squall_simulated::run_with(engine, spec.dir, spec.seed, options.controls(), move || stop.is_stopped())
@@ -64,7 +65,7 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     Ok(())
 }
 
-fn read_plan(file: &Path) -> anyhow::Result<RunPlan> {
+pub(super) fn read_plan(file: &Path) -> anyhow::Result<RunPlan> {
     let context = || format!("{} cannot be read", file.display());
     serde_yaml::from_str(&std::fs::read_to_string(file).with_context(context)?).with_context(context)
 }

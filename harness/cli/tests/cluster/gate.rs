@@ -68,6 +68,11 @@ fn simulated_time() -> Vec<Test> {
         .needs(etcd),
         Test::new("a_wiped_member_of_etcd_stays_empty", blameless::a_power_loss_does_not_undo_a_wipe)
             .needs(etcd),
+        Test::new(
+            "a_targets_place_changes_no_simulation",
+            crate::power_loss::the_hash_is_the_same_in_another_folder,
+        )
+        .needs(python),
         Test::new("simulated_links_are_harmed", simulated::links_are_harmed),
         Test::new("the_first_anomaly_can_end_a_run", runs::anomalies_can_end_a_run),
         Test::new("an_interrupted_hunt_is_gone_on_with", simulated::an_interrupted_hunt_is_gone_on_with),

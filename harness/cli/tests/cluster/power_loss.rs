@@ -3,7 +3,7 @@
 //! Each node makes its own random sequence of calls (`power_loss/node.py`), with relative paths, replaced folders and
 //! mapped files. It prints its files whenever it starts.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::support::{finish, only_run, run};
 
@@ -13,6 +13,32 @@ pub fn on_a_few_nodes() {
 
 pub fn on_many_nodes() {
     compare(32);
+}
+
+/// The target of these tests also shows that a simulation does not depend on where a target's folder is.
+pub fn the_hash_is_the_same_in_another_folder() {
+    let hash = |place: &str| {
+        let dir = tempfile::tempdir().expect("a folder");
+        let folder = dir.path().join(place).join("target");
+        std::fs::create_dir_all(&folder).expect("own folder");
+        for name in ["campaign.yaml", "client.py", "node.py", "target.yaml"] {
+            std::fs::copy(source().join(name), folder.join(name)).expect("a copy");
+        }
+        let store = dir.path().join("store");
+        let done = finish(
+            run(&store, &["--provider", "simulated", "--nodes", "1"]).arg(folder.join("campaign.yaml")),
+        );
+        assert!(matches!(done.code, Some(0 | 2)), "{}", done.stderr);
+        let read =
+            |name: &str| std::fs::read_to_string(only_run(&store).join(name)).expect("a file of the run");
+        assert!(!read("report.html").contains("_target"), "the report names the real folder");
+        read("simulation.json")
+    };
+    assert_eq!(hash("here"), hash("somewhere/else/and/deeper"));
+}
+
+fn source() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/power_loss")
 }
 
 fn compare(nodes: usize) {
@@ -27,7 +53,7 @@ fn compare(nodes: usize) {
 /// Each node's files before and after the power loss.
 fn files(provider: &str, nodes: usize) -> Vec<[String; 2]> {
     let store = tempfile::tempdir().expect("a folder");
-    let campaign = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/power_loss/campaign.yaml");
+    let campaign = source().join("campaign.yaml");
     let done =
         finish(run(store.path(), &["--provider", provider, "--nodes", &nodes.to_string()]).arg(campaign));
     // A run this short may be `unknown`.

@@ -27,12 +27,21 @@ const RUN: &str = "/proc/self/fd/203";
 /// Linux reads this much of a script's first line, and allows this many scripts as interpreters of scripts.
 const FIRST_LINE: u64 = 256;
 const NESTING: u32 = 4;
+const SHELL: &str = "/bin/sh";
 
 /// What Linux is to execute.
 struct Executable {
     path: PathBuf,
     /// What replaces the first argument, if the path is that of a script's interpreter.
     words: Vec<OsString>,
+    /// Whether it is neither a binary nor has an interpreter. `execvp` gives such a file to the shell.
+    is_plain_text: bool,
+}
+
+impl Executable {
+    fn at(path: PathBuf) -> Executable {
+        Executable { path, words: Vec::new(), is_plain_text: false }
+    }
 }
 
 impl View<'_> {
@@ -90,7 +99,7 @@ impl View<'_> {
     /// Finds a program as `execvp` does in the working directory `folder`.
     fn search(&mut self, name: &Path, folder: &Path, search: &OsStr) -> io::Result<Executable> {
         if name == Path::new("/proc/self/exe") {
-            return Ok(Executable { path: name.to_owned(), words: Vec::new() });
+            return Ok(Executable::at(name.to_owned()));
         }
         let candidates = match name.as_os_str().as_bytes().contains(&b'/') {
             true => vec![name.to_owned()],
@@ -100,6 +109,12 @@ impl View<'_> {
         for path in candidates {
             let walk = self.walk(libc::AT_FDCWD, &folder.join(&path), true);
             match walk.and_then(|walk| self.executable(walk, &path, NESTING)) {
+                Ok(found) if found.is_plain_text => {
+                    return Ok(Executable {
+                        words: vec![SHELL.into(), path.into()],
+                        ..Executable::at(SHELL.into())
+                    });
+                }
                 Err(e) if e.raw_os_error() == Some(libc::EACCES) => error = libc::EACCES,
                 Err(e) if matches!(e.raw_os_error(), Some(libc::ENOENT | libc::ENOTDIR)) => {}
                 found => return found,
@@ -119,7 +134,11 @@ impl View<'_> {
         let is_same = name.is_absolute() && name.canonicalize().is_ok_and(|real| real == file.real);
         let path =
             if is_same && entry.own.is_none() { name.to_owned() } else { self.stable_path(&file.real) };
-        let Some(line) = interpreter(&file.real) else { return Ok(Executable { path, words: Vec::new() }) };
+        let start = first_bytes(&file.real);
+        let Some(line) = interpreter(&start) else {
+            let is_plain_text = nesting == NESTING && !start.is_empty() && !start.contains(&0);
+            return Ok(Executable { is_plain_text, ..Executable::at(path) });
+        };
         if nesting == 0 {
             return refuse(libc::ELOOP);
         }
@@ -127,7 +146,7 @@ impl View<'_> {
         let walk = self.walk(libc::AT_FDCWD, program, true)?;
         let mut found = self.executable(walk, program, nesting - 1)?;
         if path == name && found.path == program && found.words.is_empty() {
-            return Ok(Executable { path, words: Vec::new() });
+            return Ok(Executable::at(path));
         }
         let skipped = usize::from(!found.words.is_empty());
         found.words.extend(line.into_iter().skip(skipped).chain([name.into()]));
@@ -138,6 +157,10 @@ impl View<'_> {
         if real == self.machine.squall {
             return Path::new(RUN).join(ROOTS).join(SQUALL);
         }
+        let target = self.machine.target.as_ref().filter(|_| !real.starts_with(&self.machine.run));
+        if let Some(rest) = target.and_then(|folder| real.strip_prefix(folder).ok()) {
+            return Path::new(RUN).join(ROOTS).join(super::target::LINK).join(rest);
+        }
         let folders = [(self.machine.run.clone(), RUN), (self.real_proc(), "/proc/self")];
         let moved =
             |(folder, seen): (PathBuf, &str)| Some(Path::new(seen).join(real.strip_prefix(folder).ok()?));
@@ -145,10 +168,15 @@ impl View<'_> {
     }
 }
 
-/// The interpreter in a script's first line, and its argument if it has one.
-fn interpreter(script: &Path) -> Option<Vec<OsString>> {
+/// The start of a program. Empty if it may only be executed.
+fn first_bytes(program: &Path) -> Vec<u8> {
     let mut start = Vec::new();
-    File::open(script).ok()?.take(FIRST_LINE).read_to_end(&mut start).ok()?;
+    let read = File::open(program).and_then(|file| file.take(FIRST_LINE).read_to_end(&mut start));
+    read.map(|_| start).unwrap_or_default()
+}
+
+/// The interpreter in a script's first line, and its argument if it has one.
+fn interpreter(start: &[u8]) -> Option<Vec<OsString>> {
     let line = start.strip_prefix(b"#!")?.split(|byte| matches!(byte, b'\n' | 0)).next()?.trim_ascii();
     let words = line.splitn(2, |byte| matches!(byte, b' ' | b'\t')).map(<[u8]>::trim_ascii);
     (!line.is_empty()).then(|| words.map(|word| OsStr::from_bytes(word).to_owned()).collect())

@@ -40,6 +40,15 @@ impl View<'_> {
     /// The names in a folder. Those that only the base has come with their type.
     pub fn names(&mut self, folder: &Entry) -> io::Result<BTreeMap<OsString, Option<FileType>>> {
         let mut names = BTreeMap::new();
+        if let Some(real) = self
+            .machine
+            .above_target(&folder.path)
+            .filter(|_| folder.generated.is_some() && folder.path.starts_with("/squall/_"))
+        {
+            let real = real.to_owned();
+            let real = self.walk(libc::AT_FDCWD, &real, true)?.entry;
+            return Ok(self.names(&real)?.into_keys().map(|name| (name, None)).collect());
+        }
         if let Some(Generated::Folder(generated)) = &folder.generated {
             return Ok(generated.iter().map(|name| (name.into(), None)).collect());
         }

@@ -6,7 +6,7 @@
 //! /                      an overlay: the host's own layer above a base, which is the machine's root
 //! ├─ tmp, run, dev/shm   the host's own; of the base only what the target names
 //! ├─ proc, sys, dev      generated
-//! └─ squall/run          the run's folder
+//! └─ squall              the run's folder, the target's folder and squall itself, at fixed paths
 //! ```
 //!
 //! The harness is not confined by Landlock. So it changes only paths that it has built from the run's folder and from
@@ -21,6 +21,7 @@ mod kept;
 mod listing;
 mod overlay;
 mod requests;
+mod target;
 mod walk;
 
 use std::cell::OnceCell;
@@ -41,6 +42,7 @@ use squall_simulated_kernel::files::Op;
 use crate::Start;
 use crate::disk::{Answer, Ask, Disks, Question};
 use listing::Positions;
+pub use target::{TARGET_FOLDER, show_target_folder};
 
 /// The folder of the run that holds the hosts' own layers while it lasts.
 const ROOTS: &str = ".roots";
@@ -69,6 +71,8 @@ struct Machine {
     run: PathBuf,
     /// This executable.
     squall: PathBuf,
+    /// The folder that programs see as [`TARGET_FOLDER`].
+    target: Option<PathBuf>,
     /// `None` until there is a cluster.
     hosts: Option<Hosts>,
     /// What [`Hosts::visible`] needs in private folders.
@@ -115,7 +119,8 @@ impl Files {
         std::os::unix::fs::symlink(&squall, run.join(ROOTS).join(exec::SQUALL))?;
         let disks = Disks::new(run.clone());
         let (shown, seen, positions) = Default::default();
-        let machine = Machine { run, squall, hosts: None, shown, seen, positions };
+        let target = target::take(&run)?;
+        let machine = Machine { run, squall, target, hosts: None, shown, seen, positions };
         Ok(Files { machine, roots: BTreeMap::new(), disks })
     }
 
@@ -174,8 +179,10 @@ impl Drop for Files {
 impl Machine {
     /// Whether a path in a private folder is, contains or lies in something that the target needs.
     fn shows(&self, path: &Path) -> bool {
-        let shown =
-            self.shown.get_or_init(|| needed(self.hosts.as_ref().map_or(&[], |hosts| &hosts.visible)));
+        let shown = self.shown.get_or_init(|| {
+            let visible = self.hosts.iter().flat_map(|hosts| &hosts.visible);
+            needed(&visible.map(|path| self.outside_target(path)).collect::<Vec<_>>())
+        });
         shown.iter().any(|shown| shown.starts_with(path) || path.starts_with(shown))
     }
 }

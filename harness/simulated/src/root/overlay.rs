@@ -91,7 +91,7 @@ impl View<'_> {
         let kept = if from.is_dir() { 0o700 } else { 0o600 };
         match from.file_type() {
             kind if kind.is_symlink() => symlink(base.real.read_link()?, &real)?,
-            kind if kind.is_dir() => fs::create_dir(&real)?,
+            kind if kind.is_dir() => fs::create_dir_all(&real)?,
             kind if kind.is_file() => drop(fs::copy(&base.real, &real)?),
             _ => return refuse(libc::EPERM),
         }

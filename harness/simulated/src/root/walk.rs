@@ -10,7 +10,7 @@ use squall_simulated_kernel::numbers;
 
 use super::entry::{Entry, Mount, Stored, key};
 use super::generated::{Generated, SQUALL};
-use super::{ROOTS, View, below, refuse};
+use super::{ROOTS, TARGET_FOLDER, View, below, refuse};
 use crate::FOLDER;
 use crate::disk::ASIDE;
 
@@ -82,6 +82,11 @@ impl View<'_> {
             (walk.slash, walk.dots) = (false, matches!(name, b"." | b".."));
             match name {
                 b"." => {}
+                b".." if walk.entry.path.as_os_str() == "/squall/_" => {
+                    let real =
+                        self.machine.above_target(Path::new("/squall")).unwrap_or(Path::new("/")).to_owned();
+                    self.go(walk, &real, true)?;
+                }
                 b".." => walk.entry = walk.above.pop().unwrap_or_else(|| walk.entry.clone()),
                 _ if name.len() > NAME_MAX => return refuse(libc::ENAMETOOLONG),
                 _ if walk.entry.path.as_os_str().len() + name.len() >= DEEPEST => {
@@ -145,12 +150,20 @@ impl View<'_> {
                 entry.own = Stored::at(below(&self.root.own, path))?;
                 entry.base = self.of_base(below(&self.root.base, path))?;
             }
+            Mount::Overlay if is_top => {
+                entry.own = Stored::at(below(&self.root.own, path))?;
+                entry.base = self.machine.target.clone().map_or(Ok(None), |real| self.of_base(real))?;
+            }
             Mount::Overlay | Mount::Private(_) => {
                 entry.own = in_folder(&folder.own, name).map_or(Ok(None), Stored::at)?;
                 let base = in_folder(&folder.base, name).map_or(Ok(None), |real| self.of_base(real))?;
                 entry.base = base.filter(|_| self.shows(path));
-                if entry.base.as_ref().is_some_and(|base| base.real == self.machine.run) {
-                    (entry.base, entry.generated) = (None, Some(Generated::Link(FOLDER.into())));
+                let moved =
+                    [(Some(&self.machine.run), FOLDER), (self.machine.target.as_ref(), TARGET_FOLDER)];
+                let real = entry.base.as_ref().map(|base| &base.real);
+                if let Some((_, to)) = moved.into_iter().find(|(folder, _)| real.is_some() && *folder == real)
+                {
+                    (entry.base, entry.generated) = (None, Some(Generated::Link(to.into())));
                 }
             }
         }
@@ -211,7 +224,12 @@ impl View<'_> {
         let folders = [(&self.root.own, "/"), (&self.machine.run, FOLDER), (&self.machine.squall, SQUALL)];
         let moved =
             |(folder, seen): (&PathBuf, &str)| Some(below(Path::new(seen), real.strip_prefix(folder).ok()?));
-        folders.into_iter().chain([(&self.root.base, "/")]).find_map(moved).unwrap_or_else(|| real.to_owned())
+        folders
+            .into_iter()
+            .chain(self.machine.target.iter().map(|folder| (folder, TARGET_FOLDER)))
+            .chain([(&self.root.base, "/")])
+            .find_map(moved)
+            .unwrap_or_else(|| real.to_owned())
     }
 
     /// Fails unless the caller has these of the owner's permissions.

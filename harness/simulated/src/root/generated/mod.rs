@@ -75,6 +75,7 @@ impl View<'_> {
             ["squall"] => Some(Generated::folder(["bin", "run"])),
             ["squall", "bin"] => Some(Generated::folder(["squall"])),
             ["squall", "bin", "squall"] => Some(Generated::Real(self.machine.squall.clone())),
+            ["squall", "_", ..] => self.near_target(&path),
             ["dev"] => {
                 let links = LINKS.map(|(name, _)| name);
                 Some(Generated::folder(SINKS.into_iter().chain(SIMULATED).chain(links).chain(["shm"])))

@@ -1,0 +1,66 @@
+//! The folder of a described target. Programs get its path in their arguments, so they see it at a fixed place: a run
+//! is then the same wherever the project is checked out.
+//!
+//! The folders above that place stand for those above the real one. Their entries are links to the real entries, so
+//! `{dir}/../lib` works even for programs that remove `..` from the text of a path.
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use squall_cluster::private_folders::PRIVATE;
+
+use super::generated::Generated;
+use super::{Machine, View};
+
+/// Where simulated programs see the folder of a described target.
+pub const TARGET_FOLDER: &str = "/squall/_/_/_/_target";
+/// The link in the run's folder that names the real folder until the simulation begins.
+const NAMED: &str = ".target";
+/// The link to it among the hosts' layers, through which its programs are executed.
+pub(super) const LINK: &str = "target";
+
+/// Lets the next simulation in `dir` show a folder as [`TARGET_FOLDER`]. False for a folder of the system, which stays
+/// where it is.
+pub fn show_target_folder(dir: &Path, folder: &Path) -> io::Result<bool> {
+    let folder = folder.canonicalize()?;
+    let can_move = folder.iter().count() > 2 && !PRIVATE.iter().any(|private| folder == Path::new(private));
+    if can_move {
+        std::os::unix::fs::symlink(folder, dir.join(NAMED))?;
+    }
+    Ok(can_move)
+}
+
+/// Takes over the folder that [`show_target_folder`] has named, if any.
+pub(super) fn take(run: &Path) -> io::Result<Option<PathBuf>> {
+    let Ok(folder) = run.join(NAMED).read_link() else { return Ok(None) };
+    fs::rename(run.join(NAMED), run.join(super::ROOTS).join(LINK))?;
+    Ok(Some(folder))
+}
+
+impl Machine {
+    /// The machine's path for one that may begin with [`TARGET_FOLDER`].
+    pub(super) fn outside_target(&self, path: &Path) -> PathBuf {
+        match (&self.target, path.strip_prefix(TARGET_FOLDER)) {
+            (Some(target), Ok(rest)) => target.join(rest),
+            _ => path.to_owned(),
+        }
+    }
+
+    /// The real folder that a folder above [`TARGET_FOLDER`] stands for.
+    pub(super) fn above_target(&self, folder: &Path) -> Option<&Path> {
+        let levels = Path::new(TARGET_FOLDER).strip_prefix(folder).ok()?.iter().count();
+        Some(self.target.as_ref()?.ancestors().nth(levels).unwrap_or(Path::new("/")))
+    }
+}
+
+impl View<'_> {
+    /// A folder above [`TARGET_FOLDER`], or an entry of one.
+    pub(super) fn near_target(&self, path: &Path) -> Option<Generated> {
+        if self.machine.above_target(path).is_some() {
+            return Some(Generated::Folder(Vec::new()));
+        }
+        let real = self.machine.above_target(path.parent()?)?.join(path.file_name()?);
+        real.symlink_metadata().is_ok().then_some(Generated::Link(real))
+    }
+}

@@ -1,6 +1,7 @@
 """`change` makes random changes in the working directory, seeded by the host name. `show` prints what is there."""
 
 import contextlib
+import ctypes
 import mmap
 import os
 import random
@@ -39,6 +40,20 @@ def store(descriptor: int, data: bytes, offset: int, flush: str) -> None:
         memory[offset // 2 + 9] = data[0]
 
 
+def store_after_mprotect(descriptor: int, data: bytes) -> None:
+    """Writes through a mapping that was read-only at first."""
+    libc = ctypes.CDLL(None)
+    libc.mmap.restype = ctypes.c_void_p
+    address = ctypes.c_void_p(
+        libc.mmap(
+            None, PAGE, mmap.PROT_READ, mmap.MAP_SHARED, descriptor, ctypes.c_long(0)
+        )
+    )
+    libc.mprotect(address, PAGE, mmap.PROT_READ | mmap.PROT_WRITE)
+    ctypes.memmove(address, data, min(len(data), os.fstat(descriptor).st_size))
+    libc.munmap(address, PAGE)
+
+
 def swap_folders() -> None:
     if os.path.isdir("next"):
         shutil.rmtree("live", ignore_errors=True)
@@ -67,6 +82,12 @@ def step(chance: random.Random) -> None:
             5,
             lambda: with_file(
                 path, os.O_RDWR, lambda file: store(file, data, offset, flush)
+            ),
+        ),
+        (
+            2,
+            lambda: with_file(
+                path, os.O_RDWR, lambda file: store_after_mprotect(file, data)
             ),
         ),
         (3, lambda: with_file(path, os.O_RDWR, os.fsync)),

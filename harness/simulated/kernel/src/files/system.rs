@@ -54,6 +54,11 @@ impl Kernel {
         self.processes[usize::from(self.processes[process].parent)].id.max(1)
     }
 
+    /// A process's soft and hard resource limits.
+    pub fn limits_of(&self, process: usize) -> [[u64; 2]; 16] {
+        self.processes[process].limits
+    }
+
     /// The ids of a process's threads.
     pub fn thread_ids(&self, process: usize) -> impl Iterator<Item = u32> {
         self.owned[process].iter().map(|thread| self.threads[thread].id)

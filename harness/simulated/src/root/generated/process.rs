@@ -82,7 +82,9 @@ impl View<'_> {
         let read = |name: &str| fs::read_to_string(real.join(name)).ok();
         Some(match names {
             [] => Generated::folder(WRITABLE.into_iter().chain(READ_ONLY)),
-            ["auxv"] => Generated::Text(without_vdso(&fs::read(real.join("auxv")).ok()?)),
+            ["auxv"] => {
+                Generated::Text(auxiliary(&fs::read(real.join("auxv")).ok()?, self.kernel.ids(place)))
+            }
             ["cgroup"] => Generated::text("0::/\n"),
             ["clear_refs"] => Generated::text(""),
             [name @ ("cmdline" | "comm" | "environ")] => Generated::Text(fs::read(real.join(name)).ok()?),
@@ -100,7 +102,7 @@ impl View<'_> {
             ["io"] => Generated::text(
                 "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n",
             ),
-            ["limits"] => Generated::text(limits()),
+            ["limits"] => Generated::text(limits(self.kernel.limits_of(place))),
             ["maps"] => {
                 Generated::text(self.maps(&String::from_utf8_lossy(&fs::read(real.join("maps")).ok()?)))
             }
@@ -179,14 +181,15 @@ impl View<'_> {
     fn status(&self, place: usize, id: u32, name: &str) -> String {
         let (process, parent) = (self.kernel.processes[place].id, self.kernel.parent_id(place));
         let (state, threads) = (self.state(place), self.kernel.thread_ids(place).count());
-        let user = format!("\t{}", self.kernel.fs.request.user).repeat(4);
+        let ids = self.kernel.ids(place);
+        let [user, group] = [0, 2].map(|n| format!("\t{0}\t{1}\t{1}\t{1}", ids[n], ids[n + 1]));
         let (mapped, resident) = (MAPPED * 4, RESIDENT * 4);
         let masks =
             ["SigPnd", "ShdPnd", "SigBlk", "SigIgn", "SigCgt", "CapInh", "CapPrm", "CapEff", "CapBnd"];
         let masks = masks.map(|mask| format!("{mask}:\t{:016x}\n", 0)).concat();
         format!(
             "Name:\t{name}\nUmask:\t0022\nState:\t{state}\nTgid:\t{process}\nPid:\t{id}\nPPid:\t{parent}\n\
-             TracerPid:\t0\nUid:{user}\nGid:{user}\nFDSize:\t{DESCRIPTORS}\nGroups:\t\nVmPeak:\t{mapped:8} kB\n\
+             TracerPid:\t0\nUid:{user}\nGid:{group}\nFDSize:\t{DESCRIPTORS}\nGroups:\t\nVmPeak:\t{mapped:8} kB\n\
              VmSize:\t{mapped:8} kB\nVmLck:\t       0 kB\nVmHWM:\t{resident:8} kB\nVmRSS:\t{resident:8} kB\n\
              VmData:\t{resident:8} kB\nVmSwap:\t       0 kB\nThreads:\t{threads}\n{masks}Cpus_allowed:\t1\n\
              Cpus_allowed_list:\t0\nMems_allowed:\t1\nMems_allowed_list:\t0\nvoluntary_ctxt_switches:\t0\n\
@@ -195,23 +198,37 @@ impl View<'_> {
     }
 }
 
-fn limits() -> String {
-    let files = DESCRIPTORS.to_string();
-    let rows = [
-        ["Limit", "Soft Limit", "Hard Limit", "Units"],
-        ["Max file size", "unlimited", "unlimited", "bytes"],
-        ["Max data size", "unlimited", "unlimited", "bytes"],
-        ["Max stack size", "8388608", "unlimited", "bytes"],
-        ["Max core file size", "0", "unlimited", "bytes"],
-        ["Max processes", "unlimited", "unlimited", "processes"],
-        ["Max open files", &files, &files, "files"],
-        ["Max address space", "unlimited", "unlimited", "bytes"],
-    ];
-    rows.map(|[name, soft, hard, unit]| format!("{name:26}{soft:21}{hard:21}{unit:10}\n")).concat()
+/// The names and units of the resource limits, by number.
+const LIMITS: [(usize, &str, &str); 8] = [
+    (1, "file size", "bytes"),
+    (2, "data size", "bytes"),
+    (3, "stack size", "bytes"),
+    (4, "core file size", "bytes"),
+    (6, "processes", "processes"),
+    (7, "open files", "files"),
+    (8, "locked memory", "bytes"),
+    (9, "address space", "bytes"),
+];
+
+fn limits(all: [[u64; 2]; 16]) -> String {
+    let shown = |limit: u64| if limit == u64::MAX { "unlimited".to_owned() } else { limit.to_string() };
+    let rows = LIMITS.map(|(number, name, unit)| {
+        let [soft, hard] = all[number].map(shown);
+        format!("Max {name:22}{soft:21}{hard:21}{unit:10}\n")
+    });
+    format!("{:26}{:21}{:21}{:10}\n{}", "Limit", "Soft Limit", "Hard Limit", "Units", rows.concat())
 }
 
-/// An auxiliary vector without the vDSO, through which a program would read the real clock.
-fn without_vdso(vector: &[u8]) -> Vec<u8> {
-    let is_vdso = |pair: &[u8]| pair.starts_with(&libc::AT_SYSINFO_EHDR.to_le_bytes());
-    vector.chunks(16).filter(|pair| !is_vdso(pair)).flatten().copied().collect()
+/// An auxiliary vector with the simulated ids, and without the vDSO, through which a program would read the real clock.
+fn auxiliary(real: &[u8], ids: [u32; 4]) -> Vec<u8> {
+    let mut vector = Vec::new();
+    for pair in real.chunks_exact(16) {
+        let is = |key: u64| pair.starts_with(&key.to_le_bytes());
+        match (libc::AT_UID..).zip(ids).find(|(key, _)| is(*key)) {
+            Some((key, id)) => vector.extend([key, id.into()].map(u64::to_le_bytes).concat()),
+            None if is(libc::AT_SYSINFO_EHDR) => {}
+            None => vector.extend(pair),
+        }
+    }
+    vector
 }

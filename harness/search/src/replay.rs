@@ -2,6 +2,7 @@
 
 mod branches;
 mod compare;
+mod conclude;
 mod fix;
 mod inspect;
 mod study;
@@ -14,30 +15,22 @@ use serde::Serialize;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation;
 use squall_campaign::{Refused, Registry};
-use squall_cluster::shell_word;
 use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
-use squall_reports::text::counted;
 use squall_reports::{Nearby, RunOutcome, RunResult};
-use squall_simulated::{Summary, TRACE_FILE, Waiting};
+use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
 use crate::rerun::Rerunner;
-use crate::stored::{Stored, findings, history};
+use crate::stored::{Stored, findings};
 pub(crate) use branches::Budget;
-use branches::{Brancher, Ending};
 use compare::Comparison;
 pub use fix::Conclusion;
-use fix::Search;
 pub use inspect::StopAt;
 pub(crate) use study::study;
 
 /// The number of nearby runs, unless the user gives one.
 const RUNS: u32 = 200;
-/// The time for nearby runs, unless the user gives one.
-const TIME: Duration = Duration::from_secs(300);
-/// The same if they cannot show that the failure is gone, but only that it is not.
-const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
 
 /// How to replay a run.
 #[derive(Clone, Debug)]
@@ -262,116 +255,5 @@ impl Replay<'_> {
         });
         summary.runs.push(result);
         Ok(())
-    }
-
-    /// Says whether the stored failure is still there, searching nearby if the replay did not show it.
-    async fn conclude(&mut self) -> anyhow::Result<()> {
-        let outcomes = || self.summary.runs.iter().map(|run| run.outcome);
-        let (conclusion, explanation) = if self.summary.again > 0 {
-            (Conclusion::StillFails, self.measure().await?)
-        } else if outcomes().any(|outcome| outcome == RunOutcome::Fail) {
-            (Conclusion::FailsDifferently, "fails differently: the replay has another anomaly".to_owned())
-        } else if outcomes().any(|outcome| outcome == RunOutcome::Error) {
-            (Conclusion::CannotTell, "cannot tell: the replay ended with an error".to_owned())
-        } else if self.options.inspects() && self.options.nearby.is_none() {
-            let text =
-                "cannot tell: this one run passed; replay without tracing or stopping to search nearby";
-            (Conclusion::CannotTell, text.to_owned())
-        } else {
-            self.search().await?
-        };
-        (self.summary.conclusion, self.summary.explanation) = (Some(conclusion), Some(explanation));
-        Ok(())
-    }
-
-    /// Measures the rate of a failure that has repeated, if the user asked for it. Returns the explanation.
-    async fn measure(&mut self) -> anyhow::Result<String> {
-        // Rates belong to the run that the present programs make.
-        let unchanged = self.comparison.as_ref().is_some_and(|it| it.same && !it.has_changes());
-        let run = if unchanged { self.stored.dir.clone() } else { self.runs.latest() };
-        let command = format!("squall replay {}", shell_word(&run.to_string_lossy()));
-        if self.options.nearby.is_none() {
-            return Ok(match &self.summary.before {
-                Some(_) => "still fails".to_owned(),
-                None => format!(
-                    "still fails\nto be able to verify a fix, measure the failure before you change the program:\n  \
-                     {command} --nearby {RUNS}"
-                ),
-            });
-        }
-        self.observer.replay_note("measuring how often nearby runs fail");
-        let budget = self.options.budget(TIME);
-        let Some(nearby) = study(self.registry, &run, &self.runs.dir, &budget, self.stop).await? else {
-            return Ok("still fails".to_owned());
-        };
-        let mut lines = vec!["still fails".to_owned()];
-        for rate in &nearby.rates {
-            let from = match rate.at_nanos {
-                0 => "the start".to_owned(),
-                at => squall_reports::text::at(at),
-            };
-            lines.push(format!("{} of {} nearby runs fail that branch from {from}", rate.failed, rate.runs));
-        }
-        if let Some(found) = &nearby.inevitable {
-            lines.push(found.sentence());
-            lines.extend(found.during.iter().map(|what| format!("  {}", squall_reports::text::inert(what))));
-        }
-        lines.push(format!("after a fix, verify it with: {command}"));
-        self.summary.before = Some(nearby);
-        Ok(lines.join("\n"))
-    }
-
-    /// Looks for the failure in nearby runs, after the replay has passed.
-    async fn search(&mut self) -> anyhow::Result<(Conclusion, String)> {
-        let old = self.stored.history()?;
-        let agree = match Summary::of(&self.runs.latest()) {
-            Some(_) if !self.options.exact => fix::agreement(&old, &history(&self.runs.latest())?),
-            _ => 0,
-        };
-        let mut search = Search::new(self.summary.before.as_ref(), agree);
-        let changed = self.comparison.as_ref().is_some_and(Comparison::has_changes);
-        let could_show = search.could_show(self.options.nearby.unwrap_or(RUNS));
-        let patient = (changed && could_show) || self.options.nearby.is_some();
-        let budget = self.options.budget(if patient { TIME } else { TIME_WITHOUT_RATE });
-        self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
-        let mut brancher =
-            Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop);
-        search.run(&mut brancher, budget.runs).await?;
-        let [(failed_before, runs_before), (_, runs)] = search.totals();
-        if let Some((plan, ending)) = &search.failure {
-            // Nearby runs keep no report, so the one that failed is run again.
-            let result = self.runs.once(plan, false).await?;
-            self.observer.run_finished(&result);
-            self.summary.runs.push(result);
-            let (conclusion, verdict, which) = match ending {
-                Ending::Same => (Conclusion::StillFails, "still fails", "the same"),
-                _ => (Conclusion::FailsDifferently, "fails differently", "another"),
-            };
-            let (tried, run) =
-                (counted(runs.into(), "nearby run"), shell_word(&self.runs.latest().to_string_lossy()));
-            return Ok((
-                conclusion,
-                format!("{verdict}: {which} anomaly within {tried}\nto reproduce: squall replay {run}"),
-            ));
-        }
-        let mut evidence = format!("0 of {runs} nearby runs fail");
-        if search.undecided > 0 {
-            evidence += &format!(" ({} more had no verdict)", search.undecided);
-        }
-        if runs_before > 0 {
-            evidence += &format!("; {failed_before} of {runs_before} did before");
-        }
-        let why = if self.runs.is_interrupted() {
-            "the search was interrupted"
-        } else if !changed {
-            "no program is known to have changed, so the failure may only be hidden"
-        } else if runs_before == 0 {
-            "it is not known how often they failed before. Measure that with the faulty program and `--nearby 200`"
-        } else if !search.shows_gone() {
-            "that may be chance. Allow more runs with `--nearby` and `--time-limit`, also for the faulty program"
-        } else {
-            return Ok((Conclusion::Gone, format!("the failure is gone: {evidence}")));
-        };
-        Ok((Conclusion::CannotTell, format!("cannot tell: {evidence}, but {why}")))
     }
 }

@@ -29,7 +29,7 @@ pub struct Nearby {
 pub struct Rate {
     /// When they branched. 0 is the start of the simulation.
     pub at_nanos: u64,
-    /// Branches that had a verdict.
+    /// The number of branches.
     pub runs: u32,
     /// Those of them with the anomaly.
     pub failed: u32,

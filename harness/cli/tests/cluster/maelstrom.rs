@@ -23,7 +23,6 @@ pub fn tests() -> Vec<Test> {
         committed_offsets_are_checked,
         a_node_cannot_erase_a_protocol_error,
         a_request_may_be_answered_by_another_node,
-        a_seed_gives_one_simulated_test,
         clocks_jump_and_drift_for_ordinary_programs,
         an_interrupted_run_does_not_call_late_values_lost,
         a_line_that_is_no_message_is_named_with_its_node,
@@ -112,24 +111,6 @@ fn passes(workload: &str, node: &str, flags: &str) {
 fn is_found(workload: &str, node: &str, (right, wrong): (&str, &str), flags: &str, anomaly: &str) {
     let node = format!("{node}.py");
     finds(&Bench::new("python").with(&node, right, wrong).test(workload, &node, flags), anomaly);
-}
-
-fn a_seed_gives_one_simulated_test() {
-    let bench = Bench::new("python");
-    let test = |flags: &str| {
-        let flags = format!(
-            "--simulated --node-count 2 --rate 20 --time-limit 4 --nemesis-interval 1 --seed 1 {flags}"
-        );
-        let output = bench.test("unique-ids", "unique_ids.py", &flags);
-        let document: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        (document["runs"][0].clone(), told(&output))
-    };
-    let ((first, said), (second, _)) = (test("--nemesis kill"), test("--nemesis kill"));
-    assert!(first["hash"].is_string() && first["hash"] == second["hash"], "{said}");
-    assert!(first["faults"].as_array().unwrap().iter().any(|fault| fault["effective"] == true), "{said}");
-    assert!(first["operations"]["ok"].as_u64() > Some(20) && first["outcome"] != "error", "{said}");
-    let (_, said) = test("--log-net-send");
-    assert!(said.contains(r#""node_ids":["n0","n1"]"#), "{said}");
 }
 
 /// Two things at once: most of their time is that of the tests that they run.

@@ -13,6 +13,7 @@ pub fn tests() -> Vec<Test> {
     let tests = [
         Test::new("a_fix_is_told_from_a_moved_schedule", a_fix_is_told_from_a_moved_schedule),
         Test::new("a_branch_changes_nothing_before_its_time", a_branch_changes_nothing_before_its_time),
+        Test::new("a_seed_gives_one_simulated_maelstrom_test", a_seed_gives_one_simulated_maelstrom_test),
         Test::new("a_failure_repeats_in_a_moved_project", a_failure_repeats_in_a_moved_project),
         Test::new("gdb_stops_a_node_without_changing_the_run", gdb_stops_a_node_without_changing_the_run)
             .needs_program("gdb", "gdb")
@@ -56,7 +57,7 @@ impl Project {
     /// The folder of the first run that fails.
     fn failure(&self) -> PathBuf {
         let test =
-            "maelstrom test --simulated -w unique-ids --bin ids --node-count 1 --rate 1000 --time-limit 12ms";
+            "maelstrom test --simulated -w unique-ids --bin ids --node-count 1 --rate 1000 --time-limit 40ms";
         let test: Vec<&str> = test.split(' ').collect();
         let code = |seed: u32| finish(self.squall(&test).args(["--seed", &seed.to_string()])).code;
         assert!((1..40).any(|seed| code(seed) == Some(1)), "no seed fails");
@@ -88,7 +89,7 @@ fn a_fix_is_told_from_a_moved_schedule() {
     concludes(&project.replay(&run, &["--nearby", "2"]), 2, "cannot-tell", "not known how often");
 
     project.build(&[]);
-    let measured = project.replay(&run, &["--nearby", "16", "--trace", "n0"]);
+    let measured = project.replay(&run, &["--nearby", "20", "--trace", "n0"]);
     concludes(&measured, 1, "still-fails", "became inevitable");
     assert_eq!((&measured.json["same"], &measured.json["changed"]), (&json!(1), &json!([])));
     // The node's own log says when the first mistake was made.
@@ -109,6 +110,9 @@ fn a_fix_is_told_from_a_moved_schedule() {
     });
     let hidden = hidden.into_iter().find(|done| done.json["again"] == 0).expect("a build that hides the bug");
     concludes(&hidden, 1, "still-fails", "the same anomaly within");
+
+    project.build(&["-DFIXED", "-DCHATTY"]);
+    concludes(&project.replay(&run, &["--nearby", "1"]), 1, "fails-differently", "may still be there");
 
     project.build(&["-DFIXED"]);
     concludes(&project.replay(&run, &["--nearby", "1"]), 2, "cannot-tell", "may be chance");
@@ -132,6 +136,25 @@ fn a_branch_changes_nothing_before_its_time() {
     assert_eq!(calls("{at: 1h, seed: 7}").0, plain.0);
     let ((parted, _), _) = plain.1.iter().zip(&branched.1).find(|(a, b)| a != b).expect("a difference");
     assert!((0.049..0.07).contains(parted), "{parted}");
+}
+
+fn a_seed_gives_one_simulated_maelstrom_test() {
+    let project = Project::new();
+    project.build(&["-DFIXED"]);
+    let test = |flags: &str| {
+        let all = format!(
+            "maelstrom test --simulated -w unique-ids --bin ids --node-count 2 --rate 20 --time-limit 6 --seed 1 {flags}"
+        );
+        let done = finish(&mut project.squall(&all.split(' ').collect::<Vec<_>>()));
+        assert_eq!(done.code, Some(0), "{}", done.stderr);
+        done
+    };
+    let [first, second] =
+        [(); 2].map(|()| test("--nemesis kill --nemesis-interval 1").json["runs"][0].clone());
+    assert!(first["hash"].is_string() && first["hash"] == second["hash"], "{first}\n{second}");
+    assert!(first["faults"].as_array().unwrap().iter().any(|fault| fault["effective"] == true), "{first}");
+    let said = test("--log-net-send").stderr;
+    assert!(said.contains(r#""node_ids":["n0","n1"]"#), "{said}");
 }
 
 /// A project with its store is copied from another machine, and replayed from a third folder.

@@ -33,7 +33,7 @@ pub(super) enum Ending {
     /// It fails in another way.
     Other,
     Passed,
-    /// It has no verdict, so it is evidence of nothing.
+    /// It has no verdict. That counts neither as the failure nor as evidence of a fix.
     Undecided,
 }
 
@@ -48,7 +48,7 @@ impl Ending {
     }
 
     pub fn count_in(self, rate: &mut Rate) {
-        rate.runs += u32::from(self != Ending::Undecided);
+        rate.runs += 1;
         rate.failed += u32::from(self == Ending::Same);
     }
 }

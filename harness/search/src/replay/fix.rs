@@ -8,7 +8,7 @@ use squall_campaign::campaign::RunPlan;
 use squall_history::History;
 use squall_reports::{Nearby, Rate};
 
-use super::branches::{Brancher, Ending};
+use super::branches::{Brancher, Ending, Tried};
 
 /// A failure counts as gone if the faulty program would pass as many nearby runs with at most this probability.
 const CHANCE: f64 = 0.001;
@@ -20,7 +20,7 @@ const CHANCE: f64 = 0.001;
 pub enum Conclusion {
     /// The replay or a nearby run has the same anomaly.
     StillFails,
-    /// A nearby run has another anomaly.
+    /// None of them has that anomaly, but one has another.
     FailsDifferently,
     /// No nearby run fails, although enough did before.
     Gone,
@@ -33,8 +33,10 @@ pub enum Conclusion {
 pub(super) struct Search {
     /// For each time of branching, the rate of the faulty program and the present one.
     rates: Vec<(Rate, Rate)>,
-    /// The first branch that failed.
-    pub failure: Option<(RunPlan, Ending)>,
+    /// The first branch with the stored anomaly.
+    pub same: Option<RunPlan>,
+    /// The first branch with another anomaly.
+    pub other: Option<RunPlan>,
     /// Branches without a verdict.
     pub undecided: u32,
 }
@@ -57,23 +59,27 @@ impl Search {
         }
         Search {
             rates: rates.into_iter().map(|old| (old, Rate::at(old.at_nanos))).collect(),
-            failure: None,
+            same: None,
+            other: None,
             undecided: 0,
         }
     }
 
-    /// Runs up to `runs` branches, until one fails.
+    /// Runs up to `runs` branches, until one has the stored anomaly.
     pub async fn run(&mut self, brancher: &mut Brancher<'_>, runs: u32) -> anyhow::Result<()> {
         let times: Vec<u64> = self.rates.iter().map(|(old, _)| old.at_nanos).collect();
-        let count = |tried: super::branches::Tried| {
-            if let Some((_, now)) = self.rates.iter_mut().find(|(_, now)| now.at_nanos == tried.at) {
-                tried.ending.count_in(now);
+        let count = |tried: Tried| {
+            let rate = self.rates.iter_mut().find(|(_, now)| now.at_nanos == tried.at);
+            match rate.filter(|_| tried.ending != Ending::Undecided) {
+                Some((_, now)) => tried.ending.count_in(now),
+                None => self.undecided += 1,
             }
-            self.undecided += u32::from(tried.ending == Ending::Undecided);
-            if matches!(tried.ending, Ending::Same | Ending::Other) {
-                self.failure.get_or_insert((tried.plan, tried.ending));
+            match tried.ending {
+                Ending::Same => drop(self.same.get_or_insert(tried.plan)),
+                Ending::Other => drop(self.other.get_or_insert(tried.plan)),
+                Ending::Passed | Ending::Undecided => {}
             }
-            self.failure.is_some()
+            self.same.is_some()
         };
         brancher.run(times.into_iter().cycle().take(runs as usize), count).await
     }
@@ -99,7 +105,7 @@ impl Search {
     pub fn shows_gone(&self) -> bool {
         let chance: f64 = self.rates.iter().map(|(old, now)| chance(old, now.runs)).product();
         // Runs that hang or break down may be the failure in another form.
-        self.failure.is_none() && chance <= CHANCE && self.undecided <= self.totals()[1].1
+        self.same.is_none() && chance <= CHANCE && self.undecided <= self.totals()[1].1
     }
 }
 

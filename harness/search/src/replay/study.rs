@@ -12,7 +12,7 @@ use squall_reports::text::operation;
 use squall_reports::{Inevitable, Nearby, Rate};
 use squall_simulated::Summary;
 
-use super::branches::{Brancher, Budget, Ending, deadline};
+use super::branches::{Brancher, Budget, Ending, Tried, deadline};
 use crate::stored::Stored;
 
 /// After this many failures a rate is known well enough to judge a fix.
@@ -111,9 +111,8 @@ async fn bisect(brancher: &mut Brancher<'_>, end: u64) -> anyhow::Result<Option<
         };
         let mut avoided = false;
         let times = repeat_n(rate.at_nanos, (wanted - rate.runs) as usize);
-        let count = |tried: super::branches::Tried| {
+        let count = |tried: Tried| {
             tried.ending.count_in(&mut rate);
-            // A branch without a verdict does not show the failure either.
             avoided |= tried.ending != Ending::Same;
             avoided
         };

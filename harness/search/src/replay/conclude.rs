@@ -1,0 +1,150 @@
+//! What a replay does after it has repeated a simulated failure: it measures the failure, or searches for it.
+
+use std::path::Path;
+use std::time::Duration;
+
+use squall_campaign::campaign::RunPlan;
+use squall_cluster::shell_word;
+use squall_reports::RunOutcome;
+use squall_reports::text::counted;
+use squall_simulated::Summary;
+
+use super::branches::Brancher;
+use super::compare::Comparison;
+use super::fix::{self, Conclusion, Search};
+use super::{RUNS, Replay, study};
+use crate::stored::history;
+
+/// The time for nearby runs, unless the user gives one.
+const TIME: Duration = Duration::from_secs(300);
+/// The same if they cannot show that the failure is gone, but only that it is not.
+const TIME_WITHOUT_RATE: Duration = Duration::from_secs(8);
+
+impl Replay<'_> {
+    /// Says whether the stored failure is still there, searching nearby if the replay did not show it.
+    pub(super) async fn conclude(&mut self) -> anyhow::Result<()> {
+        let (conclusion, explanation) = if self.summary.again > 0 {
+            (Conclusion::StillFails, self.measure().await?)
+        } else if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Error) {
+            (Conclusion::CannotTell, "cannot tell: the replay ended with an error".to_owned())
+        } else if self.options.inspects() && self.options.nearby.is_none() {
+            let text = "cannot tell: this one run lacks the anomaly; replay without tracing or stopping to search nearby";
+            (Conclusion::CannotTell, text.to_owned())
+        } else {
+            self.search().await?
+        };
+        (self.summary.conclusion, self.summary.explanation) = (Some(conclusion), Some(explanation));
+        Ok(())
+    }
+
+    /// Measures the rate of a failure that has repeated, if the user asked for it. Returns the explanation.
+    async fn measure(&mut self) -> anyhow::Result<String> {
+        // Rates belong to the run that the present programs make.
+        let unchanged = self.comparison.as_ref().is_some_and(|it| it.same && !it.has_changes());
+        let run = if unchanged { self.stored.dir.clone() } else { self.runs.latest() };
+        let command = command(&run);
+        if self.options.nearby.is_none() {
+            return Ok(match &self.summary.before {
+                Some(_) => "still fails".to_owned(),
+                None => format!(
+                    "still fails\nto be able to verify a fix, measure the failure before you change the program:\n  \
+                     {command} --nearby {RUNS}"
+                ),
+            });
+        }
+        self.observer.replay_note("measuring how often nearby runs fail");
+        let budget = self.options.budget(TIME);
+        let Some(nearby) = study(self.registry, &run, &self.runs.dir, &budget, self.stop).await? else {
+            return Ok("still fails".to_owned());
+        };
+        let mut lines = vec!["still fails".to_owned()];
+        for rate in &nearby.rates {
+            let from = match rate.at_nanos {
+                0 => "the start".to_owned(),
+                at => squall_reports::text::at(at),
+            };
+            lines.push(format!("{} of {} nearby runs fail that branch from {from}", rate.failed, rate.runs));
+        }
+        if let Some(found) = &nearby.inevitable {
+            lines.push(found.sentence());
+            lines.extend(found.during.iter().map(|what| format!("  {}", squall_reports::text::inert(what))));
+        }
+        lines.push(format!("after a fix, verify it with: {command}"));
+        self.summary.before = Some(nearby);
+        Ok(lines.join("\n"))
+    }
+
+    /// Looks for the failure in nearby runs, after the replay has not shown it.
+    async fn search(&mut self) -> anyhow::Result<(Conclusion, String)> {
+        let old = self.stored.history()?;
+        let agree = match Summary::of(&self.runs.latest()) {
+            Some(_) if !self.options.exact => fix::agreement(&old, &history(&self.runs.latest())?),
+            _ => 0,
+        };
+        let mut search = Search::new(self.summary.before.as_ref(), agree);
+        let changed = self.comparison.as_ref().is_some_and(Comparison::has_changes);
+        let could_show = search.could_show(self.options.nearby.unwrap_or(RUNS));
+        let patient = (changed && could_show) || self.options.nearby.is_some();
+        let budget = self.options.budget(if patient { TIME } else { TIME_WITHOUT_RATE });
+        self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
+        let mut brancher =
+            Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop);
+        search.run(&mut brancher, budget.runs).await?;
+        let [(failed_before, runs_before), (_, runs)] = search.totals();
+        if let Some(plan) = &search.same {
+            let (tried, command) = (counted(runs.into(), "nearby run"), self.keep(plan).await?);
+            let text = format!("still fails: the same anomaly within {tried}\nto reproduce: {command}");
+            return Ok((Conclusion::StillFails, text));
+        }
+        let other = match &search.other {
+            _ if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Fail) => {
+                Some(command(&self.runs.latest()))
+            }
+            Some(plan) => Some(self.keep(plan).await?),
+            None => None,
+        };
+        let mut evidence =
+            format!("0 of {runs} nearby runs {}", if other.is_some() { "have it" } else { "fail" });
+        if search.undecided > 0 {
+            evidence += &format!(" ({} more had no verdict)", search.undecided);
+        }
+        if runs_before > 0 {
+            evidence += &format!("; {failed_before} of {runs_before} did before");
+        }
+        let doubt = if self.runs.is_interrupted() {
+            Some("the search was interrupted")
+        } else if !changed {
+            Some("no program is known to have changed, so the failure may only be hidden")
+        } else if runs_before == 0 {
+            Some(
+                "it is not known how often they failed before. Measure that with the faulty program and `--nearby 200`",
+            )
+        } else {
+            let chance = "that may be chance. Allow more runs with `--nearby` and `--time-limit`, also for the faulty program";
+            (!search.shows_gone()).then_some(chance)
+        };
+        Ok(match (other, doubt) {
+            (None, None) => (Conclusion::Gone, format!("the failure is gone: {evidence}")),
+            (None, Some(doubt)) => (Conclusion::CannotTell, format!("cannot tell: {evidence}, but {doubt}")),
+            (Some(command), doubt) => {
+                let state = if doubt.is_some() { "may still be there" } else { "is gone" };
+                let text = format!(
+                    "fails differently: {command} shows another anomaly\nthe stored one {state}: {evidence}"
+                );
+                (Conclusion::FailsDifferently, text)
+            }
+        })
+    }
+
+    /// Runs a branch that has failed again, because nearby runs keep no report. Returns the command that replays it.
+    async fn keep(&mut self, plan: &RunPlan) -> anyhow::Result<String> {
+        let result = self.runs.once(plan, false).await?;
+        self.observer.run_finished(&result);
+        self.summary.runs.push(result);
+        Ok(command(&self.runs.latest()))
+    }
+}
+
+fn command(run: &Path) -> String {
+    format!("squall replay {}", shell_word(&run.to_string_lossy()))
+}

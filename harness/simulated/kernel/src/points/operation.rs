@@ -194,6 +194,7 @@ impl Kernel {
         let peer: &[u8] = match address::endpoint(file.remote.ip) {
             _ if verb != Verb::Write => return Operation::NONE,
             Some(endpoint) if endpoint >= address::NODES => b"client",
+            Some(node) if Some(node) == self.running_node() => return Operation::NONE,
             Some(_) => b"node",
             None if file.kind == Kind::Datagram && file.remote.ip == 0 => b"node",
             None => return Operation::NONE,

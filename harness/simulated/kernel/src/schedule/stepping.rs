@@ -15,6 +15,10 @@ const STEP_OCTAVES: u64 = 3;
 /// A stretch begins after one in so many calls that deliver a request, and after one in so many others.
 const INPUT_ODDS: u64 = 2;
 const OTHER_ODDS: u64 = 16;
+/// A thread is preempted after one in so many calls that wake another, unless the budget of stalls is overdrawn by more
+/// than `OVERDRAFT`.
+const WAKE_ODDS: u64 = 4;
+const OVERDRAFT: u64 = 100_000_000;
 /// A thread is preempted before one in so many untried stores and loads: to memory that another thread has used, and to
 /// other memory.
 const STORE_ODDS: [u64; 2] = [1, 32];
@@ -81,7 +85,18 @@ impl Kernel {
         let Some(node) = self.running_node() else { return false };
         let schedule = &self.scheduler.nodes[node];
         let affordable = schedule.steps_from.max(schedule.stalls_from) <= self.now;
-        if !schedule.has(Mode::Preempt) || !affordable || self.is_alone(node) {
+        let overdrawn = schedule.stalls_from.saturating_sub(self.now) > OVERDRAFT;
+        if !schedule.has(Mode::Preempt) || self.is_alone(node) {
+            return false;
+        }
+        // The thread has just released a lock that others wait for, often because it was stalled while it held the lock.
+        // Whatever it has read under the lock may now go stale.
+        let woke = call.number == nr::FUTEX && result > 0;
+        if woke && !overdrawn && self.streams.threads(node as u8).below(WAKE_ODDS) == 0 {
+            self.marks(self.current as usize).steps = 1;
+            return true;
+        }
+        if !affordable {
             return false;
         }
         let input = result > 0 && matches!(call.number, nr::READ | nr::READV | nr::RECVFROM | nr::RECVMSG);

@@ -11,7 +11,7 @@ options:
   log_factor: 0.33               # snapshotSizeFactor: followers catch up from a log of this share of a snapshot; -1: never
   preallocate: 65536             # preAllocSize: kilobytes by which a log file grows
   jars: /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar    # Debian's, or /opt/apache-zookeeper-3.9.6-bin/lib/*
-requires: [java]
+requires: [java, bash]
 version: |
   java -cp "{option.jars}" org.apache.zookeeper.Version | grep -o '^[0-9][0-9.]*' ||
     { echo "ZooKeeper is not in the option 'jars'; on Debian and Ubuntu: apt-get install zookeeper" >&2; exit 1; }
@@ -44,8 +44,8 @@ programs:
         4lw.commands.whitelist=srvr
         {servers}
 
-ready: {command: [python3, "{dir}/mode.py", "{address}", "{port.client}"], contains: "Mode: "}
-leader: {command: [python3, "{dir}/mode.py", "{address}", "{port.client}"], contains: "Mode: leader"}
+ready: {command: [bash, "{dir}/mode.sh", "{address}", "{port.client}"], contains: "Mode: "}
+leader: {command: [bash, "{dir}/mode.sh", "{address}", "{port.client}"], contains: "Mode: leader"}
 # Not "Severe unrecoverable error": a follower that is cut off can log it (ZOOKEEPER-4409), and goes on by itself.
 trouble: ["Unexpected exception causing exit"]
 

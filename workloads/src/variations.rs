@@ -8,6 +8,19 @@ use squall_engine::vary::{Varied, WorkloadVariations};
 /// Half of the runs keep an option's default.
 const HALF: f64 = 0.5;
 
+/// Leases depend on time, which stands still for a paused node and jumps with its clock.
+fn of_timeouts(mut variations: WorkloadVariations) -> WorkloadVariations {
+    variations.faults = vec!["pause".to_owned(), "clock".to_owned()];
+    variations.checks_timeouts = true;
+    variations
+}
+
+/// A store's history is rewritten by maintenance, and rebuilt after a crash.
+fn of_history(mut variations: WorkloadVariations) -> WorkloadVariations {
+    variations.faults = vec!["maintenance".to_owned(), "kill".to_owned()];
+    variations
+}
+
 pub(crate) fn register() -> WorkloadVariations {
     let options = [
         Varied::new("keys", HALF, [1, 3, 30]),
@@ -44,14 +57,14 @@ pub(crate) fn lock() -> WorkloadVariations {
         Varied::new("hold_max", 0.3, ["3s"]),
         Varied::new("sleepers", HALF, [0.0]),
     ];
-    let mut variations = WorkloadVariations::new(5, options);
+    let mut variations = of_timeouts(WorkloadVariations::new(6, options));
     // No store can stop a holder that is cut off from being overtaken.
     variations.required.push(("fenced".to_owned(), true.into()));
     variations
 }
 
 pub(crate) fn lease() -> WorkloadVariations {
-    WorkloadVariations::new(2, [Varied::new("time_to_live", 0.7, ["2s"])])
+    of_timeouts(WorkloadVariations::new(3, [Varied::new("time_to_live", 0.7, ["2s"])]))
 }
 
 pub(crate) fn log() -> WorkloadVariations {
@@ -66,14 +79,14 @@ pub(crate) fn log() -> WorkloadVariations {
 pub(crate) fn watch() -> WorkloadVariations {
     let options = [
         Varied::new("keys", HALF, [2, 40]),
-        Varied::new("stay", 0.8, [2, 3, 1_000_000, 1_000_000]),
+        Varied::new("stay", 0.8, [2, 4, 1_000_000, 1_000_000]),
         Varied::new("bookmarks", 0.15, [true]),
         Varied::new("look_back", HALF, [0.0, 0.8]),
         Varied::new("look_ahead", 0.3, [0.3, 0.7]),
-        Varied::new("stall", 0.3, ["200ms", "2s"]),
+        Varied::new("stall", 0.9, ["100ms", "300ms", "300ms", "2s"]),
         Varied::new("deletes", 0.4, [0.5]),
     ];
-    WorkloadVariations::new(14, options)
+    of_history(WorkloadVariations::new(14, options))
 }
 
 pub(crate) fn replicas() -> WorkloadVariations {
@@ -82,8 +95,8 @@ pub(crate) fn replicas() -> WorkloadVariations {
         Varied::new("puts", HALF, [1, 5]),
         Varied::new("looks", HALF, [0.0]),
     ];
-    let mut variations = WorkloadVariations::new(5, options);
-    variations.alone.push(Varied::new("old_reads", HALF, [0.2]));
+    let mut variations = of_history(WorkloadVariations::new(7, options));
+    variations.alone.push(Varied::new("old_reads", 0.6, [0.2]));
     variations.accompanies = true;
     variations.nodes_min = 2;
     variations

@@ -42,7 +42,7 @@ pub(crate) struct Options {
     look_back: f64,
     /// Share of moves after which the client waits for a revision that does not exist yet.
     look_ahead: f64,
-    /// Longest time for which a client leaves its stream unread between two watch requests.
+    /// If set, watchers ignore the rate, and leave their stream unread for up to this time between two requests.
     #[serde(with = "units::duration")]
     #[schemars(with = "DurationText")]
     stall: Duration,
@@ -219,7 +219,7 @@ impl Generator for Traffic {
         let node = (ctx.worker + (ctx.index / stay) as usize) % self.nodes;
         let due = match stall.is_zero() {
             true => ctx.due,
-            false => ctx.due.max(ctx.time.saturating_add(ctx.rng.below(stall.as_nanos() as u64))),
+            false => ctx.time.saturating_add(ctx.rng.below(stall.as_nanos() as u64)),
         };
         Next::Op(slice(&self.watch, self.next[ctx.worker], &self.options).at(node), due)
     }

@@ -88,6 +88,10 @@ pub struct WorkloadVariations {
     pub accompanies: bool,
     /// The fewest nodes with which the workload can find anything.
     pub nodes_min: u32,
+    /// Faults that disturb what the workload checks. A hunt draws them more often with it.
+    pub faults: Vec<String>,
+    /// Whether the workload checks timeouts, such as those of leases, so that it needs long runs and long faults.
+    pub checks_timeouts: bool,
 }
 
 impl Default for WorkloadVariations {
@@ -106,6 +110,8 @@ impl WorkloadVariations {
             alone: Vec::new(),
             accompanies: false,
             nodes_min: 1,
+            faults: Vec::new(),
+            checks_timeouts: false,
         }
     }
 }

@@ -9,13 +9,15 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json, json};
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 
-use super::catalog::Supported;
+use super::catalog::{Kind, Supported};
 use super::dice::Dice;
 
 /// How many kinds of random faults a run has, with weights.
 const KINDS: [(usize, u32); 5] = [(0, 1), (1, 8), (2, 6), (3, 2), (6, 1)];
 /// The same beside a long outage, which more faults would turn into one of the whole cluster.
 const KINDS_IN_OUTAGE: [(usize, u32); 2] = [(0, 2), (1, 1)];
+/// The factor of the weight of a fault that the workload favours.
+const FAVOUR: u32 = 4;
 /// Faults, and their forms that strike at a system call instead of at a time.
 const FAILPOINTS: [(&str, &str, f64); 4] = [
     ("kill", "failpoint-kill", 0.5),
@@ -35,11 +37,17 @@ pub(super) struct Faults<'a> {
     pub kinds: Vec<&'a Supported>,
     /// The target's maintenance tasks.
     pub tasks: &'a [String],
+    /// The faults that disturb what the run's first workload checks.
+    pub favoured: &'a [String],
 }
 
 impl Faults<'_> {
     fn has(&self, name: &str) -> bool {
         self.kinds.iter().any(|supported| supported.kind.name == name)
+    }
+
+    fn favours(&self, name: &str) -> bool {
+        self.favoured.iter().any(|favoured| favoured == name)
     }
 
     /// Replaces the faults and the schedule of `plan`, whose length and nodes are decided.
@@ -52,7 +60,8 @@ impl Faults<'_> {
         let mut left: Vec<&Supported> = self.kinds.clone();
         plan.faults.clear();
         for place in 1..=dice.pick("faults", counts).unwrap_or(0) {
-            let weights: Vec<_> = left.iter().map(|s| (s.kind.name, s.kind.weight)).collect();
+            let weight = |kind: &Kind| kind.weight * if self.favours(kind.name) { FAVOUR } else { 1 };
+            let weights: Vec<_> = left.iter().map(|s| (s.kind.name, weight(s.kind))).collect();
             let Some(name) = dice.pick(&format!("fault{place}"), &weights) else { break };
             let variants = left.iter().filter(|s| s.kind.name == name).flat_map(|s| &s.variants);
             let variants: Vec<_> = variants.map(|choice| (choice.clone(), 1)).collect();
@@ -99,7 +108,9 @@ impl Faults<'_> {
     fn outage(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) -> bool {
         let ways = [("partition", 4), ("kill", 2), ("pause", 1)]
             .map(|(name, weight)| (name, weight * u32::from(self.has(name))));
-        if plan.nodes < 3 || plan.time_limit <= ROUND || !dice.chance("outage", 0.3) {
+        // An outage would keep the faults that make leases expire from the nodes that hold them.
+        let behind = if self.favours("pause") { 0.1 } else { 0.4 };
+        if plan.nodes < 3 || plan.time_limit <= ROUND || !dice.chance("outage", behind) {
             return false;
         }
         let Some(way) = dice.pick("outage.by", &ways) else { return false };
@@ -120,7 +131,8 @@ impl Faults<'_> {
     }
 
     fn maintenance(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
-        if !self.has("maintenance") || !dice.chance("maintenance", 0.6) {
+        let share = if self.favours("maintenance") { 0.7 } else { 0.35 };
+        if !self.has("maintenance") || !dice.chance("maintenance", share) {
             return;
         }
         let tasks: Vec<_> = self.tasks.iter().map(|task| (task, 1)).collect();
@@ -147,7 +159,8 @@ impl Faults<'_> {
         };
         slow("slow-disk", "delay", &[("none", 6), ("3ms", 2), ("20ms", 2)]);
         slow("delay", "mean", &[("none", 8), ("3ms", 1), ("20ms", 1)]);
-        if self.has("clock") && dice.chance("background.clock", 0.1) {
+        let wrong = if self.favours("clock") { 0.35 } else { 0.05 };
+        if self.has("clock") && dice.chance("background.clock", wrong) {
             let options = json!({ "kinds": ["jump"], "min_offset": "5s", "targets": ["all", "leader"] });
             plan.schedule.push(step("clock", options, share(whole, 0.1), share(whole, 0.9)));
         }

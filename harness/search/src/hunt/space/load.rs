@@ -14,6 +14,8 @@ use super::fixed::Open;
 const NODES: [(u32, u32); 3] = [(1, 2), (3, 9), (5, 1)];
 /// Lengths of the main phase in seconds. The shortest packs its operations so densely that they overlap.
 const SECONDS: [(u64, u32); 4] = [(2, 2), (6, 4), (12, 5), (24, 1)];
+/// The same for workloads that wait for timeouts. Waiting is cheap in a simulation.
+const SECONDS_OF_TIMEOUTS: [(u64, u32); 2] = [(12, 1), (24, 1)];
 /// Operations in the main phase.
 const OPERATIONS: [(u64, u32); 4] = [(150, 24), (400, 28), (1200, 9), (6000, 1)];
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
@@ -30,13 +32,21 @@ pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option
     dice.pick("nodes", if enough.is_empty() { &sizes } else { &enough })
 }
 
-/// Sets what is `open` in a plan whose workload has this many parts.
-pub(super) fn draw(plan: &mut RunPlan, open: &Open, parts: u32, dice: &mut Dice<'_>) -> Option<()> {
+/// Sets what is `open` in a plan whose workload has this many parts, and perhaps checks `timeouts`.
+pub(super) fn draw(
+    plan: &mut RunPlan,
+    open: &Open,
+    parts: u32,
+    timeouts: bool,
+    dice: &mut Dice<'_>,
+) -> Option<()> {
     if open.has("warm_up") {
         plan.warm_up = Duration::from_millis(500);
     }
     if open.has("time_limit") {
-        plan.time_limit = Duration::from_secs(dice.pick("seconds", &SECONDS)?);
+        plan.time_limit = Duration::from_secs(
+            dice.pick("seconds", if timeouts { &SECONDS_OF_TIMEOUTS[..] } else { &SECONDS[..] })?,
+        );
     }
     if open.has("rate") {
         let operations = dice.pick("operations", &OPERATIONS)?.max(OPERATIONS_OF_PART * u64::from(parts));
@@ -52,7 +62,7 @@ pub(super) fn draw(plan: &mut RunPlan, open: &Open, parts: u32, dice: &mut Dice<
     if open.has("timing") {
         let ms = Duration::from_millis;
         let fits = |seconds| u32::from(plan.time_limit.as_secs() >= seconds);
-        let paces = [("quick", 1), ("medium", fits(3)), ("slow", fits(5))];
+        let paces = [("quick", 1), ("medium", fits(3)), ("slow", fits(5) * if timeouts { 5 } else { 1 })];
         let (on, off, min, max) = match dice.pick("pace", &paces)? {
             // Many crashes, each of which may hit a narrow window.
             "quick" => (200, 500, 50, 1500),

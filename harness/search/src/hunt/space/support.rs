@@ -135,7 +135,9 @@ impl Support {
             plan.workers = wishes.concurrency.workers(plan.nodes);
         }
         let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
-        load::draw(&mut plan, open, parts.len() as u32, dice)?;
+        let first = registry.make_workload(parts.first()?, &serde_json::Value::Null);
+        let first = first.map(|workload| workload.variations()).unwrap_or_default();
+        load::draw(&mut plan, open, parts.len() as u32, first.checks_timeouts, dice)?;
         if open.has("workloads") && plan.workers < plan.nodes * parts.len() as u32 && parts.len() > 1 {
             return None;
         }
@@ -144,7 +146,11 @@ impl Support {
             let mut names = kind.includes.iter().chain([&kind.name]);
             kind.nodes_min <= plan.nodes && !names.any(|name| self.leaves_out(name, &plan.target))
         };
-        let faults = Faults { kinds: self.faults.iter().filter(is_allowed).collect(), tasks: &self.tasks };
+        let faults = Faults {
+            kinds: self.faults.iter().filter(is_allowed).collect(),
+            tasks: &self.tasks,
+            favoured: &first.faults,
+        };
         if open.has("faults") {
             faults.draw(&mut plan, dice);
             plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };

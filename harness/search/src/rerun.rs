@@ -27,6 +27,8 @@ pub(crate) struct Rerunner<'a> {
     result_only: bool,
     /// The error of the first try, for as long as every try has ended in a harness error.
     broken: Option<String>,
+    /// The anomalies of the latest of [`Rerunner::tries`].
+    pub shown: BTreeSet<Finding>,
 }
 
 impl<'a> Rerunner<'a> {
@@ -41,7 +43,17 @@ impl<'a> Rerunner<'a> {
     ) -> anyhow::Result<Self> {
         let provider = provider.make().map_err(Refused::from)?;
         let dir = Store::create(&home::expand(store), name, &time_name())?.dir;
-        Ok(Rerunner { registry, provider, dir, stop, observer, count: 0, result_only: false, broken: None })
+        Ok(Rerunner {
+            registry,
+            provider,
+            dir,
+            stop,
+            observer,
+            count: 0,
+            result_only: false,
+            broken: None,
+            shown: BTreeSet::new(),
+        })
     }
 
     /// Runs in `dir` and removes each run's folder afterwards.
@@ -52,7 +64,17 @@ impl<'a> Rerunner<'a> {
         stop: Stop,
         observer: &'a dyn SearchObserver,
     ) -> Self {
-        Rerunner { registry, provider, dir, stop, observer, count: 0, result_only: true, broken: None }
+        Rerunner {
+            registry,
+            provider,
+            dir,
+            stop,
+            observer,
+            count: 0,
+            result_only: true,
+            broken: None,
+            shown: BTreeSet::new(),
+        }
     }
 
     pub fn is_interrupted(&self) -> bool {
@@ -120,7 +142,8 @@ impl<'a> Rerunner<'a> {
         while tried < times && !decided(found, tried) && !self.is_interrupted() {
             // A live checker runs inside the simulation and would change the run.
             let result = self.once(plan, !self.is_deterministic()).await?;
-            let failed = !findings(&result).is_disjoint(goal);
+            self.shown = findings(&result);
+            let failed = !self.shown.is_disjoint(goal);
             // A run that was cut short does not show that the failure is gone.
             tried += u32::from(failed || !self.is_interrupted());
             found += u32::from(failed);

@@ -9,7 +9,7 @@ use squall_reports::{RunOutcome, State};
 
 use crate::args::{Format, RunArgs};
 use crate::look::{note, verdict};
-use crate::output::{print_json, say};
+use crate::output::{print_json, say, say_raw};
 use crate::{Exit, exit};
 
 /// Prints the summary of a campaign and returns its exit code.
@@ -47,7 +47,8 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
 pub(super) fn report_to_github(annotations: &str, summary: &str) {
     if std::env::var_os("GITHUB_ACTIONS").is_some_and(|v| v == "true") && !annotations.is_empty() {
         // GitHub also reads workflow commands from standard error, which keeps standard output free for JSON.
-        say(annotations.trim_end());
+        // The text is escaped already, and `say` would defuse its commands.
+        say_raw(annotations.trim_end());
     }
     let Some(path) = std::env::var_os("GITHUB_STEP_SUMMARY").filter(|p| !p.is_empty()) else { return };
 

@@ -19,6 +19,7 @@ fn project() -> tempfile::TempDir {
 
 fn hunt(dir: &Path, code: i32, args: &str) -> Done {
     let mut command = squall();
+    command.env("GITHUB_ACTIONS", "true").env_remove("GITHUB_STEP_SUMMARY");
     command.current_dir(dir).args(["hunt", "--format", "json", "--no-shrink", "--parallel", "1"]);
     let done = finish(command.args(args.split(' ')));
     assert_eq!(done.code, Some(code), "{args}: {}", done.stderr);
@@ -36,6 +37,7 @@ pub fn shards_merge_and_the_next_night_knows_their_findings() {
     let dir = project.path();
     let first = hunt(dir, 1, "c.yaml --keep-going --seeds 2 --shard 1/2 --store parts/a");
     assert_eq!(findings(&first), json!([[SIGNATURE, 2, false]]));
+    assert!(first.stderr.contains(&format!("\n::error title={SIGNATURE}::")), "{}", first.stderr);
     let second = hunt(dir, 1, "c.yaml --keep-going --seeds 1 --shard 2/2 --store parts/b");
     assert_ne!(first.json["run"]["seed"], second.json["run"]["seed"]);
 

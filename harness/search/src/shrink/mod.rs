@@ -217,15 +217,33 @@ impl<'a> Shrinking<'a> {
             && (times == 0 || until.is_none_or(|end| Instant::now() < end))
         {
             let seed = plan.seed.wrapping_add(times.into());
-            let plan =
-                campaign_file::as_written(&RunPlan { seed, ..plan.clone() }, &self.goal, self.registry)?;
-            let (found, _) = self.runs.tries(&plan, &self.wanted, 1, None).await?;
-            (times, self.tried) = (times + 1, self.tried + 1);
-            if found > 0 {
-                return Ok(Tried { plan, found, times: 1 });
+            let failed = self.try_as_written(&RunPlan { seed, ..plan.clone() }).await?;
+            times += 1;
+            if let Some(plan) = failed {
+                return Ok(Tried { plan, found: 1, times: 1 });
             }
         }
         Ok(Tried { plan: plan.clone(), found: 0, times })
+    }
+
+    /// Runs a plan as its campaign file would, and returns that form if it fails as the file expects. A smaller run can
+    /// show further anomalies. The file must expect them too, and that changes the run, so it is then tried again.
+    async fn try_as_written(&mut self, plan: &RunPlan) -> anyhow::Result<Option<RunPlan>> {
+        let mut goal = self.goal.clone();
+        for _ in 0..2 {
+            let written = campaign_file::as_written(plan, &goal, self.registry)?;
+            let (found, _) = self.runs.tries(&written, &self.wanted, 1, None).await?;
+            self.tried += 1;
+            if found == 0 {
+                break;
+            }
+            if self.runs.shown.is_subset(&goal) {
+                self.goal = goal;
+                return Ok(Some(written));
+            }
+            goal.extend(self.runs.shown.iter().cloned());
+        }
+        Ok(None)
     }
 
     fn summary(&self, stored: &Stored, shrunk: &Tried, file: &Path) -> ShrinkSummary {

@@ -54,6 +54,7 @@ fn simulated_time() -> Vec<Test> {
         ),
         Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared),
         Test::new("a_seed_gives_one_simulated_run", simulated::a_seed_gives_one_run),
+        Test::new("an_unsupported_call_is_named", simulated::an_unsupported_call_is_named),
         Test::new("a_seed_gives_one_simulated_run_of_etcd", simulated::etcd_gives_one_run).needs(etcd),
         Test::new("etcd_may_grant_a_longer_lease", blameless::a_longer_lease_is_accepted).needs(etcd),
         Test::new(

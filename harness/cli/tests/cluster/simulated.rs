@@ -248,3 +248,30 @@ pub fn an_interrupted_hunt_is_gone_on_with() {
     assert_eq!(done.code, Some(254), "{}", done.stderr);
     assert!(done.stderr.contains("it used a different campaign"), "{}", done.stderr);
 }
+
+/// A node that ends at once, because message queues are not simulated.
+const NEEDS_A_QUEUE: &str = "{name: queue, ports: {client: 7000}, promises: linearizable, ready: {port: client},
+  supports: [counter.add, counter.read], programs: [{name: server, command: [ipcmk, --queue]}], client: {command: [cat]}}";
+
+pub fn an_unsupported_call_is_named() {
+    const NAMED: &str = "not simulated: msgget, called by ipcmk on n1";
+    let store = store();
+    let file = store.path().join("queue.yaml");
+    std::fs::write(&file, NEEDS_A_QUEUE).expect("the target can be written");
+    let (target, options) = (file.to_str().expect("a path"), ["--provider", "simulated", "--nodes", "1"]);
+    let done = finish(run(store.path(), &options).args([
+        "--target",
+        target,
+        "--workload",
+        "counter",
+        "--faults",
+        "none",
+    ]));
+    assert_eq!((done.code, &done.json["valid"]), (Some(2), &"unknown".into()), "{}", done.stderr);
+    assert!(done.json["reason"].as_str().is_some_and(|reason| reason.contains(NAMED)), "{}", done.json);
+    let done = finish(
+        squall().env("TMPDIR", store.path()).args(["doctor", target, "--format", "json"]).args(options),
+    );
+    assert_eq!(done.code, Some(1), "{}", done.stderr);
+    assert!(done.json["problems"][0].as_str().is_some_and(|first| first.starts_with(NAMED)), "{}", done.json);
+}

@@ -133,7 +133,7 @@ impl Kernel {
     }
 
     fn write_head(&mut self, file: usize, place: u64, head: Head) {
-        self.buffers.put(&self.files[file].end, place, head.words().map(u64::to_le_bytes).as_flattened());
+        self.buffers.put(&mut self.files[file].end, place, head.words().map(u64::to_le_bytes).as_flattened());
     }
 
     /// Completes a datagram whose payload is already in the buffer.
@@ -161,7 +161,7 @@ impl Kernel {
         }
         let place = self.files[to].end.sent;
         self.copy_in(to, head.gap(), span, program);
-        self.buffers.put(&self.files[to].end, place + Head::LEN as u64, name.bytes());
+        self.buffers.put(&mut self.files[to].end, place + Head::LEN as u64, name.bytes());
         self.pack(control, to, place..place + 1, program)?;
         self.commit(to, head);
         if self.files[to].is_unix() && !self.takes_datagrams(to) {
@@ -174,7 +174,6 @@ impl Kernel {
     pub(crate) fn answer(&mut self, to: usize, bytes: &[u8]) {
         if self.has_room_for_datagram(to, Head::LEN + bytes.len()) {
             let end = &mut self.files[to].end;
-            self.buffers.reserve(end);
             self.buffers.put(end, end.sent + Head::LEN as u64, bytes);
             self.commit(to, Head { at: self.now, len: bytes.len() as u32, ..Head::ZERO });
         }
@@ -320,8 +319,8 @@ impl Kernel {
                 fits = self.enqueue(receiver, head, &Name::NONE, span, control, program)?;
             }
             if fits && len > 0 && self.links.flips_bit(link, self.streams.link(link)) {
-                let (end, random) = (&self.files[receiver].end, self.streams.link(link));
-                self.buffers.pieces(end, end.sent - 1 - random.below(len), 1)[0][0] ^= 1 << random.below(8);
+                let (end, random) = (&mut self.files[receiver].end, self.streams.link(link));
+                self.buffers.piece(end, end.sent - 1 - random.below(len), 1)[0] ^= 1 << random.below(8);
             }
         } else if hears_refusal && near {
             self.files[file].due = self.now;

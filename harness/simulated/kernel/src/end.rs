@@ -1,5 +1,8 @@
 //! The receiving side of a socket or pipe: positions in its buffer, and the TCP segments on their way to it.
 
+use crate::BUFFER;
+use crate::file::PAGE;
+
 /// Segments in flight to one end. Further ones are merged with the last.
 pub(crate) const SEGMENTS: usize = 32;
 
@@ -49,8 +52,8 @@ pub(crate) struct End {
     pub error: i32,
     /// The other end's file; 0 once that is closed. For the end of a pipe, the pipe.
     pub peer: u16,
-    /// Its buffer, if it has one.
-    pub ring: u16,
+    /// The pages of its buffer; 0 where it has none.
+    pub pages: [u16; BUFFER / PAGE],
     /// Unread messages, and how many of them carry descriptors.
     pub messages: u16,
     pub parcels: u16,
@@ -86,7 +89,7 @@ impl End {
         probes: 0,
         error: 0,
         peer: 0,
-        ring: 0,
+        pages: [0; BUFFER / PAGE],
         messages: 0,
         parcels: 0,
         peer_serial: 0,

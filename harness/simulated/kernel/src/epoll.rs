@@ -53,7 +53,6 @@ pub(crate) struct Items {
 }
 
 impl Items {
-    #[cfg(test)]
     pub const EMPTY: Items = Items { slots: Slots::EMPTY, all: [Item::FREE; ITEMS] };
 
     /// The slots of a linked list, from `first` on.

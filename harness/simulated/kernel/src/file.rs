@@ -5,7 +5,7 @@ mod pool;
 mod table;
 mod wait;
 
-pub(crate) use pool::{Rings, Slots};
+pub(crate) use pool::{PAGE, Rings, Slots};
 pub use table::RESERVED;
 pub(crate) use table::{Tables, native, wrong_kind};
 

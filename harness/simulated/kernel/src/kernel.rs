@@ -148,7 +148,6 @@ pub struct Kernel {
 
 impl Kernel {
     /// What zeroed memory holds.
-    #[cfg(test)]
     pub const ZERO: Kernel = Kernel {
         folder: [0; PATH_MAX],
         now: 0,

@@ -12,7 +12,6 @@ pub(crate) struct Slots<const N: usize> {
 }
 
 impl<const N: usize> Slots<N> {
-    #[cfg(test)]
     pub const EMPTY: Self = Slots { highest: 0, free: List::EMPTY };
 
     pub fn take(&mut self) -> Option<usize> {
@@ -45,7 +44,6 @@ pub(crate) struct List<const N: usize> {
 }
 
 impl<const N: usize> List<N> {
-    #[cfg(test)]
     pub const EMPTY: Self = List { len: 0, items: [0; N] };
 
     fn push(&mut self, item: usize) {
@@ -76,32 +74,22 @@ impl<const N: usize> List<N> {
     }
 }
 
-/// How many sockets and pipes can have unread data at the same time.
-const RINGS: usize = if cfg!(test) { 16 } else { 4096 };
+/// The unit in which buffers get memory, and how many units all of them have together.
+pub(crate) const PAGE: usize = 1 << 14;
+const PAGES: usize = if cfg!(test) { 32 } else { 8192 };
 
-/// The receive buffers. A file has one only while it has unread data, so idle connections cost no memory.
+/// The receive buffers. Each is a ring that has memory only while it has unread data, so idle connections cost none.
 #[repr(C)]
 #[derive(Debug)]
 pub(crate) struct Rings {
-    slots: Slots<RINGS>,
-    bytes: [[u8; BUFFER]; RINGS],
+    slots: Slots<PAGES>,
+    pages: [[u8; PAGE]; PAGES],
 }
 
 impl Rings {
-    #[cfg(test)]
-    pub const EMPTY: Rings = Rings { slots: Slots::EMPTY, bytes: [[0; BUFFER]; RINGS] };
+    pub const EMPTY: Rings = Rings { slots: Slots::EMPTY, pages: [[0; PAGE]; PAGES] };
 
-    /// Gives `end` a buffer if it has none.
-    pub fn reserve(&mut self, end: &mut End) {
-        if end.ring == 0 {
-            let Some(ring) = self.slots.take() else {
-                panic!("more than 4,095 sockets and pipes with unread data are not simulated");
-            };
-            (end.ring, end.base) = (ring as u16, end.sent);
-        }
-    }
-
-    /// Takes the buffer back if everything in it has been read.
+    /// Takes the memory of a buffer back if everything in it has been read.
     pub fn recycle(&mut self, end: &mut End) {
         if end.read == end.sent {
             self.discard(end);
@@ -109,33 +97,46 @@ impl Rings {
     }
 
     pub fn discard(&mut self, end: &mut End) {
-        if end.ring != 0 {
-            self.slots.give_back(core::mem::take(&mut end.ring).into());
+        for page in end.pages.iter_mut().filter(|page| **page != 0) {
+            self.slots.give_back(core::mem::take(page).into());
+        }
+        end.base = end.sent;
+    }
+
+    /// The bytes at position `at` of a stream: `len` of them, or as many as are in one page.
+    pub fn piece(&mut self, end: &mut End, at: u64, len: usize) -> &mut [u8] {
+        let (index, range) = Rings::locate(end, at, len);
+        if end.pages[index] == 0 {
+            let Some(page) = self.slots.take() else {
+                panic!("more than 128 MiB of buffers for unread data in sockets and pipes are not simulated");
+            };
+            end.pages[index] = page as u16;
+        }
+        &mut self.pages[end.pages[index] as usize][range]
+    }
+
+    pub fn put(&mut self, end: &mut End, at: u64, bytes: &[u8]) {
+        let mut done = 0;
+        while done < bytes.len() {
+            let piece = self.piece(end, at + done as u64, bytes.len() - done);
+            piece.copy_from_slice(&bytes[done..done + piece.len()]);
+            done += piece.len();
         }
     }
 
-    /// The `len` bytes at position `at` of a stream. The second piece is empty unless they wrap around.
-    pub fn pieces(&mut self, end: &End, at: u64, len: usize) -> [&mut [u8]; 2] {
-        let (wrapped, straight) = self.bytes[end.ring as usize].split_at_mut(Rings::offset(end, at));
-        let first = len.min(straight.len());
-        [&mut straight[..first], &mut wrapped[..len - first]]
-    }
-
-    pub fn put(&mut self, end: &End, at: u64, bytes: &[u8]) {
-        let [first, second] = self.pieces(end, at, bytes.len());
-        let (begin, rest) = bytes.split_at(first.len());
-        first.copy_from_slice(begin);
-        second.copy_from_slice(rest);
-    }
-
     pub fn get(&self, end: &End, at: u64, into: &mut [u8]) {
-        let (wrapped, straight) = self.bytes[end.ring as usize].split_at(Rings::offset(end, at));
-        let (begin, rest) = into.split_at_mut(into.len().min(straight.len()));
-        begin.copy_from_slice(&straight[..begin.len()]);
-        rest.copy_from_slice(&wrapped[..rest.len()]);
+        let mut done = 0;
+        while done < into.len() {
+            let (index, range) = Rings::locate(end, at + done as u64, into.len() - done);
+            let piece = &self.pages[end.pages[index] as usize][range];
+            into[done..done + piece.len()].copy_from_slice(piece);
+            done += piece.len();
+        }
     }
 
-    fn offset(end: &End, at: u64) -> usize {
-        (at - end.base) as usize % BUFFER
+    /// Which of an end's pages has a position, and the range of up to `len` bytes in it.
+    fn locate(end: &End, at: u64, len: usize) -> (usize, core::ops::Range<usize>) {
+        let offset = (at - end.base) as usize % BUFFER;
+        (offset / PAGE, offset % PAGE..PAGE.min(offset % PAGE + len))
     }
 }

@@ -50,7 +50,6 @@ pub(crate) struct Tables {
     descriptors: [Table; PROCESSES],
 }
 
-#[cfg(test)]
 impl Tables {
     pub const EMPTY: Tables = Tables {
         serial: 0,

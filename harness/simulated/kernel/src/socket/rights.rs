@@ -47,7 +47,6 @@ pub(crate) struct Parcels {
 }
 
 impl Parcels {
-    #[cfg(test)]
     pub const EMPTY: Parcels = Parcels {
         deposited: 0,
         removed: 0,

@@ -95,11 +95,11 @@ impl Kernel {
     /// caller advances the position afterwards, so that a bad pointer changes nothing.
     pub(crate) fn copy_in<P: Program>(&mut self, to: usize, gap: usize, span: Span, program: &mut P) {
         let end = &mut self.files[to].end;
-        self.buffers.reserve(end);
-        let (mut skip, mut hash) = (span.skip, self.hash);
-        for piece in self.buffers.pieces(end, end.sent + gap as u64, span.len) {
-            span.buffers.gather(skip, piece, program);
-            skip += piece.len();
+        let (mut done, mut hash) = (0, self.hash);
+        while done < span.len {
+            let piece = self.buffers.piece(end, end.sent + (gap + done) as u64, span.len - done);
+            span.buffers.gather(span.skip + done, piece, program);
+            done += piece.len();
             for chunk in piece.chunks(8) {
                 let short = |_| chunk.iter().rev().fold(0, |all, byte| all << 8 | u64::from(*byte));
                 let value = chunk.try_into().map_or_else(short, u64::from_le_bytes);
@@ -112,10 +112,11 @@ impl Kernel {
 
     /// Fills a span from position `at` in the buffer of `file`.
     pub(crate) fn copy_out<P: Program>(&mut self, file: usize, at: u64, span: Span, program: &mut P) {
-        let mut skip = span.skip;
-        for piece in self.buffers.pieces(&self.files[file].end, at, span.len) {
-            span.buffers.scatter(skip, piece, program);
-            skip += piece.len();
+        let mut done = 0;
+        while done < span.len {
+            let piece = self.buffers.piece(&mut self.files[file].end, at + done as u64, span.len - done);
+            span.buffers.scatter(span.skip + done, piece, program);
+            done += piece.len();
         }
     }
 }

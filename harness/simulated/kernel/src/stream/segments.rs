@@ -103,9 +103,8 @@ impl Kernel {
         match self.carry(link, bytes, to) {
             Some(takes) => {
                 if bytes > 0 && self.links.flips_bit(link, self.streams.link(link)) {
-                    let (end, random) = (&self.files[to].end, self.streams.link(link));
-                    self.buffers.pieces(end, end.sent - 1 - random.below(bytes), 1)[0][0] ^=
-                        1 << random.below(8);
+                    let (end, random) = (&mut self.files[to].end, self.streams.link(link));
+                    self.buffers.piece(end, end.sent - 1 - random.below(bytes), 1)[0] ^= 1 << random.below(8);
                 }
                 self.arrange(to, cargo, self.now + takes, 0);
             }

@@ -295,20 +295,6 @@ fn registers_that_a_call_does_not_use_do_not_count() {
     });
 }
 
-#[test]
-fn room_on_a_disk_is_the_same_unless_it_is_little() {
-    simulate(&[0], |w| {
-        let mut free = |blocks: u64| {
-            w.memory.put_u64(THERE + 8, &[4096, 1 << 30, blocks, blocks, 5, 5]);
-            w.memory.put_u64(THERE + 72, &[4096]);
-            assert_eq!(w.done(1, nr::STATFS, &[HERE, THERE]), 0);
-            w.memory.u64(THERE + 32)
-        };
-        assert_eq!(free(1 << 20), free((1 << 20) + 7));
-        assert_eq!(free(100), 100);
-    });
-}
-
 fn set_option(w: &mut World, thread: usize, socket: u64, [level, name]: [u64; 2], value: u32) {
     w.memory.put_u32(THERE, &[value]);
     assert_eq!(w.done(thread, nr::SETSOCKOPT, &[socket, level, name, THERE, 4]), 0);

@@ -246,6 +246,15 @@ impl Kernel {
         self.mine().queue.delivered
     }
 
+    /// The signals that a process has pending, ignores and handles, for `/proc`.
+    pub fn signal_sets(&self, process: usize) -> [u64; 3] {
+        let p = &self.processes[process];
+        let set = |wanted: fn(u64) -> bool| {
+            (1..=64).filter(|signal| wanted(p.actions[*signal as usize].handler)).map(bit).sum()
+        };
+        [p.pending, set(|handler| handler == IGNORE), set(|handler| handler > IGNORE)]
+    }
+
     /// Takes the default action for a delivered signal if that is to stop the process. False: the signal is fatal.
     pub fn stops(&mut self, signal: u32) -> bool {
         let stopping = bit(signal) & STOPPING != 0;

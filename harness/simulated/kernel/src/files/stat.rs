@@ -97,6 +97,9 @@ impl Kernel {
         };
         let real = match descriptor.map(|descriptor| (descriptor, self.file(descriptor))) {
             None => self.real_file(0, program)?,
+            Some((descriptor, _)) if crate::RESERVED.contains(&descriptor) => {
+                return Err(crate::errno::EBADF);
+            }
             Some((descriptor, 0)) => Real::of_descriptor(descriptor, program)?,
             Some((_, file)) => {
                 let (number, mode) = (self.file_number(file), self.file_mode(file));

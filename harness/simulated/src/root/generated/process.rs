@@ -186,7 +186,11 @@ impl View<'_> {
         let (mapped, resident) = (MAPPED * 4, RESIDENT * 4);
         let masks =
             ["SigPnd", "ShdPnd", "SigBlk", "SigIgn", "SigCgt", "CapInh", "CapPrm", "CapEff", "CapBnd"];
-        let masks = masks.map(|mask| format!("{mask}:\t{:016x}\n", 0)).concat();
+        let [pending, ignored, handled] = self.kernel.signal_sets(place);
+        let sets = [0, pending, 0, ignored, handled, 0, 0, 0, 0];
+        let masks: Vec<_> =
+            masks.iter().zip(sets).map(|(mask, set)| format!("{mask}:\t{set:016x}\n")).collect();
+        let masks = masks.concat();
         format!(
             "Name:\t{name}\nUmask:\t0022\nState:\t{state}\nTgid:\t{process}\nPid:\t{id}\nPPid:\t{parent}\n\
              TracerPid:\t0\nUid:{user}\nGid:{group}\nFDSize:\t{DESCRIPTORS}\nGroups:\t\nVmPeak:\t{mapped:8} kB\n\

@@ -51,9 +51,7 @@ pub(crate) async fn study(
     let mut start = Rate::at(0);
     measure(&mut brancher, &mut start, budget.runs).await?;
     brancher.deadline = Instant::now() + end.saturating_duration_since(Instant::now()) * 3 / 4;
-    if start.failed == start.runs {
-        nearby.inevitable = (start.runs >= SURE).then(|| inevitable(None, 0, start.runs));
-    } else {
+    if start.failed < start.runs {
         nearby.inevitable = bisect(&mut brancher, (summary.virtual_seconds * 1e9) as u64).await?;
     }
     brancher.deadline = end;
@@ -68,6 +66,9 @@ pub(crate) async fn study(
         }
     }
     measure(&mut brancher, &mut start, budget.runs).await?;
+    if start.failed == start.runs && start.runs >= SURE {
+        nearby.inevitable = Some(inevitable(None, 0, start.runs));
+    }
     nearby.rates.insert(0, start);
     if stop.is_stopped() {
         return Ok(None);

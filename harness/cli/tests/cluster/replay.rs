@@ -1,5 +1,7 @@
 //! From a simulated failure to a verified fix: branches, nearby runs, traces and the debugger.
 
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

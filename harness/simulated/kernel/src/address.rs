@@ -74,6 +74,24 @@ pub struct Address {
     pub(crate) port: u16,
 }
 
+/// Released markers for other address families. The kernel stores a socket's family and name beside its address.
+impl Address {
+    /// Marks a Unix socket without a name.
+    pub const UNNAMED: Address = Address { ip: 0x7f80_0000, port: 0 };
+    /// Marks a netlink socket without a port.
+    pub const NETLINK: Address = Address { ip: 0x7f7f_7f7e, port: 0 };
+
+    /// Whether it marks a Unix socket.
+    pub fn is_unix(self) -> bool {
+        self.ip >= Address::UNNAMED.ip && self.ip >> 24 == 127
+    }
+
+    /// Whether it marks a netlink socket.
+    pub fn is_netlink(self) -> bool {
+        self.ip == Address::NETLINK.ip
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

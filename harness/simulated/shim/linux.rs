@@ -5,7 +5,7 @@ use core::arch::asm;
 use squall_simulated_kernel::{Call, Kernel, Program, RESERVED, numbers as nr};
 
 /// The descriptor that new ones are copies of: `/dev/null`.
-const BLANK: u64 = 202;
+const BLANK: u64 = *RESERVED.start() + 2;
 
 /// Makes a real system call. The shim's own addresses pass the filter.
 ///

@@ -24,7 +24,7 @@ use crate::memory::State;
 #[cfg(target_arch = "x86_64")]
 use enter::{enter, stopped};
 
-/// Files that every program inherits, under fixed numbers from 200: shim, state, `/dev/null`, the run's folder, and the
+/// Files that every program inherits, under the numbers of [`RESERVED`]: shim, state, `/dev/null`, the run's folder, and the
 /// two ends of the socket pair through which the simulated kernel passes real files between processes.
 #[derive(Debug)]
 pub(crate) struct Inherited {
@@ -58,7 +58,7 @@ impl Inherited {
             unsafe {
                 libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL);
                 libc::syscall(libc::SYS_close_range, 3, u32::MAX, libc::CLOSE_RANGE_CLOEXEC);
-                for (number, file) in (200..).zip(files) {
+                for (number, file) in (*RESERVED.start() as i32..).zip(files) {
                     if libc::dup2(file, number) < 0 {
                         return Err(io::Error::last_os_error());
                     }

@@ -81,6 +81,7 @@ pub use random::Random;
 pub use schedule::{Mode, Position, Stepped};
 pub use shared::{Message, Shared, Stack, Vectors};
 pub use signal::{Delivery, Info};
+pub use socket::ListedSocket;
 pub use squall_link::{Policy, Shape};
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;

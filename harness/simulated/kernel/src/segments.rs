@@ -7,7 +7,7 @@ use crate::{Call, Kernel, Program, Step, errno, numbers as nr};
 /// Segments that there can be.
 pub const SEGMENTS: usize = 32;
 /// The descriptor of the run's folder.
-const FOLDER: u64 = 203;
+const FOLDER: u64 = *crate::RESERVED.start() + 3;
 const READ_WRITE: u64 = 2;
 const CREATE: u64 = 0o100;
 const CLOSE_ON_EXEC: u64 = 0o2_000_000;

@@ -2,11 +2,13 @@
 
 mod control;
 mod interfaces;
+mod listing;
 mod message;
 mod options;
 mod rights;
 
 pub(crate) use control::{Control, Reception};
+pub use listing::ListedSocket;
 pub(crate) use message::flag;
 pub(crate) use options::{Options, option};
 pub(crate) use rights::Parcels;

@@ -8,7 +8,7 @@ use nix::sys::ptrace;
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
-use squall_simulated_kernel::{Shared, Stack};
+use squall_simulated_kernel::{RESERVED, Shared, Stack};
 
 use super::wait;
 use crate::memory::{SHIM, State};
@@ -43,14 +43,14 @@ pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 
         &begin,
         [CODE, shim as u64, (libc::PROT_READ | libc::PROT_EXEC) as u64],
         libc::MAP_PRIVATE,
-        200,
+        *RESERVED.start(),
     )?;
     map(
         child,
         &begin,
         [STATE, shared as u64, (libc::PROT_READ | libc::PROT_WRITE) as u64],
         libc::MAP_SHARED,
-        201,
+        *RESERVED.start() + 1,
     )?;
     poke(child, begin.rip, code)?;
 

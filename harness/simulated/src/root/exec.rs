@@ -23,7 +23,8 @@ use crate::Start;
 /// The link to this executable, among the hosts' layers.
 pub(super) const SQUALL: &str = "squall";
 /// The run's folder as Linux shows it to a simulated program.
-const RUN: &str = "/proc/self/fd/203";
+const RUN: &str = "/proc/self/fd/733";
+const _: () = assert!(*squall_simulated_kernel::RESERVED.start() + 3 == 733);
 /// Linux reads this much of a script's first line, and allows this many scripts as interpreters of scripts.
 const FIRST_LINE: u64 = 256;
 const NESTING: u32 = 4;

@@ -149,8 +149,12 @@ fn files_stay() -> Result<(), Failed> {
     };
     let said = run(&theirs.path().display().to_string())?;
     let after = std::fs::metadata(&file)?;
-    if said != "as it was\nfile\n" || after.permissions() != before.permissions() {
+    // The program sees its changes, which went to the host's own copy.
+    if said != "folder\nlink\n" || after.permissions() != before.permissions() {
         return Err(format!("{said} {after:?}").into());
+    }
+    if std::fs::read_to_string(&file)? != "as it was\n" || std::fs::read_dir(theirs.path())?.count() != 1 {
+        return Err("the machine's folder has changed".into());
     }
     if after.modified()? != before.modified()? {
         return Err("the file has another time".into());
@@ -175,7 +179,7 @@ fn one_run_anywhere() -> Result<(), Failed> {
     let short = tempfile::tempdir()?;
     let first = run(short.path())?;
     let listed = "calls.zst\nfive\nfour\none\noutput\nsix\nthree\ntwo\n";
-    let wanted = format!("{FOLDER}/two\n{listed}9\n{FOLDER}\ndirectory\ndirectory\n{FOLDER}/three\n");
+    let wanted = format!("{FOLDER}/two\n{listed}9\n{FOLDER}\nsymbolic link\ndirectory\n{FOLDER}/three\n");
     if first.0 != wanted {
         return Err(format!("{}\nin place of\n{wanted}", first.0).into());
     }

@@ -80,10 +80,7 @@ fn streams() {
 /// Unix sockets with names.
 /// Where a socket of a name can be made.
 fn place(name: &str) -> PathBuf {
-    // In a simulation programs write only where the run is.
-    let folder = std::fs::create_dir_all("/proc/self/fd/203/sockets")
-        .map_or_else(|_| std::env::temp_dir(), |()| "/proc/self/fd/203/sockets".into());
-    folder.join(format!("{name}-{}.socket", std::process::id()))
+    std::env::temp_dir().join(format!("{name}-{}.socket", std::process::id()))
 }
 
 fn names() {

@@ -23,6 +23,11 @@ fn main() {
         python("many_random_calls_give_the_results_of_linux", || random_calls(3..100))
             .with_ignored_flag(true),
         python("locks_events_and_times_behave_as_on_linux", features),
+        python("proc_lists_the_sockets_of_other_processes", || {
+            same_as_on_linux(include_str!("listed_sockets.py"), &[])
+        }),
+        Trial::test("a_script_may_choose_its_descriptors", chosen_descriptors),
+        Trial::test("free_space_does_not_depend_on_the_machine", free_space),
         Trial::test("a_host_changes_only_its_own_copies", own_copies),
         Trial::test("generated_files_depend_only_on_the_seed", generated_files),
     ];
@@ -146,4 +151,22 @@ fn generated_files() -> Result<(), Failed> {
         return Err("another seed gave the same UUID".into());
     }
     Ok(())
+}
+
+/// The manual of `flock` uses descriptor 200.
+fn chosen_descriptors() -> Result<(), Failed> {
+    const SCRIPT: &str =
+        "for n in 9 100 200 203 255 999; do eval \"exec $n>/tmp/lock$n\" && flock -n $n && echo $n; done";
+    match simulated(&["/bin/bash", "-c", SCRIPT])?.as_str() {
+        "9\n100\n200\n203\n255\n999\n" => Ok(()),
+        said => Err(said.into()),
+    }
+}
+
+/// Programs size their files by it, so the machine's figure would change the run.
+fn free_space() -> Result<(), Failed> {
+    match simulated(&["/bin/sh", "-c", "stat -f -c '%S %b %f' /tmp"])?.as_str() {
+        "4096 16777216 16777216\n" => Ok(()),
+        said => Err(said.into()),
+    }
 }

@@ -11,8 +11,9 @@ use crate::epoll::Items;
 use crate::socket::Parcels;
 use crate::{Call, DESCRIPTORS, FILES, Kernel, PROCESSES, Program, THREADS, errno, numbers as nr};
 
-/// The descriptors that the simulation itself keeps in every program.
-pub const RESERVED: RangeInclusive<u64> = 200..=205;
+/// The descriptors that the simulation itself keeps in every program. They are below the smallest usual limit of 1,024,
+/// and away from the numbers that shell scripts choose, such as 200 for `flock`.
+pub const RESERVED: RangeInclusive<u64> = 730..=735;
 
 /// Marks an entry that `execve` is about to close.
 const CLOSING: u16 = 1 << 15;

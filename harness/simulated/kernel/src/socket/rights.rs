@@ -16,8 +16,8 @@ use crate::{Call, Kernel, Program, errno, numbers as nr};
 pub(super) const RIGHTS_MAX: usize = 253;
 const PARCELS: usize = if cfg!(test) { 8 } else { 2048 };
 /// The descriptors of the depot.
-const DEPOT_IN: u64 = 204;
-const DEPOT_OUT: u64 = 205;
+const DEPOT_IN: u64 = *crate::RESERVED.start() + 4;
+const DEPOT_OUT: u64 = *crate::RESERVED.start() + 5;
 const SO_PEEK_OFF: u64 = 42;
 
 /// The descriptors of one message.

@@ -26,7 +26,7 @@ pub(super) const ROWS: &[Rows] = &[
 
     linux(&[SOCKET]).note("TCP, UDP, Unix sockets of all types, and NETLINK_ROUTE for listing interfaces"),
     harmless(&[SOCKET], EAFNOSUPPORT, "as on a kernel without them").flag("other address families"),
-    harmless(&[SOCKET], EPROTONOSUPPORT, "as on a kernel without MPTCP or SCTP").flag("other protocols"),
+    harmless(&[SOCKET], EPROTONOSUPPORT, "as on a kernel without MPTCP, SCTP or NETLINK_SOCK_DIAG; `ss` reads /proc/net instead").flag("other protocols"),
     harmless(&[SOCKET], EPERM, "as without CAP_NET_RAW").flag("SOCK_RAW"),
     linux(&[BIND]).note("there is no TIME_WAIT, so a port is free as soon as its sockets are closed"),
     linux(&[SOCKETPAIR, LISTEN, CONNECT, ACCEPT, ACCEPT4, GETSOCKNAME, GETPEERNAME, SHUTDOWN]),

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use squall_simulated_kernel::files::{KERNEL_RELEASE, KERNEL_VERSION};
 use squall_simulated_kernel::{EPOCH, Life};
 
-use super::Generated;
+use super::{Generated, sockets};
 use crate::root::View;
 
 const MEMORY: &str = "\
@@ -108,6 +108,10 @@ const COMPUTED: &[(&str, Contents)] = &[
     ("/proc/meminfo", |_| MEMORY.to_owned()),
     ("/proc/mounts", |_| super::process::mounts()),
     ("/proc/net/dev", |_| INTERFACES.to_owned()),
+    ("/proc/net/tcp", sockets::table::<true, false>),
+    ("/proc/net/tcp6", sockets::table::<true, true>),
+    ("/proc/net/udp", sockets::table::<false, false>),
+    ("/proc/net/udp6", sockets::table::<false, true>),
     ("/proc/stat", stat),
     ("/proc/uptime", |view| format!("{0:.2} {0:.2}\n", view.kernel.now as f64 / 1e9)),
     ("/proc/version", |_| format!("Linux version {KERNEL_RELEASE} (squall) {KERNEL_VERSION}\n")),

@@ -4,6 +4,7 @@
 
 mod machine;
 mod process;
+mod sockets;
 
 use std::fs::{self, DirBuilder};
 use std::io;

@@ -119,10 +119,7 @@ impl View<'_> {
 
     fn descriptor_link(&self, place: usize, real: &Path, descriptor: i32) -> Option<Generated> {
         let target = real.join(format!("fd/{descriptor}")).read_link().ok()?;
-        if self.process != Some(place) {
-            return Some(Generated::Link(self.seen_as(&target)));
-        }
-        let target = match self.kernel.simulated_file(descriptor as u64) {
+        let target = match self.kernel.simulated_file_of(place, usize::try_from(descriptor).ok()?) {
             None => self.seen_as(&target),
             Some((mode, number)) => match u32::from(mode) & libc::S_IFMT {
                 libc::S_IFSOCK => format!("socket:[{number}]").into(),
@@ -131,7 +128,8 @@ impl View<'_> {
                 _ => "anon_inode:[simulated]".into(),
             },
         };
-        Some(Generated::DescriptorLink(descriptor, target))
+        let is_own = self.process == Some(place);
+        Some(if is_own { Generated::DescriptorLink(descriptor, target) } else { Generated::Link(target) })
     }
 
     /// The real mappings, with the paths and inode numbers that programs see.

@@ -13,7 +13,8 @@ use crate::support::{Done, finish, only_run, squall};
 
 pub fn tests() -> Vec<Test> {
     let tests = [
-        Test::new("a_fix_is_told_from_a_moved_schedule", a_fix_is_told_from_a_moved_schedule),
+        // Its samples of nearby runs depend on the build, and about one build in a hundred draws too few failures.
+        Test::new("a_fix_is_told_from_a_moved_schedule", a_fix_is_told_from_a_moved_schedule).nightly(),
         Test::new("a_branch_changes_nothing_before_its_time", a_branch_changes_nothing_before_its_time),
         Test::new("a_seed_gives_one_simulated_maelstrom_test", a_seed_gives_one_simulated_maelstrom_test),
         Test::new("a_failure_repeats_in_a_moved_project", a_failure_repeats_in_a_moved_project),

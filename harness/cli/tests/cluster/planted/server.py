@@ -17,7 +17,9 @@ def add(database: sqlite3.Connection, key: int, amount: int) -> int:
             if amount != 0:
                 upsert = "INSERT INTO counters VALUES (?, ?) ON CONFLICT DO UPDATE SET value = value + ?"
                 database.execute(upsert, (key, amount, amount))
-            rows = database.execute("SELECT value FROM counters WHERE key = ?", (key,)).fetchall()
+            rows = database.execute(
+                "SELECT value FROM counters WHERE key = ?", (key,)
+            ).fetchall()
         except sqlite3.Error:
             os._exit(1)
     return int(rows[0][0]) if rows else 0
@@ -36,7 +38,9 @@ def main() -> None:
     address, variant = sys.argv[1:]
     database = sqlite3.connect("state", isolation_level=None, check_same_thread=False)
     database.execute("PRAGMA journal_mode = WAL")
-    database.execute("CREATE TABLE IF NOT EXISTS counters (key INTEGER PRIMARY KEY, value INTEGER)")
+    database.execute(
+        "CREATE TABLE IF NOT EXISTS counters (key INTEGER PRIMARY KEY, value INTEGER)"
+    )
     # A killed predecessor may have left commits that are not durable yet.
     database.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchall()
     if variant == "sqlite-unflushed":
@@ -44,7 +48,9 @@ def main() -> None:
     listener = socket.create_server((address, 7000))
     while True:
         with contextlib.suppress(ConnectionError):
-            threading.Thread(target=serve, args=(database, listener.accept()[0])).start()
+            threading.Thread(
+                target=serve, args=(database, listener.accept()[0])
+            ).start()
 
 
 if __name__ == "__main__":

@@ -43,17 +43,7 @@ impl<'a> Rerunner<'a> {
     ) -> anyhow::Result<Self> {
         let provider = provider.make().map_err(Refused::from)?;
         let dir = Store::create(&home::expand(store), name, &time_name())?.dir;
-        Ok(Rerunner {
-            registry,
-            provider,
-            dir,
-            stop,
-            observer,
-            count: 0,
-            result_only: false,
-            broken: None,
-            shown: BTreeSet::new(),
-        })
+        Ok(Rerunner { result_only: false, ..Self::for_results(registry, dir, provider, stop, observer) })
     }
 
     /// Runs in `dir` and removes each run's folder afterwards.

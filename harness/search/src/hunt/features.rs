@@ -150,7 +150,7 @@ pub(super) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(node).into_iter().filter(|path| path.extension().is_some_and(|name| name == "log"))
 }
 
-/// Continues an FNV-1a hash. Stored corpora rely on it, so it must not depend on the version of Rust.
+/// Continues an FNV-1a hash. Seeds and stored corpora rely on it, so it must not depend on the version of Rust.
 pub(super) fn mix(hash: u64, bytes: &[u8]) -> u64 {
     let mut hash = hash ^ 0xcbf2_9ce4_8422_2325;
     for byte in bytes {

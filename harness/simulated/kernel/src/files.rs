@@ -21,6 +21,7 @@ pub use inodes::{Inode, Inodes, Origin, Time, inode_key};
 pub use request::{Bytes, Found, Op, Request};
 pub use system::{KERNEL_RELEASE, KERNEL_VERSION};
 
+use crate::file::native;
 use crate::{Call, Kernel, Program, Step, address, errno, numbers as nr};
 use flags::{CREATE, EMPTY_PATH, HERE, NO_FOLLOW, REMOVE_FOLDER, TRUNCATE, WRITE_ONLY};
 use request::At;
@@ -71,9 +72,7 @@ impl FileSystem {
 
 /// Lets Linux make a call.
 fn linux<P: Program, const N: usize>(program: &mut P, number: u64, given: [u64; N]) -> Answer {
-    let mut args = [0; 6];
-    args[..N].copy_from_slice(&given);
-    let result = program.native(&Call { number, args });
+    let result = native(program, number, given);
     if result < 0 { Err(result) } else { Ok(result) }
 }
 

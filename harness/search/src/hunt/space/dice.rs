@@ -7,6 +7,8 @@ use serde_json::{Map, Value as Json};
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::vary::Varied;
 
+use crate::hunt::features::mix;
+
 /// The choices of a draw by name, such as `nodes` = `3` or `workload.watch.bookmarks` = `true`.
 pub type Choices = BTreeMap<String, String>;
 
@@ -39,11 +41,7 @@ impl<'a> Dice<'a> {
 
     /// Random numbers for details that are not worth recording.
     pub fn rng(&self, name: &str) -> Rng {
-        // FNV-1a, because a seed must mean the same in every build.
-        let hash = name.bytes().fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
-            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
-        });
-        Seed(self.seed).key(hash, self.attempt)
+        Seed(self.seed).key(mix(0, name.as_bytes()), self.attempt)
     }
 
     /// The index of one of the weighted labels; `None` if no weight is positive.

@@ -66,7 +66,6 @@ impl Kernel {
 
     /// The mode and inode number of the simulated file behind a descriptor of the running process.
     pub fn simulated_file(&self, descriptor: u64) -> Option<(u16, u64)> {
-        let file = self.file(descriptor);
-        (file != 0).then(|| (self.file_mode(file), self.file_number(file)))
+        self.simulated_file_of(self.process(), descriptor as u32 as usize)
     }
 }

@@ -178,6 +178,8 @@ fn real_time() -> Vec<Test> {
         clusters("an_interrupted_run_is_judged", crash::interrupted_run_is_judged),
         clusters("an_interrupted_campaign_is_gone_on_with", crash::interrupted_campaign_is_resumed),
         clusters("a_target_that_cannot_start_is_one_clear_error", bad::target_that_exits),
+        clusters("a_hunt_counts_a_run_that_stops_itself", hunts::a_run_that_stops_itself_is_counted)
+            .needs(etcd),
         clusters("a_node_that_never_becomes_ready_is_one_clear_error", bad::never_ready),
         clusters("nothing_in_the_store_is_overwritten", bad::store_is_not_overwritten),
         clusters("tokens_and_files_reach_other_nodes", descriptions::tokens_and_files_reach_other_nodes)

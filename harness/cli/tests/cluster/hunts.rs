@@ -82,3 +82,14 @@ pub fn a_hunt_of_the_first_format_is_resumed_with_its_finding() {
         assert_eq!(resumed.json["found_earlier"], json!([before.json["run"]["name"]]));
     }
 }
+
+/// The engine ends this run early, because its fault cannot be injected.
+pub fn a_run_that_stops_itself_is_counted() {
+    let dir = tempfile::tempdir().expect("a temporary folder");
+    let campaign = "nodes: 1\nwarm_up: 0s\ntime_limit: 2s\ntargets: [etcd]\nworkloads: [register]\n\
+        schedule: [{at: 100ms, for: 1s, fault: {upgrade: {to: {version: /missing/etcd}}}}]\n";
+    std::fs::write(dir.path().join("c.yaml"), campaign).expect("own file");
+    let done = hunt(dir.path(), 255, "c.yaml --provider local --seeds 1");
+    assert_eq!((&done.json["seeds"], &done.json["broke"]), (&json!(1), &json!(1)));
+    assert!(done.stderr.contains("/missing/etcd cannot be run"), "{}", done.stderr);
+}

@@ -84,11 +84,13 @@ impl Shared<'_> {
     pub async fn attempt(&self, pick: Pick, halt: Stop, number: u64) -> anyhow::Result<Option<Attempt>> {
         let (begun, deterministic) = (Instant::now(), self.provider.is_deterministic());
         let folder = self.dir.join(pick.folder());
+        // The engine raises its own flag when it ends a run early, which must not look like the end of the hunt.
+        let stop = Stop::following(&halt);
         let (mut run, observed) = match deterministic {
-            true => self.discarded(&pick, halt.clone(), self.guided).await?,
+            true => self.discarded(&pick, stop, self.guided).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
-                let run = self.stored(&pick, halt.clone()).await?;
+                let run = self.stored(&pick, stop).await?;
                 let observed = observe(&folder, &run, self.guided);
                 (run, observed)
             }
@@ -98,6 +100,8 @@ impl Shared<'_> {
         let cut_short =
             halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
         let hung = cut_short && halt.reason().as_deref() == Some(HUNG);
+        // Ends the task that follows `halt`.
+        halt.stop("the run has ended");
         let mut attempt = match (cut_short, hung) {
             (true, false) => None,
             (true, true) => {

@@ -31,6 +31,10 @@ impl Provider for Named {
         true
     }
 
+    fn intercepts_calls(&self) -> bool {
+        Simulated.intercepts_calls()
+    }
+
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         if spec.nodes > self.0.len() {
             return Err(Error::Invalid(format!(

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use squall_campaign::Registry;
 use squall_campaign::campaign::Choice;
-use squall_cluster::{Capability, Provider};
+use squall_cluster::{Capability, Provider, interception};
 use squall_engine::protocol::Target;
 
 /// A kind of fault.
@@ -97,7 +97,8 @@ pub(super) fn supported(
     };
     let is_refused = |kind: &Kind| {
         let mut names = kind.includes.iter().chain([&kind.name]);
-        provider.refuses(kind.name).is_some() || names.any(|name| target.refuses(name).is_some())
+        interception::refusal(provider, kind.name).is_some()
+            || names.any(|name| target.refuses(name).is_some())
     };
     let mut all = Vec::new();
     for kind in KINDS.iter().filter(|kind| !is_refused(kind)) {

@@ -145,3 +145,21 @@ async fn a_description_says_what_varies_and_what_it_does_not_promise() {
     assert_eq!(all(&unvaried, loses_power), [false].into());
     assert_eq!(all(&described(keys, json!({ "sync": "no" })).await, loses_power), [false].into());
 }
+
+#[test]
+fn failpoints_and_thread_schedules_need_a_simulation() {
+    let registry = Registry::default();
+    let target = registry.make_target("raftkv", &json!(null)).unwrap();
+    for (provider, simulated) in
+        [("simulated", true), ("{simulated: {names: [a, b, c, d, e]}}", true), ("local", false)]
+    {
+        let made = provider.parse::<squall_campaign::campaign::ProviderChoice>().unwrap().make().unwrap();
+        let supported = catalog::supported(&registry, &*made, &BTreeSet::new(), &*target);
+        let has = |name| supported.iter().any(|supported| supported.kind.name == name);
+        assert_eq!(
+            [has("kill"), has("failpoint-kill"), has("threads")],
+            [true, simulated, simulated],
+            "{provider}"
+        );
+    }
+}

@@ -97,8 +97,11 @@ class Connection:
                     pending = 0
             elif words[2] == "2":
                 values.append(int(body))
-                # Where an acknowledgement would go: it ends with the number of messages that are still to come.
-                pending = int(words[3].split(".")[-1])
+                # Where an acknowledgement would go: it ends with the delivery's number, a time, and the number of
+                # messages that are still to come. Deliveries can be dropped, which is no loss in the stream.
+                delivery, _, pending = map(int, words[3].split(".")[-3:])
+                if delivery != len(values):
+                    raise OSError("delivery %d arrived instead of %d" % (delivery, len(values)))
         self.send("UNSUB 2")
         self.request("$JS.API.CONSUMER.DELETE.s." + made["name"], b"")
         return sorted(values)

@@ -11,6 +11,9 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Instant;
 
+use nix::errno::Errno;
+use nix::unistd::{Whence, lseek};
+
 use crate::{Discarded, Random, Torn};
 
 /// As many parts as one call takes (`IOV_MAX`).
@@ -22,6 +25,8 @@ struct Entry {
     offset: u64,
     /// What was there before, as far as the file reached.
     old: Vec<u8>,
+    /// The length of the hole after `old` that a truncation has cut off. Logs are often preallocated and mostly empty.
+    hole: u64,
     /// Bytes written; 0 for a truncation.
     written: u64,
     size_before: u64,
@@ -34,7 +39,7 @@ impl Entry {
 
     /// From where to where it changed the file.
     fn range(&self) -> (u64, u64) {
-        (self.offset, self.end().max(self.offset + self.old.len() as u64))
+        (self.offset, self.end().max(self.offset + self.old.len() as u64 + self.hole))
     }
 }
 
@@ -79,16 +84,17 @@ impl Undo {
         let old = read(file, offset, end.saturating_sub(offset))?;
         self.metadata_changed |= offset + length > size_before;
         self.touched = true;
-        Ok(self.push(file, Entry { offset, old, written: length, size_before }, now))
+        Ok(self.push(file, Entry { offset, old, hole: 0, written: length, size_before }, now))
     }
 
     /// Remembers what a change of size is about to cut off.
     pub fn record_resize(&mut self, file: &Arc<File>, size: u64, now: Instant) -> io::Result<u64> {
         let size_before = file.metadata()?.len();
-        let old = read(file, size, size_before.saturating_sub(size))?;
+        let old = read(file, size, end_of_data(file, size, size_before) - size)?;
+        let hole = size_before.saturating_sub(size + old.len() as u64);
         self.metadata_changed = true;
         self.touched = true;
-        Ok(self.push(file, Entry { offset: size, old, written: 0, size_before }, now))
+        Ok(self.push(file, Entry { offset: size, old, hole, written: 0, size_before }, now))
     }
 
     /// A new file, or one whose name changed: its next sync commits the journal.
@@ -194,6 +200,29 @@ fn read(file: &File, offset: u64, length: u64) -> io::Result<Vec<u8>> {
     Ok(old)
 }
 
+/// The offset from which a file of this size has only a hole, or `from` if that is later.
+fn end_of_data(file: &File, from: u64, size: u64) -> u64 {
+    let mut end = from;
+    while end < size {
+        match lseek(file, end as i64, Whence::SeekData).and_then(|data| lseek(file, data, Whence::SeekHole)) {
+            Ok(hole) if hole as u64 > end => end = (hole as u64).min(size),
+            Err(Errno::ENXIO) => break,
+            // The file system cannot tell.
+            _ => return size,
+        }
+    }
+    end
+}
+
+/// Brings back the hole that a truncation has cut off, over whatever was written there since.
+fn restore_hole(file: &File, entry: &Entry) -> io::Result<()> {
+    if entry.hole > 0 {
+        file.set_len(entry.size_before - entry.hole)?;
+        file.set_len(entry.size_before)?;
+    }
+    Ok(())
+}
+
 fn revert(file: &File, entry: &Entry) -> io::Result<()> {
     if entry.old.is_empty() { Ok(()) } else { file.write_all_at(&entry.old, entry.offset) }
 }
@@ -202,10 +231,14 @@ fn revert(file: &File, entry: &Entry) -> io::Result<()> {
 /// written in one call: a tail of many small writes is mostly calls.
 fn revert_each(file: &File, entries: &[Entry]) -> io::Result<()> {
     let follows = |a: &Entry, b: &Entry| {
-        !a.old.is_empty() && !b.old.is_empty() && a.offset + a.old.len() as u64 == b.offset
+        !a.old.is_empty()
+            && !b.old.is_empty()
+            && a.hole + b.hole == 0
+            && a.offset + a.old.len() as u64 == b.offset
     };
     let runs: Vec<&[Entry]> = entries.chunk_by(follows).flat_map(|run| run.chunks(RUN_MOST)).collect();
     for run in runs.into_iter().rev() {
+        restore_hole(file, &run[0])?;
         let slices: Vec<IoSlice<'_>> = run.iter().map(|entry| IoSlice::new(&entry.old)).collect();
         let length: usize = run.iter().map(|entry| entry.old.len()).sum();
         let offset = i64::try_from(run[0].offset).map_err(io::Error::other)?;
@@ -239,6 +272,7 @@ fn keep_prefix(file: &File, entries: &[Entry], torn: Torn, random: &mut Random) 
         return Ok(Discarded { survived: kept as u64, ..Discarded::default() });
     };
     revert_each(file, &entries[kept + 1..])?;
+    restore_hole(file, cut_entry)?;
     let sector = u64::from(torn.sector_bytes);
     let whole_sectors = cut_entry.end().div_ceil(sector) - cut_entry.offset / sector;
     let cut = match random.below(whole_sectors.max(1)) {
@@ -346,6 +380,25 @@ mod tests {
         assert_eq!(contents(&file), b"01abc56789");
         assert_eq!((discarded.bytes, discarded.writes, discarded.files), (11, 3, 1));
         assert!(undo.is_empty());
+    }
+
+    #[test]
+    fn a_hole_that_was_cut_off_is_not_kept_in_memory_and_comes_back_empty() {
+        const SIZE: u64 = 1 << 20;
+        let torn = Torn { sector_bytes: 512, seed: 0 };
+        for seed in 0..20 {
+            let file = file_with(b"0123456789");
+            file.set_len(SIZE).unwrap();
+            let mut undo = Undo::default();
+            assert!(undo.record_resize(&file, 4, Instant::now()).unwrap() < SIZE / 8);
+            assert_eq!(undo.ranges(), [(4, SIZE - 4)]);
+            file.set_len(4).unwrap();
+            write(&mut undo, &file, SIZE / 2, b"later");
+            let lost = undo.lose((seed > 0).then_some((torn, &mut Random::new(seed)))).unwrap();
+            let mut before = b"0123456789".to_vec();
+            before.resize(SIZE as usize, 0);
+            assert_eq!(contents(&file) == before, lost.survived == 0, "seed {seed}");
+        }
     }
 
     #[test]

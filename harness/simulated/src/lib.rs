@@ -24,6 +24,7 @@ mod sites;
 mod spin;
 mod stall;
 mod start;
+mod traps;
 pub mod within;
 
 pub use gaps::Gaps;

@@ -24,6 +24,7 @@ use crate::processor::Processor;
 use crate::root::Files;
 use crate::run::Monitor;
 use crate::stall::{self, Real};
+use crate::traps::Traps;
 
 /// What to simulate.
 #[derive(Clone, Debug)]
@@ -113,6 +114,7 @@ struct World {
     kept: u64,
     children: Children,
     files: Files,
+    traps: Traps,
     _shared: SharedMemory,
 }
 
@@ -157,12 +159,14 @@ impl World {
             kept: 0,
             children: Children(Vec::new()),
             files: Files::new(&simulation.dir)?,
+            traps: Traps::new(),
             _shared: SharedMemory(simulation.dir.clone()),
         })
     }
 
     /// Starts a program as a child of a process. Returns its first thread.
     fn start(&mut self, start: &Start, parent: usize) -> io::Result<usize> {
+        self.traps.disarm();
         let kernel = &mut self.state.kernel;
         let host = if parent == 0 { HARNESS } else { start.host };
         let mut command = self.files.command(start, host, kernel)?;
@@ -249,9 +253,10 @@ impl World {
         let kernel = &self.state.kernel;
         let process = kernel.threads[kernel.current as usize].process as usize;
         let (mine, theirs) = (&self.state.turns[0], &self.state.turns[process]);
+        self.traps.arm();
         theirs.store(1, Ordering::SeqCst);
         futex(theirs, libc::FUTEX_WAKE, 1, None);
-        let (mut calls, mut since, mut looks, mut used) = (0, Instant::now(), 0, None);
+        let (mut calls, mut since, mut looks, mut used) = (0, None, 0, None);
         while mine.load(Ordering::SeqCst) == 0 {
             futex(mine, libc::FUTEX_WAIT, 0, Some(LOOK));
             if mine.load(Ordering::SeqCst) != 0 {
@@ -262,11 +267,13 @@ impl World {
             }
             let now = calls_so_far(&self.state);
             if now != calls {
-                (calls, since, looks, used) = (now, Instant::now(), 0, None);
+                (calls, since, looks, used) = (now, None, 0, None);
                 continue;
             }
             looks += 1;
             crate::spin::interrupt(&self.state.kernel, looks);
+            // The clock is not read earlier, because that would turn the traps off.
+            let since = *since.get_or_insert_with(Instant::now);
             if since.elapsed() > LOOK * 25 {
                 self.still_alive(since, &mut used)?;
             }

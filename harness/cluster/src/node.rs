@@ -133,6 +133,11 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         Ok(())
     }
 
+    /// Whether its programs run in virtual time, in which computing takes none.
+    fn has_virtual_time(&self) -> bool {
+        false
+    }
+
     /// Its wall clock, if that can be moved.
     fn clock(&self) -> Option<Arc<dyn Clock>> {
         None

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hyper::Method;
 use squall_cluster::{Exit, Program};
@@ -14,8 +15,27 @@ use super::target::Declared;
 use super::template::Template;
 use crate::http::Http;
 
+/// The pause after a command probe in a simulation. Starting a program takes no virtual time there, but much real time,
+/// so probes in quick succession would cost more than the system under test.
+pub(super) const SIMULATED_PAUSE: Duration = Duration::from_millis(250);
+
+/// Whether the probe starts a program in virtual time.
+pub(super) fn is_simulated_command(target: &Declared, probe: &ProbeOf) -> bool {
+    let first = target.nodes.get().and_then(|nodes| nodes.first());
+    matches!(probe, ProbeOf::Command { .. }) && first.is_some_and(|node| node.has_virtual_time())
+}
+
 /// Runs the probe once. The error says why it failed.
 pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
+    let answer = answer(target, probe, node, via).await;
+    // Callers repeat a probe that has failed.
+    if answer.is_err() && is_simulated_command(target, probe) {
+        tokio::time::sleep(SIMULATED_PAUSE).await;
+    }
+    answer
+}
+
+async fn answer(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
     let values = &target.values(node, via.layout);
     match probe {
         ProbeOf::Port(port) => {

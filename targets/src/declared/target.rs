@@ -442,6 +442,7 @@ impl Status for Declared {
     /// Backs off after slow command probes, which take CPU time from the nodes.
     fn pause(&self, took: Duration) -> Duration {
         match &self.definition.leader {
+            Some(leader) if probe::is_simulated_command(self, leader) => probe::SIMULATED_PAUSE,
             Some(ProbeOf::Command { .. }) => (took * 4).clamp(LEADER_PAUSE_MIN, LEADER_PAUSE_MAX),
             _ => LEADER_PAUSE_MIN,
         }

@@ -361,6 +361,10 @@ impl Node for SimulatedNode {
         empty_folder(&self.data).map_err(|e| Error::io(format!("emptying the data of {}", self.name), e))
     }
 
+    fn has_virtual_time(&self) -> bool {
+        true
+    }
+
     fn clock(&self) -> Option<Arc<dyn Clock>> {
         self.clock.clone().map(|clock| clock as Arc<dyn Clock>)
     }

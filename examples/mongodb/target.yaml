@@ -13,7 +13,9 @@ programs:
   - name: mongod
     command:
       [mongod, --replSet, squall, --bind_ip, "{address}", --port, "{port.client}", --dbpath, "{data}",
-       --wiredTigerCacheSizeGB, "0.25"]
+       --wiredTigerCacheSizeGB, "0.25",
+       # Its statistics count the rounds of a busy loop, so simulations would not repeat.
+       --setParameter, diagnosticDataCollectionEnabled=false]
 
 bootstrap:
   after: {port: client}

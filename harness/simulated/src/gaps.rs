@@ -18,6 +18,9 @@ pub struct Gaps {
     pub refused: Vec<String>,
     /// Whether programs could find the processor's random instructions, which no seed controls.
     pub hardware_random: bool,
+    /// Whether a thread was preempted in a loop that counts its rounds. The count depends on real time.
+    #[serde(default)]
+    pub counted_spin: bool,
 }
 
 impl Gaps {
@@ -37,7 +40,12 @@ impl Gaps {
     pub(crate) fn met_by(kernel: &Kernel) -> Gaps {
         let texts =
             |refused| kernel.uses.all().iter().filter(|u| u.refused == refused).map(describe).collect();
-        Gaps { unsupported: texts(false), refused: texts(true), hardware_random: kernel.cpuid.exposed }
+        Gaps {
+            unsupported: texts(false),
+            refused: texts(true),
+            hardware_random: kernel.cpuid.exposed,
+            counted_spin: kernel.has_counted_spin(),
+        }
     }
 
     pub(crate) fn keep(&self, dir: &Path) -> io::Result<()> {

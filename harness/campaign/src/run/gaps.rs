@@ -7,6 +7,8 @@ use squall_simulated::Gaps;
 const CHECK: &str = "simulation";
 const HARDWARE_RANDOM: &str = "this processor cannot hide its random instructions (RDRAND): a program that uses them \
                                may behave differently with the same seed";
+const COUNTED_SPIN: &str = "a thread spun without system calls and counted its rounds; if the program uses that count, \
+                            such as in statistics that it writes, the same seed may give another run";
 
 /// Makes a run `unknown` if its programs needed something that is not simulated. Whatever else went wrong may be a
 /// consequence of that, so no anomaly and no error is reported.
@@ -22,6 +24,7 @@ pub(super) fn apply(gaps: &Gaps, verdicts: &mut Vec<Verdict>, facts: &mut Facts)
     if failed {
         own.warnings.extend(refusals(gaps));
     }
+    own.warnings.extend(gaps.counted_spin.then(|| COUNTED_SPIN.to_owned()));
     own.warnings.extend(gaps.hardware_random.then(|| HARDWARE_RANDOM.to_owned()));
     if own.valid != Valid::Yes || !own.warnings.is_empty() {
         verdicts.push(own);
@@ -59,6 +62,8 @@ mod tests {
         let gaps = Gaps { refused: vec!["io_setup".into()], ..Gaps::default() };
         assert_eq!(applied(gaps.clone(), Valid::Yes).len(), 1);
         assert!(applied(gaps, Valid::No)[1].warnings[0].contains("io_setup"));
+        let spun = applied(Gaps { counted_spin: true, ..Gaps::default() }, Valid::Yes);
+        assert_eq!(spun[1].warnings, [COUNTED_SPIN]);
         let exposed = applied(Gaps { hardware_random: true, ..Gaps::default() }, Valid::Yes);
         assert_eq!(exposed[1].warnings, [HARDWARE_RANDOM]);
     }

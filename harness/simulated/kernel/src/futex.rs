@@ -28,6 +28,7 @@ impl Kernel {
                 .min_by_key(|&t| self.threads[t].order);
             let Some(first) = first else { break };
             self.wake(first, Woken::Event);
+            self.favour_if_compiler(first);
             woken += 1;
         }
         if operation & PRIVATE == 0 && woken < count {

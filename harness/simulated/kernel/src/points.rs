@@ -17,7 +17,7 @@ pub use operation::{Operation, Verb};
 pub use sites::{Site, Tally, key_of};
 pub use trigger::{Effect, Hit, Trigger};
 
-use crate::{Call, Kernel, Program, THREADS, address, errno};
+use crate::{Call, Kernel, Program, THREADS, address, errno, numbers as nr};
 use names::Names;
 use sites::Sites;
 use trigger::{SLOTS, Slot};
@@ -122,8 +122,11 @@ impl Kernel {
         self.fire_before(node, &site, last)
     }
 
-    /// Notes the result of a call. True: a trigger holds the thread, and others run first.
+    /// Notes the result of a call. True: others run first, such as when a trigger holds the thread.
     pub fn after_call<P: Program>(&mut self, call: &Call, result: i64, program: &mut P) -> bool {
+        if call.number == nr::FUTEX {
+            return self.has_favourite();
+        }
         let Some(node) = self.running_node() else { return false };
         if result < 0 {
             return false;

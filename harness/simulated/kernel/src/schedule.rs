@@ -21,9 +21,14 @@ use stepping::Addresses;
 /// What a system call takes of virtual time.
 const CALL_COST: u64 = 1_000;
 /// After so long at a stretch others get their turn, whatever the thread does.
-const TURN: u64 = 50_000_000;
+const TURN: u64 = 2_000_000;
 /// After so many discounted calls in a row a thread pays the full cost, or a loop of them would stop the clock.
 const DISCOUNTS_MAX: u8 = 64;
+/// A thread that reads the clock so often in a row is waiting actively. All hosts share the virtual time, so it must
+/// not keep the turn: it is stalled after each batch of reads, for up to `STALL_FACTOR_MAX` times their usual cost.
+const READS_PATIENCE: u32 = 1024;
+const READS_BATCH: u32 = 64;
+const STALL_FACTOR_MAX: u32 = 16;
 
 /// What the scheduler knows of a thread.
 #[repr(C)]
@@ -38,6 +43,8 @@ struct Marks {
     spins: u8,
     /// Its discounted calls in a row.
     discounts: u8,
+    /// Its clock reads in a row.
+    reads: u32,
     /// Instructions until it is preempted; 0 if they are not counted.
     steps: u32,
     /// When its stall ends.
@@ -47,8 +54,17 @@ struct Marks {
 }
 
 impl Marks {
-    const NONE: Marks =
-        Marks { thread: 0, holder: 0, probed: false, spins: 0, discounts: 0, steps: 0, until: 0, demoted: 0 };
+    const NONE: Marks = Marks {
+        thread: 0,
+        holder: 0,
+        probed: false,
+        spins: 0,
+        discounts: 0,
+        reads: 0,
+        steps: 0,
+        until: 0,
+        demoted: 0,
+    };
 }
 
 /// The scheduler's state.
@@ -61,6 +77,8 @@ pub(crate) struct Scheduler {
     nodes: [NodeSchedule; NODES],
     addresses: Addresses,
     probe: Probe,
+    /// The thread that runs next if it can; 0 for none.
+    favourite: u16,
 }
 
 impl Scheduler {
@@ -70,6 +88,7 @@ impl Scheduler {
         nodes: [NodeSchedule::DEFAULT; NODES],
         addresses: Addresses::ZERO,
         probe: Probe::ZERO,
+        favourite: 0,
     };
 }
 
@@ -79,6 +98,10 @@ impl Kernel {
         loop {
             self.fire();
             let (ready, stall_ends) = self.ready_threads();
+            let favourite = usize::from(core::mem::take(&mut self.scheduler.favourite));
+            if favourite != 0 && ready.has(favourite) {
+                return Some(favourite);
+            }
             let count = ready.count() as u64;
             if count == 1 {
                 return ready.iter().next();
@@ -102,6 +125,18 @@ impl Kernel {
         }
     }
 
+    /// Lets a thread that was just woken run first if it is a compiler of the JVM. The thread that needs the code may make
+    /// no system call for a long time, and would interpret it meanwhile: that doubles the real time of a JVM's start.
+    pub(crate) fn favour_if_compiler(&mut self, thread: usize) {
+        if matches!(self.threads[thread].name.bytes(), b"C1 CompilerThre" | b"C2 CompilerThre") {
+            self.scheduler.favourite = thread as u16;
+        }
+    }
+
+    pub(crate) fn has_favourite(&self) -> bool {
+        self.scheduler.favourite != 0
+    }
+
     /// Accounts for a call that begins. True: others may go first.
     ///
     /// By default that happens at input and output only: within a runtime's own calls (clock, futexes, memory) the thread
@@ -112,13 +147,20 @@ impl Kernel {
         let marks = self.marks(self.current as usize);
         (marks.steps, marks.probed, marks.spins) = (0, false, 0);
         marks.discounts = if discount.is_some() { marks.discounts.saturating_add(1) } else { 0 };
-        let discount = discount.filter(|_| marks.discounts <= DISCOUNTS_MAX);
+        marks.reads = if reads_clock(call.number) { marks.reads.saturating_add(1) } else { 0 };
+        let (reads, waits_actively) = (marks.reads, marks.reads > READS_PATIENCE);
+        let discount = discount.filter(|_| marks.discounts <= DISCOUNTS_MAX || waits_actively);
         self.now += discount.unwrap_or(CALL_COST);
         if self.timers.next() <= self.now {
             self.fire();
         }
         if matches!(call.number, nr::EXIT | nr::EXIT_GROUP | nr::RT_SIGRETURN) {
             return false;
+        }
+        if waits_actively && (reads.is_multiple_of(READS_BATCH) || reads == u32::MAX) {
+            let factor = (reads / (16 * READS_PATIENCE)).clamp(1, STALL_FACTOR_MAX);
+            self.stall(self.current as usize, self.now + u64::from(factor * READS_BATCH) * CALL_COST, 0);
+            return true;
         }
         if discount.is_some() && !self.switches_at_every_call() {
             return false;
@@ -135,7 +177,7 @@ impl Kernel {
     fn discounted_cost(&self, call: &Call) -> Option<u64> {
         match call.number {
             // Programs rely on successive readings being different.
-            nr::CLOCK_GETTIME | nr::GETTIMEOFDAY | nr::TIME => Some(1),
+            number if reads_clock(number) => Some(1),
             nr::GETPID | nr::GETTID | nr::BRK | nr::MMAP | nr::MUNMAP | nr::MADVISE => Some(0),
             nr::WRITE | nr::WRITEV if matches!(call.args[0], 1 | 2) && self.file(call.args[0]) == 0 => {
                 Some(0)
@@ -180,6 +222,10 @@ impl Kernel {
         }
         (ready, next)
     }
+}
+
+fn reads_clock(number: u64) -> bool {
+    matches!(number, nr::CLOCK_GETTIME | nr::GETTIMEOFDAY | nr::TIME)
 }
 
 fn does_io(number: u64) -> bool {

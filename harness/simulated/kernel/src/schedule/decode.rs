@@ -20,8 +20,12 @@ pub(super) enum Instruction {
     Load(u64),
     /// It writes this address outside the stack, perhaps atomically.
     Store(u64),
-    /// It adds to memory, so that repeating it makes progress. The address is given if it is outside the stack.
+    /// It adds to memory, which no register shows. The address is unknown for thread-local memory.
     Count(Option<u64>),
+    /// It increments memory atomically and does not load the result, as programs do for statistics.
+    Tally(u64),
+    /// It adds to this address of the stack.
+    CountOnStack(u64),
     Other,
 }
 
@@ -49,12 +53,22 @@ pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
     };
     let next_without_operand = at.rip.wrapping_add((code.len() - operand.len() + immediate) as u64);
     // Memory addressed through `fs` is thread-local.
-    let shared = address(operand, rex, next_without_operand, at).filter(|_| !prefixes.contains(&0x64));
+    let memory = address(operand, rex, next_without_operand, at).filter(|_| !prefixes.contains(&0x64));
+    let shared = memory.filter(|(_, on_stack)| !on_stack).map(|(address, _)| address);
+    let is_locked = prefixes.contains(&0xf0);
     match (opcode, modrm >> 3 & 7) {
+        // lock inc, and lock add with a positive constant.
+        (0xff, 0) if is_locked => shared.map_or(Instruction::Count(None), Instruction::Tally),
+        (0x83, 0) if is_locked && constant(operand).is_some_and(|byte| (1..0x80).contains(&byte)) => {
+            shared.map_or(Instruction::Count(None), Instruction::Tally)
+        }
         // add, adc, sbb, sub, xadd, inc, dec.
         (0x00 | 0x01 | 0x10 | 0x11 | 0x18 | 0x19 | 0x28 | 0x29 | 0x1c0 | 0x1c1, _)
         | (0x80 | 0x81 | 0x83, 0 | 2 | 3 | 5)
-        | (0xfe | 0xff, 0 | 1) => Instruction::Count(shared),
+        | (0xfe | 0xff, 0 | 1) => match memory {
+            Some((address, true)) => Instruction::CountOnStack(address),
+            _ => Instruction::Count(shared),
+        },
         // or, and, xor, xchg, mov, cmpxchg, bts, btr, and moves from vector registers.
         (0x08 | 0x09 | 0x20 | 0x21 | 0x30 | 0x31 | 0x86..=0x89 | 0xc6 | 0xc7, _)
         | (0x1b0 | 0x1b1 | 0x1c7 | 0x1ab | 0x1b3 | 0x111 | 0x129 | 0x17f | 0x1d6, _)
@@ -66,8 +80,19 @@ pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
     }
 }
 
-/// The address of a memory operand, which begins with its ModRM byte. `None` if it is on the stack.
-fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>) -> Option<u64> {
+/// The byte that follows a memory operand, which begins with its ModRM byte.
+fn constant(operand: &[u8]) -> Option<u8> {
+    let (mode, has_sib) = (operand.first()? >> 6, operand.first()? & 7 == RSP);
+    let displacement = match mode {
+        0 if operand.get(usize::from(has_sib))? & 7 != RBP => 0,
+        1 => 1,
+        _ => 4,
+    };
+    operand.get(1 + usize::from(has_sib) + displacement).copied()
+}
+
+/// The address of a memory operand, which begins with its ModRM byte, and whether it is on the stack.
+fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>) -> Option<(u64, bool)> {
     let register = |number: u8| at.general[usize::from(number)];
     let (mode, has_sib) = (operand.first()? >> 6, operand.first()? & 7 == RSP);
     let (last, rest) = operand.get(usize::from(has_sib)..)?.split_first()?;
@@ -86,5 +111,5 @@ fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>
     let scaled = if has_sib && index != RSP { register(index) << (last >> 6) } else { 0 };
     let address = start.wrapping_add(scaled).wrapping_add_signed(displacement);
     let on_stack = !no_base && matches!(base, RSP | RBP) && address.abs_diff(register(RSP)) < FRAME_MAX;
-    (!on_stack).then_some(address)
+    Some((address, on_stack))
 }

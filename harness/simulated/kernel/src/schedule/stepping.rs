@@ -127,7 +127,7 @@ impl Kernel {
         let marks = *self.marks(self.current as usize);
         let next = match self.running_node() {
             _ if instruction == Instruction::Barrier => Stepped::Release,
-            _ if marks.probed => self.probe_step(at, instruction),
+            _ if marks.probed => self.probe_step(at, instruction, program),
             Some(node) if marks.steps > 0 => self.counted_step(node, at, instruction),
             _ => Stepped::Release,
         };
@@ -145,7 +145,9 @@ impl Kernel {
             Instruction::Repeated if at.general[RCX] <= REPEATS_MAX => return Stepped::Continue,
             Instruction::Repeated => return Stepped::Release,
             _ if !self.scheduler.nodes[node].has(Mode::Preempt) => return Stepped::Release,
-            Instruction::Store(address) | Instruction::Count(Some(address)) => Some((address, STORE_ODDS)),
+            Instruction::Store(address) | Instruction::Count(Some(address)) | Instruction::Tally(address) => {
+                Some((address, STORE_ODDS))
+            }
             Instruction::Load(address) => Some((address, LOAD_ODDS)),
             _ => None,
         };

@@ -13,7 +13,7 @@ fn enter(w: &mut World, number: u64) -> bool {
 fn instructions_are_classified_by_their_access_to_shared_memory() {
     let mut at = Position { rip: 0x40_0000, ..Position::default() };
     at.general = core::array::from_fn(|number| 0x1000 * number as u64);
-    let cases: [(&[u8], Instruction); 13] = [
+    let cases: [(&[u8], Instruction); 15] = [
         (&[0x48, 0x89, 0x07], Instruction::Store(0x7000)), // mov [rdi], rax
         (&[0xf0, 0x0f, 0xb1, 0x57, 0xfc], Instruction::Store(0x6ffc)), // lock cmpxchg [rdi - 4], edx
         (&[0x48, 0x89, 0x05, 0x10, 0, 0, 0], Instruction::Store(0x40_0017)), // mov [rip + 16], rax
@@ -23,7 +23,9 @@ fn instructions_are_classified_by_their_access_to_shared_memory() {
         (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),   // mov [rsp], rax
         (&[0x48, 0x89, 0xc7], Instruction::Other),         // mov rdi, rax
         (&[0x8b, 0x07], Instruction::Load(0x7000)),        // mov eax, [rdi]
-        (&[0x83, 0x45, 0xfc, 0x01], Instruction::Count(None)), // add [rbp - 4], 1
+        (&[0x83, 0x45, 0xfc, 0x01], Instruction::CountOnStack(0x4ffc)), // add [rbp - 4], 1
+        (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0x01], Instruction::Tally(0x3038)), // lock add [rbx + 56], 1
+        (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0xff], Instruction::Count(Some(0x3038))), // lock add [rbx + 56], -1
         (&[0xf3, 0x48, 0xab], Instruction::Repeated),      // rep stosq
         (&[0x0f, 0x05], Instruction::Barrier),             // syscall
         (&[0x9c], Instruction::Barrier),                   // pushf
@@ -42,6 +44,18 @@ fn a_log_line_takes_no_time_but_a_loop_of_them_does() {
         assert_eq!(w.k.now, begun);
         enter(w, nr::WRITE);
         assert_eq!(w.k.now, begun + CALL_COST);
+    });
+}
+
+#[test]
+fn a_loop_of_clock_reads_does_not_delay_other_hosts() {
+    simulate(&[0, 1], |w| {
+        w.k.current = 1;
+        w.k.resume();
+        let begun = w.k.now;
+        while !enter(w, nr::CLOCK_GETTIME) {}
+        assert!(w.k.now - begun < 1_100_000);
+        assert!((0..100).all(|_| w.k.pick() == Some(2)), "the reader is stalled");
     });
 }
 
@@ -84,6 +98,22 @@ fn the_first_thread_by_priority_runs_until_it_yields() {
     });
 }
 
+#[test]
+fn a_compiler_of_the_jvm_runs_as_soon_as_it_is_woken() {
+    simulate(&[0], |w| {
+        w.k.current = 1;
+        let thread = w.k.clone_thread(0, 0).unwrap();
+        let wake = Call { number: nr::FUTEX, args: [8, 129, 1, 0, 0, 0] };
+        for (name, first) in [("C1 CompilerThre", true), ("worker", false)].repeat(10) {
+            w.k.set_name(thread, name.as_bytes());
+            assert_eq!(w.call(thread, nr::FUTEX, &[8, 128, 0, 0]), crate::Step::Wait);
+            assert_eq!(w.done(1, nr::FUTEX, &wake.args), 1);
+            assert_eq!(w.k.after_call(&wake, 1, &mut w.memory), first);
+            assert!(!first || w.k.pick() == Some(thread));
+        }
+    });
+}
+
 /// Probes a thread whose register goes through `states`. Returns the state in which it is preempted.
 fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
     (w.k.current, w.memory.answer) = (1, errno::EINVAL);
@@ -91,6 +121,11 @@ fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
     assert!(w.k.begins_probe());
     for state in states {
         let at = Position { rip: 0x5000, general: [state; 16], ..Position::default() };
+        // inc dword [rdi]
+        if w.memory.u32(0x5000) == 0x07ff {
+            let count = (w.memory.u32(state) + 1) % w.memory.u32(0x5100);
+            w.memory.put_u32(state, &[count]);
+        }
         match w.k.stepped(&at, &mut w.memory) {
             Stepped::Continue => {}
             Stepped::Release => return None,
@@ -111,7 +146,28 @@ fn a_spin_is_preempted_in_one_state_wherever_it_was_interrupted() {
         assert_eq!(probed(w, 0..), None, "it computes");
         // inc dword [rdi]
         w.memory.write(0x5000, &[0xff, 0x07]);
-        assert_eq!(probed(w, core::iter::repeat(1)), None, "it counts in memory");
+        w.memory.put_u32(0x5100, &[u32::MAX]);
+        assert_eq!(probed(w, core::iter::repeat(0x6000)), None, "it counts in memory");
         assert_eq!(w.k.hash, hash);
+        w.memory.put_u32(0x5100, &[2]);
+        assert!(probed(w, core::iter::repeat(0x6000)).is_some(), "the count goes up and down");
+        assert!(!w.k.has_counted_spin());
+        // lock inc dword [rdi]
+        w.memory.write(0x5000, &[0xf0, 0xff, 0x07]);
+        assert!(probed(w, core::iter::repeat(0x6000)).is_some() && w.k.has_counted_spin());
+    });
+}
+
+#[test]
+fn a_long_cycle_is_found_by_a_later_probe_in_the_same_state() {
+    simulate(&[0], |w| {
+        w.memory.write(0x5000, &[0x90]);
+        let mut found = |start: u64| {
+            w.k.calls += 1;
+            (1..=8).find_map(|attempt| Some((attempt, probed(w, (start..).map(|n| n % 1000))?)))
+        };
+        let first = found(0);
+        assert!(matches!(first, Some((8, _))), "{first:?}");
+        assert_eq!(found(617), first.map(|(_, state)| (1, state)), "the length is remembered");
     });
 }

@@ -98,7 +98,7 @@ impl Faults<'_> {
         };
         if threads && !is_named && self.has("threads") && dice.chance("threads", share) {
             plan.schedule.push(rounds(
-                step("threads", json!({ "targets": ["all"] }), Duration::ZERO, ROUND),
+                step("threads", json!({ "targets": ["one", "all"] }), Duration::ZERO, ROUND),
                 plan.time_limit,
             ));
         }

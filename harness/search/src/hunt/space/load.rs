@@ -1,7 +1,7 @@
 //! Draws the size of a run: nodes, length, rate, clients, and the pace of its faults.
 //!
-//! A run costs about as much as its operations, and most bugs need few of them. So short runs with little load are
-//! likely, and heavy ones rare.
+//! Starting and restarting nodes costs about as much as a few thousand operations. So moderate loads are likely, and
+//! small clusters, which are cheap.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ use super::dice::Dice;
 use super::fixed::Open;
 
 /// Sizes of a cluster, with weights, unless the target declares its own.
-const NODES: [(u32, u32); 3] = [(1, 2), (3, 9), (5, 1)];
+const NODES: [(u32, u32); 3] = [(1, 5), (3, 10), (5, 1)];
 /// Lengths of the main phase in seconds. The shortest packs its operations so densely that they overlap.
 const SECONDS: [(u64, u32); 4] = [(2, 2), (6, 4), (12, 5), (24, 1)];
 /// The same for workloads that wait for timeouts. Waiting is cheap in a simulation.
 const SECONDS_OF_TIMEOUTS: [(u64, u32); 2] = [(12, 1), (24, 1)];
 /// Operations in the main phase.
-const OPERATIONS: [(u64, u32); 4] = [(150, 24), (400, 28), (1200, 9), (6000, 1)];
+const OPERATIONS: [(u64, u32); 4] = [(150, 8), (400, 26), (1200, 24), (6000, 2)];
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
 const OPERATIONS_OF_PART: u64 = 100;
 /// Clients for each node and each part of the workload.

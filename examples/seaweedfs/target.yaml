@@ -23,8 +23,12 @@ programs:
       do sleep 0.2; done;
       exec weed -logtostderr filer -ip={address} -port={port.client} -master={masters} -defaultStoreDir=.
 
-# A filer answers reads at once, but a new leader waits about 15 s before it makes volumes for writes.
-ready: {command: "curl -fsS -m 2 -X PUT -d ready http://{address}:{port.client}/ready/{name}"}
+# A filer answers reads at once, but a new leader waits about 15 s before it makes volumes for writes. Its first
+# volume can be writable for a moment before that, so the probe writes twice.
+ready:
+  command: >-
+    write="curl -fsS -m 2 -X PUT -d ready http://{address}:{port.client}/ready/{name}";
+    $write && sleep 0.2 && $write
 leader: {http: /cluster/status, port: master, contains: '"IsLeader":true'}
 trouble: ["panic: "]
 

@@ -96,6 +96,9 @@ impl Kernel {
 
             nr::CLOSE => self.close(a, program),
             nr::CLOSE_RANGE => self.close_range([a, b, c], program),
+            nr::DUP2 | nr::DUP3 if crate::RESERVED.contains(&u64::from(b as u32)) => {
+                self.unsupported(call.number, "onto the descriptors 730 to 735")
+            }
             nr::DUP | nr::DUP2 | nr::DUP3 => self.duplicate(call, program),
             nr::FCNTL if matches!(b as u32, F_DUPFD | F_DUPFD_CLOEXEC) => self.duplicate(call, program),
             nr::FCNTL | nr::IOCTL if self.file(a) == 0 => return None,

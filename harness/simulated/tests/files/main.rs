@@ -150,7 +150,12 @@ fn generated_files() -> Result<(), Failed> {
     if first.0.lines().last() == other.0.lines().last() {
         return Err("another seed gave the same UUID".into());
     }
-    Ok(())
+    // A child is in the group and the session of its shell.
+    let said = simulated(&["/bin/sh", "-c", "echo $$ $$; cut -d ' ' -f 5,6 /proc/self/stat; true"])?;
+    match said.split_once('\n') {
+        Some((shell, child)) if shell == child.trim_end() => Ok(()),
+        _ => Err(said.into()),
+    }
 }
 
 /// The manual of `flock` uses descriptor 200.

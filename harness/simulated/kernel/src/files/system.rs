@@ -54,6 +54,11 @@ impl Kernel {
         self.processes[usize::from(self.processes[process].parent)].id.max(1)
     }
 
+    /// The ids of a process's group and session.
+    pub fn group_and_session(&self, process: usize) -> (u32, u32) {
+        (self.processes[process].group, self.processes[process].session)
+    }
+
     /// A process's soft and hard resource limits.
     pub fn limits_of(&self, process: usize) -> [[u64; 2]; 16] {
         self.processes[process].limits

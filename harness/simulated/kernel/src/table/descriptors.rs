@@ -10,6 +10,7 @@ const STORED: &str = "the value reads back, and only tunes performance";
 pub(super) const ROWS: &[Rows] = &[
     linux(&[READ, WRITE, READV, WRITEV, CLOSE, CLOSE_RANGE, DUP, DUP2, DUP3, FCNTL, IOCTL]),
     unsupported(&[CLOSE_RANGE]).flag("CLOSE_RANGE_UNSHARE with several threads"),
+    unsupported(&[DUP2, DUP3]).flag("onto the descriptors 730 to 735"),
     unsupported(&[FCNTL]).flag("locks, leases, F_SETSIG and F_SETOWN_EX on a socket or pipe"),
     harmless(&[FCNTL], EPERM, "as with a lower `pipe-max-size`").flag("F_SETPIPE_SZ above 256 KiB"),
     harmless(&[IOCTL], EOPNOTSUPP, "as on an interface without a driver for it").flag("SIOCETHTOOL"),

@@ -10,6 +10,16 @@ use crate::testing::simulate;
 use crate::{errno, numbers as nr};
 
 #[test]
+fn asking_for_a_reserved_descriptor_is_recorded() {
+    simulate(&[0], |w| {
+        w.done(1, nr::DUP2, &[0, crate::RESERVED.start() - 1]);
+        assert!(w.k.uses.all().is_empty());
+        assert!(w.done(1, nr::DUP2, &[0, *crate::RESERVED.end()]) < 0);
+        assert_eq!(w.k.uses.all()[0].call, nr::DUP2);
+    });
+}
+
+#[test]
 fn harmless_rows_answer_and_unsupported_calls_are_recorded() {
     simulate(&[0], |w| {
         assert_eq!(w.done(1, nr::RSEQ, &[]), errno::ENOSYS);

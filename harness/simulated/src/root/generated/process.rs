@@ -161,10 +161,10 @@ impl View<'_> {
         let (name, rest) = real.split_once(" (")?.1.rsplit_once(") ")?;
         // Fields 26 to 28: the start and end of the code, and the start of the stack.
         let addresses = rest.split(' ').collect::<Vec<_>>().get(23..26)?.join(" ");
-        let (process, parent) = (self.kernel.processes[place].id, self.kernel.parent_id(place));
+        let (parent, (group, session)) = (self.kernel.parent_id(place), self.kernel.group_and_session(place));
         let (state, threads) = (self.state(place), self.kernel.thread_ids(place).count());
         Some(format!(
-            "{id} ({name}) {} {parent} {process} {process} 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 {threads} 0 100 {} \
+            "{id} ({name}) {} {parent} {group} {session} 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 {threads} 0 100 {} \
              {RESIDENT} {} {addresses} 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
             &state[..1],
             MAPPED * 4096,

@@ -3,6 +3,7 @@
 Usage: unittest_driver.py MODULE PATTERN [FILE]. Runs the tests whose names match PATTERN, except those listed in FILE.
 """
 
+import gc
 import importlib
 import os
 import re
@@ -41,6 +42,8 @@ class Reporter(unittest.TestResult):
 
     def startTest(self, test: unittest.TestCase) -> None:
         super().startTest(test)
+        # Many tests collect garbage, which takes seconds once a failed test has left millions of objects behind.
+        gc.freeze()
         for found in (self.errors, self.failures, self.skipped):
             found.clear()
         self.say(f"=== RUN   {name_of(test)}")

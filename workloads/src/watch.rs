@@ -158,7 +158,7 @@ impl Check for LateFirst {
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
         let mut verdict = Told.check(history, budget);
         if verdict.anomalies.iter().any(|anomaly| anomaly.kind == "late") {
-            let consequences = ["missed", "before-its-start", "compacted-too-much"];
+            let consequences = ["missed", "before-its-start", "compacted-too-much", "wrong-value-before"];
             verdict.anomalies.retain(|anomaly| !consequences.contains(&anomaly.kind.as_str()));
         }
         verdict

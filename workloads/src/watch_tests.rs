@@ -124,3 +124,29 @@ fn only_watchers_stall() {
     assert!((800..1000).contains(&longest(0).as_millis()));
     assert_eq!(longest(3), Duration::ZERO);
 }
+
+#[test]
+fn an_early_bookmark_does_not_make_previous_values_wrong() {
+    let mut builder = squall_history::Builder::new(squall_history::Order::ByTime);
+    // The first bookmark hides revision 3, which put 11. The second one is seen to come early.
+    let ops = [
+        ("change", "[[1,10]]", "2"),
+        ("watch", "[2,500]", "[[[2,1,10]],[[3]]]"),
+        ("change", "[[1,12]]", "4"),
+        ("watch", "[4,500]", "[[[4]],[[4,1,12,11]]]"),
+    ];
+    for (process, (f, input, output)) in (0..).zip(ops) {
+        for (kind, after, text) in [(EventKind::Invoke, 1, input), (EventKind::Ok, 2, output)] {
+            let (time, value) = (u64::from(process) * 10 + after, serde_json::from_str(text).unwrap());
+            let (f, key) = (f.into(), Value::Nil);
+            let event = Event { kind, process, time, intended: time, f, key, value, meta: None };
+            builder.push(event).unwrap();
+        }
+    }
+    let history = builder.finish().unwrap();
+    let kinds = |check: &dyn Check| -> Vec<String> {
+        check.check(&history, &Budget::default()).anomalies.into_iter().map(|anomaly| anomaly.kind).collect()
+    };
+    assert!(kinds(&Told).contains(&"wrong-value-before".to_owned()), "{:?}", kinds(&Told));
+    assert_eq!(kinds(&LateFirst), ["late"]);
+}

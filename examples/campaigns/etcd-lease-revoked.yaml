@@ -1,5 +1,6 @@
-# etcd before 3.4.31 and 3.5.13: a leader that was paused wakes, still believes to keep the leases, and ends those that its
+# A leader that was paused wakes, still believes to keep the leases, and ends those that its
 # successor has renewed meanwhile (etcd issue 15247). Their holders are told less than their time to live after a renewal.
+# 3.4.31 and 3.5.13 added a check of the leadership, but 3.7.4 still does this: the check is skipped after a recent tick.
 name: etcd-lease-revoked
 seed: 1
 nodes: 3

@@ -15,6 +15,7 @@ use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, DiskCall, DiskCounters, DiskError, DiskFault, PowerLoss};
+use squall_engine::described::{Role, roles};
 use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
@@ -140,7 +141,11 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     let deployment = &on.deployment;
     let (wanted, all) = (resolve(plan, deployment)?, deployment.nodes.len());
     if field::<bool>(plan, "bounded")? {
-        return Ok(deployment.excuses.within_minority(&wanted, all));
+        let of_role = |role: &Role| deployment.excuses.within_minority_of(&wanted, role.nodes.clone());
+        return Ok(match roles(&*deployment.target) {
+            [] => deployment.excuses.within_minority(&wanted, all),
+            roles => roles.iter().flat_map(of_role).collect(),
+        });
     }
     if deployment.excuses.exceeds_minority(&wanted, all) {
         let who = names(deployment, &wanted);

@@ -15,10 +15,10 @@ use squall_engine::{Error, Injection, units};
 
 use crate::background::{Background, sleep};
 use crate::plan::Draft;
-use crate::quality::{Direction, around, cut_links, dropped};
+use crate::quality::{Direction, affected, cut_links, dropped};
 use crate::restarts::counts;
 use crate::validate::Validate;
-use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, seconds};
+use crate::victims::{EVERY_KIND, Victims, aimed, draw, seconds};
 
 /// The links between some nodes and the others go down and come up in turn. Each time up is longer than the
 /// last, and each time down shorter.
@@ -84,10 +84,9 @@ impl Fault for Flap {
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
-        let nodes = resolve(plan, &on.deployment)?;
         let period = seconds(plan, "period_seconds")?;
-        let cut = around(&on.deployment, &nodes, Direction::Both, field(plan, "clients")?);
-        let description = format!("flapped the links of {}", names(&on.deployment, &nodes));
+        let (cut, nodes, which) = affected(plan, Direction::Both, &on.deployment)?;
+        let description = format!("flapped the links {}", which.replacen("to and from", "of", 1));
         let before = dropped(&on.deployment, &cut)?;
         // Cut the links before the fault is recorded as begun.
         cut_links(on, &cut).await?;

@@ -4,6 +4,7 @@
 //! (`plan`), resolved on the live cluster (`begin`), undone and proven (`end`). A fault that cannot be shown
 //! to have taken effect says so; it never pretends.
 
+mod aim;
 mod background;
 mod clock;
 mod commanded;
@@ -17,6 +18,7 @@ mod harms;
 mod held;
 mod inject;
 mod limits;
+mod lost_reply;
 mod maintenance;
 mod members;
 mod partition;

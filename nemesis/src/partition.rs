@@ -11,8 +11,10 @@ use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
 
+use crate::aim::AimedLinks;
 use crate::held::held;
 use crate::plan::Draft;
+use crate::quality::Affected;
 use crate::validate::Validate;
 use crate::victims::{EXACT, exact, field, names};
 
@@ -207,7 +209,11 @@ impl Fault for Partition {
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let deployment = &on.deployment;
-        let (cut, victims, description) = resolve(plan, deployment)?;
+        let (cut, victims, description) = match AimedLinks::of(plan)? {
+            Some(aimed) => (aimed.each(), aimed.nodes, format!("cut the links {}", aimed.description)),
+            None => resolve(plan, deployment)?,
+        };
+        let description = description + &AimedLinks::on_port(plan);
         let links = deployment.links()?;
         let before: Vec<u64> = cut.iter().map(|(a, b)| links.counters(*a, *b).cut).collect();
         let led = deployment.leader.now();
@@ -235,9 +241,7 @@ impl Fault for Partition {
     }
 }
 
-type Resolved = (Vec<(Endpoint, Endpoint)>, Vec<usize>, String);
-
-fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Resolved, Error> {
+fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Affected, Error> {
     let shape: Shape = field(plan, "shape")?;
     let mut order: Vec<usize> = field(plan, "order")?;
     let size: usize = field(plan, "size")?;
@@ -245,7 +249,10 @@ fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Resolved
     let leader = deployment.leader.now().map(|(leader, _)| leader);
     let first = match exact(plan)? {
         Some(exact) => exact,
-        None => leader.filter(|_| shape == Shape::IsolateLeader).into_iter().collect(),
+        None => leader
+            .filter(|leader| shape == Shape::IsolateLeader && order.contains(leader))
+            .into_iter()
+            .collect(),
     };
     order.retain(|node| !first.contains(node));
     order.splice(..0, first);
@@ -258,7 +265,7 @@ fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Resolved
             "the planned partition `{shape}` cannot cut off {size} of {nodes} nodes"
         )));
     }
-    let cut = links(shape, &order, size, outwards, deployment.workers);
+    let cut = links(shape, &order, size, outwards, &deployment.clients());
     let (inside, outside) = (names(deployment, &order[..size]), names(deployment, &order[size..]));
     let description = match shape {
         Shape::Halves | Shape::Minority => format!("cut {inside} from {outside}"),
@@ -292,13 +299,13 @@ fn links(
     order: &[usize],
     size: usize,
     outwards: bool,
-    clients: usize,
+    clients: &[Endpoint],
 ) -> Vec<(Endpoint, Endpoint)> {
     let nodes = order.len();
     let mut cut = Vec::new();
     for (i, &a) in order.iter().enumerate() {
         if shape == Shape::Client && i < size {
-            for client in (0..clients).map(Endpoint::Client) {
+            for &client in clients {
                 cut.push((client, Endpoint::Node(a)));
                 cut.push((Endpoint::Node(a), client));
             }
@@ -338,7 +345,7 @@ mod tests {
     fn in_a_majority_ring_each_sees_a_majority_and_no_two_the_same() {
         for nodes in 4..=9 {
             let order: Vec<usize> = (0..nodes).collect();
-            let cut = links(Shape::MajorityRing, &order, nodes / 2, true, 3);
+            let cut = links(Shape::MajorityRing, &order, nodes / 2, true, &[]);
             let views: BTreeSet<_> = (0..nodes).map(|n| sees(&cut, nodes, n)).collect();
             assert!(views.iter().all(|v| 2 * v.len() > nodes && v.len() < nodes), "{nodes}: {views:?}");
             assert_eq!(views.len(), nodes, "{nodes}");
@@ -347,7 +354,7 @@ mod tests {
 
     #[test]
     fn a_bridge_is_seen_by_both_sides_which_do_not_see_each_other() {
-        let cut = links(Shape::Bridge, &[4, 3, 2, 1, 0], 2, true, 0);
+        let cut = links(Shape::Bridge, &[4, 3, 2, 1, 0], 2, true, &[]);
         assert_eq!(sees(&cut, 5, 2), (0..5).collect());
         assert_eq!(sees(&cut, 5, 4), [2, 3, 4].into());
         assert_eq!(sees(&cut, 5, 0), [0, 1, 2].into());
@@ -355,15 +362,15 @@ mod tests {
 
     #[test]
     fn one_way_is_one_way() {
-        let out = links(Shape::OneWay, &[0, 1, 2], 1, true, 0);
+        let out = links(Shape::OneWay, &[0, 1, 2], 1, true, &[]);
         assert_eq!(out, [(Endpoint::Node(0), Endpoint::Node(1)), (Endpoint::Node(0), Endpoint::Node(2))]);
-        let inwards = links(Shape::OneWay, &[0, 1, 2], 1, false, 0);
+        let inwards = links(Shape::OneWay, &[0, 1, 2], 1, false, &[]);
         assert_eq!(inwards, [(Endpoint::Node(1), Endpoint::Node(0)), (Endpoint::Node(2), Endpoint::Node(0))]);
     }
 
     #[test]
     fn client_cuts_leave_nodes_and_the_harness_alone() {
-        let cut = links(Shape::Client, &[2, 0, 1], 1, true, 2);
+        let cut = links(Shape::Client, &[2, 0, 1], 1, true, &[0, 1].map(Endpoint::Client));
         assert_eq!(cut.len(), 4);
         assert!(cut.iter().all(|(a, b)| matches!(
             (a, b),

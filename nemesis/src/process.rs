@@ -137,6 +137,31 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
     }))
 }
 
+/// Ends one program of these nodes until the fault ends. Without a `grace` period it is killed at once.
+pub(crate) async fn end_program(
+    nodes: Vec<usize>,
+    program: &str,
+    grace: std::time::Duration,
+    on: &Injection,
+) -> Result<Box<dyn Injected>, Error> {
+    let mut ended = 0;
+    for &node in &nodes {
+        ended += usize::from(on.deployment.hold_program_down(on.id, node, program, grace).await?.is_some());
+    }
+    let how = if grace.is_zero() { "killed" } else { "stopped" };
+    let description = format!("{how} `{program}` on {}", names(&on.deployment, &nodes));
+    Ok(held(nodes, description, move |nodes, on| async move {
+        for &node in &nodes {
+            on.deployment.let_program_up(on.id, node).await?;
+        }
+        Ok(Evidence {
+            effective: ended > 0,
+            description: format!("{ended} programs {how} and restarted"),
+            measured: Map::from_iter([("programs_ended".to_owned(), ended.into())]),
+        })
+    }))
+}
+
 #[async_trait]
 impl Fault for Pause {
     fn name(&self) -> &str {

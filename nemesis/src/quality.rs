@@ -16,6 +16,7 @@ use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
 
+use crate::aim::AimedLinks;
 use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
@@ -133,20 +134,12 @@ impl<H: Harm> Fault for OnLinks<H> {
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let deployment = &on.deployment;
-        let victims = resolve(plan, deployment)?;
         let policy = H::policy(plan)?;
-        let direction: Direction = field(plan, "direction")?;
-        let links = around(deployment, &victims, direction, field(plan, "clients")?);
+        let (links, victims, which) = affected(plan, field(plan, "direction")?, deployment)?;
         let book = deployment.links()?;
         let before: Vec<u64> = links.iter().map(|(a, b)| H::harmed(&book.counters(*a, *b))).collect();
         book.lay(on.id, links.iter().map(|(a, b)| (*a, *b, policy)).collect()).await?;
-        let who = names(deployment, &victims);
-        let way = match direction {
-            Direction::Both => "to and from",
-            Direction::Outwards => "from",
-            Direction::Inwards => "to",
-        };
-        let description = format!("{} traffic {way} {who}", H::describe(plan)?);
+        let description = format!("{} traffic {which}", H::describe(plan)?);
         Ok(held(victims, description, move |_, on| async move {
             let book = on.deployment.links()?;
             let harmed: u64 = links
@@ -171,6 +164,29 @@ impl<H: Harm> Fault for OnLinks<H> {
     }
 }
 
+/// Directed links, the nodes that they belong to, and their description.
+pub(crate) type Affected = (Vec<(Endpoint, Endpoint)>, Vec<usize>, String);
+
+/// The links that a plan's fault is aimed at, or else those around its victims.
+pub(crate) fn affected(
+    plan: &Map<String, Json>,
+    direction: Direction,
+    deployment: &Deployment,
+) -> Result<Affected, Error> {
+    let port = AimedLinks::on_port(plan);
+    if let Some(aimed) = AimedLinks::of(plan)? {
+        return Ok((aimed.each(), aimed.nodes, aimed.description + &port));
+    }
+    let victims = resolve(plan, deployment)?;
+    let way = match direction {
+        Direction::Both => "to and from",
+        Direction::Outwards => "from",
+        Direction::Inwards => "to",
+    };
+    let description = format!("{way} {}{port}", names(deployment, &victims));
+    Ok((around(deployment, &victims, direction, field(plan, "clients")?), victims, description))
+}
+
 /// Directed links between the victims and everybody else; among all nodes if all are victims.
 pub(crate) fn around(
     deployment: &Deployment,
@@ -193,8 +209,8 @@ pub(crate) fn around(
         for other in (0..nodes).filter(|n| *n != victim && (all || !victims.contains(n))) {
             put(victim, Endpoint::Node(other));
         }
-        for client in (0..deployment.workers).filter(|_| clients) {
-            put(victim, Endpoint::Client(client));
+        for client in deployment.clients().into_iter().filter(|_| clients) {
+            put(victim, client);
         }
     }
     links.sort_unstable();

@@ -6,6 +6,7 @@ use schemars::JsonSchema;
 use squall_engine::help::Help;
 use squall_engine::protocol::{Fault, FaultKind, options};
 
+use crate::aim::{self, Aim, Aimed};
 use crate::clock::Clock;
 use crate::damage::{BitFlip, Truncate};
 use crate::disk::OnDisk;
@@ -14,6 +15,7 @@ use crate::failpoint::{Errors, Failpoints, Kills, PowerLosses, Stalls};
 use crate::flap::Flap;
 use crate::harms::{Bandwidth, Corrupt, Delay, Duplicate, HalfOpen, Loss, Reorder, Reset};
 use crate::limits::{Cpu, Memory};
+use crate::lost_reply::LostReply;
 use crate::maintenance::Maintain;
 use crate::members::Membership;
 use crate::partition::Partition;
@@ -88,6 +90,12 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
             "silently drops packets of established TCP connections",
             "link-quality",
             "faults: [{half-open: {clients: true, targets: [one]}}]",
+        ),
+        kind::<LostReply>(
+            "lost-reply",
+            "delivers a request, discards its reply and resets the connection",
+            "link-quality, and the provider `local` or `simulated`",
+            "faults: [{lost-reply: {to: n1, contains: COMMIT}}]",
         ),
         kind::<Flap>(
             "flap",
@@ -270,14 +278,27 @@ fn kind<F>(
 where
     F: Fault + serde::de::DeserializeOwned + JsonSchema + Default + Validate + 'static,
 {
+    const OF_LINKS: &[&str] = &["on", "between", "from", "to", "port"];
+    let (keys, help): (&[&str], _) = match name {
+        "partition" => {
+            (&["on", "between", "from", "to", "port", "groups"], Help::of::<aim::OnPartition<F>>(example))
+        }
+        "kill" | "stop" => (&["on", "program"], Help::of::<aim::OnProgram<F>>(example)),
+        "restart-all" | "topple" => (&[], Help::of::<F>(example)),
+        _ if name == "flap" || needs.starts_with("link-quality") => {
+            (OF_LINKS, Help::of::<aim::OnLinks<F>>(example))
+        }
+        _ => (&["on"], Help::of::<aim::OnNodes<F>>(example)),
+    };
     let kind = FaultKind {
         name,
         summary,
         needs,
         build: Box::new(move |given| {
-            let fault: F = options(name, given)?;
-            Ok(Arc::new(Validated::new(fault, given)?))
+            let (aim, given) = Aim::split(name, keys, given)?;
+            let fault: F = options(name, &given)?;
+            Ok(Arc::new(Aimed::new(Arc::new(Validated::new(fault, &given)?), aim, &given)?))
         }),
     };
-    (kind, Help::of::<F>(example))
+    (kind, help)
 }

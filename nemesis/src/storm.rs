@@ -18,7 +18,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use squall_cluster::Capability;
 use squall_engine::protocol::{Fault, Nemesis, Target};
-use squall_engine::seed::Seed;
+use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Deployment, Error};
 use tokio::task::JoinSet;
 
@@ -64,7 +64,12 @@ impl Storm {
     }
 
     /// What the seed decides for one lane, up to `length` nanoseconds: each injection with its fault.
-    fn lane(&self, lane: usize, nodes: usize, length: u64) -> Vec<(Arc<dyn Fault>, Planned)> {
+    fn lane(
+        &self,
+        lane: usize,
+        length: u64,
+        draw: impl Fn(&dyn Fault, &mut Rng) -> Plan,
+    ) -> Vec<(Arc<dyn Fault>, Planned)> {
         let mut planned = Vec::new();
         let mut at = 0;
         for turn in 0.. {
@@ -78,7 +83,7 @@ impl Storm {
             }
             let kind = if self.lanes.is_some() { rng.index(self.faults.len()) } else { lane };
             let fault = self.faults[kind].clone();
-            let plan = fault.plan(&mut rng, nodes);
+            let plan = draw(&*fault, &mut rng);
             planned.push((fault, Planned { id, begin, end, plan, origin: Origin::Faults(kind) }));
             at = end;
         }
@@ -113,7 +118,8 @@ impl Nemesis for Storm {
         let (min, landed) = (self.timing.min, Arc::default());
         let mut lanes = JoinSet::new();
         for lane in 0..self.lanes() {
-            let planned = self.lane(lane, deployment.nodes.len(), until.saturating_sub(from));
+            let planned =
+                self.lane(lane, until.saturating_sub(from), |fault, rng| draw(fault, rng, &deployment));
             let sky = Sky { from, deployment: deployment.clone(), landed: Arc::clone(&landed) };
             lanes.spawn(async move { sky.run_lane(planned, until, min).await });
         }
@@ -124,6 +130,12 @@ impl Nemesis for Storm {
         }
         Ok(())
     }
+}
+
+type Plan = serde_json::Map<String, serde_json::Value>;
+
+fn draw(fault: &dyn Fault, rng: &mut Rng, deployment: &Deployment) -> Plan {
+    fault.plan_for(rng, deployment.nodes.len(), &*deployment.target)
 }
 
 /// Names of the faults that are proven to have taken effect.
@@ -173,7 +185,7 @@ impl Sky {
         if !self.until_free(now() + CHANCE_WAITS.as_nanos() as u64).await {
             return Ok(());
         }
-        let plan = fault.plan(&mut seed.fault(u64::from(id)), self.deployment.nodes.len());
+        let plan = draw(&*fault, &mut seed.fault(u64::from(id)), &self.deployment);
         let end = now() + min.max(CHANCE_MIN).as_nanos() as u64;
         let origin = Origin::Faults((id - FIRST_CHANCE_ID) as usize);
         let planned = Planned { id, begin: now() - self.from, end: end - self.from, plan, origin };
@@ -225,7 +237,7 @@ mod tests {
         };
         let faults = ["kill", "pause", "partition", "delay", "loss"].map(named).to_vec();
         let storm = Storm::new(Seed(seed), Timing::default(), faults).roving(lanes);
-        let lane = |lane| storm.lane(lane, 5, 600_000_000_000);
+        let lane = |lane| storm.lane(lane, 600_000_000_000, |fault, rng| fault.plan(rng, 5));
         let names =
             |lane: Vec<(Arc<dyn Fault>, Planned)>| lane.iter().map(|(f, _)| f.name().to_owned()).collect();
         (0..storm.lanes()).map(|l| names(lane(l))).collect()

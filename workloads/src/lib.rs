@@ -17,6 +17,7 @@ mod log;
 mod long_fork;
 mod mix;
 mod monotonic;
+mod own;
 mod queue;
 mod register;
 mod registry;
@@ -29,4 +30,6 @@ mod watch;
 mod wr;
 mod write_skew;
 
+#[doc(hidden)]
+pub use own::own;
 pub use registry::{workloads, workloads_with_help};

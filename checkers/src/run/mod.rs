@@ -19,6 +19,7 @@ mod errors;
 mod failover;
 mod latency;
 mod part;
+mod properties;
 mod recovery;
 mod settled;
 mod stats;
@@ -36,6 +37,8 @@ pub use errors::Errors;
 pub use failover::Failover;
 pub use latency::{Bucket, Latency, Quantiles, latencies, rates};
 pub use part::{check_part, renumber};
+#[doc(hidden)]
+pub use properties::Properties;
 pub use recovery::Recovery;
 pub use settled::{CUT_SHORT, Settled, without_final_reads};
 pub use stats::{Counts, Stats};

@@ -91,15 +91,8 @@ pub(crate) struct Step {
     times: Option<u32>,
     /// Fixes values that are random otherwise, such as `nodes`.
     plan: Option<serde_json::Map<String, Json>>,
-    /// The victim: the node that wrote the text in its log.
-    on: Option<Whom>,
-}
-
-#[derive(JsonSchema)]
-#[schemars(rename_all = "kebab-case")]
-#[allow(dead_code, reason = "it only describes")]
-pub(crate) enum Whom {
-    Writer,
+    /// The victims: roles or nodes, or `writer` for the node that wrote the text in its log.
+    on: Option<OneOrMore<String>>,
 }
 
 /// An event, and the delay after it.

@@ -14,6 +14,7 @@ pub mod registry;
 pub mod run;
 pub mod store;
 pub mod suggest;
+pub mod systems;
 pub mod timer;
 pub mod warnings;
 pub mod yaml;

@@ -8,7 +8,6 @@ use serde_json::Value as Json;
 use squall_checkers::Check;
 use squall_engine::help::Help;
 use squall_engine::protocol::{Fault, FaultKind, Kind, Target, TargetKind, Workload, WorkloadKind};
-use squall_targets::declared::Declared;
 
 use crate::lin_kv;
 use crate::providers::{self, ProviderKind};
@@ -33,7 +32,9 @@ impl Default for Registry {
         for (kind, help) in squall_targets::targets_with_help() {
             registry = registry.target_with_help(kind, help);
         }
-        for (kind, help) in squall_workloads::workloads_with_help() {
+        for (kind, help) in
+            squall_workloads::workloads_with_help().into_iter().chain([squall_workloads::own()])
+        {
             registry = registry.workload_with_help(kind, help);
         }
         for (kind, help) in squall_nemesis::faults_with_help() {
@@ -166,7 +167,7 @@ impl Registry {
     /// Makes a target from its name, or from the path of its description, and options.
     pub fn make_target(&self, name: &str, options: &Json) -> anyhow::Result<Arc<dyn Target>> {
         if declared::is_path(name) {
-            return Ok(Arc::new(Declared::new(declared::load(name)?, options)?));
+            return Ok(declared::make(name)?(options)?);
         }
         Ok((find("target", &self.targets, name)?.build)(options)?)
     }

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::ArgMatches;
 
-use crate::args::{Cli, Command, DoctorArgs, MoreHuntArgs, Renames};
+use crate::args::{Cli, Command, DoctorArgs, MoreHuntArgs, MoreNewTargetArgs, Renames};
 use crate::{
     Exit, Registry, bench, check, commands, conformance, exit, export, maelstrom, museum, run, serve,
     skeleton, trend, verify,
@@ -31,7 +31,7 @@ pub(crate) fn dispatch(registry: &Registry, cli: &Cli, matches: &ArgMatches) -> 
             Some(target) => commands::trial_on(registry, target, args, DoctorArgs::nodes(matches)),
             None => commands::doctor(registry, args),
         },
-        Command::NewTarget(args) => skeleton::new_target(args),
+        Command::NewTarget(args) => skeleton::new_target_with(args, &MoreNewTargetArgs::of(matches)?),
         Command::CheckClient(args) => conformance::check_client_for(registry, args),
         Command::Schema(args) => commands::schema(registry, args),
         Command::Completions(args) => commands::completions(args),

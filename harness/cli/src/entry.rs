@@ -57,6 +57,9 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     if args.get(1).is_some_and(|a| a == simulation::ENGINE) {
         return exit_of(simulation::engine(registry, &args[2..]));
     }
+    if args.get(1).is_some_and(|a| a == crate::model::COMMAND) {
+        return exit_of(crate::model::command(&args[2..]));
+    }
     let nemesis = args.iter().any(|a| a.to_string_lossy().starts_with("--nemesis"));
     let typed = if args.get(1).is_some_and(|a| a == "maelstrom") { with_plain_dashes(args) } else { args };
     let (cli, matches) = match parse(typed.clone()) {

@@ -19,6 +19,12 @@ pub fn refusal(provider: &dyn Provider, fault: &str) -> Option<String> {
              runs programs"
         ));
     }
+    if fault == crate::connections::LOST_REPLY && !provider.sees_connections() {
+        let name = provider.name();
+        return Some(format!(
+            "the provider `{name}` does not see TCP connections; use `local` or `simulated`"
+        ));
+    }
     provider.refuses(fault)
 }
 

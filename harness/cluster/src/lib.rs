@@ -9,6 +9,8 @@
 pub mod attach;
 mod capability;
 mod clock;
+#[doc(hidden)]
+pub mod connections;
 mod damage;
 mod disk;
 mod disk_rules;
@@ -47,7 +49,7 @@ pub use links::{
 };
 pub use node::{Conversation, ExitEvent, Node, Output, ProgramState};
 pub use program::{Exit, Program};
-pub use provider::{ClientNet, Cluster, ClusterSpec, Found, Provider, Teardown};
+pub use provider::{ClientNet, Cluster, ClusterSpec, Found, NodeName, Provider, Teardown};
 pub use random::Random;
 pub use shell_word::shell_word;
 pub use undo::{Undo, UndoMark};

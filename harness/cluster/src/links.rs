@@ -169,6 +169,12 @@ pub trait Links: Send + Sync + std::fmt::Debug {
     /// What a directed link has done so far.
     fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters;
 
+    /// Control over single connections and ports, if the network sees them.
+    #[doc(hidden)]
+    fn connections(&self) -> Option<&dyn crate::connections::Connections> {
+        None
+    }
+
     /// Notes something that happens now in the packet captures, if there are any.
     fn mark(&self, _text: &str) {}
 

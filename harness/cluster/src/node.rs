@@ -109,8 +109,8 @@ pub trait Node: Send + Sync + std::fmt::Debug {
     /// Lets a paused node go on. Nothing happens if it was not paused.
     async fn resume(&self) -> Result<(), Error>;
 
-    /// Asks a program to end (SIGTERM), and kills it after `grace`. Returns its exit status, or an error
-    /// if it does not exit in time after that.
+    /// Asks a program to end (SIGTERM), and kills it after `grace`; without a grace period it is only killed. Returns
+    /// its exit status, or an error if it does not exit in time after that.
     async fn stop(&self, program: &str, grace: Duration) -> Result<Exit, Error>;
 
     /// A program's state.

@@ -32,6 +32,36 @@ pub struct ClusterSpec {
     pub visible: Vec<PathBuf>,
 }
 
+/// The host name of a node, and the role whose name also resolves to it.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[non_exhaustive]
+pub struct NodeName {
+    /// The node's own name.
+    pub name: String,
+    /// The name of its role, if it has one.
+    pub role: Option<String>,
+}
+
+impl NodeName {
+    /// A node with this name.
+    pub fn new(name: &str, role: Option<&str>) -> Self {
+        NodeName { name: name.to_owned(), role: role.map(str::to_owned) }
+    }
+
+    /// The default names: `n1`, `n2` and so on.
+    pub fn numbered(nodes: usize) -> Vec<Self> {
+        (1..=nodes).map(|number| NodeName::new(&format!("n{number}"), None)).collect()
+    }
+
+    /// The node's line in `/etc/hosts`.
+    pub fn hosts_line(&self, address: IpAddr) -> String {
+        match self.role.as_ref().filter(|role| **role != self.name) {
+            Some(role) => format!("{address} {} {role}\n", self.name),
+            None => format!("{address} {}\n", self.name),
+        }
+    }
+}
+
 /// A running cluster. Dropping it takes everything down; [`Cluster::shut_down`] does so and waits.
 #[derive(Debug)]
 pub struct Cluster {
@@ -71,6 +101,11 @@ pub trait ClientNet: Send + Sync + std::fmt::Debug {
     /// slot's links reach them too. `None` if there is none of the kind of `like`.
     fn address(&self, slot: usize, like: IpAddr) -> Option<IpAddr> {
         let _ = (slot, like);
+        None
+    }
+
+    /// The slot of the connections that programs on [`Cluster::client_host`] make without binding an address.
+    fn unbound_slot(&self) -> Option<usize> {
         None
     }
 
@@ -122,6 +157,12 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
         false
     }
 
+    /// Whether its links support faults on single connections and ports.
+    #[doc(hidden)]
+    fn sees_connections(&self) -> bool {
+        false
+    }
+
     /// How many nodes a cluster of it can have at most, where that is known before one is made.
     fn most_nodes(&self) -> Option<usize> {
         None
@@ -142,4 +183,12 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
 
     /// Makes a cluster, or says why not and leaves nothing behind.
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error>;
+
+    /// Like [`Provider::provision`], with a name for each node. Targets with roles need it.
+    async fn provision_named(&self, _spec: &ClusterSpec, _names: &[NodeName]) -> Result<Cluster, Error> {
+        let name = self.name();
+        Err(Error::Unavailable(format!(
+            "the provider `{name}` does not support roles; use `local`, `simulated` or `ssh`"
+        )))
+    }
 }

@@ -55,6 +55,8 @@ pub struct Deployment {
     wants: Vec<AsyncMutex<Wants>>,
     // Programs that override the target's on a node, for an upgrade or a join.
     instead: Mutex<BTreeMap<usize, Vec<Program>>>,
+    // Single programs that faults keep down: the fault's id, the node and the program.
+    programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
     harmed: AtomicBool,
     awaited: Mutex<Option<String>>,
@@ -107,6 +109,7 @@ impl Deployment {
             excuses: Excuses::default(),
             roll: Standings::new(nodes.len()),
             instead: Mutex::default(),
+            programs_down: Mutex::default(),
             links: links.map(|links| Layers::new(links, recorder.clone(), layout.names())),
             leader: LeaderView::default(),
             client_host: None,
@@ -203,12 +206,64 @@ impl Deployment {
         self.programs(node).iter().filter(runs).count()
     }
 
-    /// Starts those programs of a node that are not running.
+    /// Starts those programs of a node that are not running, except single programs that a fault keeps down.
     pub async fn start(&self, node: usize) -> Result<(), Error> {
         for program in self.programs(node) {
-            if !matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
+            let is_held =
+                self.programs_down().iter().any(|(_, on, name)| (*on, name) == (node, &program.name));
+            if !is_held && !self.runs(node, &program.name) {
                 self.nodes[node].start(&program).await?;
             }
+        }
+        Ok(())
+    }
+
+    fn runs(&self, node: usize, program: &str) -> bool {
+        matches!(self.nodes[node].state(program), ProgramState::Running { .. })
+    }
+
+    fn programs_down(&self) -> std::sync::MutexGuard<'_, BTreeSet<(u32, usize, String)>> {
+        self.programs_down.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Ends one program of a node as [`Node::stop`] does, and keeps it down until [`Deployment::let_program_up`]. Returns
+    /// its exit, or `None` if it did not run.
+    #[doc(hidden)]
+    pub async fn hold_program_down(
+        &self,
+        id: u32,
+        node: usize,
+        program: &str,
+        grace: Duration,
+    ) -> Result<Option<Exit>, Error> {
+        let _holds = self.holds[node].lock().await;
+        self.programs_down().insert((id, node, program.to_owned()));
+        if !self.runs(node, program) {
+            return Ok(None);
+        }
+        let exit = self.nodes[node].stop(program, grace).await?;
+        self.end_leftovers(node).await?;
+        Ok(Some(exit))
+    }
+
+    /// Starts the program that the fault `id` keeps down on a node, or leaves that to the fault that holds the node.
+    #[doc(hidden)]
+    pub async fn let_program_up(&self, id: u32, node: usize) -> Result<(), Error> {
+        let mut holds = self.holds[node].lock().await;
+        self.programs_down().retain(|(by, on, _)| (*by, *on) != (id, node));
+        match (holds.down.is_empty(), holds.paused.is_empty()) {
+            (true, true) => self.start(node).await?,
+            (true, false) => holds.owed = true,
+            (false, _) => {}
+        }
+        Ok(())
+    }
+
+    /// Kills what the programs of a node have left behind once all have ended, as a service manager does. Such children
+    /// can hold ports and locks that the next start needs.
+    async fn end_leftovers(&self, node: usize) -> Result<(), Error> {
+        if self.running(node) == 0 {
+            self.nodes[node].kill().await?;
         }
         Ok(())
     }
@@ -245,6 +300,7 @@ impl Deployment {
                 ends.push(self.nodes[node].stop(&program.name, grace).await?);
             }
         }
+        self.end_leftovers(node).await?;
         Ok(ends)
     }
 
@@ -409,7 +465,9 @@ impl Deployment {
             self.healed(index, "clock", is_true(&clock.read()))?;
         }
         let owed = std::mem::take(&mut holds.owed);
-        let held = !std::mem::take(&mut holds.down).is_empty();
+        let singly = self.programs_down().iter().any(|(_, on, _)| *on == index);
+        self.programs_down().retain(|(_, on, _)| *on != index);
+        let held = !std::mem::take(&mut holds.down).is_empty() || singly;
         // Also restart programs that a fault allowed to exit.
         if (held || owed || self.excuses.ever(index)) && !self.is_stranger(index) {
             self.start(index).await?;
@@ -430,7 +488,13 @@ impl Deployment {
     /// Every node and every worker's client slot.
     pub fn endpoints(&self) -> Vec<Endpoint> {
         let nodes = (0..self.nodes.len()).map(Endpoint::Node);
-        nodes.chain((0..self.workers).map(Endpoint::Client)).collect()
+        nodes.chain(self.clients()).collect()
+    }
+
+    /// The ends of the clients' links: each worker's slot, and that of drivers that do not bind an address.
+    pub fn clients(&self) -> Vec<Endpoint> {
+        let unbound = self.target.described().and_then(|_| self.net.unbound_slot());
+        (0..self.workers).chain(unbound).map(Endpoint::Client).collect()
     }
 
     /// Descriptions of the active faults, by id.

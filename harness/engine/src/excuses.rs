@@ -74,8 +74,16 @@ impl Excuses {
     /// Those of `wanted` that may be harmed so that no more than a minority of so many nodes is harmed, those
     /// included that are harmed now or were spoilt: who is harmed already comes first.
     pub fn within_minority(&self, wanted: &[usize], nodes: usize) -> Vec<usize> {
+        self.within_minority_of(wanted, 0..nodes)
+    }
+
+    /// Like [`Excuses::within_minority`], within a group of nodes such as a role.
+    #[doc(hidden)]
+    pub fn within_minority_of(&self, wanted: &[usize], group: std::ops::Range<usize>) -> Vec<usize> {
         let mut harmed = self.harmed();
-        let most = nodes.saturating_sub(1) / 2;
+        harmed.retain(|node| group.contains(node));
+        let most = group.len().saturating_sub(1) / 2;
+        let wanted: Vec<usize> = wanted.iter().copied().filter(|node| group.contains(node)).collect();
         let (again, fresh): (Vec<usize>, Vec<usize>) = wanted.iter().partition(|n| harmed.contains(n));
         let mut may = again;
         for node in fresh {

@@ -9,6 +9,7 @@ use tokio::sync::broadcast::Receiver;
 use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
+use crate::described::role_of;
 use crate::failed_start::last_lines;
 use crate::membership::Standing;
 use crate::notes::note_exit;
@@ -38,7 +39,10 @@ impl Watched {
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
         let Watched { deployment, served, room, watchdog } = self;
         let node = &deployment.nodes[index];
+        let restart = role_of(&*deployment.target, index).map(|role| role.restart).unwrap_or_default();
+        let mut restarts = JoinSet::new();
         while let Ok(event) = exits.recv().await {
+            let watchdog = watchdog.or(restart.after(event.exit));
             let serves = served.load(Ordering::Relaxed);
             // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
             let leaves = deployment.roll.standing(index) != Standing::Member;
@@ -52,10 +56,21 @@ impl Watched {
                 deployment.stop.stop(&format!("a node was lost: {gone}"));
             }
             if let Some(after) = watchdog.filter(|_| serves && !event.expected) {
-                tokio::time::sleep(after).await;
-                // If it cannot be started, it stays down, as its exit says already.
-                let _ = deployment.revive(index).await;
+                while restarts.try_join_next().is_some() {}
+                restarts.spawn(revive(deployment.clone(), index, after));
             }
+        }
+    }
+}
+
+/// Restarts a node's programs after a delay, or later if a fault keeps the node down or paused then.
+async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration) {
+    loop {
+        tokio::time::sleep(after).await;
+        // If it cannot be started, it stays down, as its exit says already.
+        let postponed = matches!(deployment.revive(node).await, Ok(false));
+        if !postponed || deployment.running(node) == deployment.programs(node).len() {
+            return;
         }
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value as Json;
+use squall_cluster::connections::{Connections, PortPolicy};
 use squall_cluster::{
     Delay, DiskFault, Endpoint, LinkCounters, LinkMessage, LinkPolicy, Links, Loss, SaidMessage,
 };
@@ -18,6 +19,8 @@ use crate::recorder::Recorder;
 pub struct Layers {
     pub(crate) links: Arc<dyn Links>,
     wanted: Mutex<PoliciesByFault>,
+    // The faults that affect only one port of their links.
+    ports: Mutex<BTreeMap<u32, u16>>,
     recorder: Recorder,
     names: Vec<String>,
     // Held while the network is changed, so that changes reach it in the order in which they were wanted.
@@ -27,21 +30,44 @@ pub struct Layers {
 impl Layers {
     /// Changes go into the log, with the nodes called by these names.
     pub(crate) fn new(links: Arc<dyn Links>, recorder: Recorder, names: Vec<String>) -> Self {
-        Layers { links, recorder, names, wanted: Mutex::default(), applying: AsyncMutex::default() }
+        let (wanted, ports) = (Mutex::default(), Mutex::default());
+        Layers { links, recorder, names, wanted, ports, applying: AsyncMutex::default() }
+    }
+
+    /// Limits whatever the fault `id` lays down later to the packets from or to one port.
+    #[doc(hidden)]
+    pub fn limit_to_port(&self, id: u32, port: u16) {
+        self.ports.lock().unwrap_or_else(PoisonError::into_inner).insert(id, port);
+    }
+
+    /// Control over single connections.
+    #[doc(hidden)]
+    pub fn connections(&self) -> Result<&dyn Connections, Error> {
+        let none = || {
+            Error::Config(
+                "this provider does not see ports and connections; use `local` or `simulated`".into(),
+            )
+        };
+        self.links.connections().ok_or_else(none)
     }
 
     /// Lays down what fault `id` wants, in place of what it wanted before.
     pub async fn lay(&self, id: u32, wanted: Vec<(Endpoint, Endpoint, LinkPolicy)>) -> Result<(), Error> {
         let _turn = self.applying.lock().await;
-        let changes = {
+        let ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let (changes, of_ports) = {
             let mut all = self.wanted.lock().unwrap_or_else(PoisonError::into_inner);
             let before = all.remove(&id).unwrap_or_default();
             let touched: BTreeSet<_> = before.iter().chain(&wanted).map(|w| (w.0, w.1)).collect();
             if !wanted.is_empty() {
                 all.insert(id, wanted);
             }
-            touched.into_iter().map(|(from, to)| (from, to, together(&all, from, to))).collect::<Vec<_>>()
+            let whole = |(from, to)| (from, to, together(&all, from, to, |id| !ports.contains_key(&id)));
+            (touched.into_iter().map(whole).collect::<Vec<_>>(), port_policies(&all, &ports))
         };
+        if !ports.is_empty() {
+            self.connections()?.set_ports(&of_ports)?;
+        }
         self.links.apply(&changes).await?;
         self.note(&changes);
         Ok(())
@@ -128,11 +154,25 @@ fn state(policy: &LinkPolicy) -> String {
 /// What each fault, by its number, asks of links.
 type PoliciesByFault = BTreeMap<u32, Vec<(Endpoint, Endpoint, LinkPolicy)>>;
 
-fn together(all: &PoliciesByFault, from: Endpoint, to: Endpoint) -> LinkPolicy {
-    all.values()
-        .flatten()
+/// The combined policy of the faults that `counts` on a link.
+fn together(all: &PoliciesByFault, from: Endpoint, to: Endpoint, counts: impl Fn(u32) -> bool) -> LinkPolicy {
+    all.iter()
+        .filter(|(id, _)| counts(**id))
+        .flat_map(|(_, wanted)| wanted)
         .filter(|(a, b, _)| (*a, *b) == (from, to))
         .fold(LinkPolicy::default(), |sum, (_, _, policy)| merge(sum, *policy))
+}
+
+/// The policies of the ports that faults are limited to. Each includes the faults on its whole link.
+fn port_policies(all: &PoliciesByFault, ports: &BTreeMap<u32, u16>) -> Vec<PortPolicy> {
+    let limited = all.iter().filter_map(|(id, wanted)| Some((*ports.get(id)?, wanted)));
+    let places: BTreeSet<_> =
+        limited.flat_map(|(port, wanted)| wanted.iter().map(move |w| (w.0, w.1, port))).collect();
+    let policy = |(from, to, port)| {
+        let policy = together(all, from, to, |id| ports.get(&id).is_none_or(|own| *own == port));
+        PortPolicy { from, to, port, policy }
+    };
+    places.into_iter().map(policy).collect()
 }
 
 /// Two policies on one link: a packet passes both.

@@ -4,6 +4,8 @@
 //! Data flows in one direction: workload → generator → client → target → completion → recorder → history. The
 //! only feedback is [`generator::Generator::update`], which supplies arguments for later operations.
 
+#[doc(hidden)]
+pub mod described;
 pub mod failed_start;
 pub mod generator;
 pub mod help;

@@ -38,7 +38,7 @@ pub(crate) async fn ask_all(
         return Ok(());
     }
     let mut asked = JoinSet::new();
-    for node in 0..deployment.nodes.len() {
+    for node in 0..crate::described::client_nodes(&*deployment.target, deployment.nodes.len()) {
         let (deployment, opening) = (deployment.clone(), opening.clone());
         asked.spawn(async move {
             let ask = async {

@@ -170,6 +170,12 @@ pub trait Target: Send + Sync + Debug {
     fn variations(&self) -> TargetVariations {
         TargetVariations::default()
     }
+
+    /// The roles and the client program of a target that is described in YAML.
+    #[doc(hidden)]
+    fn described(&self) -> Option<&dyn crate::described::Described> {
+        None
+    }
 }
 
 /// Optional: membership changes on a live cluster. Each call makes one attempt; the caller retries and checks
@@ -385,6 +391,11 @@ pub trait Fault: Send + Sync + Debug {
 
     /// Draws a random injection plan for a cluster of `nodes` nodes.
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json>;
+
+    /// Like [`Fault::plan`], for a fault that must know the target, such as one that is aimed at a role.
+    fn plan_for(&self, rng: &mut Rng, nodes: usize, _target: &dyn Target) -> Map<String, Json> {
+        self.plan(rng, nodes)
+    }
 
     /// Draws a plan that keeps the values `given` by a step of a schedule. Fails if the fault would ignore one of them
     /// or cannot carry it out. Also called before the run, to validate the campaign.

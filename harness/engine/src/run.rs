@@ -17,6 +17,7 @@ use tokio::task::JoinSet;
 
 use crate::calm::Calm;
 use crate::deployment::Deployment;
+use crate::described::{self, OWN, Restart, client_nodes};
 use crate::final_phase::{FinalPhase, Limits};
 use crate::floors::Floors;
 use crate::generator::{Context, Generator, Rate};
@@ -88,6 +89,9 @@ pub struct Finished {
 /// How long a node may take to detect that its data is corrupted.
 const SPOILT_LIMIT: Duration = Duration::from_secs(5);
 
+/// How long a node may refuse to serve after an I/O error, before it is restarted once.
+const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
+
 /// The final reads wait at least this long for an answer, however short the `recovery_limit` is.
 const FINAL_LIMIT_MIN: Duration = Duration::from_secs(10);
 
@@ -110,6 +114,18 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
     }
     if spec.nodes == 0 || spec.workers == 0 {
         return Err(Error::Config("a run needs at least one node and one process".into()));
+    }
+    let name = spec.target.name();
+    if let Some(nodes) = described::nodes_of_roles(&*spec.target).filter(|nodes| *nodes != spec.nodes) {
+        return Err(Error::Config(format!(
+            "the roles of `{name}` have {nodes} nodes, not {}; leave out `nodes`, or change the `count` of a role",
+            spec.nodes
+        )));
+    }
+    if spec.workload.name() == OWN && spec.target.described().is_none() {
+        return Err(Error::Config(format!(
+            "the workload `{OWN}` needs a client program, and `{name}` has none"
+        )));
     }
     spec.workload.checks(&spec.consistency)?;
     spec.nemesis.fits(&*spec.target)
@@ -137,17 +153,19 @@ pub async fn run(
     progress.phase("provision");
     let mut needs = spec.nemesis.needs();
     needs.insert(Capability::Nodes);
-    let cluster = provider
-        .provision(&ClusterSpec {
-            nodes: spec.nodes,
-            clients: spec.workers + 1,
-            seed: Seed(spec.seed).network(),
-            dir: spec.dir.clone(),
-            needs,
-            pcap: spec.pcap,
-            visible: spec.target.uses(),
-        })
-        .await?;
+    let wanted = ClusterSpec {
+        nodes: spec.nodes,
+        clients: spec.workers + 1,
+        seed: Seed(spec.seed).network(),
+        dir: spec.dir.clone(),
+        needs,
+        pcap: spec.pcap,
+        visible: spec.target.uses(),
+    };
+    let cluster = match described::roles(&*spec.target) {
+        [] => provider.provision(&wanted).await?,
+        _ => provider.provision_named(&wanted, &described::node_names(&*spec.target, spec.nodes)).await?,
+    };
     let nodes = spec.dir.join("nodes");
     let live = ActiveRun::start(spec, &cluster, (version, found.is_some()), stop, progress.clone(), watcher);
     let result = match live {
@@ -348,7 +366,11 @@ impl ActiveRun {
     }
 
     fn setting(&self) -> Setting {
-        Setting { seed: Seed(self.spec.seed), workers: self.spec.workers, nodes: self.spec.nodes }
+        Setting { seed: Seed(self.spec.seed), workers: self.spec.workers, nodes: self.client_nodes() }
+    }
+
+    fn client_nodes(&self) -> usize {
+        client_nodes(&*self.spec.target, self.spec.nodes)
     }
 
     async fn set_up_workload(&self) -> Result<Vec<Worker>, Error> {
@@ -359,7 +381,7 @@ impl ActiveRun {
             .map_err(|_| Error::Target("the workload's setup timed out".into()))??;
         client.close().await;
         opening::ask_all(&self.deployment, &*self.spec.workload, self.spec.ready_limit).await?;
-        Ok(Worker::all(self.spec.workers, self.spec.nodes))
+        Ok(Worker::all(self.spec.workers, self.client_nodes()))
     }
 
     /// Warm-up and main phase: clients act throughout and until the last fault has ended, faults in the main phase only.
@@ -428,6 +450,10 @@ impl ActiveRun {
         };
         if skipped.is_none() {
             self.phase("final");
+            if let Some(target) = self.spec.target.described().filter(|_| self.spec.workload.name() == OWN) {
+                let limit = self.spec.recovery_limit.max(FINAL_LIMIT_MIN);
+                target.own_workload().conclude(&self.deployment, limit).await?;
+            }
         }
         match (generator, skipped) {
             (None, _) => Ok(workers),
@@ -446,7 +472,7 @@ impl ActiveRun {
     ) -> Result<Vec<Worker>, Error> {
         let Deployment { roll, excuses, recorder, .. } = &*self.deployment;
         let node = |node| (self.deployment.name(node), roll.is_out(node) || excuses.is_spoilt(node));
-        let nodes = (0..self.deployment.nodes.len()).map(node).collect();
+        let nodes = (0..self.client_nodes()).map(node).collect();
         // Longer runs have more keys to read.
         let silence = self.spec.recovery_limit.max(FINAL_LIMIT_MIN);
         let total = silence.max(self.spec.time_limit);
@@ -473,6 +499,7 @@ impl ActiveRun {
     async fn wait_until_recovered(&self, healed: Instant) -> Option<f64> {
         let mut last = vec![String::new(); self.deployment.nodes.len()];
         let interrupted = self.deployment.stop.is_stopped();
+        let mut restarted = false;
         loop {
             let tired = healed.elapsed() > SPOILT_LIMIT;
             let ask = ready::patience(self.spec.op_timeout, healed);
@@ -488,7 +515,15 @@ impl ActiveRun {
                 // The cluster is not required to recover on a full disk.
                 return None;
             }
-            let gone = |node: &usize| ready::ended(&self.deployment, *node);
+            if !restarted && healed.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
+                restarted = true;
+                self.restart_excused(&waiting).await;
+            }
+            let restarts = |node: usize| {
+                described::role_of(&*self.spec.target, node)
+                    .is_some_and(|role| role.restart != Restart::Never)
+            };
+            let gone = |node: &usize| ready::ended(&self.deployment, *node) && !restarts(*node);
             let lost: Vec<usize> = waiting.iter().copied().filter(gone).collect();
             if tired && !lost.is_empty() && self.spec.watchdog.is_none() {
                 // Nothing restarts the program, so waiting longer is pointless.
@@ -515,6 +550,24 @@ impl ActiveRun {
                 return None;
             }
             tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// Restarts those of these nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
+    /// exiting, which is as correct, and leaves the restart to an operator too.
+    async fn restart_excused(&self, waiting: &[usize]) {
+        let deployment = &self.deployment;
+        let may_stop = |node: &&usize| deployment.excuses.ever(**node) && deployment.running(**node) > 0;
+        for &node in waiting.iter().filter(may_stop).filter(|_| !self.found) {
+            let name = deployment.name(node);
+            self.note(
+                "warning",
+                format!("restarting {name}, which does not serve after a fault of its disk or memory"),
+            );
+            // If this fails, the node does not recover, and the run says so.
+            if deployment.nodes[node].kill().await.is_ok() {
+                deployment.start(node).await.ok();
+            }
         }
     }
 

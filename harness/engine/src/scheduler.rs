@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
 use crate::Error;
+use crate::described::{OWN, OwnWorkload, TO_GENERATE, client_nodes};
 use crate::generator::{Context, Generator, Next};
 use crate::operation::{Completion, Operation};
 use crate::protocol::{Client, Layout, Target, Via};
@@ -215,6 +216,7 @@ impl Task {
                     if due > now && !self.sleep_until(due, over).await {
                         break;
                     }
+                    let Some(op) = self.generated(op, worker.id, worker.index).await else { break };
                     worker.index += 1;
                     driven.offered += 1;
                     driven.started += 1;
@@ -227,6 +229,20 @@ impl Task {
         // Others may wait at a barrier for this worker.
         self.told.notify_waiters();
         (worker, driven)
+    }
+
+    fn own_workload(&self) -> Option<&dyn OwnWorkload> {
+        self.stage.target.described().map(|target| target.own_workload())
+    }
+
+    /// Replaces a placeholder with the operation that the client program draws. `None` if that fails, which ends the run.
+    async fn generated(&self, op: Operation, worker: usize, index: u64) -> Option<Operation> {
+        let Some(own) = (op.on == TO_GENERATE).then(|| self.own_workload()).flatten() else {
+            return Some(op);
+        };
+        let via = Via { net: &*self.stage.net, slot: worker, layout: &self.stage.layout };
+        let drawn = own.generate(worker, index, op.value.as_int().unwrap_or(0), via).await;
+        drawn.inspect_err(|e| self.stage.stop.stop(&e.to_string())).ok()
     }
 
     fn ask(&self, worker: &Worker, now: u64) -> Next {
@@ -316,7 +332,7 @@ impl Task {
             let node = self.stage.layout.nodes[worker.at].name.clone();
             event.2.get_or_insert_default().node.get_or_insert(node);
         }
-        let nodes = self.stage.layout.nodes.len();
+        let nodes = client_nodes(&*self.stage.target, self.stage.layout.nodes.len());
         let moves = self.failover && event.0 != EventKind::Ok && op.node.is_none() && nodes > 1;
         if moves {
             worker.node = (worker.at + 1) % nodes;
@@ -324,6 +340,9 @@ impl Task {
         // The next node may lag, so it gets a new process: the old one's session would seem to go back in time.
         let retired = event.0 == EventKind::Info || moves;
         let completed = recorder.complete(worker.id, &invoked, event);
+        if let Some(own) = (op.on == OWN).then(|| self.own_workload()).flatten() {
+            own.remember(&invoked, &completed);
+        }
         if retired {
             worker.process += self.workers as u32;
             worker.at = worker.node;

@@ -6,6 +6,7 @@
 
 use std::os::fd::{AsFd, OwnedFd};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use squall_cluster::Endpoint;
 
@@ -100,8 +101,9 @@ impl Forwarder {
             let count = self.offload(&held.frame).packets(&held.frame[HEADROOM..]);
             let cut = {
                 let link = &mut self.table.lock()[held.link];
-                link.counters.cut += if link.policy.down { count } else { 0 };
-                link.policy.down
+                let down = link.policy_for(ports(&held.frame)).down;
+                link.counters.cut += if down { count } else { 0 };
+                down
             };
             if !cut {
                 self.deliver(held.link, held.port, &mut held.frame);
@@ -147,15 +149,18 @@ impl Forwarder {
     fn forward(&mut self, from: usize, frame: &mut [u8]) {
         // What is for nobody here (router solicitations, multicast) ends here.
         let Some(way) = self.way(from, &frame[HEADROOM..]) else { return };
-        let (clear, policy) = {
-            let links = self.table.lock();
-            (links[way.link].clear, links[way.link].policy)
+        if self.table.loses_replies.load(Ordering::Acquire) && self.is_lost_reply(&frame[HEADROOM..]) {
+            return self.reset_both_ends(way, &frame[HEADROOM..]);
+        }
+        let policy = {
+            let link = &self.table.lock()[way.link];
+            (!link.clear).then(|| link.policy_for(ports(frame)))
         };
-        if clear {
+        let Some(policy) = policy else {
             self.sight(way, &frame[HEADROOM..], Some);
             self.capture(from, &frame[HEADROOM..], None);
             return self.deliver(way.link, way.to, frame);
-        }
+        };
         let offload = self.offload(frame);
         if !policy::needs_segments(&policy) {
             return self.judge(way, frame);
@@ -171,6 +176,30 @@ impl Forwarder {
                 packet::finish(offload, &mut frame[HEADROOM..]);
                 frame[..HEADROOM].fill(0);
                 self.judge(way, frame);
+            }
+        }
+    }
+
+    fn is_lost_reply(&self, packet: &[u8]) -> bool {
+        let loses = |view: View<'_>| {
+            let (ports, map) = (view.ports()?, self.table.map);
+            let (from, to) =
+                ((map.endpoint(view.source)?, ports.0), (map.endpoint(view.destination)?, ports.1));
+            let payload = view.tcp_payload()?;
+            Some(self.table.with_replies(|replies| replies.loses(from, to, payload)))
+        };
+        View::of(packet).and_then(loses).unwrap_or(false)
+    }
+
+    /// Discards a TCP segment and ends its connection, so that no retransmission can deliver it.
+    fn reset_both_ends(&mut self, way: Way, packet: &[u8]) {
+        self.sight(way, packet, |_| None);
+        self.capture(way.from, packet, Some("dropped: the reply is lost"));
+        for (port, reset) in
+            [(way.from, packet::reset_answer(packet)), (way.to, packet::reset_instead(packet))]
+        {
+            if let Some(reset) = reset {
+                self.write(port, &mut framed(&reset), Some("reset injected by squall"));
             }
         }
     }
@@ -192,7 +221,8 @@ impl Forwarder {
         let (fate, policy) = {
             let mut links = self.table.lock();
             let link = &mut links[way.link];
-            if let Some((flow, opens)) = view.filter(|_| link.policy.half_open).and_then(|v| v.flow())
+            let policy = link.policy_for(view.and_then(|view| view.ports()));
+            if let Some((flow, opens)) = view.filter(|_| policy.half_open).and_then(|v| v.flow())
                 && link.silences(flow, opens)
             {
                 link.counters.silenced += count;
@@ -200,7 +230,7 @@ impl Forwarder {
                 self.capture(way.from, packet, Some("dropped: the connection is half-open"));
                 return;
             }
-            let fate = link.memory.judge(&link.policy, (self.clock)(), packet.len(), resettable);
+            let fate = link.memory.judge(&policy, (self.clock)(), packet.len(), resettable);
             match fate {
                 Fate::Cut => link.counters.cut += count,
                 Fate::Reset => link.counters.reset += count,
@@ -212,7 +242,7 @@ impl Forwarder {
                     link.counters.duplicated += if pass.twice { count } else { 0 };
                 }
             }
-            (fate, link.policy)
+            (fate, policy)
         };
         self.sight(way, packet, |now| match fate {
             Fate::Pass(pass) => Some(pass.at.unwrap_or(now)),
@@ -278,6 +308,10 @@ impl Forwarder {
         let start = HEADROOM - wire::header_length(self.wire);
         nix::unistd::write(&self.wires[port], &frame[start..]).is_ok()
     }
+}
+
+fn ports(frame: &[u8]) -> Option<(u16, u16)> {
+    View::of(&frame[HEADROOM..])?.ports()
 }
 
 /// Describes a packet's fate for the capture; `None` if no fault affected it.

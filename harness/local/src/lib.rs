@@ -50,6 +50,7 @@ mod protocol;
 mod provider;
 mod queue;
 mod remedies;
+mod replies;
 mod sightings;
 mod sockets;
 mod surroundings;

@@ -8,11 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
+use squall_cluster::connections::{Connections, PortPolicy, ReplyRule};
 use squall_cluster::{Endpoint, Error, LinkCounters, LinkMessage, LinkPolicy, Links};
 
 use crate::addressing::Map;
 use crate::pcap::Mark;
 use crate::policy::{self, Memory};
+use crate::replies::Replies;
 use crate::sightings::Sightings;
 
 /// One directed link.
@@ -20,7 +22,9 @@ use crate::sightings::Sightings;
 pub(crate) struct Link {
     /// What is in force.
     pub policy: LinkPolicy,
-    /// Whether that is nothing: asked for each packet.
+    /// Policies that replace it for single ports.
+    pub ports: Vec<(u16, LinkPolicy)>,
+    /// Whether all that is nothing: asked for each packet.
     pub clear: bool,
     /// What it has done.
     pub counters: LinkCounters,
@@ -39,6 +43,23 @@ impl Link {
         !self.opened.contains(&flow)
     }
 
+    /// The policy for a packet with these ports.
+    pub fn policy_for(&self, ports: Option<(u16, u16)>) -> LinkPolicy {
+        let own =
+            self.ports.iter().find(|(port, _)| ports.is_some_and(|(from, to)| [from, to].contains(port)));
+        own.map_or(self.policy, |(_, policy)| *policy)
+    }
+
+    fn set_ports(&mut self, ports: Vec<(u16, LinkPolicy)>) {
+        if self.ports != ports {
+            if !self.policy.half_open {
+                self.opened.clear();
+            }
+            self.clear = self.policy.is_clear() && ports.is_empty();
+            self.ports = ports;
+        }
+    }
+
     /// Replaces the policy.
     pub fn set(&mut self, policy: LinkPolicy) {
         if self.policy != policy {
@@ -48,7 +69,7 @@ impl Link {
                 self.opened.clear();
             }
             self.policy = policy;
-            self.clear = policy.is_clear();
+            self.clear = policy.is_clear() && self.ports.is_empty();
         }
     }
 }
@@ -61,6 +82,10 @@ pub(crate) struct Table {
     /// What was said between nodes lately.
     pub sightings: Sightings,
     links: Mutex<Vec<Link>>,
+    seed: u64,
+    replies: Mutex<Replies>,
+    /// Whether `replies` has a rule, so that other packets need not take its lock.
+    pub loses_replies: AtomicBool,
     /// What is to stand in captures and is not there yet; nothing is kept where there are none.
     marks: Option<Mutex<Vec<Mark>>>,
     /// Whether the fabric obeys it no longer, for whatever reason.
@@ -73,6 +98,7 @@ impl Table {
     pub fn new(map: Map, seed: u64, captures: bool) -> Self {
         let link = |number| Link {
             policy: LinkPolicy::default(),
+            ports: Vec::new(),
             clear: true,
             counters: LinkCounters::default(),
             memory: Memory::new(seed, number),
@@ -80,7 +106,24 @@ impl Table {
         };
         let links = Mutex::new((0..map.links() as u64).map(link).collect());
         let marks = captures.then(Mutex::default);
-        Table { map, sightings: Sightings::default(), links, marks, abandoned: AtomicBool::new(false) }
+        Table {
+            map,
+            sightings: Sightings::default(),
+            links,
+            seed,
+            replies: Mutex::default(),
+            loses_replies: AtomicBool::new(false),
+            marks,
+            abandoned: AtomicBool::new(false),
+        }
+    }
+
+    /// Reads or changes the rules for lost replies.
+    pub fn with_replies<T>(&self, act: impl FnOnce(&mut Replies) -> T) -> T {
+        let mut replies = self.replies.lock().unwrap_or_else(PoisonError::into_inner);
+        let result = act(&mut replies);
+        self.loses_replies.store(!replies.is_empty(), Ordering::Release);
+        result
     }
 
     /// What has happened since this was last asked.
@@ -145,8 +188,14 @@ impl Links for LocalLinks {
         self.table.obeyed()?;
         for link in self.table.lock().iter_mut() {
             link.set(LinkPolicy::default());
+            link.set_ports(Vec::new());
         }
+        self.table.with_replies(std::mem::take);
         Ok(())
+    }
+
+    fn connections(&self) -> Option<&dyn Connections> {
+        Some(self)
     }
 
     fn policy(&self, from: Endpoint, to: Endpoint) -> LinkPolicy {
@@ -165,5 +214,28 @@ impl Links for LocalLinks {
 
     fn messages(&self) -> Vec<LinkMessage> {
         self.table.sightings.all()
+    }
+}
+
+impl Connections for LocalLinks {
+    fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error> {
+        self.table.obeyed()?;
+        let mut ports = vec![Vec::new(); self.table.map.links()];
+        for PortPolicy { from, to, port, policy } in policies {
+            let none = || Error::Invalid(format!("there is no link from {from:?} to {to:?}"));
+            ports[self.table.map.link(*from, *to).ok_or_else(none)?].push((*port, *policy));
+        }
+        self.table.lock().iter_mut().zip(ports).for_each(|(link, ports)| link.set_ports(ports));
+        Ok(())
+    }
+
+    fn lose_replies(&self, id: u32, rule: &ReplyRule) -> Result<(), Error> {
+        self.table.obeyed()?;
+        self.table.with_replies(|replies| replies.add(id, rule.clone(), self.table.seed));
+        Ok(())
+    }
+
+    fn keep_replies(&self, id: u32) -> Result<u64, Error> {
+        Ok(self.table.with_replies(|replies| replies.remove(id)))
     }
 }

@@ -459,10 +459,12 @@ impl Node for LocalNode {
             process.expected = true;
             (token, process.exit.subscribe())
         };
-        self.signal(token, libc::SIGTERM, false).await?;
         let gone = || Error::Broken(format!("{} is gone", self.name));
-        if let Ok(exit) = tokio::time::timeout(grace, ended(&mut ends)).await {
-            return exit.ok_or_else(gone);
+        if !grace.is_zero() {
+            self.signal(token, libc::SIGTERM, false).await?;
+            if let Ok(exit) = tokio::time::timeout(grace, ended(&mut ends)).await {
+                return exit.ok_or_else(gone);
+            }
         }
         self.signal(token, libc::SIGKILL, true).await?;
         match tokio::time::timeout(KILL_LIMIT, ended(&mut ends)).await {

@@ -148,6 +148,19 @@ impl<'a> View<'a> {
         Some(((port(0), port(2)), header[13] & SYN != 0))
     }
 
+    /// The source and destination ports of a TCP or UDP packet.
+    pub fn ports(&self) -> Option<(u16, u16)> {
+        self.payload()?;
+        let port = |at: usize| u16::from_be_bytes([self.packet[at], self.packet[at + 1]]);
+        Some((port(self.transport), port(self.transport + 2)))
+    }
+
+    /// The application's bytes in a TCP segment.
+    pub fn tcp_payload(&self) -> Option<&'a [u8]> {
+        self.tcp_header()?;
+        self.packet.get(self.payload()?..)
+    }
+
     /// Where the transport's checksum is.
     fn checksum(&self) -> Option<usize> {
         let at = match self.protocol {
@@ -271,6 +284,22 @@ pub(crate) fn spoil(packet: &mut [u8], choice: u64, undetected: bool) -> bool {
         set_checksums(packet);
     }
     true
+}
+
+/// The reset that the receiver of a TCP segment would accept in its place.
+pub(crate) fn reset_instead(packet: &[u8]) -> Option<Vec<u8>> {
+    let view = View::of(packet)?;
+    let mut reset = packet[..view.transport].to_vec();
+    let mut tcp = [0; 20];
+    tcp[..8].copy_from_slice(&view.tcp_header()?[..8]);
+    (tcp[12], tcp[13]) = (5 << 4, RST);
+    reset.extend(tcp);
+    match packet[0] >> 4 {
+        4 => put(&mut reset, 2, (view.transport + tcp.len()) as _),
+        _ => put(&mut reset, 4, 20),
+    }
+    set_checksums(&mut reset);
+    Some(reset)
 }
 
 /// The reset that answers a TCP segment as if its receiver had no such connection (RFC 9293, 3.10.7.1).

@@ -1,6 +1,5 @@
 //! Provisions a cluster from a spec. On failure it names the step and cleans up.
 
-use std::fmt::Write;
 use std::net::IpAddr;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::{Path, PathBuf};
@@ -14,7 +13,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{setsockopt, sockopt};
 use nix::sys::stat::Mode;
 use nix::unistd::pipe2;
-use squall_cluster::{Capability, Cluster, ClusterSpec, Endpoint, Error, Node, Probe, Provider};
+use squall_cluster::{Capability, Cluster, ClusterSpec, Endpoint, Error, Node, NodeName, Probe, Provider};
 
 use crate::addressing::{MAX_CLIENTS, MAX_NODES, Map};
 use crate::channel::{self, Channel, ObservedChannel, Observer};
@@ -84,7 +83,7 @@ impl LocalProvider {
             pcap: false,
             visible: Vec::new(),
         };
-        let folders = Folders::in_memory(&spec.dir, spec.nodes);
+        let folders = Folders::in_memory(&spec.dir, &NodeName::numbered(spec.nodes));
         let (cluster, _, view) = self.make(spec, folders).await?;
         Ok((cluster, view))
     }
@@ -120,8 +119,16 @@ impl Provider for LocalProvider {
     }
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
+        self.provision_named(spec, &NodeName::numbered(spec.nodes)).await
+    }
+
+    fn sees_connections(&self) -> bool {
+        true
+    }
+
+    async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
         check(spec)?;
-        let folders = Folders::make(&spec.dir, spec.nodes)?;
+        let folders = Folders::make(&spec.dir, names)?;
         let (cluster, nodes, view) = self.make(spec.clone(), folders).await?;
         if let Some(warning) = view.warning(&spec.dir) {
             tracing::warn!("{warning}");
@@ -172,31 +179,35 @@ fn provision(spec: &ClusterSpec, wires: &[Wire], overlays: bool, folders: &Folde
 /// Where each node keeps its things, the clients' host last.
 struct Folders {
     root: PathBuf,
-    names: Vec<String>,
+    hosts: Vec<NodeName>,
     /// Whether the folders exist on disk. Otherwise nodes keep them in memory.
     made: bool,
 }
 
 impl Folders {
-    fn make(dir: &Path, nodes: usize) -> Result<Self, Error> {
+    fn make(dir: &Path, nodes: &[NodeName]) -> Result<Self, Error> {
         let failed = |error| Error::io(format!("making the nodes' folders in {}", dir.display()), error);
         std::fs::create_dir_all(dir).map_err(failed)?;
         let root = dir.canonicalize().map_err(failed)?;
         let folders = Folders { made: true, ..Folders::in_memory(&root, nodes) };
-        for name in &folders.names {
+        for name in folders.names() {
             std::fs::create_dir_all(folders.data(name)).map_err(failed)?;
         }
         Ok(folders)
     }
 
-    fn in_memory(root: &Path, nodes: usize) -> Self {
-        let names = (1..=nodes).map(|node| format!("n{node}")).chain(["clients".to_owned()]).collect();
-        Folders { root: root.to_owned(), names, made: false }
+    fn in_memory(root: &Path, nodes: &[NodeName]) -> Self {
+        let hosts = nodes.iter().cloned().chain([NodeName::new("clients", None)]).collect();
+        Folders { root: root.to_owned(), hosts, made: false }
+    }
+
+    fn names(&self) -> impl Iterator<Item = &String> {
+        self.hosts.iter().map(|host| &host.name)
     }
 
     /// Each host's own folder on the machine.
     fn own(&self) -> Vec<PathBuf> {
-        self.names.iter().filter(|_| self.made).map(|name| self.logs(name)).collect()
+        self.names().filter(|_| self.made).map(|name| self.logs(name)).collect()
     }
 
     fn logs(&self, name: &str) -> PathBuf {
@@ -211,11 +222,11 @@ impl Folders {
 fn plan(map: Map, wire: Wire, folders: &Folders, visible: Vec<PathBuf>, overlays: bool) -> Plan {
     let mut hosts = String::from("127.0.0.1 localhost\n::1 localhost\n");
     let mut nodes = Vec::new();
-    for (port, name) in folders.names.iter().enumerate() {
+    for (port, name) in folders.names().enumerate() {
         let host = port == map.nodes();
         let endpoint = if host { Endpoint::Client(map.host_slot()) } else { Endpoint::Node(port) };
         let address = map.address(endpoint);
-        writeln!(hosts, "{address} {name}").expect("writing to a string cannot fail");
+        hosts.push_str(&folders.hosts[port].hosts_line(address.into()));
         nodes.push(NodePlan {
             name: name.clone(),
             port: u16::try_from(port).expect("MAX_NODES fits"),
@@ -359,7 +370,7 @@ fn captures(folders: &Folders) -> Result<Vec<Capture>, Error> {
         let path = folders.logs(name).join("network.pcapng");
         Capture::create(&path, name).map_err(|error| Error::io(format!("making {}", path.display()), error))
     };
-    folders.names.iter().map(capture).collect()
+    folders.names().map(capture).collect()
 }
 
 fn assemble(

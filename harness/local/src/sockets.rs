@@ -106,6 +106,10 @@ fn unpack((result, sockets): (Result<Answer, Failed>, Vec<OwnedFd>)) -> io::Resu
 
 #[async_trait]
 impl ClientNet for LocalNet {
+    fn unbound_slot(&self) -> Option<usize> {
+        Some(self.map.host_slot())
+    }
+
     fn address(&self, slot: usize, like: IpAddr) -> Option<IpAddr> {
         let slot = (slot < self.map.host_slot()).then_some(Endpoint::Client(slot))?;
         Some(match like {

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use squall_simulated_kernel::{Change, Policy, own};
+use squall_simulated_kernel::{Change, Policy, ReplyRule, own};
 
 use crate::Start;
 use crate::disk::{Answer, Question};
@@ -32,6 +32,26 @@ pub fn set_link(from: usize, to: usize, policy: &Policy) -> io::Result<()> {
     let numbers = policy.numbers();
     // SAFETY: the call reads `Policy::LEN` numbers, which is the length of `numbers`.
     unsafe { call(own::SET_LINK, [from as u64, to as u64, numbers.as_ptr() as u64, 0]) }.map(drop)
+}
+
+/// Sets the policy of one port of a directed link, or removes it.
+pub(crate) fn set_port(from: usize, to: usize, port: u16, policy: Option<Policy>) -> io::Result<()> {
+    let numbers = policy.map(|policy| policy.numbers());
+    let at = numbers.as_ref().map_or(0, |numbers| numbers.as_ptr() as u64);
+    // SAFETY: the call reads `Policy::LEN` numbers, which is the length of `numbers`, or nothing.
+    unsafe { call(own::SET_PORT, [from as u64, to as u64, at, port.into()]) }.map(drop)
+}
+
+/// Adds a rule of a fault that loses replies.
+pub(crate) fn lose_replies(fault: u32, rule: &ReplyRule) -> io::Result<()> {
+    // SAFETY: the rule is only read.
+    unsafe { call(own::LOSE_REPLIES, [fault.into(), std::ptr::from_ref(rule) as u64, 0, 0]) }.map(drop)
+}
+
+/// Removes the rules of that fault, and returns how many replies were lost.
+pub(crate) fn keep_replies(fault: u32) -> io::Result<u64> {
+    // SAFETY: nothing is read or written.
+    unsafe { call(own::KEEP_REPLIES, [fault.into(), 0, 0, 0]) }
 }
 
 /// What a directed link has done: see [`squall_simulated_kernel::Counters::numbers`].

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use squall_cluster::Node;
-use squall_engine::protocol::{Client, Via};
+use squall_engine::protocol::Via;
 use squall_engine::recorder::Recorder;
 use squall_engine::{Error, Stop};
 use squall_history::{Entry, Note};
 use tokio::sync::Mutex;
 
-use crate::external::{ExternalClient, Hello, Host, Open, Program, Spec, Trouble};
+use super::properties::Properties;
+use crate::external::{ExternalClient, Greeting, Host, Open, Program, Spec, Trouble};
 
 /// A program that dies this often without ever having answered an operation cannot work.
 const DEATHS_MAX: u32 = 5;
@@ -22,6 +23,15 @@ const TOLD_MAX: u32 = 10;
 /// The slot for the program of a node (or of a process, with `per_process`). Locked while the program starts.
 type Place = Arc<Mutex<Option<Arc<Program>>>>;
 
+/// How to start a client program.
+pub(super) struct Launch {
+    pub spec: Spec,
+    pub hello: Vec<u8>,
+}
+
+/// The place of the program that serves no process, with `per_process`.
+const UNATTACHED: usize = usize::MAX;
+
 /// The client programs of a run.
 #[derive(Debug)]
 pub(super) struct Clients {
@@ -30,6 +40,7 @@ pub(super) struct Clients {
     pub stop: Stop,
     pub per_process: bool,
     pub supports: Vec<String>,
+    pub properties: Arc<Properties>,
     programs: Mutex<HashMap<usize, Place>>,
     trouble: Arc<std::sync::Mutex<Option<String>>>,
     told: AtomicU32,
@@ -45,6 +56,7 @@ impl Clients {
         supports: Vec<String>,
     ) -> Self {
         Clients {
+            properties: Arc::new(Properties::new(recorder.clone())),
             host,
             recorder,
             stop,
@@ -67,25 +79,49 @@ impl Clients {
         &self,
         node: usize,
         via: Via<'_>,
-        spec: Spec,
-        hello: &Hello,
+        launch: impl Fn() -> Launch,
         port: u16,
         is_up: impl Fn() -> bool,
-    ) -> Result<Box<dyn Client>, Error> {
+    ) -> Result<ExternalClient, Error> {
+        let me = &via.layout.nodes[node];
+        let place = if self.per_process { via.slot } else { node };
+        let program = self.program(&me.name, place, launch, is_up).await?;
+        let open = Open {
+            node: me.name.clone(),
+            host: me.address.to_string(),
+            port,
+            bind: via.net.address(via.slot, me.address).map(|a| a.to_string()),
+        };
+        ExternalClient::open(program, &open, self.per_process).await
+    }
+
+    /// A running program for requests that belong to no process. `first` is the name of the first node.
+    pub async fn any_program(&self, first: &str, launch: impl Fn() -> Launch) -> Result<Arc<Program>, Error> {
+        self.program(first, if self.per_process { UNATTACHED } else { 0 }, launch, || true).await
+    }
+
+    /// The program at a place. It is started if it is missing or dead, or if it belonged to an earlier process.
+    async fn program(
+        &self,
+        node: &str,
+        place: usize,
+        launch: impl Fn() -> Launch,
+        is_up: impl Fn() -> bool,
+    ) -> Result<Arc<Program>, Error> {
         if let Some(trouble) = self.trouble() {
             return Err(Error::Target(trouble));
         }
-        let place = if self.per_process { via.slot } else { node };
+        let is_shared = !self.per_process || place == UNATTACHED;
         let slot = self.programs.lock().await.entry(place).or_default().clone();
         let mut current = slot.lock().await;
         let program = match &*current {
-            Some(program) if !self.per_process && self.is_alive(program) => program.clone(),
+            Some(program) if is_shared && self.is_alive(program) => program.clone(),
             before => {
                 if let (Some(program), true) = (before, self.per_process) {
                     self.is_alive(program);
                     program.end().await;
                 }
-                let started = self.start(node, place, spec, hello, via).await;
+                let started = self.start(node, place, launch()).await;
                 // Many clients connect before the handshake, so count a failure only if the node is up.
                 let failed = |e: &Error| {
                     if is_up() {
@@ -100,15 +136,7 @@ impl Clients {
                 program
             }
         };
-        drop(current);
-        let me = &via.layout.nodes[node];
-        let open = Open {
-            node: me.name.clone(),
-            host: me.address.to_string(),
-            port,
-            bind: via.net.address(via.slot, me.address).map(|a| a.to_string()),
-        };
-        Ok(Box::new(ExternalClient::open(program, &open, self.per_process).await?))
+        Ok(program)
     }
 
     /// Whether the program is still usable. If not, records its failure.
@@ -141,19 +169,22 @@ impl Clients {
 
     async fn start(
         &self,
-        node: usize,
+        node: &str,
         place: usize,
-        spec: Spec,
-        hello: &Hello,
-        via: Via<'_>,
+        Launch { spec, hello }: Launch,
     ) -> Result<Program, Error> {
-        let name = &via.layout.nodes[node].name;
-        let named =
-            if self.per_process { format!("client-{name}-{place}") } else { format!("client-{name}") };
-        let spec = Spec { name: named, ..spec };
-        let host = Host::Cluster(self.host.clone());
-        let program = Program::start(&host, &spec, &format!("the client of {name}"), hello).await?;
-        let lacks = |f: &&String| !program.supports.contains(f);
+        let name = match place {
+            UNATTACHED => "client-workload".to_owned(),
+            _ if self.per_process => format!("client-{node}-{place}"),
+            _ => format!("client-{node}"),
+        };
+        let (spec, host) = (Spec { name, ..spec }, Host::Cluster(self.host.clone()));
+        let properties = self.properties.clone();
+        let greeting =
+            Greeting { line: hello, asserted: Box::new(move |assertion| properties.asserted(assertion)) };
+        let program = Program::greeted(&host, &spec, &format!("the client of {node}"), greeting).await?;
+        // Only the workload `own` needs its operations, and says so itself if there are none.
+        let lacks = |f: &&String| !program.supports.contains(f) && *f != squall_engine::described::OWN;
         if !program.supports.is_empty()
             && let Some(f) = self.supports.iter().find(lacks)
         {
@@ -178,7 +209,8 @@ impl Clients {
         });
     }
 
-    fn give_up(&self, text: &str) {
+    /// Ends the run with this error.
+    pub fn give_up(&self, text: &str) {
         tell(&self.trouble, &self.stop, text);
     }
 

@@ -11,10 +11,12 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
+use squall_engine::described::Restart;
 
 use super::forms::{
-    Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, Nodes, OneOrMore, Options,
-    Port, Ports, RefusedFaults, Root, Separator, SharedItems, Text, Timeout, Vary, Word,
+    Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, NodeCount, Nodes, OneOrMore,
+    Options, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems, Text, Timeout,
+    Vary, Word,
 };
 use super::keys::section;
 use super::template::Template;
@@ -43,8 +45,8 @@ section! {
         pub version: Option<CommandOf> => optional Command,
         /// The consistency model that the system promises, or models under `default` and `option=value`.
         pub promises: Promises => optional Models,
-        /// Operations that the client implements, such as `[read, write, cas]`.
-        pub supports: Vec<String> => required OneOrMore<Text>,
+        /// Operations that the client implements, such as `[read, write, cas]`; by default `own`, those that it defines.
+        pub supports: Vec<String> => optional OneOrMore<Text>,
         /// Whether nodes and clients use IPv6 addresses.
         pub ipv6: bool => optional bool,
         /// Whether commands on nodes run as the user `nobody` instead of root.
@@ -79,7 +81,61 @@ section! {
         pub client: ClientOf => required ClientOf,
     }
     /// What `squall hunt` may vary, and what it must leave out.
-    and vary => Vary
+    and vary => Vary,
+    /// Groups of nodes by name, each with its own programs; instead of `programs` and the other keys about nodes.
+    and roles => Map<RoleOrSystem>,
+    /// Commands that install the system; shown if something is missing.
+    and install => Text,
+}
+
+section! {
+    /// A group of nodes that run the same programs.
+    #[derive(Clone, Debug, Default)]
+    #[non_exhaustive]
+    pub struct RoleOf as "Role" {
+        /// The number of nodes; 1 by default.
+        pub count: Option<usize> => optional NodeCount,
+        /// Whether clients connect to this role; by default they connect to the one that has a port `client`.
+        pub clients: bool => optional bool,
+        /// Roles that must be ready, and have run their jobs, before this one is set up.
+        pub depends_on: Vec<String> => optional OneOrMore<RoleName>,
+        /// When a program that has exited is started again.
+        pub restart: Restart => optional Word<Restart>,
+        /// A system of `squall list targets` to run, instead of programs.
+        pub system: Option<String> => optional Text,
+        /// Options of that system.
+        pub options: BTreeMap<String, Template> => optional Map<Template>,
+        /// Ports by name: `{port.NAME}` here, `{ROLE.port.NAME}` elsewhere.
+        pub ports: BTreeMap<String, u16> => optional Ports,
+        /// Strings built from one part per node of the role: `{NAME}`.
+        pub lists: BTreeMap<String, ListOf> => optional Lists,
+        /// Whether commands on its nodes run as the user `nobody` instead of root.
+        pub unprivileged: bool => optional bool,
+        /// Tokens and files that its first node creates for its other nodes.
+        pub shared: Vec<SharedOf> => optional SharedItems,
+        /// Steps before the first start of a node's programs.
+        pub setup: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// The command of its only program, which is named after the role.
+        pub command: Option<CommandOf> => optional Command,
+        /// Environment variables of all its programs, setup steps and jobs.
+        pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Its programs, if it has several.
+        pub programs: Vec<ProgramOf> => optional OneOrMore<ProgramOf>,
+        /// Order in which its nodes start.
+        pub start: Start => optional Word<Start>,
+        /// A command that runs once after all its nodes were started.
+        pub bootstrap: Option<Bootstrap> => optional Bootstrap,
+        /// Probes that all succeed when a node is ready. Without any, it is ready while its programs run.
+        pub ready: Vec<ProbeOf> => optional OneOrMore<Probe>,
+        /// Steps that run once on its first node when all its nodes are ready, such as a migration.
+        pub jobs: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// Probes that must succeed, in addition to `ready`, after all faults were removed.
+        pub healed: Vec<ProbeOf> => optional OneOrMore<Probe>,
+        /// A probe that succeeds only on the role's leader.
+        pub leader: Option<ProbeOf> => optional LeaderProbe,
+        /// Log files below the data directory, in addition to what the programs print.
+        pub logs: Vec<Template> => optional OneOrMore<Template>,
+    }
 }
 
 /// Runs a command as `nobody` of a user namespace, who owns what root owns outside of it.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 pub use squall_engine::help::DurationText as Timeout;
 
-pub use super::definition::{FirstStart, Probe};
+pub use super::definition::{FirstStart, Probe, RoleOf};
 use super::{ListOf, SharedOf, Template};
 
 /// A map from names to values of the form `F`.
@@ -88,6 +88,14 @@ pub struct Vary {
     pub leave_out: Option<LeaveOut>,
 }
 
+/// A role, or the name of a system that runs on one node.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum RoleOrSystem {
+    System(String),
+    Role(Box<RoleOf>),
+}
+
 /// A number of nodes.
 #[derive(Debug, JsonSchema)]
 pub struct NodeCount(#[schemars(range(min = 1, max = 99))] pub u32);
@@ -132,6 +140,7 @@ written_as! {
     Options: Map<Text>,
     Ports: Map<PortNumber>,
     RefusedFaults: Map<Text>,
+    RoleName: Text,
     Root: Text,
     Separator: Text,
     SharedItems: Map<SharedOf>,

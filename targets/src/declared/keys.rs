@@ -70,7 +70,7 @@ macro_rules! section {
         pub struct $name:ident as $schema_name:literal {
             $(#[doc = $help:literal] pub $field:ident: $type:ty $(=> $presence:ident $form:ty)?,)*
         }
-        $(#[doc = $extra_help:literal] and $extra:ident => $extra_form:ty)?
+        $(#[doc = $extra_help:literal] and $extra:ident => $extra_form:ty,)*
     ) => {
         #[doc = $about]
         $(#[$attribute])*
@@ -102,7 +102,7 @@ macro_rules! section {
                 fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
                     object_schema($about, vec![
                         $($((Key::$presence(stringify!($field), $help), generator.subschema_for::<$form>()),)?)*
-                        $((Key::optional(stringify!($extra), $extra_help), generator.subschema_for::<$extra_form>()),)?
+                        $((Key::optional(stringify!($extra), $extra_help), generator.subschema_for::<$extra_form>()),)*
                     ])
                 }
             }

@@ -15,7 +15,10 @@ pub mod forms;
 pub mod keys;
 mod log_files;
 mod members;
+mod own;
 mod probe;
+mod properties;
+mod roles;
 mod shared;
 mod start;
 mod target;
@@ -25,6 +28,8 @@ pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,
     Promises, SharedOf, Start, StepOf,
 };
+#[doc(hidden)]
+pub use roles::{RoleDefinition, WithRoles, role_placeholders};
 pub use target::Declared;
 pub use template::{FIXED, Template};
 

@@ -40,22 +40,23 @@ impl Declared {
                 Err(Error::Target(format!("`{}` is too large to be shared: the limit is 1 MiB", shared.name)))
             }
         };
+        let group = self.group(on.nodes.len());
         let step = StepOf { command: shared.command.clone(), ..StepOf::default() };
-        let printed = whole(self.step("set-up", &step, 0, on).await?)?;
+        let printed = whole(self.step("set-up", &step, group.start, on).await?)?;
         self.shared.set(&shared.name, String::from_utf8_lossy(&printed).trim_end_matches('\n'));
         if shared.copy.is_empty() {
             return Ok(());
         }
         // An archive keeps permissions: many systems refuse a key that others can read.
         let pack = ["tar", "-cf", "-", "--"].into_iter().chain(shared.copy.iter().map(String::as_str));
-        let archive = whole(output_of(&Program::new("copy", pack), 0, on).await?)?;
+        let archive = whole(output_of(&Program::new("copy", pack), group.start, on).await?)?;
         // Flushed, or a power failure would take what the system has no reason to flush itself.
         let script = format!("tar -xopf {ARCHIVE} && rm {ARCHIVE} && find . ! -type l -exec sync {{}} +");
         let unpack = Program {
             files: vec![(ARCHIVE.into(), archive)],
             ..Program::new("copy", ["/bin/sh", "-c", &script])
         };
-        for node in 1..on.nodes.len() {
+        for node in group.skip(1) {
             output_of(&unpack, node, on).await?;
         }
         Ok(())

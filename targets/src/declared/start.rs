@@ -20,13 +20,16 @@ impl Declared {
     /// Sets a node up and starts its programs. Called for each node in order.
     pub(super) async fn start_first_time(&self, node: usize, deployment: &Deployment) -> Result<(), Error> {
         let d = &self.definition;
-        let (early, late): (Vec<_>, Vec<_>) =
-            d.shared.iter().filter(|_| node == 0).partition(|shared| shared.after.is_none());
+        let (early, late): (Vec<_>, Vec<_>) = d
+            .shared
+            .iter()
+            .filter(|_| node == self.group(0).start)
+            .partition(|shared| shared.after.is_none());
         for shared in early {
             self.share(shared, deployment).await?;
         }
         let name = deployment.name(node);
-        for step in d.setup.iter().filter(|s| s.on.has(node, &name)) {
+        for step in d.setup.iter().filter(|s| self.selects(&s.on, node, &name)) {
             self.step("set-up", step, node, deployment).await?;
         }
         for log in &d.logs {

@@ -1,6 +1,7 @@
 //! The `Target` implementation for described targets.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
@@ -9,16 +10,18 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{Node, Program, ProgramState};
+use squall_engine::described::{Described, OwnWorkload, Role};
 use squall_engine::protocol::{Client, Layout, LogPattern, NodeStatus, Status, Target, Via, merged};
 use squall_engine::{Deployment, Error};
 
-use super::clients::Clients;
-use super::definition::{AS_NOBODY, CommandOf, Definition, Members, ProbeOf, ProgramOf, StepOf};
+use super::clients::{Clients, Launch};
+use super::definition::{AS_NOBODY, CommandOf, Definition, Members, On, ProbeOf, ProgramOf, StepOf};
 use super::excerpt::one_line;
 use super::probe;
+use super::roles::role_values;
 use super::shared::Shared;
 use super::template::Template;
-use crate::external::{Hello, NodeHello, PROTOCOL, Spec, temporary_paths};
+use crate::external::{self, ExternalClient, Hello, NodeHello, PROTOCOL, Spec, hello_line, temporary_paths};
 use crate::on_path::find_on_path;
 
 const LEADER_PATIENCE: Duration = Duration::from_millis(500);
@@ -31,12 +34,18 @@ const RUN_DIR: &str = "/run";
 #[derive(Debug)]
 pub struct Declared {
     pub(super) definition: Arc<Definition>,
-    options: BTreeMap<String, Json>,
+    pub(super) options: BTreeMap<String, Json>,
     promises: String,
     pub(super) nodes: OnceLock<Vec<Arc<dyn Node>>>,
     clients: OnceLock<Clients>,
     pub(super) shared: Shared,
     terms: Terms,
+    /// The roles of the whole target and the place of this one among them, if this is a role.
+    role: Option<(Arc<[Role]>, usize)>,
+    /// What to do if something is missing.
+    install: Option<Template>,
+    /// The client's own workload, once it has declared one.
+    pub(super) workload: OnceLock<external::OwnWorkload>,
 }
 
 /// Synthetic terms, because few systems report theirs. A new term starts whenever a node becomes leader.
@@ -93,11 +102,41 @@ impl Declared {
             clients: OnceLock::new(),
             shared: Shared::default(),
             terms: Terms::default(),
+            role: None,
+            install: None,
+            workload: OnceLock::new(),
         })
     }
 
+    /// Sets the instructions that are shown if something is missing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn installed_by(self, install: Option<Template>) -> Self {
+        Declared { install, ..self }
+    }
+
+    #[allow(clippy::wrong_self_convention, reason = "a role is what it acts as")]
+    pub(super) fn as_role(self, roles: Arc<[Role]>, place: usize) -> Self {
+        Declared { role: Some((roles, place)), ..self }
+    }
+
+    fn all_roles(&self) -> &[Role] {
+        self.role.as_ref().map_or(&[], |(roles, _)| roles)
+    }
+
+    /// The nodes that this description is about, in a cluster of `nodes` nodes.
+    pub(super) fn group(&self, nodes: usize) -> Range<usize> {
+        self.role.as_ref().map_or(0..nodes, |(roles, place)| roles[*place].nodes.clone())
+    }
+
+    /// Whether `on` selects a node. Within a role, `n1` is the role's first node.
+    pub(super) fn selects(&self, on: &On, node: usize, name: &str) -> bool {
+        let place = node - self.group(0).start;
+        on.has(place, name) || self.role.is_some() && on.has(place, &format!("n{}", place + 1))
+    }
+
     /// The placeholder values shared by all nodes.
-    fn common(&self) -> BTreeMap<String, String> {
+    pub(super) fn common(&self) -> BTreeMap<String, String> {
         let d = &self.definition;
         let mut values = BTreeMap::from([("dir".to_owned(), d.dir.to_string_lossy().into_owned())]);
         if let Some(root) = &d.root {
@@ -111,7 +150,7 @@ impl Declared {
 
     /// The placeholder values for a node.
     pub(super) fn values(&self, node: usize, layout: &Layout) -> BTreeMap<String, String> {
-        let all: Vec<usize> = (0..layout.nodes.len()).collect();
+        let all: Vec<usize> = self.group(layout.nodes.len()).collect();
         self.values_among(&all, node, layout)
     }
 
@@ -135,7 +174,7 @@ impl Declared {
         layout: &Layout,
     ) -> Vec<Program> {
         let values = self.values_among(members, node, layout);
-        let here = programs.iter().filter(|p| p.on.has(node, &layout.nodes[node].name));
+        let here = programs.iter().filter(|p| self.selects(&p.on, node, &layout.nodes[node].name));
         here.map(|p| Program {
             env: rendered(&p.env, &values),
             files: files(&p.files, &values),
@@ -150,8 +189,8 @@ impl Declared {
         let mut programs = self.programs(node, layout);
         for program in &mut programs {
             let mut own = self.definition.programs.iter().filter(|p| p.name == program.name);
-            let differs = own.find(|p| p.on.has(node, name)).and_then(|p| p.first_start.as_ref());
-            if let Some((_, command)) = differs.filter(|(on, _)| on.has(node, name)) {
+            let differs = own.find(|p| self.selects(&p.on, node, name)).and_then(|p| p.first_start.as_ref());
+            if let Some((_, command)) = differs.filter(|(on, _)| self.selects(on, node, name)) {
                 program.argv =
                     self.definition.on_node(command, &values).into_iter().map(Into::into).collect();
             }
@@ -160,23 +199,93 @@ impl Declared {
     }
 
     fn of_node(&self, node: usize, layout: &Layout) -> BTreeMap<String, String> {
-        let (me, first) = (&layout.nodes[node], &layout.nodes[0]);
-        let mut values = self.common();
+        let group = self.group(layout.nodes.len());
+        let (me, first) = (&layout.nodes[node], &layout.nodes[group.start]);
+        let mut values = self.with_roles(layout);
         let mut set = |name: &str, value: String| values.insert(name.to_owned(), value);
         set("name", me.name.clone());
-        set("id", (node + 1).to_string());
-        set("index", node.to_string());
+        set("id", (node - group.start + 1).to_string());
+        set("index", (node - group.start).to_string());
         set("address", me.address.to_string());
         set("data", me.data_dir.to_string_lossy().into_owned());
         set("run", RUN_DIR.to_owned());
-        set("count", layout.nodes.len().to_string());
+        set("count", group.len().to_string());
         set("first.name", first.name.clone());
         set("first.address", first.address.to_string());
         values
     }
 
+    /// The shared placeholder values and those of all roles.
+    fn with_roles(&self, layout: &Layout) -> BTreeMap<String, String> {
+        let of_roles = self.all_roles().iter().flat_map(|role| role_values(role, layout));
+        of_roles.chain(self.common()).collect()
+    }
+
+    pub(super) fn clients(&self) -> Result<&Clients, Error> {
+        self.clients
+            .get()
+            .ok_or_else(|| Error::Broken("cannot open a client before the cluster exists".into()))
+    }
+
+    pub(super) fn launch(&self, layout: &Layout) -> Launch {
+        let (d, values) = (&self.definition, self.with_roles(layout));
+        let spec = Spec {
+            name: "client".into(),
+            argv: d.client.command.argv(&values).into_iter().map(Into::into).collect(),
+            env: rendered(&d.client.env, &values),
+            cwd: d.dir.clone(),
+        };
+        let roles: Vec<&Role> =
+            self.all_roles().iter().flat_map(|role| role.nodes.clone().map(move |_| role)).collect();
+        let of = |(node, n): (usize, &squall_engine::protocol::NodeLayout)| NodeHello {
+            name: n.name.clone(),
+            address: n.address.to_string(),
+            ports: roles.get(node).map_or(&d.ports, |role| &role.ports).clone(),
+        };
+        let hello = Hello {
+            protocol: PROTOCOL,
+            target: d.name.clone(),
+            options: self.options.clone(),
+            nodes: layout.nodes.iter().enumerate().map(of).collect(),
+        };
+        Launch {
+            spec,
+            hello: hello_line(&hello, &roles.iter().map(|role| role.name.clone()).collect::<Vec<_>>()),
+        }
+    }
+
+    /// Opens a process on a node. A client that cannot start is at fault only if the node `is_up`.
+    pub(super) async fn open(
+        &self,
+        node: usize,
+        via: Via<'_>,
+        is_up: impl Fn() -> bool,
+    ) -> Result<ExternalClient, Error> {
+        let ports = self.all_roles().first().map_or(&self.definition.ports, |role| &role.ports);
+        let port = ports.get("client").copied().unwrap_or(0);
+        self.clients()?.connect(node, via, || self.launch(via.layout), port, is_up).await
+    }
+
+    /// The name of a program of the node that has exited.
+    pub(super) fn exited(&self, node: usize) -> Option<&str> {
+        let handle = self.nodes.get()?.get(node)?;
+        let mut names = self.definition.programs.iter().map(|program| &*program.name);
+        names.find(|name| matches!(handle.state(name), ProgramState::Exited(_)))
+    }
+
+    /// Runs probes. A role may have none, so its programs must also be running.
+    async fn passes(&self, probes: &[ProbeOf], node: usize, via: Via<'_>) -> Result<(), Error> {
+        if let Some(program) = self.exited(node).filter(|_| self.role.is_some()) {
+            return Err(Error::Target(format!("`{program}` has exited")));
+        }
+        for probe in probes {
+            probe::ask(self, probe, node, via).await?;
+        }
+        Ok(())
+    }
+
     /// Stores the node handles and initializes the pool of client programs.
-    fn hire(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
+    pub(super) fn hire(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
         let d = &self.definition;
         self.nodes.get_or_init(|| deployment.nodes.clone());
         let host = deployment
@@ -190,11 +299,17 @@ impl Declared {
         Ok(())
     }
 
+    /// The end of an error about something that is not installed.
+    fn how_to_install(&self) -> String {
+        match (&self.install, &self.definition.package) {
+            (Some(install), _) => format!("; to install it:\n{}", install.render(&self.common()).trim_end()),
+            (None, Some(package)) => format!("; on Debian and Ubuntu: apt-get install {package}"),
+            (None, None) => String::new(),
+        }
+    }
+
     fn missing(&self, what: &str) -> Error {
-        let how = match &self.definition.package {
-            Some(package) => format!("; on Debian and Ubuntu: apt-get install {package}"),
-            None => String::new(),
-        };
+        let how = self.how_to_install();
         let place = if what.contains('/') { "does not exist" } else { "is not on the PATH" };
         Error::Missing(format!("`{what}`, which the target `{}` needs, {place}{how}", self.definition.name))
     }
@@ -283,8 +398,8 @@ impl Target for Declared {
         let text = String::from_utf8_lossy(&text);
         let line = text.lines().find(|l| !l.trim().is_empty()).filter(|_| output.status.success());
         let line = line.ok_or_else(|| {
-            let said = one_line(&text);
-            Error::Missing(format!("`{shown}` did not print a version ({}): {said}", output.status))
+            let (said, how) = (one_line(&text), self.how_to_install());
+            Error::Missing(format!("`{shown}` did not print a version ({}): {said}{how}", output.status))
         })?;
         Ok(one_line(line))
     }
@@ -310,7 +425,7 @@ impl Target for Declared {
     }
 
     fn programs(&self, node: usize, layout: &Layout) -> Vec<Program> {
-        let all: Vec<usize> = (0..layout.nodes.len()).collect();
+        let all: Vec<usize> = self.group(layout.nodes.len()).collect();
         self.rendered_programs(&self.definition.programs, &all, node, layout)
     }
 
@@ -323,28 +438,24 @@ impl Target for Declared {
 
     async fn bootstrap(&self, deployment: &Arc<Deployment>) -> Result<(), Error> {
         let Some(bootstrap) = &self.definition.bootstrap else { return Ok(()) };
+        let group = self.group(deployment.nodes.len());
         if let Some(after) = &bootstrap.after {
-            for node in 0..deployment.nodes.len() {
+            for node in group.clone() {
                 self.wait_for(Some(after), node, deployment).await?;
             }
         }
-        let node = (0..deployment.nodes.len()).find(|n| bootstrap.on.has(*n, &deployment.name(*n)));
+        let node = group.clone().find(|n| self.selects(&bootstrap.on, *n, &deployment.name(*n)));
         let step = StepOf { command: Some(bootstrap.command.clone()), ..StepOf::default() };
-        self.step("bootstrap", &step, node.unwrap_or(0), deployment).await.map(drop)
+        self.step("bootstrap", &step, node.unwrap_or(group.start), deployment).await.map(drop)
     }
 
     async fn ready(&self, node: usize, via: Via<'_>) -> Result<(), Error> {
-        for probe in &self.definition.ready {
-            probe::ask(self, probe, node, via).await?;
-        }
-        Ok(())
+        self.passes(&self.definition.ready, node, via).await
     }
 
     async fn healed(&self, node: usize, via: Via<'_>) -> Result<(), Error> {
-        for probe in self.definition.ready.iter().chain(&self.definition.healed) {
-            probe::ask(self, probe, node, via).await?;
-        }
-        Ok(())
+        self.ready(node, via).await?;
+        self.passes(&self.definition.healed, node, via).await
     }
 
     fn uses_ipv6(&self) -> bool {
@@ -358,35 +469,7 @@ impl Target for Declared {
     }
 
     async fn connect(&self, node: usize, via: Via<'_>) -> Result<Box<dyn Client>, Error> {
-        let d = &self.definition;
-        let clients = self.clients.get();
-        let clients =
-            clients.ok_or_else(|| Error::Broken("cannot open a client before the cluster exists".into()))?;
-        let common = self.common();
-        let spec = Spec {
-            name: String::new(),
-            argv: d.client.command.argv(&common).into_iter().map(Into::into).collect(),
-            env: rendered(&d.client.env, &common),
-            cwd: d.dir.clone(),
-        };
-        let of = |n: &squall_engine::protocol::NodeLayout| NodeHello {
-            name: n.name.clone(),
-            address: n.address.to_string(),
-            ports: d.ports.clone(),
-        };
-        let hello = Hello {
-            protocol: PROTOCOL,
-            target: d.name.clone(),
-            options: self.options.clone(),
-            nodes: via.layout.nodes.iter().map(of).collect(),
-        };
-        let port = d.ports.get("client").copied().unwrap_or(0);
-        let programs = self.programs(node, via.layout);
-        let handle = self.nodes.get().and_then(|nodes| nodes.get(node));
-        let is_down = |handle: &Arc<dyn Node>| {
-            programs.iter().any(|p| matches!(handle.state(&p.name), ProgramState::Exited(_)))
-        };
-        clients.connect(node, via, spec, &hello, port, || !handle.is_some_and(is_down)).await
+        Ok(Box::new(self.open(node, via, || self.exited(node).is_none()).await?))
     }
 
     fn supports(&self, f: &str) -> bool {
@@ -419,6 +502,39 @@ impl Target for Declared {
 
     fn trouble(&self) -> Option<String> {
         self.clients.get().and_then(Clients::trouble)
+    }
+
+    fn described(&self) -> Option<&dyn Described> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl Described for Declared {
+    fn roles(&self) -> &[Role] {
+        &[]
+    }
+
+    fn ports(&self, _node: usize) -> BTreeMap<String, u16> {
+        self.definition.ports.clone()
+    }
+
+    fn program_names(&self, node: usize) -> Vec<String> {
+        let name = self
+            .role
+            .as_ref()
+            .map_or_else(|| format!("n{}", node + 1), |(roles, at)| roles[*at].node_name(node));
+        let here = self.definition.programs.iter().filter(|program| self.selects(&program.on, node, &name));
+        here.map(|program| program.name.clone()).collect()
+    }
+
+    async fn leads(&self, node: usize, via: Via<'_>) -> bool {
+        let asked = tokio::time::timeout(self.patience(), Status::status(self, node, via)).await;
+        asked.is_ok_and(|status| status.is_ok_and(|status| status.leads))
+    }
+
+    fn own_workload(&self) -> &dyn OwnWorkload {
+        self
     }
 }
 

@@ -32,6 +32,11 @@ impl ExternalClient {
             Reply::Lost(why) | Reply::Unsent(why) => Err(Error::Target(why)),
         }
     }
+
+    /// Sends another request for this process.
+    pub(crate) async fn ask(&self, question: &Question<'_>) -> Reply {
+        self.program.ask(self.process, question).await
+    }
 }
 
 #[async_trait]

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -11,6 +11,8 @@ use squall_cluster::{Conversation, Node, ProgramState};
 use squall_engine::Error;
 use tokio::process::Child;
 use tokio::sync::Mutex;
+
+use super::python;
 
 /// How to start a client program.
 #[derive(Clone, Debug)]
@@ -42,6 +44,32 @@ impl Spec {
         let executable = self.argv.first().map(|name| self.cwd.join(name));
         let all = [self.cwd.clone()].into_iter().chain(executable).chain(named);
         all.filter(|path| path.exists()).collect()
+    }
+
+    /// The program as a process of this machine. The Python package is written into `dir`.
+    pub(crate) fn on_this_machine(&self, dir: &Path) -> Result<std::process::Command, Error> {
+        let mut env = self.env.clone();
+        // The process would inherit this variable, if the package were not added to it.
+        env.extend(
+            std::env::var("PYTHONPATH")
+                .ok()
+                .filter(|_| !env.contains_key("PYTHONPATH"))
+                .map(|path| ("PYTHONPATH".to_owned(), path)),
+        );
+        // Here no overlay keeps bytecode out of the user's folder.
+        env.insert("PYTHONDONTWRITEBYTECODE".into(), "1".into());
+        Ok(Spec { env, ..self.clone() }.program(dir).command(dir)?)
+    }
+
+    /// Each program has its own copy of the package, because another one may start while it imports these files.
+    fn program(&self, data: &Path) -> squall_cluster::Program {
+        let folder = PathBuf::from(format!(".python/{}", self.name));
+        squall_cluster::Program {
+            env: python::with_package(&self.env, &data.join(&folder)),
+            cwd: Some(self.cwd.clone()),
+            files: python::files(&folder),
+            ..squall_cluster::Program::new(&self.name, self.argv.iter().cloned())
+        }
     }
 }
 
@@ -90,29 +118,21 @@ impl Host {
                 if matches!(node.state(&spec.name), ProgramState::Running { .. }) {
                     node.stop(&spec.name, Duration::ZERO).await?;
                 }
-                let program = squall_cluster::Program {
-                    env: spec.env.clone(),
-                    cwd: Some(spec.cwd.clone()),
-                    ..squall_cluster::Program::new(&spec.name, spec.argv.iter().cloned())
-                };
-                let conversation = node.converse(&program).await?;
+                let conversation = node.converse(&spec.program(node.data_dir())).await?;
                 Ok((conversation, Handle::Node(node.clone(), spec.name.clone())))
             }
-            Host::Machine(_) => self.start_here(spec),
+            Host::Machine(dir) => self.start_here(spec, dir),
         }
     }
 
-    fn start_here(&self, spec: &Spec) -> Result<(Conversation, Handle), Error> {
+    fn start_here(&self, spec: &Spec, dir: &Path) -> Result<(Conversation, Handle), Error> {
         let broken = |what: &str, e: std::io::Error| Error::io(format!("{what} for {}", spec.command()), e);
         let log = std::fs::OpenOptions::new().create(true).append(true).open(self.log(&spec.name));
         let log = log.map_err(|e| broken("opening the log", e))?;
-        let Some(executable) = spec.argv.first() else {
+        if spec.argv.is_empty() {
             return Err(Error::Config("the client's command is empty".into()));
-        };
-        let mut child = tokio::process::Command::new(executable)
-            .args(&spec.argv[1..])
-            .envs(&spec.env)
-            .current_dir(&spec.cwd)
+        }
+        let mut child = tokio::process::Command::from(spec.on_this_machine(dir)?)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(log)

@@ -69,6 +69,41 @@ pub(super) struct Answer {
     pub client: Option<String>,
     #[serde(default)]
     pub supports: Vec<String>,
+    #[serde(default)]
+    pub own: Option<OwnWorkload>,
+}
+
+/// The workload that a program declares in its `hello`.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct OwnWorkload {
+    /// The names of its operations.
+    pub operations: Vec<String>,
+    /// Properties that must become true after the faults, and checks that run once after those.
+    pub eventually: Vec<String>,
+    pub r#final: Vec<String>,
+    /// Whether it answers `step`.
+    pub model: bool,
+}
+
+/// The message `assert`: one result of a property.
+#[derive(Clone, Debug, Deserialize)]
+pub(crate) struct Assertion {
+    pub kind: AssertionKind,
+    pub name: String,
+    pub holds: bool,
+    #[serde(default)]
+    pub details: String,
+    /// The `index` of the operations that show it, as they were sent in `history`.
+    #[serde(default)]
+    pub operations: Vec<usize>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum AssertionKind {
+    Always,
+    Sometimes,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -78,6 +113,8 @@ pub(super) enum Kind {
     Ok,
     Fail,
     Info,
+    Assert,
+    Error,
 }
 
 fn present<'de, D: Deserializer<'de>>(d: D) -> Result<Option<Value>, D::Error> {
@@ -85,10 +122,12 @@ fn present<'de, D: Deserializer<'de>>(d: D) -> Result<Option<Value>, D::Error> {
 }
 
 /// A question's line, but for its numbers and its end: `{"type":"KIND","process":P,"id":I` is added before.
-pub(super) enum Question<'a> {
+pub(crate) enum Question<'a> {
     Open(&'a Open),
     Setup,
     Invoke(&'a Operation),
+    /// A message of this type with the keys of an object, which must have one.
+    Other(&'static str, &'a Json),
 }
 
 impl Question<'_> {
@@ -98,6 +137,7 @@ impl Question<'_> {
             Question::Open(_) => b"open",
             Question::Setup => b"setup",
             Question::Invoke(_) => b"invoke",
+            Question::Other(kind, _) => kind.as_bytes(),
         };
         out.extend_from_slice(b"{\"type\":\"");
         out.extend_from_slice(kind);
@@ -107,11 +147,8 @@ impl Question<'_> {
         number(id, out);
         match self {
             Question::Setup => {}
-            Question::Open(open) => {
-                let text = serde_json::to_vec(open).expect("plain data becomes JSON");
-                out.push(b',');
-                out.extend_from_slice(&text[1..text.len() - 1]);
-            }
+            Question::Open(open) => keys_of(open, out),
+            Question::Other(_, object) => keys_of(object, out),
             Question::Invoke(op) => {
                 out.extend_from_slice(b",\"on\":");
                 Value::str(op.on).write_json(out);
@@ -130,6 +167,12 @@ impl Question<'_> {
     }
 }
 
+fn keys_of(object: &impl Serialize, out: &mut Vec<u8>) {
+    let text = serde_json::to_vec(object).expect("plain data becomes JSON");
+    out.push(b',');
+    out.extend_from_slice(&text[1..text.len() - 1]);
+}
+
 /// Appends the goodbye of a process; it has no answer.
 pub(super) fn write_close(process: u64, out: &mut Vec<u8>) {
     out.extend_from_slice(b"{\"type\":\"close\",\"process\":");
@@ -137,9 +180,13 @@ pub(super) fn write_close(process: u64, out: &mut Vec<u8>) {
     out.extend_from_slice(b"}\n");
 }
 
-pub(super) fn hello_line(hello: &Hello) -> Vec<u8> {
+/// The first message. `roles` has the role of each node, or is empty.
+pub(crate) fn hello_line(hello: &Hello, roles: &[String]) -> Vec<u8> {
     let mut json = serde_json::to_value(hello).expect("plain data becomes JSON");
     json["type"] = "hello".into();
+    for (node, role) in json["nodes"].as_array_mut().into_iter().flatten().zip(roles) {
+        node["role"] = role.as_str().into();
+    }
     let mut line = json.to_string().into_bytes();
     line.push(b'\n');
     line

@@ -15,11 +15,14 @@ mod host;
 mod log;
 mod message;
 mod program;
+mod python;
 
 pub use client::ExternalClient;
 pub(crate) use host::temporary_paths;
 pub use host::{Host, Spec};
+pub(crate) use message::{Assertion, OwnWorkload, Question, hello_line};
 pub use message::{Hello, NodeHello, Open};
+pub(crate) use program::{Greeting, Reply};
 pub use program::{Program, Trouble};
 
 /// The version of the protocol that is spoken here.

@@ -16,7 +16,7 @@ use tokio::task::JoinHandle;
 use super::PROTOCOL;
 use super::host::{Handle, Host, Spec};
 use super::log::{cut, flooded, last_words};
-use super::message::{Answer, Hello, Kind, Question, hello_line, quote, write_close};
+use super::message::{Answer, Assertion, Hello, Kind, OwnWorkload, Question, hello_line, quote, write_close};
 
 /// The maximum length of a response line.
 const LINE_BYTES_MAX: usize = 1 << 20;
@@ -47,7 +47,7 @@ impl Trouble {
 
 /// The outcome of a request.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Reply {
+pub(crate) enum Reply {
     Ok(Option<Value>, Option<Box<Meta>>),
     /// A definite failure. The flag is true if the process's connection is no longer usable.
     Fail(Box<Meta>, bool),
@@ -68,7 +68,16 @@ pub struct Program {
     pub client: String,
     /// Functions that it says it can do; empty if it does not say.
     pub supports: Vec<String>,
+    pub(crate) own: Option<OwnWorkload>,
 }
+
+/// What a program is told first, and who receives its assertions. An error of that function ends the program.
+pub(crate) struct Greeting {
+    pub line: Vec<u8>,
+    pub asserted: Asserted,
+}
+
+type Asserted = Box<dyn Fn(Assertion) -> Result<(), String> + Send + Sync>;
 
 #[derive(Debug)]
 struct Shared {
@@ -158,6 +167,16 @@ impl Shared {
 impl Program {
     /// Starts a program and performs the handshake. `called` names it in messages, as in `the client of n1`.
     pub async fn start(host: &Host, spec: &Spec, called: &str, hello: &Hello) -> Result<Self, Error> {
+        let greeting = Greeting { line: hello_line(hello, &[]), asserted: Box::new(|_| Ok(())) };
+        Program::greeted(host, spec, called, greeting).await
+    }
+
+    pub(crate) async fn greeted(
+        host: &Host,
+        spec: &Spec,
+        called: &str,
+        greeting: Greeting,
+    ) -> Result<Self, Error> {
         let (conversation, handle) = host.start(spec).await?;
         let called = format!("{called} (`{}`)", spec.command());
         let pipe = |e| Error::io(format!("the pipes of {called}"), e);
@@ -165,7 +184,7 @@ impl Program {
         let stdout = Receiver::from_owned_fd(conversation.stdout).map_err(pipe)?;
         let mut lines = Lines { stdout, buffer: Vec::new(), at: 0, scanned: 0 };
         let log = host.log(&spec.name);
-        let greeted = tokio::time::timeout(HELLO_LIMIT, greet(&mut stdin, &mut lines, hello)).await;
+        let greeted = tokio::time::timeout(HELLO_LIMIT, greet(&mut stdin, &mut lines, &greeting.line)).await;
         let problem = match greeted {
             Ok(Ok(answer)) => {
                 let pipe = Arc::new(stdin);
@@ -175,7 +194,7 @@ impl Program {
                 let shared = Arc::new(shared);
                 let tasks = vec![
                     tokio::spawn(write(shared.clone(), pipe)),
-                    tokio::spawn(read(shared.clone(), lines)),
+                    tokio::spawn(read(shared.clone(), lines, greeting.asserted)),
                     tokio::spawn(watch(shared.clone())),
                 ];
                 return Ok(Program {
@@ -184,6 +203,7 @@ impl Program {
                     next_process: AtomicU64::new(1),
                     client: answer.client.unwrap_or_default(),
                     supports: answer.supports,
+                    own: answer.own,
                 });
             }
             Ok(Err(Heard::End)) => format!("{} before it said hello", handle.exit().await),
@@ -228,7 +248,7 @@ impl Program {
     }
 
     /// Sends a request and waits for the response. Cancel-safe: a late response is ignored.
-    pub(super) async fn ask(&self, process: u64, question: &Question<'_>) -> Reply {
+    pub(crate) async fn ask(&self, process: u64, question: &Question<'_>) -> Reply {
         let (id, answer) = match self.put(process, question) {
             Ok(sent) => sent,
             Err(why) => return Reply::Unsent(why),
@@ -349,7 +369,7 @@ async fn write_all(pipe: &Sender, mut bytes: &[u8]) -> std::io::Result<()> {
     Ok(())
 }
 
-async fn read(shared: Arc<Shared>, mut lines: Lines) {
+async fn read(shared: Arc<Shared>, mut lines: Lines, asserted: Asserted) {
     let trouble = loop {
         match lines.next().await {
             Err(Heard::End) => {
@@ -359,7 +379,7 @@ async fn read(shared: Arc<Shared>, mut lines: Lines) {
             }
             Err(Heard::Nonsense(text)) => break Trouble::Broke(format!("{} {text}", shared.called)),
             Ok(line) => {
-                if let Err(text) = take(&shared, line) {
+                if let Err(text) = take(&shared, line, &asserted) {
                     break Trouble::Broke(format!("{} {text}", shared.called));
                 }
             }
@@ -378,8 +398,22 @@ async fn watch(shared: Arc<Shared>) {
 }
 
 /// Delivers a response to its caller. An error describes a protocol violation.
-fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
+fn take(shared: &Shared, line: &[u8], asserted: &Asserted) -> Result<(), String> {
     let answer = parse(line)?;
+    match answer.kind {
+        Kind::Assert => {
+            let invalid = |e| format!("sent an invalid assertion: {}: {e}", quote(line));
+            return asserted(serde_json::from_slice(line).map_err(invalid)?);
+        }
+        Kind::Error => {
+            let error = answer.error.unwrap_or_default();
+            return Err(format!(
+                "has an error in its own code, so the run says nothing about the system:\n{}",
+                error.trim_end()
+            ));
+        }
+        Kind::Hello | Kind::Ok | Kind::Fail | Kind::Info => {}
+    }
     let (Some(process), Some(id)) = (answer.process, answer.id) else {
         return Err(format!("answered without `process` and `id`: {}", quote(line)));
     };
@@ -429,7 +463,7 @@ fn take(shared: &Shared, line: &[u8]) -> Result<(), String> {
             let closed = answer.closed;
             Reply::Fail(noted(answer), closed)
         }
-        Kind::Info | Kind::Hello => Reply::Info(noted(answer)),
+        Kind::Info | Kind::Hello | Kind::Assert | Kind::Error => Reply::Info(noted(answer)),
     };
     // The caller may just have stopped waiting.
     waiting.answer.send(reply).ok();
@@ -447,8 +481,8 @@ pub(super) fn parse(line: &[u8]) -> Result<Answer, String> {
     })
 }
 
-async fn greet(stdin: &mut Sender, lines: &mut Lines, hello: &Hello) -> Result<Answer, Heard> {
-    stdin.write_all(&hello_line(hello)).await.map_err(|_| Heard::End)?;
+async fn greet(stdin: &mut Sender, lines: &mut Lines, hello: &[u8]) -> Result<Answer, Heard> {
+    stdin.write_all(hello).await.map_err(|_| Heard::End)?;
     let line = lines.next().await?;
     let answer = parse(line).map_err(Heard::Nonsense)?;
     match (answer.kind, answer.protocol) {

@@ -1,4 +1,5 @@
-//! Benchmarks the external client protocol with two clients that reply immediately: Python and compiled.
+//! Benchmarks the external client protocol with two clients that reply immediately: one with the Python package, and
+//! a compiled one.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -21,15 +22,13 @@ const OPERATIONS: usize = 200_000;
 const ALONE: usize = 5_000;
 
 const PYTHON: &str = r#"
-import json, sys
-write, flush = sys.stdout.write, sys.stdout.flush
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        write('{"type":"hello","protocol":1}\n')
-    elif ask["type"] != "close":
-        write(json.dumps({"type": "ok", "process": ask["process"], "id": ask["id"]}) + "\n")
-    flush()
+import squall
+
+@squall.handle("write")
+def write(connection, op):
+    pass
+
+squall.main()
 "#;
 
 /// Measures throughput with many client processes, and latency with one.

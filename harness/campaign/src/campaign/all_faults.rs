@@ -1,6 +1,7 @@
 //! Expands the fault set `all`.
 
 use squall_cluster::Provider;
+use squall_cluster::connections::LOST_REPLY;
 use squall_cluster::interception::{self, refusal};
 
 use super::{ALL, Campaign, Choice};
@@ -23,6 +24,7 @@ impl Campaign {
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
             let had = |name: &str| match provider {
                 Some(provider) => refusal(provider, name).is_none(),
+                None if name == LOST_REPLY => own.make().is_ok_and(|p| p.sees_connections()),
                 None => {
                     !interception::FAULTS.contains(&name) || own.make().is_ok_and(|p| p.intercepts_calls())
                 }

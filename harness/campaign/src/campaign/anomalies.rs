@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use squall_checkers::consistency::{MODELS, generalize};
+use squall_engine::described::OWN;
 
 use super::{Campaign, Complaint, Expect, RunPlan};
 use crate::suggest::nearest;
@@ -36,8 +37,11 @@ fn named(expect: &Expect) -> Vec<&String> {
 }
 
 impl Campaign {
-    /// Rejects near misses of known anomalies. Other names may belong to a custom check.
+    /// Rejects near misses of known anomalies. Other names may belong to a custom check, and a client names its own.
     pub(super) fn check_expectations(&self) -> Result<(), Complaint> {
+        if self.workloads.iter().any(|workload| workload.name == OWN) {
+            return Ok(());
+        }
         let own = self.overrides.iter().filter_map(|o| Some(("overrides", o.set.expect.as_ref()?)));
         let known = known();
         for (key, expect) in own.chain([("expect", &self.expect)]) {
@@ -55,6 +59,8 @@ impl Campaign {
 /// Warnings for expected anomalies that no built-in check reports.
 pub(super) fn warnings(plan: &RunPlan) -> Vec<String> {
     let known = known();
-    let unknown = named(&plan.expect).into_iter().filter(move |name| !known.contains(*name));
+    let unknown = named(&plan.expect)
+        .into_iter()
+        .filter(move |name| !known.contains(*name) && plan.workload.name != OWN);
     unknown.map(|name| format!("no check of squall finds an anomaly named `{name}`")).collect()
 }

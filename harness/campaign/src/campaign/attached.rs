@@ -60,7 +60,9 @@ impl Campaign {
         let scheduled = self.schedule.iter().flat_map(|s| &s.faults);
         for choice in self.faults.iter().flatten().chain(scheduled) {
             let own = self.provider.own_fault(choice)?.is_some();
-            if let Some(why) = refusal(provider, &choice.name).filter(|_| !own) {
+            let of_port = choice.options.get("port").filter(|_| !provider.sees_connections());
+            let of_port = of_port.map(|_| "`port` needs the provider `local` or `simulated`".to_owned());
+            if let Some(why) = refusal(provider, &choice.name).or(of_port).filter(|_| !own) {
                 let text = format!("the fault `{}` is not available here: {why}", choice.name);
                 return Err(refuse(Complaint::new(text, choice.at)));
             }

@@ -42,7 +42,8 @@ impl RunPlan {
         for choice in &self.faults {
             let drawn = make(choice)
                 .and_then(|fault| Ok(fault.plan_with(&Map::new(), &mut Seed(0).fault(0), nodes, target)?));
-            drawn.map_err(|e| Infeasible::Choice(choice.at, format!("{e:#}")))?;
+            let located = |why: String| Infeasible::Choice(place_of_option(choice, &why).or(choice.at), why);
+            drawn.map_err(|e| located(format!("{e:#}")))?;
         }
         for (index, step) in self.schedule.iter().enumerate() {
             let checked = step.build(&make).and_then(|step| Ok(step.check(nodes, target)?));
@@ -58,7 +59,9 @@ impl Campaign {
         match infeasible {
             Infeasible::Choice(at, why) => Complaint::new(why, at),
             Infeasible::Step(index, why) => {
-                let at = self.place_in_plan(index, &why).or(self.schedule[index].faults[0].at);
+                let faults = &self.schedule[index].faults;
+                let in_options = faults.iter().find_map(|fault| place_of_option(fault, &why));
+                let at = self.place_in_plan(index, &why).or(in_options).or(faults[0].at);
                 Complaint::new(why, at)
             }
         }
@@ -67,17 +70,17 @@ impl Campaign {
     /// The position of the key in a step's `plan` that the error `why` begins with.
     fn place_in_plan(&self, index: usize, why: &str) -> Option<Place> {
         let root = Node::parse(self.source.as_ref()?).ok()?;
-        let schedule = child(&root, "schedule")?;
+        let schedule = root.child("schedule")?;
         let step = match &schedule.tree {
             Tree::List(steps) => steps.get(index)?,
             _ => schedule,
         };
-        let Tree::Map(entries) = &child(step, "plan")?.tree else { return None };
+        let Tree::Map(entries) = &step.child("plan")?.tree else { return None };
         entries.iter().find(|(key, _)| why.starts_with(&format!("`{}`", key.name))).map(|(key, _)| key.at)
     }
 }
 
-fn child<'a>(node: &'a Node, name: &str) -> Option<&'a Node> {
-    let Tree::Map(entries) = &node.tree else { return None };
-    entries.iter().find(|(key, _)| key.name == name).map(|(_, value)| value)
+/// The position of the option that the error `why` begins with.
+fn place_of_option(choice: &Choice, why: &str) -> Option<Place> {
+    choice.options_at.iter().find(|(key, _)| why.starts_with(&format!("`{key}`"))).map(|(_, at)| *at)
 }

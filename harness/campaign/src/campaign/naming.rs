@@ -80,7 +80,7 @@ pub(crate) fn seed(campaign: u64, alone: bool, workload: &Choice, faults: &[Choi
 }
 
 /// FNV-1a (Fowler, Noll & Vo). Each part is terminated by 0xff, which never occurs in UTF-8.
-fn fnv(parts: &[&str]) -> u64 {
+pub(crate) fn fnv(parts: &[&str]) -> u64 {
     let bytes = parts.iter().flat_map(|p| p.bytes().chain([0xff]));
     bytes.fold(0xcbf2_9ce4_8422_2325, |hash, b| (hash ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
 }

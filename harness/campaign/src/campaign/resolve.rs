@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_engine::Error;
+use squall_engine::described::{client_nodes, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
-use squall_targets::declared::Declared;
 
 use super::all_faults::DESTROY_DATA;
 use super::{ALL, DEFAULT_LANES};
@@ -120,7 +120,9 @@ impl Campaign {
             warnings,
             ..RunPlan::of(self, of.target.clone(), workload, faults)
         };
-        self.apply_overrides(of.workload, &mut plan);
+        plan.nodes =
+            nodes_of_roles(&*target).filter(|_| !self.nodes_said).map_or(plan.nodes, |nodes| nodes as u32);
+        self.apply_overrides(of.workload, &*target, &mut plan);
         let expected = anomalies::warnings(&plan);
         plan.warnings.extend(expected);
         let spec = plan.spec(registry, PathBuf::new());
@@ -172,14 +174,14 @@ impl Campaign {
     }
 
     /// Applies the overrides that match this combination. Later ones take precedence.
-    fn apply_overrides(&self, workload: &Choice, plan: &mut RunPlan) {
+    fn apply_overrides(&self, workload: &Choice, target: &dyn Target, plan: &mut RunPlan) {
         let mut concurrency = self.concurrency;
         let meant = |o: &&Override| o.of.matches(&plan.target, workload, &plan.faults);
         for o in self.overrides.iter().filter(meant).collect::<Vec<_>>() {
             concurrency = o.set.concurrency.unwrap_or(concurrency);
             plan.apply_settings(o.set.clone());
         }
-        plan.workers = concurrency.workers(plan.nodes);
+        plan.workers = concurrency.workers(client_nodes(target, plan.nodes as usize) as u32);
     }
 
     fn repeated(&self, first: &RunPlan, repeat: u32, alone: bool) -> RunPlan {
@@ -211,16 +213,22 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
     if !declared::is_path(&choice.name) {
         return make("target", registry.targets(), choice);
     }
-    let definition = declared::load(&choice.name).map_err(|e| Complaint::new(e.0, choice.at))?;
-    let made = Declared::new(definition, &choice.options);
-    let made = made
-        .map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))?;
-    Ok(Arc::new(made))
+    let build = declared::make(&choice.name).map_err(|e| Complaint::new(e.0, choice.at))?;
+    build(&choice.options)
+        .map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))
 }
 
 /// Builds the chosen kind. Errors point at the name or at the offending option.
 fn make<T: ?Sized>(what: &str, kinds: &[Kind<T>], choice: &Choice) -> Result<Arc<T>, Complaint> {
-    let kind = find(what, kinds, &choice.name).map_err(|e| Complaint::new(e.0, choice.at))?;
+    let system =
+        crate::suggest::nearest(&choice.name, crate::systems::all().iter().map(|system| system.name));
+    let kind = find(what, kinds, &choice.name).map_err(|e| match system.filter(|_| what == "target") {
+        Some(meant) if !e.0.contains("did you mean") => {
+            format!("no target is named `{}`; did you mean `{meant}`?", choice.name)
+        }
+        _ => e.0,
+    });
+    let kind = kind.map_err(|text| Complaint::new(text, choice.at))?;
     (kind.build)(&choice.options).map_err(|e| Complaint::new(e.to_string(), error_position(kind, choice, &e)))
 }
 

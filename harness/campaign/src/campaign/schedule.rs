@@ -93,7 +93,7 @@ impl StepPlan {
             return Err(node.complain("a step needs a `fault`"));
         };
         let faults = list(fault, Choice::decode)?;
-        let faults = set_of_faults(faults).map_err(|text| fault.complain(text))?;
+        let mut faults = set_of_faults(faults).map_err(|text| fault.complain(text))?;
         if faults.is_empty() {
             return Err(fault.complain("a step cannot use `none`; name a fault"));
         } else if faults.iter().any(|f| f.name == ALL) {
@@ -118,7 +118,13 @@ impl StepPlan {
             }
             _ => {}
         }
-        let on = on.map(|node| Whom::decode(node, after.as_ref())).transpose()?;
+        let on = match on {
+            Some(node) if node.to_json() != "writer" => {
+                faults.iter_mut().try_for_each(|fault| aim(fault, node))?;
+                None
+            }
+            writer => writer.map(|node| Whom::decode(node, after.as_ref())).transpose()?,
+        };
         if let (Some(every), None) = (every, &at) {
             return Err(every.complain("`every` requires `at`; use `times` to repeat a step with `after`"));
         }
@@ -154,15 +160,21 @@ impl StepPlan {
     }
 }
 
+/// Moves a step's `on` into the options of one of its faults.
+fn aim(fault: &mut Choice, on: &Node) -> Result<(), Complaint> {
+    if fault.options.get("on").is_some() {
+        return Err(on.complain(format!("the step and `{}` both have `on`; remove one", fault.name)));
+    }
+    fault.options["on"] = on.to_json();
+    fault.options_at.push(("on".to_owned(), on.at));
+    Ok(())
+}
+
 impl Whom {
     fn decode(node: &Node, after: Option<&After>) -> Result<Whom, Complaint> {
-        let waits_for_a_log = after.is_some_and(|a| matches!(a.event, Trigger::Log(_)));
-        match &node.tree {
-            Tree::Text(name) if name == "writer" && waits_for_a_log => Ok(Whom::Writer),
-            Tree::Text(name) if name == "writer" => {
-                Err(node.complain("`on: writer` requires `after: {log: TEXT}`"))
-            }
-            _ => Err(node.complain(format!("expected `writer`, found {}", node.kind()))),
+        match after.is_some_and(|a| matches!(a.event, Trigger::Log(_))) {
+            true => Ok(Whom::Writer),
+            false => Err(node.complain("`on: writer` requires `after: {log: TEXT}`")),
         }
     }
 }

@@ -58,7 +58,9 @@ impl Choice {
                 };
                 // Options of a described target go into its commands and files, so they stay as they were written.
                 let options = match &options.tree {
-                    Tree::Map(given) if declared::is_path(&key.name) => {
+                    Tree::Map(given)
+                        if declared::is_path(&key.name) || crate::systems::find(&key.name).is_some() =>
+                    {
                         given.iter().map(|(k, v)| (k.name.clone(), v.to_json_as_written())).collect()
                     }
                     _ => options.to_json(),

@@ -3,11 +3,22 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use squall_engine::described::OWN;
 use squall_engine::vary::TargetVariations;
 use squall_targets::declared::keys::{Key, Section, Visit};
-use squall_targets::declared::{Definition, FIXED};
+use squall_targets::declared::{Definition, FIXED, RoleDefinition, Template};
 
+use super::roles;
 use crate::yaml::{Complaint, Fields, Node};
+
+/// All that a description says.
+pub(super) struct Description {
+    pub definition: Definition,
+    pub variations: TargetVariations,
+    /// The role of the clients comes first.
+    pub roles: Vec<RoleDefinition>,
+    pub install: Option<Template>,
+}
 
 /// The context for decoding a key, including the placeholders and ports that earlier keys defined.
 #[derive(Clone)]
@@ -16,6 +27,7 @@ pub(super) struct Scope {
     pub dir: PathBuf,
     pub placeholders: BTreeSet<String>,
     pub ports: BTreeMap<String, u16>,
+    pub roles: Vec<String>,
 }
 
 /// A decoder for one value syntax, such as a command or a port.
@@ -26,19 +38,33 @@ pub(super) trait Decode {
 }
 
 /// Decodes the description in the folder `dir`.
-pub(super) fn definition(node: &Node, dir: &Path) -> Result<(Definition, TargetVariations), Complaint> {
+pub(super) fn definition(node: &Node, dir: &Path) -> Result<Description, Complaint> {
     // `{root}` exists only if the key `root` is given.
     let placeholders =
         FIXED.iter().map(|(name, _)| (*name).to_owned()).filter(|name| name != "root").collect();
-    let mut scope = Scope { dir: dir.to_owned(), placeholders, ports: BTreeMap::new() };
+    let mut scope = Scope { dir: dir.to_owned(), placeholders, ports: BTreeMap::new(), roles: Vec::new() };
     let fields = Fields::of(node, "a target: a map with keys such as `programs` and `client`")?;
-    let mut reader = Reader { fields, scope: &mut scope, missing: None };
-    let mut definition = Definition::default();
+    let roles = node.child("roles");
+    if let Some(roles) = roles {
+        roles::announce(node, roles, &mut scope)?;
+    }
+    let optional: &[&str] = if roles.is_some() { &["programs", "ready"] } else { &[] };
+    let mut reader = Reader { fields, scope: &mut scope, missing: None, optional };
+    let mut definition =
+        Definition { dir: dir.to_owned(), supports: vec![OWN.to_owned()], ..Definition::default() };
     definition.visit_keys(&mut reader)?;
-    let vary = reader.fields.get("vary");
+    let [_, vary, install] =
+        ["roles", "vary", "install"].map(|key| reader.fields.get(key).and(node.child(key)));
     reader.finish(node)?;
+    let install = install.map(|node| Template::decode(node, &mut scope)).transpose()?;
+    let roles = roles.map(|roles| roles::decode(roles, &definition, install.as_ref(), &scope)).transpose()?;
     let variations = vary.map(|node| super::vary::decode(node, &definition)).transpose()?;
-    Ok((Definition { dir: scope.dir, ..definition }, variations.unwrap_or_default()))
+    Ok(Description {
+        definition,
+        variations: variations.unwrap_or_default(),
+        roles: roles.unwrap_or_default(),
+        install,
+    })
 }
 
 /// Decodes a map with fixed keys. `expected` describes the map, for the error if `node` is something else.
@@ -46,7 +72,7 @@ pub(super) fn section<'a, S>(node: &'a Node, scope: &'a mut Scope, expected: &st
 where
     S: Section<Reader<'a>, Complaint>,
 {
-    let mut reader = Reader { fields: Fields::of(node, expected)?, scope, missing: None };
+    let mut reader = Reader { fields: Fields::of(node, expected)?, scope, missing: None, optional: &[] };
     let mut section = S::default();
     section.visit_keys(&mut reader)?;
     reader.finish(node)?;
@@ -58,6 +84,8 @@ pub(super) struct Reader<'a> {
     fields: Fields<'a>,
     scope: &'a mut Scope,
     missing: Option<Key>,
+    /// Required keys that this map need not have.
+    optional: &'static [&'static str],
 }
 
 impl Reader<'_> {
@@ -77,7 +105,9 @@ impl<F: Decode, T: From<F::Value>> Visit<F, T, Complaint> for Reader<'_> {
     fn visit(&mut self, key: Key, field: &mut T) -> Result<(), Complaint> {
         match self.fields.get(key.name) {
             Some(node) => *field = F::decode(node, self.scope)?.into(),
-            None if key.required => self.missing = self.missing.or(Some(key)),
+            None if key.required && !self.optional.contains(&key.name) => {
+                self.missing = self.missing.or(Some(key))
+            }
             None => {}
         }
         Ok(())

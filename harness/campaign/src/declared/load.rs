@@ -3,10 +3,12 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use squall_engine::vary::TargetVariations;
-use squall_targets::declared::Definition;
+use serde_json::Value as Json;
+use squall_engine::Error;
+use squall_engine::protocol::Target;
+use squall_targets::declared::{Declared, Definition, WithRoles};
 
-use super::decode::definition;
+use super::decode::{Description, definition};
 use crate::Refused;
 use crate::yaml::{Node, Source};
 
@@ -30,10 +32,22 @@ pub(crate) fn label(path: &str) -> String {
 
 /// Loads a target description. Parse errors include their position in the file.
 pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
-    Ok(Arc::new(load_with_variations(path)?.0))
+    Ok(Arc::new(load_whole(path)?.definition))
 }
 
-pub(super) fn load_with_variations(path: &str) -> Result<(Definition, TargetVariations), Refused> {
+/// Loads a description. The function that it returns builds its target with options.
+pub(crate) fn make(path: &str) -> Result<impl FnOnce(&Json) -> Result<Arc<dyn Target>, Error>, Refused> {
+    let Description { definition, roles, install, .. } = load_whole(path)?;
+    Ok(move |options: &Json| {
+        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install);
+        Ok(match roles.is_empty() {
+            true => Arc::new(declared) as Arc<dyn Target>,
+            false => Arc::new(WithRoles::new(declared, roles)?),
+        })
+    })
+}
+
+pub(super) fn load_whole(path: &str) -> Result<Description, Refused> {
     let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
     let length = std::fs::metadata(path).map_err(unreadable)?.len();
     if length > MAX_BYTES {
@@ -49,7 +63,12 @@ pub(super) fn load_with_variations(path: &str) -> Result<(Definition, TargetVari
     let dir = std::path::absolute(path).map_err(unreadable)?;
     let dir = dir.parent().unwrap_or(Path::new("/")).to_owned();
     let dir = dir.canonicalize().unwrap_or(dir);
-    let source = Arc::new(Source { name: path.to_owned(), text });
-    let read = Node::parse(&source).and_then(|node| definition(&node, &dir));
+    parse(path, text, &dir)
+}
+
+/// Decodes the text of a description whose files are in `dir`. Errors call it `name`.
+pub(super) fn parse(name: &str, text: String, dir: &Path) -> Result<Description, Refused> {
+    let source = Arc::new(Source { name: name.to_owned(), text });
+    let read = Node::parse(&source).and_then(|node| definition(&node, dir));
     read.map_err(|c| c.within(Some(&source)).into())
 }

@@ -6,12 +6,13 @@
 mod decode;
 mod load;
 mod nodes;
+mod roles;
 mod sections;
 mod values;
 mod vary;
 
 pub use load::load;
-pub(crate) use load::{is_path, label};
+pub(crate) use load::{is_path, label, make};
 pub use nodes::check_nodes;
 pub(crate) use nodes::nodes_needed;
 pub use vary::variations;

@@ -2,7 +2,7 @@
 
 use squall_targets::declared::{Definition, On};
 
-use super::load::{is_path, load};
+use super::load::{is_path, load, load_whole};
 use crate::Refused;
 use crate::campaign::Choice;
 
@@ -16,17 +16,22 @@ pub fn check_nodes(target: &Choice, nodes: usize) -> Result<(), Refused> {
 }
 
 fn check(definition: &Definition, nodes: usize) -> Result<(), String> {
-    let names: Vec<String> = (1..=nodes).map(|number| format!("n{number}")).collect();
-    let selects =
-        |ons: &[&On]| names.iter().enumerate().any(|(i, name)| ons.iter().all(|on| on.has(i, name)));
+    check_named(definition, (1..=nodes).map(|number| format!("n{number}")).collect())
+}
+
+/// Checks every `on` against nodes with these names. `n1` means the first of them, whatever its name.
+pub(super) fn check_named(definition: &Definition, names: Vec<String>) -> Result<(), String> {
+    let has = |on: &On, i: usize| on.has(i, &names[i]) || on.has(i, &format!("n{}", i + 1));
+    let selects = |ons: &[&On]| (0..names.len()).any(|i| ons.iter().all(|on| has(on, i)));
     for (what, on) in placements(definition) {
         let On::Names(wanted) = on else { continue };
         if wanted.is_empty() {
             return Err(format!("`on` of {what} is empty; list at least one node, such as n1"));
         }
-        if let Some(missing) = wanted.iter().find(|name| !names.contains(name)) {
+        if let Some(missing) = wanted.iter().find(|name| !selects(&[&On::Names(vec![(*name).clone()])])) {
             let advice = match number(missing) {
-                Some(number) => format!("use `--nodes {number}` or change `on`"),
+                Some(number) if names[0] == "n1" => format!("use `--nodes {number}` or change `on`"),
+                Some(number) => format!("use `count: {number}` or change `on`"),
                 None => "use these names, or `all`, `first` or `rest` without brackets".to_owned(),
             };
             let names = names.join(", ");
@@ -66,15 +71,24 @@ fn placements(definition: &Definition) -> Vec<(String, &On)> {
 }
 
 /// The highest node that a description or its options mention, in an `on` or as a host name. At least 2 if something
-/// runs only on the `rest`.
+/// runs only on the `rest`. With roles, all of their nodes.
 pub(crate) fn nodes_needed(target: &Choice) -> u32 {
-    let has_rest = load(&target.name).is_ok_and(|d| placements(&d).iter().any(|(_, on)| **on == On::Rest));
+    let description = load_whole(&target.name).ok();
+    if let Some(description) = description.as_ref().filter(|description| !description.roles.is_empty()) {
+        return description.roles.iter().map(|role| role.count as u32).sum();
+    }
+    let has_rest =
+        description.is_some_and(|d| placements(&d.definition).iter().any(|(_, on)| **on == On::Rest));
     let text = std::fs::read_to_string(&target.name).unwrap_or_default();
-    let options = target.options.to_string();
-    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#')).chain([options.as_str()]);
+    nodes_mentioned(&format!("{text}\n{}", target.options)).max(1 + u32::from(has_rest))
+}
+
+/// The highest number of a node that a text names, at least 1.
+pub(super) fn nodes_mentioned(text: &str) -> u32 {
+    let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
     // A hyphen belongs to the word, so that a flag such as `head -n5` names no node.
     let words = lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '-' && c != '_'));
-    words.filter_map(number).max().unwrap_or(1).max(1 + u32::from(has_rest))
+    words.filter_map(number).max().unwrap_or(1)
 }
 
 /// The number in a node's name, such as 3 in `n3`.

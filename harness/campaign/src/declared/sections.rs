@@ -148,6 +148,7 @@ impl Decode for ClientOf {
         let mut scope = scope.clone();
         scope.placeholders.retain(|name| {
             matches!(name.as_str(), "dir" | "root")
+                || name.split_once('.').is_some_and(|(role, _)| scope.roles.iter().any(|other| other == role))
                 || ["port.", "option.", "shared."].iter().any(|prefix| name.starts_with(prefix))
         });
         section(node, &mut scope, "the client: a map with `command`")

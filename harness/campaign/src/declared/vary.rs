@@ -6,7 +6,8 @@ use serde_json::Value as Json;
 use squall_engine::vary::{LeftOut, TargetVariations, Varied};
 use squall_targets::declared::Definition;
 
-use super::load::{is_path, load_with_variations};
+use super::decode::Description;
+use super::load::{is_path, load_whole};
 use super::nodes::nodes_needed;
 use super::values::entries;
 use crate::Refused;
@@ -19,8 +20,16 @@ pub fn variations(target: &Choice) -> Result<Option<TargetVariations>, Refused> 
     if !is_path(&target.name) {
         return Ok(None);
     }
-    let (definition, mut variations) = load_with_variations(&target.name)?;
-    if variations.nodes.is_empty() {
+    let Description { definition, mut variations, roles, .. } = load_whole(&target.name)?;
+    if !roles.is_empty() {
+        if !variations.nodes.is_empty() {
+            return Err(Refused(format!(
+                "{}: the roles decide the number of nodes; remove `nodes` from `vary`",
+                target.name
+            )));
+        }
+        variations.nodes = vec![nodes_needed(target)];
+    } else if variations.nodes.is_empty() {
         variations.nodes = match nodes_needed(target) {
             1 => Vec::new(),
             2 => vec![3, 3, 3, 5],

@@ -4,8 +4,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use squall_checkers::Verdict;
+use squall_checkers::run::Properties;
 use squall_cluster::Provider;
-use squall_engine::protocol::Workload;
+use squall_engine::protocol::{Target, Workload};
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::runlog::read_log_file;
@@ -15,7 +16,7 @@ use squall_simulated::{Gaps, Summary};
 
 use super::judge::judge;
 use super::options::JudgeOptions;
-use super::{gaps, logs, messages, simulation, watch};
+use super::{gaps, logs, messages, model, simulation, watch};
 use crate::store::{self, MESSAGES_PAGE, json, resume};
 
 /// The time limit for all checks of a run. Whatever is undecided by then is reported as unknown.
@@ -33,7 +34,7 @@ pub(crate) async fn run(
     progress: Progress,
 ) -> Result<RunResult, Error> {
     let dir = spec.dir.clone();
-    let workload = spec.workload.clone();
+    let (workload, target) = (spec.workload.clone(), spec.target.clone());
     let header = RunHeader {
         name: spec.name.clone(),
         target: spec.target.name().to_owned(),
@@ -78,12 +79,36 @@ pub(crate) async fn run(
         Err(e) => Some(e.to_string()),
     };
     let options = options.clone();
-    let failure = HarnessFailure { error, still_harmed };
-    let judged = tokio::task::spawn_blocking(move || match options.result_only {
-        true => judge_log(&dir, &*workload, &options, None, failure).map(JudgedLog::result),
-        false => judge_and_store(&dir, &*workload, &options, None, failure),
+    let judged = tokio::task::spawn_blocking(move || {
+        let error = error.or_else(|| check_model(&dir, &*workload, &*target, &options).err());
+        let failure = HarnessFailure { error, still_harmed };
+        match options.result_only {
+            true => judge_log(&dir, &*workload, &options, None, failure).map(JudgedLog::result),
+            false => judge_and_store(&dir, &*workload, &options, None, failure),
+        }
     });
     judged.await.map_err(|e| Error::Broken(format!("the checker task panicked: {e}")))?
+}
+
+fn judge_limit(options: &JudgeOptions) -> Duration {
+    if options.result_only { TRY_JUDGE_LIMIT } else { JUDGE_LIMIT }
+}
+
+/// Checks the run against the model of its client program, if that has one.
+fn check_model(
+    dir: &Path,
+    workload: &dyn Workload,
+    target: &dyn Target,
+    options: &JudgeOptions,
+) -> Result<(), String> {
+    let log = (workload.name() == squall_engine::described::OWN).then(|| read_log_file(&dir.join(LOG_FILE)));
+    match log {
+        Some(Ok((history, _))) if Properties::has_model(&history) => {
+            model::check_run(&history, target, dir, judge_limit(options))
+        }
+        // Judging reports a log that cannot be read.
+        _ => Ok(()),
+    }
 }
 
 /// Stores the result of a simulated run that met an unsupported call and has not got as far as its log.
@@ -153,8 +178,10 @@ fn judge_log(
         *command = super::target_folder::restore(command, dir);
     }
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
-    let limit = if options.result_only { TRY_JUDGE_LIMIT } else { JUDGE_LIMIT };
-    let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, limit)?;
+    let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, judge_limit(options))?;
+    if Properties::has_model(&history) {
+        judged.verdicts.insert(0, model::stored(dir));
+    }
     let mut facts = Facts {
         expected: options.expected.clone(),
         liveness_is_warning: options.liveness_is_warning,

@@ -6,7 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use squall_checkers::run::{
-    Availability, Coverage, Errors, Exits, Failover, Latency, LogScan, Recovery, Stats, Terms, Vacuity,
+    Availability, Coverage, Errors, Exits, Failover, Latency, LogScan, Properties, Recovery, Stats, Terms,
+    Vacuity,
 };
 use squall_checkers::{Budget, Check, Verdict};
 use squall_engine::Error;
@@ -35,7 +36,13 @@ pub(crate) fn judge(
     limit: Duration,
 ) -> Result<Judged, Error> {
     let mut checks = workload.checks(consistency)?;
-    let floors = workload.floors().into_iter().map(|(f, n)| (f.to_owned(), n)).collect();
+    // A client can assert properties beside any workload.
+    let properties = Properties::default();
+    if Properties::fits(history) && checks.iter().all(|check| check.name() != properties.name()) {
+        checks.push(Box::new(properties));
+    }
+    let own = Properties::declared(history, "operations").into_iter().map(|f| (f, 1));
+    let floors = workload.floors().into_iter().chain(own).map(|(f, n)| (f.to_owned(), n)).collect();
     let of_every_run: [Box<dyn Check>; 10] = [
         Box::new(Vacuity { floors, faults: options.faults.clone() }),
         Box::new(Recovery),

@@ -2,7 +2,7 @@
 //! plan from the run's folder.
 
 use std::ffi::OsString;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -16,7 +16,7 @@ use super::watch;
 use crate::campaign::RunPlan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
-use crate::{Exit, Refused, Registry, store};
+use crate::{Exit, Refused, Registry, store, systems};
 
 /// The hidden command that runs the engine inside the simulator.
 pub const ENGINE: &str = "simulated-engine";
@@ -24,6 +24,7 @@ pub const ENGINE: &str = "simulated-engine";
 const ENGINE_PLAN: &str = "engine.yaml";
 /// What the runs near a failure showed, in its folder.
 const NEARBY: &str = "nearby.json";
+const CACHE: &str = "--cache";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
 /// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
@@ -52,6 +53,16 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
     engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
+    // Roles can have files in the cache, which the engine cannot find from its environment.
+    let own_folder = Path::new(&plan.target.name).parent();
+    let is_used = |cache: &PathBuf| {
+        spec.target
+            .uses()
+            .iter()
+            .any(|path| path.starts_with(cache) && own_folder.is_none_or(|own| !path.starts_with(own)))
+    };
+    engine
+        .extend(systems::cache().filter(is_used).into_iter().flat_map(|cache| [CACHE.into(), cache.into()]));
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
     plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
@@ -105,6 +116,9 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
     let _warnings = RunWarnings::of(dir);
+    if let Some(cache) = args.iter().skip_while(|arg| *arg != CACHE).nth(1) {
+        systems::use_cache(cache.into());
+    }
     let plan = read_plan(&dir.join(ENGINE_PLAN))?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.

@@ -91,6 +91,12 @@ impl Node {
         }
     }
 
+    /// The value of a key, if this is a map that has it.
+    pub fn child(&self, name: &str) -> Option<&Node> {
+        let Tree::Map(entries) = &self.tree else { return None };
+        entries.iter().find(|(key, _)| key.name == name).map(|(_, value)| value)
+    }
+
     /// Creates an error at this value's position.
     pub fn complain(&self, text: impl Into<String>) -> Complaint {
         Complaint::new(text, Some(self.at))

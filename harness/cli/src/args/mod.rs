@@ -27,4 +27,5 @@ pub use utilities::{
     CheckClientArgs, CompletionsArgs, DoctorArgs, ExportArgs, Language, ListArgs, Listed, NewTargetArgs,
     SchemaArgs, SchemaOf,
 };
+pub(crate) use utilities::{ClientLanguage, MoreNewTargetArgs};
 pub use values::Together;

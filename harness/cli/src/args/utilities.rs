@@ -74,6 +74,7 @@ impl DoctorArgs {
 
 /// Flags of `new-target`.
 #[derive(Clone, Debug, Args)]
+#[command(args = MoreNewTargetArgs::flags())]
 pub struct NewTargetArgs {
     /// Name of the target and of the new folder
     #[arg(value_name = "NAME")]
@@ -84,6 +85,38 @@ pub struct NewTargetArgs {
     /// Language of that node
     #[arg(long, value_enum, default_value_t, requires = "maelstrom")]
     pub language: Language,
+}
+
+/// More flags of `new-target`. The struct with the others is released with public fields, so it cannot gain any.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct MoreNewTargetArgs {
+    /// Copy a system of `squall list targets`, with its client and campaigns
+    #[arg(long, value_name = "SYSTEM", conflicts_with_all = ["maelstrom", "client"])]
+    pub from: Option<String>,
+    /// Language of the client [default: python]
+    #[arg(long, value_enum, value_name = "LANGUAGE", conflicts_with = "maelstrom")]
+    pub client: Option<ClientLanguage>,
+}
+
+/// Languages of the client templates.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ClientLanguage {
+    #[default]
+    Python,
+    Go,
+    Typescript,
+}
+
+impl MoreNewTargetArgs {
+    fn flags() -> Vec<clap::Arg> {
+        MoreNewTargetArgs::augment_args(clap::Command::new("new-target")).get_arguments().cloned().collect()
+    }
+
+    /// The values of these flags, given the matches of the whole command line.
+    pub fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let own = matches.subcommand_matches("new-target");
+        own.map_or_else(|| Ok(Self::default()), <Self as clap::FromArgMatches>::from_arg_matches)
+    }
 }
 
 /// Languages of the node templates.

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use squall_campaign::campaign::{Campaign, Choice, Complaint, Expect, set_of_faults};
+use squall_campaign::systems;
 
 use crate::args::RunArgs;
 use crate::{Refused, Registry, home, suggest};
@@ -25,7 +26,23 @@ pub(crate) fn load(args: &RunArgs, built_in: fn() -> Campaign) -> anyhow::Result
     };
     apply_flags(&mut campaign, args).map_err(Refused::from)?;
     campaign.select_maelstrom_provider();
-    campaign.count_nodes(campaign.nodes_said || args.nodes.is_some())?;
+    campaign.nodes_said |= args.nodes.is_some();
+    campaign.count_nodes(campaign.nodes_said)?;
+    Ok(campaign)
+}
+
+/// Like [`load`], and also finds the shipped systems that the campaign names, and a workload if it names none.
+pub(crate) fn load_for(
+    registry: &Registry,
+    args: &RunArgs,
+    built_in: fn() -> Campaign,
+) -> anyhow::Result<Campaign> {
+    let mut campaign = load(args, built_in)?;
+    campaign.locate_systems(registry)?;
+    let is_default = args.workload.is_empty() && args.consistency.is_none();
+    if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
+        campaign.choose_workload(registry);
+    }
     Ok(campaign)
 }
 
@@ -91,16 +108,30 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
     Ok(())
 }
 
-/// Treats the file argument as a target name if no such file exists, as in `squall run etcd`.
+/// Treats the file argument as a name if no such file exists: a target as in `squall run etcd`, or a shipped system with
+/// its campaigns as in `squall run postgresql` and `squall run postgresql/read-committed`.
 pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::Result<RunArgs> {
     let mut args = args.clone();
-    let named = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str);
-    let Some(name) = named.filter(|name| *name != "-" && !name.contains(['/', '.'])) else {
+    let Some(name) = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str) else {
         return Ok(args);
     };
+    let (first, campaign) = name.split_once('/').map_or((name, None), |(first, rest)| (first, Some(rest)));
+    if let Some(system) =
+        systems::find_beside(registry, first).filter(|_| !Path::new(first).exists() && !name.contains('.'))
+    {
+        let campaign = campaign.unwrap_or(system.campaign);
+        if !system.campaigns().any(|known| known == campaign) {
+            let hint = suggest::hint(campaign, system.campaigns());
+            return Err(Refused(format!("`{first}` has no campaign `{campaign}`; {hint}")).into());
+        }
+        args.file = Some(system.folder()?.join(format!("{campaign}.yaml")));
+        return Ok(args);
+    } else if name == "-" || name.contains(['/', '.']) {
+        return Ok(args);
+    }
     let targets = registry.targets().iter().map(|kind| kind.name);
     if !targets.clone().any(|target| target == name) {
-        let hint = suggest::hint(name, targets);
+        let hint = suggest::hint(name, targets.chain(systems::all().iter().map(|system| system.name)));
         let text = format!("`{name}` is neither a campaign file nor a target; {hint}");
         return Err(Refused(text).into());
     }

@@ -1,6 +1,7 @@
 //! `squall list`: the available targets, workloads, faults and models. `one.rs` shows a single item.
 
 use serde::Serialize;
+use squall_campaign::systems;
 use squall_checkers::consistency::{self, Family};
 use squall_checkers::models;
 use squall_engine::protocol::Kind;
@@ -43,7 +44,7 @@ impl Item {
 /// Prints the requested list, or the details of one item.
 pub fn list(registry: &Registry, args: &ListArgs) -> anyhow::Result<Exit> {
     let items = match args.what {
-        Listed::Targets => items(registry.targets()),
+        Listed::Targets => targets(registry),
         Listed::Workloads => workloads(registry),
         Listed::Faults => items(registry.faults()),
         Listed::Models => models(),
@@ -54,17 +55,31 @@ pub fn list(registry: &Registry, args: &ListArgs) -> anyhow::Result<Exit> {
     match args.format {
         Format::Json => print_json(&Document { schema_version: SCHEMA_VERSION, items })?,
         Format::Human if args.what == Listed::Faults => print(&(table(&items) + CAPABILITIES_NOTE))?,
+        Format::Human if args.what == Listed::Targets => print(&(table(&items) + SYSTEMS_NOTE))?,
         Format::Human => print(&table(&items))?,
     }
     Ok(Exit::Valid)
 }
 
+const SYSTEMS_NOTE: &str =
+    "\n`squall run NAME` runs a described system, and `squall new-target COPY --from NAME` copies it.\n";
 const CAPABILITIES_NOTE: &str =
     "\nFaults need capabilities of the provider. `squall doctor` shows which ones this machine has.\n";
 
 fn items<T: ?Sized>(kinds: &[Kind<T>]) -> Vec<Item> {
     kinds.iter().map(|k| Item::new(k.name, k.summary, k.needs)).collect()
 }
+
+/// Lists the targets of the registry, then the shipped systems.
+fn targets(registry: &Registry) -> Vec<Item> {
+    let built_in = items(registry.targets()).into_iter().map(|item| Item { kind: Some("built in"), ..item });
+    let shipped = systems::all().iter().filter_map(|system| systems::find_beside(registry, system.name));
+    built_in
+        .chain(shipped.map(|s| Item { kind: Some(SHIPPED), ..Item::new(s.name, s.summary, "") }))
+        .collect()
+}
+
+pub(super) const SHIPPED: &str = "described in YAML";
 
 /// Lists squall's own workloads, then Maelstrom's.
 fn workloads(registry: &Registry) -> Vec<Item> {

@@ -46,7 +46,22 @@ pub(super) fn show(
             options: help.map(options::settings).unwrap_or_default(),
             example: help.map(Help::example),
         })?,
-        Format::Human => print(&text(item, help, columns()))?,
+        Format::Human => {
+            match squall_campaign::systems::find(name).filter(|_| item.kind == Some(super::list::SHIPPED)) {
+                Some(system) => {
+                    let runs: String = system
+                        .campaigns()
+                        .flat_map(|campaign| ["\n  squall run ", name, "/", campaign])
+                        .collect();
+                    print(&format!(
+                        "{name}: {}\n\ncampaigns:{runs}\n\n{}",
+                        system.summary,
+                        system.description()
+                    ))?;
+                }
+                None => print(&text(item, help, columns()))?,
+            }
+        }
     }
     Ok(Exit::Valid)
 }

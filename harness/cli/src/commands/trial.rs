@@ -8,6 +8,9 @@ use serde::Serialize;
 use serde_json::Value as Json;
 use squall_campaign::declared::check_nodes;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
+use squall_checkers::run::Properties;
+use squall_checkers::{Budget, Check};
+use squall_engine::described::{client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -67,7 +70,8 @@ pub(crate) fn trial_on(
     args: &DoctorArgs,
     nodes: Option<u32>,
 ) -> anyhow::Result<Exit> {
-    let nodes = nodes.unwrap_or(DEFAULT_NODES) as usize;
+    let cell = &mut cell.clone();
+    squall_campaign::systems::locate(registry, &mut cell.name)?;
     let simulated = match args.provider.as_ref().map(|provider| provider.name()) {
         None | Some("local") => None,
         Some("simulated") => args.provider.clone(),
@@ -78,6 +82,8 @@ pub(crate) fn trial_on(
         }
     };
     let target = registry.make_target(&cell.name, &cell.options)?;
+    let nodes =
+        nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
     check_nodes(cell, nodes)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
         let made = (kind.build)(&Json::Null);
@@ -101,7 +107,7 @@ pub(crate) fn trial_on(
         dir: run_dir.clone(),
         seed: 1,
         nodes,
-        workers: 2 * nodes,
+        workers: 2 * client_nodes(&*target, nodes),
         rate: Some(100.0),
         warm_up: Duration::ZERO,
         time_limit: Duration::from_secs(3),
@@ -240,8 +246,13 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         document.problems.push(format!("none of {all} operations was ok{first}"));
     }
     if document.problems.is_empty() {
-        document.problems.extend(needed.iter().filter_map(|f| never_ok(history, f)));
+        let own = Properties::declared(history, "operations");
+        document.problems.extend(needed.iter().chain(&own).filter_map(|f| never_ok(history, f)));
     }
+    let violated = Properties::default().check(history, &Budget::default()).anomalies;
+    document
+        .problems
+        .extend(violated.into_iter().map(|anomaly| format!("without any fault, {}", anomaly.explanation)));
     let is_false = |note: &Note, key: &str| note.data.get(key) == Some(&Json::Bool(false));
     let mut exits = 0;
     for note in &history.notes {

@@ -8,14 +8,14 @@ use super::conclude::conclude;
 use super::preview::preview;
 use super::{Console, Signals};
 use crate::args::RunArgs;
-use crate::campaign::{load, with_named_target};
+use crate::campaign::{load_for, with_named_target};
 use crate::output::say;
 use crate::{Exit, Registry};
 
 /// Runs a campaign.
 pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     let args = &with_named_target(registry, args)?;
-    let campaign = load(args, Campaign::built_in)?;
+    let campaign = load_for(registry, args, Campaign::built_in)?;
     if args.check {
         preview(&campaign, &campaign.resolve(registry)?, args.format)?;
         return Ok(Exit::Valid);

@@ -12,7 +12,7 @@ use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 use super::conclude::report_to_github;
 use super::{Console, interruptible};
 use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
-use crate::campaign::{load, with_named_target};
+use crate::campaign::{load_for, with_named_target};
 use crate::look::note;
 use crate::output::{print_json, say};
 use crate::{Exit, Refused, Registry};
@@ -35,7 +35,7 @@ pub(crate) fn hunt_with(registry: &Registry, args: &HuntArgs, more: &MoreHuntArg
         return conclude(merge_hunts(&more.merge, &options, &Console)?);
     }
     let run_args = RunArgs { provider: more.provider.clone(), ..with_target(registry, args.of_runs())? };
-    let campaign = load(&run_args, Campaign::to_hunt)?;
+    let campaign = load_for(registry, &run_args, Campaign::to_hunt)?;
     let flags = [
         ("workloads", !args.workload.is_empty()),
         ("faults", !args.faults.is_empty()),
@@ -75,7 +75,8 @@ fn with_target(registry: &Registry, args: RunArgs) -> anyhow::Result<RunArgs> {
     let text = path.to_string_lossy();
     let in_folder = Some(path.join("target.yaml")).filter(|file| file.is_file());
     let is_name = registry.targets().iter().any(|kind| kind.name == text);
-    let target = if is_name && !path.is_file() {
+    let is_system = squall_campaign::systems::find(&text).is_some() && !path.exists();
+    let target = if is_name && !path.is_file() || is_system {
         Choice::named(&text)
     } else if let Some(file) = in_folder.or_else(|| is_description(path).then(|| path.clone())) {
         Choice::named(&file.to_string_lossy())
@@ -100,7 +101,7 @@ fn is_description(path: &Path) -> bool {
     let has = |key: &&str| {
         document.get(key).is_some() || text.lines().any(|line| line.starts_with(&format!("{key}:")))
     };
-    ["programs", "client", "supports", "ports"].iter().any(has)
+    ["programs", "client", "supports", "ports", "roles"].iter().any(has)
 }
 
 /// Announces a finding while the hunt goes on.

@@ -47,9 +47,12 @@ fn or_described(target: &mut Json) {
     const PATH: &str = r"\.ya?ml$";
     let alternatives = target["anyOf"].as_array_mut().expect("`named` gives alternatives");
     alternatives.push(json!({ "type": "string", "pattern": PATH, "description": "a described target" }));
+    let systems: Vec<&str> = squall_campaign::systems::all().iter().map(|system| system.name).collect();
+    alternatives.push(json!({ "enum": systems, "description": "a shipped system" }));
+    let options = json!({ "type": ["object", "null"] });
     alternatives.push(json!({
         "type": "object",
-        "patternProperties": { PATH: { "type": ["object", "null"] } },
+        "patternProperties": { PATH: options, format!("^({})$", systems.join("|")): options },
         "additionalProperties": false,
         "minProperties": 1,
         "maxProperties": 1,

@@ -1,21 +1,49 @@
 //! Writes the skeleton.
 
 use anyhow::Context;
+use squall_campaign::{suggest, systems};
 
-use crate::args::{Language, NewTargetArgs};
+use crate::args::{ClientLanguage, Language, MoreNewTargetArgs, NewTargetArgs};
 use crate::maelstrom::beginning;
 use crate::output::say;
 use crate::{Exit, Refused};
 
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 3] = [
     ("target.yaml", include_str!("target.yaml")),
-    ("client.py", include_str!("client.py")),
     ("server.py", include_str!("server.py")),
     ("campaign.yaml", include_str!("campaign.yaml")),
 ];
 
+/// The client of the skeleton in one language.
+struct Client {
+    files: &'static [(&'static str, &'static str)],
+    command: &'static str,
+    /// The command that compiles it in its folder.
+    build: Option<&'static str>,
+}
+
+const PYTHON: Client = Client {
+    files: &[("client.py", include_str!("client.py"))],
+    command: "[python3, client.py]",
+    build: None,
+};
+const GO: Client = Client {
+    files: &[("client.go", include_str!("client.go"))],
+    command: "[./client]",
+    build: Some("go build client.go"),
+};
+const TYPESCRIPT: Client = Client {
+    files: &[("client.ts", include_str!("client.ts")), ("package.json", include_str!("package.json"))],
+    command: "[node, client.js]",
+    build: Some("npm install && npm run build"),
+};
+
 /// Creates a folder with starter files for a target. Fails if the folder exists.
 pub fn new_target(args: &NewTargetArgs) -> anyhow::Result<Exit> {
+    new_target_with(args, &MoreNewTargetArgs::default())
+}
+
+pub(crate) fn new_target_with(args: &NewTargetArgs, more: &MoreNewTargetArgs) -> anyhow::Result<Exit> {
     let name = &args.name;
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_');
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) || !name.chars().all(fits) || name.len() > 60 {
@@ -24,20 +52,39 @@ pub fn new_target(args: &NewTargetArgs) -> anyhow::Result<Exit> {
         );
         return Err(Refused::new(text).into());
     }
+    let find = |from: &str| {
+        let hint = || suggest::hint(from, systems::all().iter().map(|system| system.name));
+        systems::find(from).ok_or_else(|| Refused(format!("--from: no system is named `{from}`; {}", hint())))
+    };
+    let system = more.from.as_deref().map(find).transpose()?;
     if let Err(e) = std::fs::create_dir(name) {
         return Err(Refused::new(format!("cannot create the folder {name}: {e}")).into());
     }
     if args.maelstrom {
         return new_node(name, args.language);
     }
-    for (file, text) in FILES {
+    if let Some(system) = system {
+        system.write(name.as_ref()).with_context(|| format!("writing into {name}"))?;
+        let (from, campaign) = (system.name, system.campaign);
+        say(&format!(
+            "{name}/ is a copy of `{from}`. Next:\n  squall doctor {name}/target.yaml\n  squall run {name}/{campaign}.yaml"
+        ));
+        return Ok(Exit::Valid);
+    }
+    let client = match more.client.unwrap_or_default() {
+        ClientLanguage::Python => PYTHON,
+        ClientLanguage::Go => GO,
+        ClientLanguage::Typescript => TYPESCRIPT,
+    };
+    for (file, text) in FILES.iter().chain(client.files) {
         let path = std::path::Path::new(name).join(file);
-        std::fs::write(&path, text.replace("NAME", name))
+        std::fs::write(&path, text.replace("NAME", name).replace(PYTHON.command, client.command))
             .with_context(|| format!("writing {}", path.display()))?;
     }
+    let build = client.build.map(|build| format!("(cd {name} && {build})\n  ")).unwrap_or_default();
     say(&format!(
         "{name}/ has a target, a client and a campaign, with an example server to replace with yours. \
-         Next:\n  squall doctor {name}/target.yaml\n  squall run {name}/campaign.yaml"
+         Next:\n  {build}squall doctor {name}/target.yaml\n  squall run {name}/campaign.yaml"
     ));
     Ok(Exit::Valid)
 }

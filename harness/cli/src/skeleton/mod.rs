@@ -3,3 +3,4 @@
 mod command;
 
 pub use command::new_target;
+pub(crate) use command::new_target_with;

@@ -178,7 +178,8 @@ impl Node for SshNode {
 
     async fn stop(&self, program: &str, grace: Duration) -> Result<Exit, Error> {
         let (token, mut ends) = self.book.end(program)?;
-        for (signal, group, limit) in [(15, false, grace), (9, true, KILL_LIMIT)] {
+        let steps = [(15, false, grace), (9, true, KILL_LIMIT)];
+        for (signal, group, limit) in steps.into_iter().filter(|(.., limit)| !limit.is_zero()) {
             if ends.borrow().is_none() {
                 self.done(Request::Signal { token, signal, group }).await?;
             }

@@ -24,7 +24,9 @@ use super::sides::View;
 use super::survey::{self, Survey};
 use super::wire::{Hello, Request};
 use crate::attach::client_host::ClientHost;
-use crate::{Capability, Clock, Cluster, ClusterSpec, Error, Links, Node, Probe, Provider, Teardown};
+use crate::{
+    Capability, Clock, Cluster, ClusterSpec, Error, Links, Node, NodeName, Probe, Provider, Teardown,
+};
 
 /// Makes clusters on the hosts of an inventory. One at a time: another waits until the hosts are free.
 #[derive(Debug)]
@@ -80,6 +82,10 @@ impl Provider for SshProvider {
     }
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
+        self.provision_named(spec, &NodeName::numbered(spec.nodes)).await
+    }
+
+    async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
         let busy = self.busy.clone().lock_owned().await;
         let there = self.inventory.hosts.len();
         if spec.nodes == 0 || spec.nodes > there {
@@ -96,7 +102,8 @@ impl Provider for SshProvider {
         let wanted = self.pools[..spec.nodes].iter().cloned().zip(hosts.to_vec()).enumerate();
         let prepared = all(wanted, |(index, (pool, host))| {
             let (inventory, parcels, dir) = (self.inventory.clone(), parcels.clone(), spec.dir.clone());
-            async move { prepare(index, pool, host, inventory, parcels, dir).await }
+            let name = names[index].name.clone();
+            async move { prepare((index, name), pool, host, inventory, parcels, dir).await }
         });
         assemble(&self.inventory, spec, prepared.await?, busy).await
     }
@@ -119,6 +126,7 @@ async fn pack(visible: Vec<PathBuf>, inventory: Arc<Inventory>) -> Result<Vec<Pa
 
 /// A host on which an agent runs.
 struct Prepared {
+    name: String,
     host: Host,
     survey: Survey,
     hello: Hello,
@@ -129,14 +137,13 @@ struct Prepared {
 }
 
 async fn prepare(
-    index: usize,
+    (index, name): (usize, String),
     pool: Arc<Pool>,
     host: Host,
     inventory: Arc<Inventory>,
     parcels: Arc<Vec<Parcel>>,
     dir: PathBuf,
 ) -> Result<Prepared, Error> {
-    let name = name(index);
     let logs = dir.join("nodes").join(&name);
     std::fs::create_dir_all(&logs).map_err(|e| Error::io(format!("making {}", logs.display()), e))?;
     let book = Arc::new(Book::new(index, &name));
@@ -155,7 +162,7 @@ async fn prepare(
         let command = start_agent(&host, &agent, &inventory);
         let (link, hello) = Link::start(&name, taken.take()?, &command, observer)?;
         let mapping = Arc::new(Mapping::new(&host, &inventory, &parcels));
-        Ok(Prepared { host, survey, hello, remote: Arc::new(Remote::new(link)), book, mapping, logs })
+        Ok(Prepared { name, host, survey, hello, remote: Arc::new(Remote::new(link)), book, mapping, logs })
     })
     .await
 }
@@ -190,7 +197,7 @@ async fn assemble(
     let addresses: Vec<IpAddr> = prepared.iter().map(|p| p.host.cluster_address).collect();
     let (mut nodes, mut sides): (Vec<Arc<SshNode>>, Vec<HostSide>) = (Vec::new(), Vec::new());
     for (index, p) in prepared.iter().enumerate() {
-        let name = name(index);
+        let name = p.name.clone();
         let (from, ssh_port) = connection(&p.hello, &p.host)?;
         let harness = inventory.harness.unwrap_or(from);
         let view = View { me: index, nodes: addresses.clone(), harness, ssh_port };

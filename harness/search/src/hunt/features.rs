@@ -82,11 +82,14 @@ impl Features {
         }
     }
 
-    /// Adds the state of the cluster at each fault and each election.
+    /// Adds the state of the cluster at each fault and each election, and the results of the client's properties.
     fn add_states(&mut self, history: &History) {
         enum Event<'a> {
             Fault(&'a squall_history::Fault),
             Leader(&'a String),
+        }
+        for note in history.notes.iter().filter(|note| note.kind == "property") {
+            self.add(mix(4, note.text.as_bytes()), || None);
         }
         let leaders = history.notes.iter().filter(|note| note.kind == "leader");
         let leaders = leaders.filter_map(|note| Some((note.time, Event::Leader(note.node.as_ref()?))));

@@ -5,12 +5,16 @@
 
 use core::net::Ipv4Addr;
 
+use crate::links::{Link, Route};
+
 /// Nodes that there can be.
 pub const NODES: usize = 32;
 /// Client slots that there can be.
 pub const CLIENTS: usize = 128;
 /// Endpoints that there can be.
 pub const ENDPOINTS: usize = NODES + CLIENTS;
+/// The endpoint of the harness's own address, from which connections come that a client program has not bound.
+pub const UNBOUND: usize = ENDPOINTS;
 /// The host on which the harness and its clients are.
 pub const HARNESS: u8 = 255;
 
@@ -55,6 +59,16 @@ pub(crate) fn host_of(ip: u32, from: u8) -> Option<u8> {
         [10, 0, 1 | 2, _] => Some(HARNESS),
         _ => None,
     }
+}
+
+/// The directed link between two addresses, if traffic between them crosses one.
+pub(crate) fn link(from: Address, to: Address) -> Link {
+    let unbound = |ip: u32, other: u32| {
+        (ip == clients().to_bits() && endpoint(other).is_some_and(|other| other < NODES)).then_some(UNBOUND)
+    };
+    let end = |ip: u32, other: u32| endpoint(ip).or_else(|| unbound(ip, other));
+    let route = Route { from: end(from.ip, to.ip)?, to: end(to.ip, from.ip)?, ports: [from.port, to.port] };
+    (route.from != route.to).then_some(route)
 }
 
 /// The endpoint that has an address; none for addresses within a host and for the harness's own.

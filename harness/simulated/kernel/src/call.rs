@@ -94,15 +94,21 @@ impl Kernel {
             nr::GETRANDOM => self.fill(a, b, program),
 
             own::START => return self.ask_to_start(),
-            own::SET_LINK if a.max(b) < address::ENDPOINTS as u64 => {
-                let mut numbers = [0; Policy::LEN];
-                for (number, at) in numbers.iter_mut().zip((c..).step_by(8)) {
-                    *number = program.u64(at);
-                }
-                self.links.set(a as usize, b as usize, Policy::from_numbers(numbers), self.now);
+            own::SET_LINK if a.max(b) <= address::UNBOUND as u64 => {
+                self.links.set(a as usize, b as usize, policy_at(c, program), self.now);
                 0
             }
-            own::READ_LINK if a.max(b) < address::ENDPOINTS as u64 => {
+            own::SET_PORT if a.max(b) <= address::UNBOUND as u64 => {
+                let (link, policy) = ([a as usize, b as usize], (c != 0).then(|| policy_at(c, program)));
+                if self.links.set_port(link, call.args[3] as u16, policy, self.now) {
+                    0
+                } else {
+                    errno::ENOSPC
+                }
+            }
+            own::LOSE_REPLIES => self.replies.add(a as u32, b, program),
+            own::KEEP_REPLIES => self.replies.remove(a as u32),
+            own::READ_LINK if a.max(b) <= address::UNBOUND as u64 => {
                 program.put_u64(c, &self.links.counters(a as usize, b as usize).numbers());
                 0
             }
@@ -133,4 +139,8 @@ impl Kernel {
         self.ask = crate::Ask::Start;
         Step::Harness
     }
+}
+
+fn policy_at<P: Program>(at: u64, program: &mut P) -> Policy {
+    Policy::from_numbers(core::array::from_fn(|place| program.u64(at + 8 * place as u64)))
 }

@@ -7,7 +7,7 @@ use crate::address::{self, Address, SIX_LOOPBACK};
 use crate::end::End;
 use crate::file::Kind;
 use crate::file::ready::{ERR, HUP, IN, OUT, RDHUP, when};
-use crate::links::Times;
+use crate::links::{Times, reverse};
 use crate::named::Name;
 use crate::sockaddr::Written;
 use crate::socket::{Control, Family, Reception, flag, option};
@@ -306,7 +306,7 @@ impl Kernel {
         .map(|option| f.options[option] as u8);
         let (hops, class) = (control.hops.unwrap_or(hops), control.class.unwrap_or(class));
         let hears_refusal = f.remote == to || errors != 0;
-        let link = address::endpoint(from.ip).zip(address::endpoint(to.ip)).filter(|(from, to)| from != to);
+        let link = address::link(from, to);
         let near = host == f.host && link.is_none();
         let (times, len) = (Times { now: self.now, made: self.now }, span.len as u64);
         let fate =
@@ -327,7 +327,7 @@ impl Kernel {
             self.datagram_due(file);
         } else if hears_refusal
             && self.files[file].due == 0
-            && let Some(back) = self.links.carry(link.map(|(a, b)| (b, a)), 0, times, self.streams.link(link))
+            && let Some(back) = self.links.carry(reverse(link), 0, times, self.streams.link(link))
         {
             self.files[file].due = head.at + back;
             self.await_datagrams(file);

@@ -73,6 +73,9 @@ pub(crate) struct End {
     /// When something last arrived, and since when the first segment is being retransmitted.
     pub heard: u64,
     pub stalled: u64,
+    /// The serial number of the rule that has selected a request to this end, or 0, and the position after that request.
+    pub reply_rule: u32,
+    pub request_end: u64,
     pub first: u32,
     pub count: u32,
     pub segments: [Segment; SEGMENTS],
@@ -102,6 +105,8 @@ impl End {
         sent: 0,
         heard: 0,
         stalled: 0,
+        reply_rule: 0,
+        request_end: 0,
         first: 0,
         count: 0,
         segments: [Segment { cargo: Cargo::Bytes, lost: 0, end: 0, at: 0 }; SEGMENTS],

@@ -137,6 +137,7 @@ pub struct Kernel {
     pub(crate) timers: Timers,
     /// The network between hosts.
     pub links: Links,
+    pub(crate) replies: crate::stream::Replies,
     pub(crate) walls: [Wall; address::NODES],
     pub(crate) segments: [Segment; SEGMENTS],
     pub(crate) tables: Tables,
@@ -178,6 +179,7 @@ impl Kernel {
         processes: [Process::FREE; PROCESSES],
         timers: Timers::NONE,
         links: Links::CLEAR,
+        replies: crate::stream::Replies::NONE,
         walls: [Wall::RIGHT; address::NODES],
         segments: [Segment::FREE; SEGMENTS],
         tables: Tables::EMPTY,

@@ -83,6 +83,8 @@ pub use shared::{Message, Shared, Stack, Vectors};
 pub use signal::{Delivery, Info};
 pub use socket::ListedSocket;
 pub use squall_link::{Policy, Shape};
+#[doc(hidden)]
+pub use stream::ReplyRule;
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
 pub use unsupported::{Text, Use, Uses};
@@ -128,6 +130,12 @@ pub mod own {
     pub const SET_CLOCK: u64 = 0x5351_0006;
     /// Reads it: the node's place, where to; see [`crate::Wall::numbers`].
     pub const READ_CLOCK: u64 = 0x5351_0007;
+    /// Sets the policy of one port of a link: from, to, a [`crate::Policy`] as numbers or 0 to remove it, the port.
+    pub const SET_PORT: u64 = 0x5351_0008;
+    /// Adds a rule for lost replies: the fault's id and a [`crate::ReplyRule`].
+    pub const LOSE_REPLIES: u64 = 0x5351_0009;
+    /// Removes the rules of a fault, by its id. Returns how many replies were lost.
+    pub const KEEP_REPLIES: u64 = 0x5351_000a;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

@@ -3,7 +3,7 @@
 use squall_link::{Draws, Fate, Packet, Policy, Purpose};
 
 use crate::Random;
-use crate::address::ENDPOINTS;
+use crate::address::UNBOUND;
 
 /// What a host-to-host hop takes at least, and by how much it varies.
 const LATENCY: u64 = 100_000;
@@ -57,10 +57,40 @@ struct LinkState {
 /// All links. Traffic between endpoints without an index is never affected.
 #[repr(C)]
 #[derive(Debug)]
-pub struct Links([[LinkState; ENDPOINTS]; ENDPOINTS]);
+pub struct Links {
+    states: [[LinkState; UNBOUND + 1]; UNBOUND + 1],
+    ports: [PortState; PORTS],
+    ports_len: usize,
+}
+
+/// How many port policies there can be.
+const PORTS: usize = 2048;
+
+/// A policy that replaces that of a link for one port.
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+struct PortState {
+    link: [usize; 2],
+    port: u16,
+    policy: Policy,
+    since: u64,
+}
+
+/// The endpoints and the ports of a packet's sender and receiver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Route {
+    pub from: usize,
+    pub to: usize,
+    pub ports: [u16; 2],
+}
 
 /// A directed link, if its ends have policies.
-pub(crate) type Link = Option<(usize, usize)>;
+pub(crate) type Link = Option<Route>;
+
+/// The way back.
+pub(crate) fn reverse(link: Link) -> Link {
+    link.map(|Route { from, to, ports }| Route { from: to, to: from, ports: [ports[1], ports[0]] })
+}
 
 /// When something is sent: now, and when its connection was made.
 #[derive(Clone, Copy, Debug)]
@@ -83,37 +113,56 @@ impl Links {
             reset: 0,
             silenced: 0,
         };
-        Links(
-            [[LinkState { policy: Policy::CLEAR, counters, since: 0, model: squall_link::Link::IDLE };
-                ENDPOINTS]; ENDPOINTS],
-        )
+        let state = LinkState { policy: Policy::CLEAR, counters, since: 0, model: squall_link::Link::IDLE };
+        let port = PortState { link: [0; 2], port: 0, policy: Policy::CLEAR, since: 0 };
+        Links { states: [[state; UNBOUND + 1]; UNBOUND + 1], ports: [port; PORTS], ports_len: 0 }
     };
 
     /// Sets a policy.
     pub fn set(&mut self, from: usize, to: usize, policy: Policy, now: u64) {
-        let state = &mut self.0[from][to];
+        let state = &mut self.states[from][to];
         *state = LinkState { policy, counters: state.counters, since: now, model: squall_link::Link::IDLE };
+    }
+
+    /// Sets the policy of one port of a link, or removes it. Returns false if there is no room for it.
+    pub(crate) fn set_port(&mut self, link: [usize; 2], port: u16, policy: Option<Policy>, now: u64) -> bool {
+        if let Some(old) = self.ports[..self.ports_len].iter().position(|p| (p.link, p.port) == (link, port))
+        {
+            self.ports_len -= 1;
+            self.ports.swap(old, self.ports_len);
+        }
+        let Some(policy) = policy else { return true };
+        let Some(free) = self.ports.get_mut(self.ports_len) else { return false };
+        *free = PortState { link, port, policy, since: now };
+        self.ports_len += 1;
+        true
     }
 
     /// What a link has done.
     pub fn counters(&self, from: usize, to: usize) -> Counters {
-        self.0[from][to].counters
+        self.states[from][to].counters
+    }
+
+    /// The policy for a route, since when it applies, and the state of the route's link.
+    fn find(&mut self, Route { from, to, ports }: Route) -> (Policy, u64, &mut LinkState) {
+        let own =
+            self.ports[..self.ports_len].iter().find(|p| p.link == [from, to] && ports.contains(&p.port));
+        let state = &mut self.states[from][to];
+        let (policy, since) = own.map_or((state.policy, state.since), |own| (own.policy, own.since));
+        (policy, since, state)
     }
 
     /// Whether what is sent is answered by a reset.
     pub(crate) fn resets(&mut self, link: Link) -> bool {
-        let Some((from, to)) = link else { return false };
-        let state = &mut self.0[from][to];
-        let resets = state.policy.resets();
-        state.counters.reset += u64::from(resets);
-        resets
+        let Some((policy, _, state)) = link.map(|route| self.find(route)) else { return false };
+        state.counters.reset += u64::from(policy.resets());
+        policy.resets()
     }
 
     /// Decides whether a delivered packet has a flipped bit.
     pub(crate) fn flips_bit(&mut self, link: Link, random: &mut Random) -> bool {
-        let Some((from, to)) = link else { return false };
-        let state = &mut self.0[from][to];
-        let flips_bit = state.policy.flips_bit(&mut LinkDraws(random));
+        let Some((policy, _, state)) = link.map(|route| self.find(route)) else { return false };
+        let flips_bit = policy.flips_bit(&mut LinkDraws(random));
         state.counters.corrupted += u64::from(flips_bit);
         flips_bit
     }
@@ -135,13 +184,13 @@ impl Links {
     }
 
     fn send(&mut self, link: Link, packet: Packet, at: Times, random: &mut Random) -> Option<(u64, bool)> {
-        let Some((from, to)) = link else { return Some((LATENCY / 10, false)) };
-        let LinkState { policy, counters, since, model } = &mut self.0[from][to];
-        if policy.half_open && !policy.down && at.made < *since {
+        let Some(route) = link else { return Some((LATENCY / 10, false)) };
+        let (policy, since, LinkState { counters, model, .. }) = self.find(route);
+        if policy.half_open && !policy.down && at.made < since {
             counters.silenced += 1;
             return None;
         }
-        match model.send(policy, packet, at.now, &mut LinkDraws(random)) {
+        match model.send(&policy, packet, at.now, &mut LinkDraws(random)) {
             Fate::Cut => counters.cut += 1,
             Fate::Dropped { lost, corrupted } => {
                 counters.lost += lost;
@@ -185,7 +234,7 @@ mod tests {
     use std::boxed::Box;
     use std::vec::Vec;
 
-    const LINK: Link = Some((0, 1));
+    const LINK: Link = Some(Route { from: 0, to: 1, ports: [40_000, 80] });
     const N: u64 = 20_000;
 
     /// Links are larger than the stack of a test, and pass through a stack on their way into the box.

@@ -2,11 +2,14 @@
 
 mod buffers;
 mod pipe;
+mod replies;
 mod segments;
 mod splice;
 
 pub(crate) use buffers::{Buffers, PARTS_MAX, Span};
 pub(crate) use pipe::Pipe;
+pub(crate) use replies::Replies;
+pub use replies::ReplyRule;
 pub(crate) use segments::ANSWER;
 
 use crate::end::Cargo;

@@ -2,7 +2,8 @@
 //! does not change the random decisions for all the others.
 
 use crate::Random;
-use crate::address::ENDPOINTS;
+use crate::address::{ENDPOINTS, NODES, UNBOUND};
+use crate::links::{Link, Route};
 
 /// Hosts are numbered by one byte.
 const HOSTS: usize = 256;
@@ -16,6 +17,8 @@ pub(crate) struct Streams {
     disks: [Random; HOSTS],
     links: [[Random; ENDPOINTS]; ENDPOINTS],
     loopback: Random,
+    /// The links from and to [`UNBOUND`], by node.
+    unbound: [[Random; NODES]; 2],
 }
 
 impl Streams {
@@ -25,13 +28,15 @@ impl Streams {
         disks: [Random::new(0); HOSTS],
         links: [[Random::new(0); ENDPOINTS]; ENDPOINTS],
         loopback: Random::new(0),
+        unbound: [[Random::new(0); NODES]; 2],
     };
 
     /// Derives every stream from `seed`.
     pub fn seed(&mut self, seed: u64) {
         let mut seeds = Random::new(seed);
         let hosts = self.threads.iter_mut().chain(&mut self.programs).chain(&mut self.disks);
-        for stream in hosts.chain(self.links.iter_mut().flatten()).chain([&mut self.loopback]) {
+        let links = self.links.iter_mut().flatten().chain([&mut self.loopback]);
+        for stream in hosts.chain(links).chain(self.unbound.iter_mut().flatten()) {
             *stream = Random::new(seeds.draw());
         }
     }
@@ -52,9 +57,11 @@ impl Streams {
     }
 
     /// For a directed link between two endpoints; `None` is traffic within a host.
-    pub fn link(&mut self, link: Option<(usize, usize)>) -> &mut Random {
+    pub fn link(&mut self, link: Link) -> &mut Random {
         match link {
-            Some((from, to)) => &mut self.links[from][to],
+            Some(Route { from: UNBOUND, to, .. }) => &mut self.unbound[0][to],
+            Some(Route { from, to: UNBOUND, .. }) => &mut self.unbound[1][from],
+            Some(Route { from, to, .. }) => &mut self.links[from][to],
             None => &mut self.loopback,
         }
     }

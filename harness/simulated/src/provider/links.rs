@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use async_trait::async_trait;
+use squall_cluster::connections::{Connections, PortPolicy, ReplyRule};
 use squall_cluster::{Endpoint, Error, LinkCounters, LinkPolicy, Links};
 use squall_simulated_kernel::{Policy, address};
 
@@ -11,7 +12,10 @@ use crate::within;
 
 /// Policies as they were asked for; the simulated kernel has them too.
 #[derive(Debug, Default)]
-pub(super) struct SimulatedLinks(Mutex<BTreeMap<(Endpoint, Endpoint), LinkPolicy>>);
+pub(super) struct SimulatedLinks {
+    policies: Mutex<BTreeMap<(Endpoint, Endpoint), LinkPolicy>>,
+    ports: Mutex<Vec<PortPolicy>>,
+}
 
 /// An endpoint's number in the simulated kernel.
 fn place(end: Endpoint) -> usize {
@@ -23,7 +27,7 @@ fn place(end: Endpoint) -> usize {
 
 impl SimulatedLinks {
     fn policies(&self) -> MutexGuard<'_, BTreeMap<(Endpoint, Endpoint), LinkPolicy>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.policies.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -45,7 +49,12 @@ impl Links for SimulatedLinks {
             let harmed = policies.iter().filter(|(_, policy)| !policy.is_clear());
             harmed.map(|((from, to), _)| (*from, *to, LinkPolicy::default())).collect::<Vec<_>>()
         };
+        self.set_ports(&[])?;
         self.apply(&harmed).await
+    }
+
+    fn connections(&self) -> Option<&dyn Connections> {
+        Some(self)
     }
 
     fn policy(&self, from: Endpoint, to: Endpoint) -> LinkPolicy {
@@ -69,6 +78,34 @@ impl Links for SimulatedLinks {
             reset,
             silenced,
         }
+    }
+}
+
+impl Connections for SimulatedLinks {
+    fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error> {
+        let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
+        // Unchanged policies are left alone, because `half-open` counts from when its policy was set.
+        let removed = ports.iter().filter(|old| !policies.contains(old)).map(|old| (old, None));
+        let added = policies.iter().filter(|new| !ports.contains(new));
+        for (of, policy) in removed.chain(added.map(|new| (new, Some(Policy::from(&new.policy))))) {
+            within::set_port(place(of.from), place(of.to), of.port, policy)
+                .map_err(|e| Error::io("changing a port of a simulated link", e))?;
+        }
+        *ports = policies.to_vec();
+        Ok(())
+    }
+
+    fn lose_replies(&self, id: u32, rule: &ReplyRule) -> Result<(), Error> {
+        let places = |ends: &[Endpoint]| ends.iter().copied().map(place).collect::<Vec<_>>();
+        let (from, to, port) = (places(&rule.from), places(&rule.to), rule.port.unwrap_or(0));
+        let per_million = (rule.share * 1e6) as u32;
+        let own = squall_simulated_kernel::ReplyRule::new(&from, &to, port, &rule.contains, per_million);
+        let own = own.ok_or_else(|| Error::Invalid(format!("the simulation cannot apply {rule:?}")))?;
+        within::lose_replies(id, &own).map_err(|e| Error::io("adding a rule for lost replies", e))
+    }
+
+    fn keep_replies(&self, id: u32) -> Result<u64, Error> {
+        within::keep_replies(id).map_err(|e| Error::io("removing a rule for lost replies", e))
     }
 }
 

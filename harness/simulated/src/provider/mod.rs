@@ -14,7 +14,9 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use squall_cluster::{Capability, ClientNet, Cluster, ClusterSpec, Error, Node, Probe, Provider, Teardown};
+use squall_cluster::{
+    Capability, ClientNet, Cluster, ClusterSpec, Error, Node, NodeName, Probe, Provider, Teardown,
+};
 use squall_simulated_kernel::address;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
@@ -84,12 +86,20 @@ impl Provider for Simulated {
     }
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
-        provision(spec, &|index| format!("n{}", index + 1))
+        provision(spec, &NodeName::numbered(spec.nodes))
+    }
+
+    fn sees_connections(&self) -> bool {
+        true
+    }
+
+    async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
+        provision(spec, names)
     }
 }
 
-/// Creates a cluster whose nodes are named by `name`.
-fn provision(spec: &ClusterSpec, name: &dyn Fn(usize) -> String) -> Result<Cluster, Error> {
+/// Creates a cluster whose nodes have these names.
+fn provision(spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
     if !is_inside() {
         let text = "simulated nodes can only be created from inside a simulation";
         return Err(Error::Invalid(text.into()));
@@ -103,10 +113,11 @@ fn provision(spec: &ClusterSpec, name: &dyn Fn(usize) -> String) -> Result<Clust
     let disks = harmed.then_some(spec.seed);
     let nodes = (0..spec.nodes)
         .map(|index| {
-            SimulatedNode::new(name(index), index, &spec.dir, processes.clone(), disks).map(Arc::new)
+            SimulatedNode::new(names[index].name.clone(), index, &spec.dir, processes.clone(), disks)
+                .map(Arc::new)
         })
         .collect::<Result<Vec<_>, Error>>()?;
-    node::introduce(&nodes, &spec.visible)?;
+    node::introduce(&names[..spec.nodes], &spec.visible)?;
     let clients = Arc::new(SimulatedNode::of_clients(spec.nodes, &spec.dir, processes)?);
     Ok(Cluster {
         teardown: Box::new(Down(nodes.iter().chain([&clients]).cloned().collect())),
@@ -154,6 +165,10 @@ impl ClientNet for Net {
 
     fn address(&self, slot: usize, like: IpAddr) -> Option<IpAddr> {
         like.is_ipv4().then(|| address::client(slot).into())
+    }
+
+    fn unbound_slot(&self) -> Option<usize> {
+        Some(address::UNBOUND - address::NODES)
     }
 
     async fn listen(&self) -> io::Result<TcpListener> {

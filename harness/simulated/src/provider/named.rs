@@ -1,7 +1,7 @@
 //! Simulated hosts with other names than `n1`, `n2` and so on.
 
 use async_trait::async_trait;
-use squall_cluster::{Cluster, ClusterSpec, Error, Probe, Provider};
+use squall_cluster::{Cluster, ClusterSpec, Error, NodeName, Probe, Provider};
 
 use super::Simulated;
 
@@ -35,6 +35,10 @@ impl Provider for Named {
         Simulated.intercepts_calls()
     }
 
+    fn sees_connections(&self) -> bool {
+        Simulated.sees_connections()
+    }
+
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         if spec.nodes > self.0.len() {
             return Err(Error::Invalid(format!(
@@ -43,6 +47,6 @@ impl Provider for Named {
                 self.0.len()
             )));
         }
-        super::provision(spec, &|index| self.0[index].clone())
+        super::provision(spec, &self.0.iter().map(|name| NodeName::new(name, None)).collect::<Vec<_>>())
     }
 }

@@ -88,9 +88,8 @@ impl Running {
 }
 
 /// Gives every host its name and those of the others, and shows them these files of the machine in their private folders.
-pub(super) fn introduce(nodes: &[Arc<SimulatedNode>], visible: &[PathBuf]) -> Result<(), Error> {
-    let hosts =
-        Hosts { names: nodes.iter().map(|node| node.name.clone()).collect(), visible: visible.to_vec() };
+pub(super) fn introduce(names: &[squall_cluster::NodeName], visible: &[PathBuf]) -> Result<(), Error> {
+    let hosts = Hosts { names: names.to_vec(), visible: visible.to_vec() };
     match within::ask_disk(&Question { node: 0, ask: Ask::Hosts(hosts) }) {
         Ok(Answer::Refused(why)) => Err(Error::Broken(why)),
         Ok(_) => Ok(()),
@@ -299,9 +298,11 @@ impl Node for SimulatedNode {
             running.expected.fetch_or(running.exit().is_none(), Ordering::Relaxed);
             running.clone()
         };
-        running.signal(Signal::SIGTERM);
-        if let Ok(exit) = tokio::time::timeout(grace, running.ended()).await {
-            return exit;
+        if !grace.is_zero() {
+            running.signal(Signal::SIGTERM);
+            if let Ok(exit) = tokio::time::timeout(grace, running.ended()).await {
+                return exit;
+            }
         }
         running.signal(Signal::SIGKILL);
         running.wait_after_kill(&self.name, KILL_TIMEOUT).await

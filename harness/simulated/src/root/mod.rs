@@ -51,7 +51,7 @@ const ROOTS: &str = ".roots";
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Hosts {
     /// The nodes' names, in order.
-    pub names: Vec<String>,
+    pub names: Vec<squall_cluster::NodeName>,
     /// Files of the machine that hosts must see even in their private folders.
     pub visible: Vec<PathBuf>,
 }
@@ -208,12 +208,12 @@ impl Root {
         let names = machine.hosts.as_ref().map_or(&[][..], |hosts| &hosts.names);
         self.name = match (self.host, names.get(usize::from(self.host))) {
             (HARNESS, _) => CLIENTS.to_owned(),
-            (_, Some(name)) => name.clone(),
+            (_, Some(node)) => node.name.clone(),
             (host, None) => format!("n{}", host + 1),
         };
         kernel.set_host_name(self.host, self.name.as_bytes());
         let nodes =
-            names.iter().enumerate().map(|(place, name)| format!("{} {name}\n", address::node(place)));
+            names.iter().enumerate().map(|(place, name)| name.hosts_line(address::node(place).into()));
         let hosts = format!(
             "127.0.0.1 localhost\n::1 localhost\n{}{} {CLIENTS}\n",
             nodes.collect::<String>(),

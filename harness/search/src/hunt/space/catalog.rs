@@ -8,7 +8,9 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use squall_campaign::Registry;
 use squall_campaign::campaign::Choice;
+use squall_cluster::connections::LOST_REPLY;
 use squall_cluster::{Capability, Provider, interception};
+use squall_engine::described::{OWN, roles};
 use squall_engine::protocol::Target;
 
 /// A kind of fault.
@@ -42,7 +44,7 @@ const KILL: &[&str] = &["kill"];
 const POWER: &[&str] = &["kill", "power-loss"];
 
 #[rustfmt::skip]
-const KINDS: [Kind; 27] = [
+const KINDS: [Kind; 28] = [
     kind("kill", 16, 1, &[], &[ONE, LEADER]),
     kind("partition", 12, 2, &[], &["{shapes: [isolate-leader]}", "{shapes: [isolate-one]}"]),
     kind("pause", 12, 2, &[], &[LEADER, LEADER]),
@@ -64,6 +66,7 @@ const KINDS: [Kind; 27] = [
     kind("bandwidth", 1, 2, &[], &["{clients: true}"]),
     kind("disk-error", 1, 3, KILL, &[]),
     kind("disk-full", 1, 3, KILL, &[]),
+    kind(LOST_REPLY, 12, 1, &["reset"], &[ALL]),
     kind("maintenance", 0, 1, &[], &[]),
     kind("threads", 0, 1, &[], &[]),
     kind("failpoint-kill", 0, 1, KILL, &[]),
@@ -97,7 +100,9 @@ pub(super) fn supported(
     };
     let is_refused = |kind: &Kind| {
         let mut names = kind.includes.iter().chain([&kind.name]);
-        interception::refusal(provider, kind.name).is_some()
+        // Only applications repeat requests. To a store, whose clients never do, a lost reply is one more reset.
+        kind.name == LOST_REPLY && roles(target).is_empty() && !target.supports(OWN)
+            || interception::refusal(provider, kind.name).is_some()
             || names.any(|name| target.refuses(name).is_some())
     };
     let mut all = Vec::new();

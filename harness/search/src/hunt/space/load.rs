@@ -32,11 +32,12 @@ pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option
     dice.pick("nodes", if enough.is_empty() { &sizes } else { &enough })
 }
 
-/// Sets what is `open` in a plan whose workload has this many parts, and perhaps checks `timeouts`.
+/// Sets what is `open` in a plan whose clients use this many nodes, and whose workload has this many parts and perhaps
+/// checks `timeouts`.
 pub(super) fn draw(
     plan: &mut RunPlan,
     open: &Open,
-    parts: u32,
+    (nodes, parts): (u32, u32),
     timeouts: bool,
     dice: &mut Dice<'_>,
 ) -> Option<()> {
@@ -55,8 +56,8 @@ pub(super) fn draw(
     }
     if open.has("concurrency") {
         // A single node gets more, because nothing is concurrent with too few clients.
-        let each = dice.pick("clients", &CLIENTS)? * if plan.nodes == 1 { 2 } else { 1 };
-        let block = plan.nodes * parts;
+        let each = dice.pick("clients", &CLIENTS)? * if nodes == 1 { 2 } else { 1 };
+        let block = nodes * parts;
         plan.workers = (block * each.min(WORKERS_MAX / block).max(1)).min(WORKERS_MAX);
     }
     if open.has("timing") {

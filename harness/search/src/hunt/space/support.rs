@@ -7,6 +7,7 @@ use std::sync::Arc;
 use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::{Refused, Registry, declared};
 use squall_cluster::{Capability, Provider};
+use squall_engine::described::client_nodes;
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
 
@@ -126,19 +127,21 @@ impl Support {
             dice.options("target", &self.declared.options, &mut plan.target.options);
         }
         let target = registry.make_target(&plan.target.name, &plan.target.options).ok()?;
+        let serving = |plan: &RunPlan| client_nodes(&*target, plan.nodes as usize) as u32;
         if open.has("nodes") {
             let named = registry.make_workload(&plan.workload.name, &plan.workload.options).ok();
             let workload = named.filter(|_| !open.has("workloads")).map_or(1, |w| w.variations().nodes_min);
             let least =
                 plan.faults.iter().map(|fault| catalog::nodes_min(&fault.name)).fold(workload, u32::max);
             plan.nodes = load::nodes(&self.declared.nodes, least, dice)?;
-            plan.workers = wishes.concurrency.workers(plan.nodes);
+            plan.workers = wishes.concurrency.workers(serving(&plan));
         }
         let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
         let first = registry.make_workload(parts.first()?, &serde_json::Value::Null);
         let first = first.map(|workload| workload.variations()).unwrap_or_default();
-        load::draw(&mut plan, open, parts.len() as u32, first.checks_timeouts, dice)?;
-        if open.has("workloads") && plan.workers < plan.nodes * parts.len() as u32 && parts.len() > 1 {
+        let size = (serving(&plan), parts.len() as u32);
+        load::draw(&mut plan, open, size, first.checks_timeouts, dice)?;
+        if open.has("workloads") && plan.workers < size.0 * size.1 && parts.len() > 1 {
             return None;
         }
         let is_allowed = |supported: &&Supported| {
@@ -179,7 +182,8 @@ impl Support {
         let parts = if wishes.open.has("workloads") {
             let candidates = self.workloads.iter().map(|(candidate, _)| candidate);
             let candidates: Vec<_> = candidates.filter(|c| !self.leaves_out(c.name, &plan.target)).collect();
-            let (workload, parts) = workloads.draw(&candidates, plan.nodes, dice)?;
+            let (workload, parts) =
+                workloads.draw(&candidates, client_nodes(&**target, plan.nodes as usize) as u32, dice)?;
             plan.workload = workload;
             parts.into_iter().map(str::to_owned).collect()
         } else if wishes.open.has("options") {

@@ -49,7 +49,11 @@ impl Workloads<'_> {
         let all = self.registry.workloads().iter().filter_map(|kind| candidate(kind.name));
         // The built-in workloads that cannot be mixed are Maelstrom's, which mostly repeat the others.
         let built_in = Registry::default();
-        let is_maelstrom = |c: &Candidate| !c.mixes && built_in.workloads().iter().any(|k| k.name == c.name);
+        let is_maelstrom = |c: &Candidate| {
+            !c.mixes
+                && c.name != squall_engine::described::OWN
+                && built_in.workloads().iter().any(|k| k.name == c.name)
+        };
         let (maelstrom, others): (Vec<_>, Vec<_>) = all.partition(|(candidate, _)| is_maelstrom(candidate));
         if others.is_empty() { maelstrom } else { others }
     }

@@ -5,7 +5,7 @@
 
 use crate::end::{Cargo, SEGMENTS, Segment};
 use crate::file::ready::{ALL, IN};
-use crate::links::{Link, Times};
+use crate::links::{Link, Times, reverse};
 use crate::socket::option;
 use crate::{Kernel, NEVER, THREADS, address, errno};
 
@@ -18,16 +18,10 @@ const GIVE_UP: u64 = 924 * SECOND;
 /// The latency of a reset that the network itself sends.
 pub(crate) const ANSWER: u64 = 200_000;
 
-fn reverse(link: Link) -> Link {
-    link.map(|(from, to)| (to, from))
-}
-
 impl Kernel {
     /// The link from a socket to its peer.
     pub(crate) fn link(&self, file: usize) -> Link {
-        let f = &self.files[file];
-        let link = (address::endpoint(f.local.ip)?, address::endpoint(f.remote.ip)?);
-        (link.0 != link.1).then_some(link)
+        address::link(self.files[file].local, self.files[file].remote)
     }
 
     /// Sends a segment of the connection of `file` over a link. Returns its latency, or `None` if it is lost.
@@ -99,6 +93,10 @@ impl Kernel {
         }
         if self.links.resets(link) {
             return self.refuse(to);
+        }
+        if cargo == Cargo::Bytes && self.is_lost_reply(to, bytes, link) {
+            self.refuse(to);
+            return self.arrange(to, Cargo::Reset, self.now + ANSWER, 0);
         }
         match self.carry(link, bytes, to) {
             Some(takes) => {

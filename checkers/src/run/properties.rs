@@ -1,0 +1,200 @@
+//! The properties that a client program asserts. The program evaluates them during the run; this check reads the results.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value as Json, json};
+use squall_history::{History, Note};
+
+use crate::{Anomaly, Budget, Check, Verdict};
+
+const NAME: &str = "properties";
+/// How many operations an anomaly names at most.
+const OPERATIONS_MAX: usize = 20;
+
+/// The check `properties`: `invalid` if an `always` or an `eventually` was false. Otherwise `unknown` if a `sometimes` was
+/// never true, if a declared property has no result, or if there is nothing to check. Figure: `properties`, by name.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Properties;
+
+/// What the notes say about one property.
+#[derive(Default)]
+struct Seen<'a> {
+    held: bool,
+    first_failure: Option<&'a Note>,
+    failures: u64,
+    /// The error that kept it from being evaluated.
+    error: Option<&'a str>,
+}
+
+impl Properties {
+    /// The kind of a note with one result: `kind`, `name`, `holds` (null if it could not be evaluated) and `details`.
+    pub const RESULT: &'static str = "property";
+    /// The kind of the note with the program's workload: `operations`, `eventually`, `final` and `model`.
+    pub const WORKLOAD: &'static str = "own-workload";
+
+    /// Whether a client program has asserted anything.
+    pub fn fits(history: &History) -> bool {
+        history.notes.iter().any(|note| note.kind == Properties::RESULT)
+    }
+
+    /// The names that the client program has declared under `key`.
+    pub fn declared<'a>(history: &'a History, key: &str) -> Vec<&'a str> {
+        let names = workload(history).and_then(|note| note.data.get(key)?.as_array());
+        names.into_iter().flatten().filter_map(Json::as_str).collect()
+    }
+
+    /// Whether the client program supplies a sequential model.
+    pub fn has_model(history: &History) -> bool {
+        workload(history).is_some_and(|note| note.data.get("model") == Some(&Json::Bool(true)))
+    }
+}
+
+fn workload(history: &History) -> Option<&Note> {
+    history.notes.iter().find(|note| note.kind == Properties::WORKLOAD)
+}
+
+fn text<'a>(note: &'a Note, key: &str) -> &'a str {
+    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// The results by kind and name, including the declared properties that have none.
+fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
+    let mut all: BTreeMap<(&str, &str), Seen<'_>> = BTreeMap::new();
+    for kind in ["eventually", "final"] {
+        all.extend(
+            Properties::declared(history, kind).into_iter().map(|name| ((kind, name), Seen::default())),
+        );
+    }
+    for note in history.notes.iter().filter(|note| note.kind == Properties::RESULT) {
+        let seen = all.entry((text(note, "kind"), text(note, "name"))).or_default();
+        match note.data.get("holds").and_then(Json::as_bool) {
+            Some(true) => seen.held = true,
+            Some(false) => {
+                seen.first_failure.get_or_insert(note);
+                seen.failures += 1;
+            }
+            None => seen.error = Some(text(note, "details")),
+        }
+    }
+    all
+}
+
+fn anomaly(history: &History, name: &str, first: &Note, failures: u64) -> Anomaly {
+    let named = |key: &str| first.data.get(key).and_then(Json::as_array).into_iter().flatten();
+    // The engine does not know the numbers of operations yet, so a note names each by its process and its start.
+    let is_named = |process: u32, start: u64| named("operations").any(|op| *op == json!([process, start]));
+    let violated = |index: u32| {
+        let names = history.meta(index as usize).and_then(|meta| meta.more.get("violated")?.as_array());
+        names.is_some_and(|names| names.iter().any(|other| other == name))
+    };
+    let involved = history.ops().filter(|op| is_named(op.process, op.start) || violated(op.index));
+    let operations: Vec<u32> = involved.map(|op| op.index).take(OPERATIONS_MAX).collect();
+    let how = if text(first, "kind") == "eventually" { "did not become true" } else { "was violated" };
+    let mut explanation = format!("`{name}` {how}");
+    if !text(first, "details").is_empty() {
+        explanation += &format!(": {}", text(first, "details").trim_end_matches('.'));
+    }
+    if !operations.is_empty() {
+        let listed: Vec<String> = operations.iter().take(5).map(|index| format!("#{index}")).collect();
+        explanation += &format!(" ({})", listed.join(", "));
+    }
+    let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
+    let signature = format!("{NAME}/{name}");
+    let mut anomaly =
+        Anomaly { kind: name.to_owned(), signature, explanation: explanation + ".", operations, details };
+    anomaly.omit(failures - 1);
+    anomaly
+}
+
+impl Check for Properties {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn check(&self, history: &History, _: &Budget) -> Verdict {
+        let all = collect(history);
+        let (mut anomalies, mut open, mut figures) = (Vec::new(), Vec::new(), Map::new());
+        for (&(kind, name), seen) in &all {
+            let state = match seen.first_failure {
+                Some(first) if kind != "sometimes" => {
+                    anomalies.push(anomaly(history, name, first, seen.failures));
+                    "violated"
+                }
+                _ if seen.held => "held",
+                Some(_) => {
+                    open.push(format!("`{name}` was never true"));
+                    "never true"
+                }
+                None => {
+                    let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
+                    open.push(format!("`{name}` could not be evaluated{why}"));
+                    "not evaluated"
+                }
+            };
+            figures.insert(format!("{kind} {name}"), state.into());
+        }
+        if !Properties::has_model(history) && all.keys().all(|(kind, _)| *kind == "final") {
+            open.push("the client program asserted nothing and has no model".to_owned());
+        }
+        let verdict = match anomalies.is_empty() && !open.is_empty() {
+            true => Verdict::unknown(NAME, open.join("; ")),
+            false => Verdict::from_anomalies(NAME, anomalies),
+        };
+        verdict.with("properties", figures)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Valid;
+
+    type Result = (&'static str, &'static str, Option<bool>);
+
+    /// The twin by definition.
+    fn expected(results: &[Result], declared: &[&str]) -> Valid {
+        let held =
+            |kind: &str, name: &str| results.iter().any(|r| (r.0, r.1, r.2) == (kind, name, Some(true)));
+        if results.iter().any(|(kind, _, holds)| *kind != "sometimes" && *holds == Some(false)) {
+            Valid::No
+        } else if results.is_empty()
+            || results.iter().any(|(kind, name, _)| !held(kind, name))
+            || declared.iter().any(|name| !held("eventually", name))
+        {
+            Valid::Unknown
+        } else {
+            Valid::Yes
+        }
+    }
+
+    #[test]
+    fn every_short_sequence_of_results_gets_the_verdict_of_the_definition() {
+        let mut single = Vec::new();
+        for kind in ["always", "sometimes", "eventually"] {
+            for name in ["a", "b"] {
+                single.extend([Some(true), Some(false), None].map(|holds| vec![(kind, name, holds)]));
+            }
+        }
+        single.push(Vec::new());
+        let pairs: Vec<_> = single.iter().flat_map(|a| single.iter().map(|b| [&a[..], b].concat())).collect();
+        for results in pairs.iter().flat_map(|a| single.iter().map(|b| [&a[..], b].concat())) {
+            for declared in [&[][..], &["a"]] {
+                let note = |kind: &str, data: Json| Note {
+                    kind: kind.into(),
+                    data: serde_json::from_value(data).unwrap(),
+                    ..Note::default()
+                };
+                let mut history = History::default();
+                history.notes.push(note(Properties::WORKLOAD, json!({ "eventually": declared })));
+                for (kind, name, holds) in &results {
+                    history
+                        .notes
+                        .push(note(Properties::RESULT, json!({"kind": kind, "name": name, "holds": holds})));
+                }
+                let verdict = Properties.check(&history, &Budget::default());
+                assert_eq!(verdict.valid, expected(&results, declared), "{results:?} {declared:?}");
+            }
+        }
+    }
+}

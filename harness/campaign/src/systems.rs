@@ -1,0 +1,101 @@
+//! The example systems, which ship inside the binary. One is written to the user's cache when it is first used.
+
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use crate::campaign::fnv;
+use crate::{Refused, Registry};
+
+const DESCRIPTION: &str = "target.yaml";
+const SYSTEMS: &[System] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
+
+/// The cache, in a process whose environment does not say where it is.
+static CACHE: OnceLock<PathBuf> = OnceLock::new();
+
+/// A description with its client and campaigns.
+#[derive(Debug)]
+pub struct System {
+    pub name: &'static str,
+    pub summary: &'static str,
+    /// The campaign that `squall run NAME` runs, without `.yaml`.
+    pub campaign: &'static str,
+    files: &'static [(&'static str, &'static str)],
+}
+
+pub fn all() -> &'static [System] {
+    SYSTEMS
+}
+
+pub fn find(name: &str) -> Option<&'static System> {
+    SYSTEMS.iter().find(|system| system.name == name)
+}
+
+/// The system with this name, unless a target of the registry has it.
+pub fn find_beside(registry: &Registry, name: &str) -> Option<&'static System> {
+    find(name).filter(|_| registry.targets().iter().all(|kind| kind.name != name))
+}
+
+/// Replaces the name of a system with the path of its description, and leaves any other name alone.
+pub fn locate(registry: &Registry, name: &mut String) -> Result<(), Refused> {
+    if let Some(system) = find_beside(registry, name) {
+        *name = system.folder()?.join(DESCRIPTION).to_string_lossy().into_owned();
+    }
+    Ok(())
+}
+
+/// The folder that holds the systems on this machine.
+pub(crate) fn cache() -> Option<PathBuf> {
+    let folder = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
+    let user = || folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));
+    CACHE.get().cloned().or_else(|| Some(user()?.join("squall/systems")))
+}
+
+/// Tells a simulated engine where the cache is.
+pub(crate) fn use_cache(folder: PathBuf) {
+    CACHE.get_or_init(|| folder);
+}
+
+impl System {
+    pub fn description(&self) -> &'static str {
+        self.files.iter().find(|(name, _)| *name == DESCRIPTION).map_or("", |(_, text)| text)
+    }
+
+    /// The names of its campaigns, without `.yaml`.
+    pub fn campaigns(&self) -> impl Iterator<Item = &'static str> + Clone {
+        self.files
+            .iter()
+            .filter(|(name, _)| *name != DESCRIPTION)
+            .filter_map(|(name, _)| name.strip_suffix(".yaml"))
+    }
+
+    /// Writes its files into an existing folder.
+    pub fn write(&self, folder: &Path) -> std::io::Result<()> {
+        self.files.iter().try_for_each(|(name, text)| std::fs::write(folder.join(name), text))
+    }
+
+    /// Its folder in the cache. The path depends on the files, so that versions of squall do not disturb each other.
+    pub fn folder(&self) -> Result<PathBuf, Refused> {
+        let unusable = |why: String| {
+            Refused(format!(
+                "cannot unpack the system `{}`: {why}; set XDG_CACHE_HOME to a writable folder",
+                self.name
+            ))
+        };
+        let contents: Vec<&str> = self.files.iter().flat_map(|(name, text)| [*name, *text]).collect();
+        let cache = cache().ok_or_else(|| unusable("HOME is not set".into()))?;
+        let parent = cache.join(format!("{:016x}", fnv(&contents)));
+        let folder = parent.join(self.name);
+        if !folder.is_dir() {
+            // Other processes must see all files or none.
+            let partial = parent.join(format!(".{}-{:?}", std::process::id(), std::thread::current().id()));
+            let written = std::fs::create_dir_all(&partial).and_then(|()| self.write(&partial));
+            if let Err(e) = written.and_then(|()| std::fs::rename(&partial, &folder)) {
+                std::fs::remove_dir_all(&partial).ok();
+                if !folder.is_dir() {
+                    return Err(unusable(format!("{}: {e}", parent.display())));
+                }
+            }
+        }
+        Ok(folder)
+    }
+}

@@ -1,0 +1,133 @@
+//! What described targets offer beyond [`Target`]: roles, named ports and programs, and workloads of client programs.
+//!
+//! These types connect squall's own crates. They are not part of the stable API.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::Path;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use squall_cluster::{Exit, NodeName};
+use squall_history::Event;
+
+use crate::protocol::{Target, Via};
+use crate::{Deployment, Error, Operation};
+
+/// The workload whose operations the client program defines, and the entry of `supports` that it needs.
+pub const OWN: &str = "own";
+/// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
+pub const TO_GENERATE: &str = "to-generate";
+
+/// A group of nodes that run the same programs.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Role {
+    pub name: String,
+    /// Its nodes. Those of the role that clients connect to come first.
+    pub nodes: Range<usize>,
+    pub ports: BTreeMap<String, u16>,
+    /// Whether one of its nodes is a leader.
+    pub has_leader: bool,
+    pub restart: Restart,
+}
+
+impl Role {
+    /// The role's own name if it has one node; otherwise that name with a number from 1.
+    pub fn node_name(&self, node: usize) -> String {
+        match self.nodes.len() {
+            1 => self.name.clone(),
+            _ => format!("{}{}", self.name, node - self.nodes.start + 1),
+        }
+    }
+}
+
+/// When a program that has exited by itself is started again.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Restart {
+    /// Never: the exit is an anomaly.
+    #[default]
+    Never,
+    /// Unless its exit code was 0.
+    OnFailure,
+    /// After every exit.
+    Always,
+}
+
+impl Restart {
+    const DELAY: Duration = Duration::from_millis(500);
+
+    /// The delay until the restart, if there is one after this exit.
+    pub(crate) fn after(self, exit: Exit) -> Option<Duration> {
+        let restarts = self == Restart::Always || self == Restart::OnFailure && exit != Exit::Code(0);
+        restarts.then_some(Restart::DELAY)
+    }
+}
+
+/// A target that is described in YAML and has a client program.
+#[async_trait]
+pub trait Described: Send + Sync {
+    /// Its roles, in the order of their nodes; empty if it has none.
+    fn roles(&self) -> &[Role];
+
+    /// The named ports of a node.
+    fn ports(&self, node: usize) -> BTreeMap<String, u16>;
+
+    /// The names of a node's programs.
+    fn program_names(&self, node: usize) -> Vec<String>;
+
+    /// Whether the node is the leader of its role now.
+    async fn leads(&self, node: usize, via: Via<'_>) -> bool;
+
+    /// The workload of its client program.
+    fn own_workload(&self) -> &dyn OwnWorkload;
+}
+
+/// The operations and properties that a client program defines.
+#[async_trait]
+pub trait OwnWorkload: Send + Sync {
+    /// Asks the program for operation `index` of a worker, drawn from `seed`. An error ends the run.
+    async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error>;
+
+    /// Keeps a completed operation for the program's final checks.
+    fn remember(&self, invoked: &Event, completed: &Event);
+
+    /// Runs the program's checks of the recovered cluster, each for at most `limit`, and records their results.
+    async fn conclude(&self, deployment: &Deployment, limit: Duration) -> Result<(), Error>;
+
+    /// The client as a process of this machine, and its `hello`. What it needs from squall is written into `dir`.
+    fn on_this_machine(&self, dir: &Path) -> Result<(std::process::Command, Vec<u8>), Error>;
+}
+
+/// The target's roles; empty if it has none.
+pub fn roles(target: &dyn Target) -> &[Role] {
+    target.described().map_or(&[], Described::roles)
+}
+
+/// The role of a node, if the target has roles.
+pub fn role_of(target: &dyn Target, node: usize) -> Option<&Role> {
+    roles(target).iter().find(|role| role.nodes.contains(&node))
+}
+
+/// The number of nodes that the target's roles add up to.
+pub fn nodes_of_roles(target: &dyn Target) -> Option<usize> {
+    roles(target).last().map(|role| role.nodes.end)
+}
+
+/// How many of a cluster's nodes take connections of clients. They are the first ones.
+pub fn client_nodes(target: &dyn Target, nodes: usize) -> usize {
+    roles(target).first().map_or(nodes, |role| role.nodes.len())
+}
+
+/// The names of a cluster's nodes, unless the provider chooses others.
+pub fn node_names(target: &dyn Target, nodes: usize) -> Vec<NodeName> {
+    let of_role = |role: &Role| -> Vec<NodeName> {
+        role.nodes.clone().map(|node| NodeName::new(&role.node_name(node), Some(&role.name))).collect()
+    };
+    match roles(target) {
+        [] => NodeName::numbered(nodes),
+        roles => roles.iter().flat_map(of_role).collect(),
+    }
+}

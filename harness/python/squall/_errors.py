@@ -1,0 +1,52 @@
+"""The outcomes that a function raises, and what any other exception means."""
+
+from __future__ import annotations
+
+import os
+import sys
+
+# Libraries raise these for bad replies and closed connections too.
+_GENERIC = (Exception, RuntimeError, ValueError)
+
+
+class Fail(Exception):
+    """The operation certainly had no effect. `closed`: the connection is unusable."""
+
+    def __init__(self, error: object = "refused", *, closed: bool = False) -> None:
+        super().__init__(error)
+        self.closed = closed
+
+
+class Info(Exception):
+    """The operation may or may not have taken effect."""
+
+
+class SquallError(Exception):
+    """squall refused its input or could not finish, so there is no verdict."""
+
+
+def is_driver_error(error: BaseException) -> bool:
+    """Whether an exception is about the system under test, not a bug in the test."""
+    if isinstance(error, (OSError, EOFError)):
+        return True
+    if type(error).__module__ != "builtins":
+        return isinstance(error, Exception)
+    return type(error) in _GENERIC and _is_from_library(error)
+
+
+def _is_from_library(error: BaseException) -> bool:
+    trace = error.__traceback__
+    while trace and trace.tb_next:
+        trace = trace.tb_next
+    if trace is None:
+        return False
+    file = os.path.abspath(trace.tb_frame.f_code.co_filename)
+    own = (os.path.abspath(sys.path[0]), os.path.dirname(os.path.abspath(__file__)))
+    is_own = file.startswith(tuple(folder + os.sep for folder in own))
+    return "-packages" + os.sep in file.replace(own[1], "") or not is_own
+
+
+def describe(error: BaseException) -> str:
+    """One line for the history."""
+    text = " ".join(str(error).split())[:300]
+    return text if isinstance(error, (Fail, Info)) else f"{type(error).__name__}: {text}"

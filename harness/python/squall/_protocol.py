@@ -1,0 +1,221 @@
+"""The client protocol: a thread for each process, and assertions."""
+
+from __future__ import annotations
+
+import json
+import os
+import sys
+import threading
+from collections.abc import Iterable
+from queue import SimpleQueue
+from typing import Any
+
+from ._errors import Fail, describe, is_driver_error
+from ._history import History, Op
+from ._workload import Draw, Node, options, registry
+
+Message = dict[str, Any]
+
+# Operations that change something, and for which `None` is a result.
+_NONE_IS_A_RESULT = {"queue.dequeue", "watch.change", "replica.change"}
+# squall records no more failures of one property than this.
+_FAILURES_MAX = 10
+
+_encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
+_output: int | None = None
+_writing = threading.Lock()
+_running = threading.local()
+_sent: dict[tuple[str, str, bool], int] = {}
+
+
+def _send(message: Message) -> None:
+    line = (_encode(message) + "\n").encode()
+    assert _output is not None
+    with _writing:
+        try:
+            while line:
+                line = line[os.write(_output, line) :]
+        except BrokenPipeError:
+            os._exit(0)
+
+
+def _send_error() -> None:
+    import traceback
+
+    text = traceback.format_exc()
+    if isinstance(sys.exc_info()[1], AssertionError):
+        text += "To report a bug of the system, use squall.always instead of assert."
+    _send({"type": "error", "error": text})
+
+
+def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -> None:
+    if not isinstance(name, str):
+        raise TypeError(f"{kind}() takes a name and then a condition, not {name!r}")
+    if _output is None:
+        raise RuntimeError(f"{kind}() works only in a client, after squall.main()")
+    count = _sent[kind, name, holds] = _sent.get((kind, name, holds), 0) + 1
+    if count <= (_FAILURES_MAX if kind == "always" and not holds else 1):
+        indexes = [op.message["index"] for op in ops if "index" in op.message]
+        message = {"type": "assert", "kind": kind, "name": name, "holds": holds}
+        _send({**message, "details": str(details)[:1000], "operations": indexes[:20]})
+
+
+def always(name: str, holds: object, details: object = "", ops: Iterable[Op] = ()) -> None:
+    """Asserts a property; the run is invalid if it is ever false.
+
+    `details` explain a violation, and `ops` are the operations of a history that show it.
+    """
+    current: Op | None = getattr(_running, "op", None)
+    if not holds and current is not None:
+        current.meta.setdefault("violated", []).append(name)
+    _assert("always", name, bool(holds), "" if holds else details, [] if holds else list(ops))
+
+
+def sometimes(name: str, holds: object) -> None:
+    """Asserts that the run reaches a situation; it is unknown if this is never true."""
+    _assert("sometimes", name, bool(holds), "", [])
+
+
+class _Process:
+    """One connection, and the thread that serves its requests in order."""
+
+    def __init__(self) -> None:
+        self.requests: SimpleQueue[Message] = SimpleQueue()
+        self.connection: Any = None
+        self.history = History()
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def serve(self) -> None:
+        while (request := self.requests.get())["type"] != "close":
+            _running.op = None
+            try:
+                answer = self.answer(request)
+                if _running.op is not None and _running.op.meta:
+                    answer["meta"] = _running.op.meta
+                answer["process"], answer["id"] = request["process"], request["id"]
+                _send(answer)
+            except BaseException:  # noqa: BLE001 - squall reports it with its traceback
+                _send_error()
+        try:
+            getattr(self.connection, "close", lambda: None)()
+        except Exception as error:  # noqa: BLE001 - a broken connection may not close
+            if not is_driver_error(error):
+                _send_error()
+
+    def answer(self, request: Message) -> Message:
+        try:
+            return self.perform(request)
+        except Fail as error:
+            return {"type": "fail", "error": describe(error), "closed": error.closed}
+        except Exception as error:
+            if not is_driver_error(error):
+                raise
+            outcome = "fail" if request["type"] in ("open", "setup") else "info"
+            return {"type": outcome, "error": describe(error)}
+
+    def perform(self, request: Message) -> Message:
+        kind = request["type"]
+        if kind == "invoke":
+            return self.invoke(request)
+        if kind == "evaluate":
+            return {"type": "ok", "value": self.evaluate(request["name"])}
+        if kind == "open":
+            known = (node for node in registry.nodes if node["name"] == request["node"])
+            own = {"name": request["node"], "address": request["host"], "port": request["port"]}
+            node = Node({**next(known, {}), **own}, request.get("bind", ""))
+            self.connection = registry.connect(node)
+        elif kind == "setup":
+            registry.setup(self.connection)
+        else:
+            self.history.extend(map(Op, request["operations"]))
+        return {"type": "ok"}
+
+    def invoke(self, request: Message) -> Message:
+        op = _running.op = Op(request)
+        on = request["on"]
+        if on == "own":
+            return {"type": "ok", "value": registry.operations[op.f][0](self.connection, op)}
+        name = op.f if on == "register" else f"{on}.{op.f}"
+        if name == "write" and op.value is None and "delete" in registry.handlers:
+            name = "delete"
+        if name not in registry.handlers:
+            raise NotImplementedError(f'no function has @squall.handle("{name}")')
+        value = registry.handlers[name](self.connection, op)
+        if value is None and not request.get("read_only") and name not in _NONE_IS_A_RESULT:
+            return {"type": "ok"}
+        return {"type": "ok", "value": value}
+
+    def evaluate(self, name: str) -> object:
+        function = registry.final.get(name) or registry.eventually[name]
+        result = function(self.connection, History(self.history))
+        if name in registry.final and result is not None:
+            raise TypeError(f"`{name}` returned {result!r}; a final check asserts with always()")
+        if name in registry.eventually and not isinstance(result, (bool, str)):
+            raise TypeError(f"`{name}` returned {result!r}, not True, False or a string")
+        return result[:1000] if isinstance(result, str) else result
+
+
+def _hello(request: Message) -> Message:
+    options.update(request.get("options", {}))
+    registry.nodes = request.get("nodes", [])
+    answer = {
+        "type": "hello",
+        "protocol": 1,
+        "client": os.path.basename(sys.argv[0]),
+        "supports": list(registry.handlers),
+    }
+    if registry.operations:
+        answer["own"] = {
+            "operations": list(registry.operations),
+            "eventually": list(registry.eventually),
+            "final": list(registry.final),
+            "model": registry.model is not None,
+        }
+    return answer
+
+
+def _generate(request: Message) -> Message:
+    draw = Draw(request["seed"])
+    draw.worker, draw.index = request["worker"], request["index"]
+    weights = [drawn.weight for _, drawn in registry.operations.values()]
+    [f] = draw.choices(list(registry.operations), weights)
+    _, drawn = registry.operations[f]
+    key, value = (make and make(draw) for make in (drawn.key, drawn.value))
+    return {"f": f, "key": key, "value": value, "read_only": drawn.read_only}
+
+
+def _dispatch(request: Message, processes: dict[int, _Process]) -> None:
+    """Passes a request to its process, or answers it. Unknown messages are ignored."""
+    kind = request.get("type")
+    if kind == "open":
+        processes[request["process"]] = _Process()
+    if kind in ("invoke", "open", "setup", "history", "evaluate"):
+        processes[request["process"]].requests.put(request)
+    elif kind == "close" and request["process"] in processes:
+        processes.pop(request["process"]).requests.put(request)
+    elif kind == "hello":
+        _send(_hello(request))
+    elif kind in ("generate", "init", "step"):
+        model = registry.model if kind != "generate" else None
+        value = model.answer(request) if model else _generate(request)
+        _send({"type": "ok", "process": request["process"], "id": request["id"], "value": value})
+
+
+def main() -> None:
+    """Serves squall's requests until its input ends. `print` goes to the client's log."""
+    global _output
+    _output = os.dup(1)
+    os.dup2(2, 1)
+    sys.stdout.flush()
+    sys.stdout = sys.stderr
+    processes: dict[int, _Process] = {}
+    decode = json.JSONDecoder().decode
+    for line in sys.stdin.buffer:
+        try:
+            if line.strip():
+                _dispatch(decode(line.decode()), processes)
+        except Exception:  # noqa: BLE001 - squall reports it with its traceback
+            _send_error()
+    # Threads of drivers could keep the program alive.
+    sys.stderr.flush()
+    os._exit(0)

@@ -1,0 +1,214 @@
+//! The workload `own`: asks the client program for operations, and for its checks of the recovered cluster.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use serde::Deserialize;
+use serde_json::{Value as Json, json};
+use squall_engine::described::{OWN, OwnWorkload, client_nodes};
+use squall_engine::protocol::{Layout, Via};
+use squall_engine::{Deployment, Error, Operation};
+use squall_history::{Event, Value};
+
+use super::clients::Clients;
+use super::target::Declared;
+use crate::external::{self, ExternalClient, Program, Question, Reply};
+
+/// The timeout of a request that does not reach the system.
+const ANSWER_LIMIT: Duration = Duration::from_secs(30);
+/// How often an operation is asked for, if the program exits meanwhile.
+const TRIES: u32 = 5;
+/// The pause between two evaluations of a check is a tenth of the time so far, within these bounds.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(2));
+/// The size above which a message `history` takes no further operation.
+const PART_BYTES: usize = 256 << 10;
+
+/// The answer to `generate`.
+#[derive(Deserialize)]
+struct Drawn {
+    f: String,
+    #[serde(default)]
+    key: Value,
+    #[serde(default)]
+    value: Value,
+    #[serde(default)]
+    read_only: bool,
+}
+
+/// The answer of a request, or why there is none.
+async fn answer(reply: impl Future<Output = Reply>, limit: Duration) -> Result<Value, String> {
+    match tokio::time::timeout(limit, reply).await {
+        Ok(Reply::Ok(value, _)) => Ok(value.unwrap_or_default()),
+        Ok(Reply::Fail(meta, _) | Reply::Info(meta)) => {
+            Err(meta.error.unwrap_or_else(|| "no reason given".into()))
+        }
+        Ok(Reply::Lost(why) | Reply::Unsent(why)) => Err(why),
+        Err(_) => Err(format!("no answer within {} s", limit.as_secs())),
+    }
+}
+
+impl Declared {
+    /// A running program, and the workload that it declares.
+    async fn workload(&self, via: Via<'_>) -> Result<(Arc<Program>, &external::OwnWorkload), Error> {
+        let clients = self.clients()?;
+        let program = clients.any_program(&via.layout.nodes[0].name, || self.launch(via.layout)).await?;
+        let Some(own) = program.own.as_ref().filter(|own| !own.operations.is_empty()) else {
+            let text = format!(
+                "the client of `{}` defines no operations for the workload `{OWN}`; define one, or list the operations \
+                 of another workload in `supports`",
+                self.definition.name
+            );
+            clients.give_up(&text);
+            return Err(Error::Target(text));
+        };
+        let declared = self.workload.get_or_init(|| {
+            clients.properties.declare(own);
+            own.clone()
+        });
+        Ok((program, declared))
+    }
+
+    async fn draw(&self, request: &Json, via: Via<'_>) -> Result<Operation, String> {
+        let (program, declared) = self.workload(via).await.map_err(|e| e.to_string())?;
+        let drawn = answer(program.ask(0, &Question::Other("generate", request)), ANSWER_LIMIT).await?;
+        let Drawn { f, key, value, read_only } =
+            Drawn::deserialize(json!(drawn)).map_err(|e| format!("{drawn}: {e}"))?;
+        if !declared.operations.contains(&f) {
+            return Err(format!("`{f}` is not among the `operations` of its hello"));
+        }
+        Ok(Operation { read_only, ..Operation::new(&f.into(), key, value).on(OWN) })
+    }
+
+    /// Opens a process that knows the history.
+    async fn informed(
+        &self,
+        node: usize,
+        history: &[Json],
+        on: &Deployment,
+    ) -> Result<ExternalClient, String> {
+        let client = tokio::time::timeout(ANSWER_LIMIT, self.open(node, on.via(), || true)).await;
+        let client = client.map_err(|_| "connecting timed out")?.map_err(|e| e.to_string())?;
+        let mut rest = history;
+        while !rest.is_empty() {
+            let mut bytes = 0;
+            let fits = |op: &&Json| {
+                let has_room = bytes < PART_BYTES;
+                bytes += op.to_string().len();
+                has_room
+            };
+            let (part, later) = rest.split_at(rest.iter().take_while(fits).count());
+            answer(client.ask(&Question::Other("history", &json!({ "operations": part }))), ANSWER_LIMIT)
+                .await?;
+            rest = later;
+        }
+        Ok(client)
+    }
+}
+
+/// Evaluates the checks of a program, and moves to the next node whenever one does not answer.
+struct Evaluator<'a> {
+    target: &'a Declared,
+    on: &'a Deployment,
+    history: Vec<Json>,
+    client: Option<ExternalClient>,
+    connections: usize,
+}
+
+impl Evaluator<'_> {
+    async fn once(&mut self, name: &str, limit: Duration) -> Result<Value, String> {
+        let client = match self.client.take() {
+            Some(client) => client,
+            None => {
+                let node = self.connections % client_nodes(&*self.on.target, self.on.nodes.len());
+                self.connections += 1;
+                self.target.informed(node, &self.history, self.on).await?
+            }
+        };
+        let value = answer(client.ask(&Question::Other("evaluate", &json!({ "name": name }))), limit).await?;
+        self.client = Some(client);
+        Ok(value)
+    }
+
+    /// Evaluates a check until its answer is `enough` or `limit` has passed, and returns the last result.
+    async fn until(
+        &mut self,
+        name: &str,
+        limit: Duration,
+        enough: fn(&Value) -> bool,
+    ) -> Result<Value, String> {
+        let begun = Instant::now();
+        loop {
+            let result = self.once(name, limit).await;
+            if self.on.stop.is_stopped() && !result.as_ref().is_ok_and(enough) {
+                return Err("the run was stopped".into());
+            } else if result.as_ref().is_ok_and(enough) || begun.elapsed() >= limit {
+                return result;
+            }
+            tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
+        }
+    }
+}
+
+#[async_trait]
+impl OwnWorkload for Declared {
+    async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error> {
+        let (clients, request) = (self.clients()?, json!({"worker": worker, "index": index, "seed": seed}));
+        let mut why = String::new();
+        for _ in 0..TRIES {
+            match self.draw(&request, via).await {
+                Ok(op) => return Ok(op),
+                Err(error) => why = error,
+            }
+        }
+        let text = format!("the client did not generate an operation: {why}");
+        clients.give_up(&text);
+        Err(Error::Target(text))
+    }
+
+    fn remember(&self, invoked: &Event, completed: &Event) {
+        let reads_history =
+            |own: &external::OwnWorkload| !own.eventually.is_empty() || !own.r#final.is_empty();
+        if let (Ok(Clients { properties, .. }), true) =
+            (self.clients(), self.workload.get().is_some_and(reads_history))
+        {
+            properties.remember(invoked, completed);
+        }
+    }
+
+    async fn conclude(&self, on: &Deployment, limit: Duration) -> Result<(), Error> {
+        let (declared, properties) = (self.workload(on.via()).await?.1, &self.clients()?.properties);
+        let mut evaluator =
+            Evaluator { target: self, on, history: properties.history(), client: None, connections: 0 };
+        for name in &declared.eventually {
+            on.set_awaited(Some(format!("`{name}` to become true")));
+            let (holds, details) = match evaluator
+                .until(name, limit, |value| *value == Value::Bool(true))
+                .await
+            {
+                Ok(Value::Bool(holds)) => (Some(holds), String::new()),
+                Ok(other) => (Some(false), other.as_str().map_or_else(|| other.to_string(), str::to_owned)),
+                Err(why) => (None, why),
+            };
+            properties.record("eventually", name, holds, &details, &[]);
+        }
+        for name in &declared.r#final {
+            on.set_awaited(Some(format!("the final check `{name}`")));
+            let error = evaluator.until(name, limit, |_| true).await.err();
+            properties.record(
+                "final",
+                name,
+                error.is_none().then_some(true),
+                &error.unwrap_or_default(),
+                &[],
+            );
+        }
+        Ok(())
+    }
+
+    fn on_this_machine(&self, dir: &Path) -> Result<(std::process::Command, Vec<u8>), Error> {
+        let launch = self.launch(&Layout { nodes: Vec::new() });
+        Ok((launch.spec.on_this_machine(dir)?, launch.hello))
+    }
+}

@@ -1,0 +1,110 @@
+//! Records the properties that client programs assert, and keeps the history that their final checks read.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use serde_json::{Value as Json, json};
+use squall_engine::recorder::Recorder;
+use squall_history::{Entry, Event, Note};
+
+use crate::external::{Assertion, OwnWorkload};
+
+/// The kinds of the notes, which the check `properties` reads.
+const RESULT: &str = "property";
+const WORKLOAD: &str = "own-workload";
+/// More names than this mean that a name contains a value.
+const NAMES_MAX: usize = 1000;
+/// How many failures of one property are recorded.
+const FAILURES_MAX: u32 = 10;
+const DETAILS_CHARS_MAX: usize = 1000;
+/// How many operations one result can name.
+const OPERATIONS_MAX: usize = 20;
+
+#[derive(Debug)]
+pub(super) struct Properties {
+    recorder: Recorder,
+    /// How often each property was true and false.
+    counts: Mutex<BTreeMap<(String, String), [u32; 2]>>,
+    /// The invocation and the completion of each operation.
+    history: Mutex<Vec<(Event, Event)>>,
+}
+
+fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Properties {
+    pub fn new(recorder: Recorder) -> Self {
+        Properties { recorder, counts: Mutex::default(), history: Mutex::default() }
+    }
+
+    /// Records the program's workload, so that the check knows which results to expect.
+    pub fn declare(&self, workload: &OwnWorkload) {
+        self.note(
+            WORKLOAD,
+            format!("the client defines {}", workload.operations.join(", ")),
+            json!(workload),
+        );
+    }
+
+    /// Records the first success and the first failures of a property.
+    pub fn asserted(
+        &self,
+        Assertion { kind, name, holds, details, operations }: Assertion,
+    ) -> Result<(), String> {
+        let kind = json!(kind).as_str().unwrap_or_default().to_owned();
+        let mut counts = locked(&self.counts);
+        if name.trim().is_empty() {
+            return Err("asserted a property without a name".into());
+        } else if counts.len() > NAMES_MAX {
+            return Err(format!(
+                "asserted over {NAMES_MAX} properties, such as `{name}`; put values into the details"
+            ));
+        }
+        let count = &mut counts.entry((kind.clone(), name.clone())).or_default()[usize::from(holds)];
+        *count = count.saturating_add(1);
+        if *count <= if holds || kind == "sometimes" { 1 } else { FAILURES_MAX } {
+            self.record(&kind, &name, Some(holds), &details, &operations);
+        }
+        Ok(())
+    }
+
+    /// Records a result. `holds` is `None` if the property could not be evaluated.
+    pub fn record(&self, kind: &str, name: &str, holds: Option<bool>, details: &str, operations: &[usize]) {
+        let history = locked(&self.history);
+        let named = operations.iter().filter_map(|index| history.get(*index)).take(OPERATIONS_MAX);
+        let operations: Vec<Json> =
+            named.map(|(invoked, _)| json!([invoked.process, invoked.time])).collect();
+        let details: String = details.chars().take(DETAILS_CHARS_MAX).collect();
+        let state =
+            holds.map_or("could not be evaluated", |holds| if holds { "is true" } else { "is false" });
+        let data =
+            json!({"kind": kind, "name": name, "holds": holds, "details": details, "operations": operations});
+        self.note(RESULT, format!("{kind} `{name}` {state}"), data);
+    }
+
+    fn note(&self, kind: &str, text: String, data: Json) {
+        let data = data.as_object().cloned().unwrap_or_default().into_iter().collect();
+        self.recorder
+            .note(|time| Entry::Note(Box::new(Note { time, kind: kind.to_owned(), node: None, text, data })));
+    }
+
+    pub fn remember(&self, invoked: &Event, completed: &Event) {
+        locked(&self.history).push((invoked.clone(), completed.clone()));
+    }
+
+    /// The operations in the order of their invocations, as the message `history` has them.
+    pub fn history(&self) -> Vec<Json> {
+        let mut history = locked(&self.history);
+        history.sort_by_key(|(invoked, _)| (invoked.time, invoked.process));
+        let operation = |(index, (invoked, completed)): (usize, &(Event, Event))| {
+            let is_ok = completed.kind == squall_history::EventKind::Ok;
+            json!({
+                "index": index, "process": invoked.process, "f": invoked.f, "key": invoked.key, "value": invoked.value,
+                "outcome": completed.kind, "result": is_ok.then_some(&completed.value),
+                "start": invoked.time, "end": completed.time, "meta": completed.meta,
+            })
+        };
+        history.iter().enumerate().map(operation).collect()
+    }
+}

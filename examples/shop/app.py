@@ -30,7 +30,9 @@ def transaction() -> Iterator[Any]:
 
 
 def take_unit(sql: Any, article: int) -> bool:
-    sql.execute("insert into stock values (%s, %s) on conflict do nothing", [article, UNITS])
+    sql.execute(
+        "insert into stock values (%s, %s) on conflict do nothing", [article, UNITS]
+    )
     take = "update stock set units = units - 1 where article = %s"
     if BUG == "oversell":
         sql.execute("select units from stock where article = %s", [article])

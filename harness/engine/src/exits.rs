@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use squall_cluster::ExitEvent;
+use squall_history::{Entry, Note};
 use tokio::sync::broadcast::Receiver;
 use tokio::task::JoinSet;
 
 use crate::deployment::Deployment;
-use crate::described::role_of;
+use crate::described::{Restart, role_of};
 use crate::failed_start::last_lines;
 use crate::membership::Standing;
 use crate::notes::note_exit;
@@ -40,7 +41,7 @@ impl Watched {
         let Watched { deployment, served, room, watchdog } = self;
         let node = &deployment.nodes[index];
         let restart = role_of(&*deployment.target, index).map(|role| role.restart).unwrap_or_default();
-        let mut restarts = JoinSet::new();
+        let (mut restarts, mut warned) = (JoinSet::new(), false);
         while let Ok(event) = exits.recv().await {
             let watchdog = watchdog.or(restart.after(event.exit));
             let serves = served.load(Ordering::Relaxed);
@@ -56,6 +57,11 @@ impl Watched {
                 deployment.stop.stop(&format!("a node was lost: {gone}"));
             }
             if let Some(after) = watchdog.filter(|_| serves && !event.expected) {
+                if restart == Restart::OnFailure && !std::mem::replace(&mut warned, true) {
+                    let text = format!("`{}` on {} ended with {}; its role restarts it", event.program, node.name(), event.exit);
+                    let (kind, data) = ("warning".to_owned(), Default::default());
+                    deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+                }
                 while restarts.try_join_next().is_some() {}
                 restarts.spawn(revive(deployment.clone(), index, after));
             }

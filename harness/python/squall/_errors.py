@@ -49,4 +49,6 @@ def _is_from_library(error: BaseException) -> bool:
 def describe(error: BaseException) -> str:
     """One line for the history."""
     text = " ".join(str(error).split())[:300]
-    return text if isinstance(error, (Fail, Info)) else f"{type(error).__name__}: {text}"
+    return (
+        text if isinstance(error, (Fail, Info)) else f"{type(error).__name__}: {text}"
+    )

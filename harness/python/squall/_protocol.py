@@ -60,7 +60,9 @@ def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -
         _send({**message, "details": str(details)[:1000], "operations": indexes[:20]})
 
 
-def always(name: str, holds: object, details: object = "", ops: Iterable[Op] = ()) -> None:
+def always(
+    name: str, holds: object, details: object = "", ops: Iterable[Op] = ()
+) -> None:
     """Asserts a property; the run is invalid if it is ever false.
 
     `details` explain a violation, and `ops` are the operations of a history that show it.
@@ -68,7 +70,13 @@ def always(name: str, holds: object, details: object = "", ops: Iterable[Op] = (
     current: Op | None = getattr(_running, "op", None)
     if not holds and current is not None:
         current.meta.setdefault("violated", []).append(name)
-    _assert("always", name, bool(holds), "" if holds else details, [] if holds else list(ops))
+    _assert(
+        "always",
+        name,
+        bool(holds),
+        "" if holds else details,
+        [] if holds else list(ops),
+    )
 
 
 def sometimes(name: str, holds: object) -> None:
@@ -121,7 +129,11 @@ class _Process:
             return {"type": "ok", "value": self.evaluate(request["name"])}
         if kind == "open":
             known = (node for node in registry.nodes if node["name"] == request["node"])
-            own = {"name": request["node"], "address": request["host"], "port": request["port"]}
+            own = {
+                "name": request["node"],
+                "address": request["host"],
+                "port": request["port"],
+            }
             node = Node({**next(known, {}), **own}, request.get("bind", ""))
             self.connection = registry.connect(node)
         elif kind == "setup":
@@ -134,14 +146,21 @@ class _Process:
         op = _running.op = Op(request)
         on = request["on"]
         if on == "own":
-            return {"type": "ok", "value": registry.operations[op.f][0](self.connection, op)}
+            return {
+                "type": "ok",
+                "value": registry.operations[op.f][0](self.connection, op),
+            }
         name = op.f if on == "register" else f"{on}.{op.f}"
         if name == "write" and op.value is None and "delete" in registry.handlers:
             name = "delete"
         if name not in registry.handlers:
             raise NotImplementedError(f'no function has @squall.handle("{name}")')
         value = registry.handlers[name](self.connection, op)
-        if value is None and not request.get("read_only") and name not in _NONE_IS_A_RESULT:
+        if (
+            value is None
+            and not request.get("read_only")
+            and name not in _NONE_IS_A_RESULT
+        ):
             return {"type": "ok"}
         return {"type": "ok", "value": value}
 
@@ -149,9 +168,13 @@ class _Process:
         function = registry.final.get(name) or registry.eventually[name]
         result = function(self.connection, History(self.history))
         if name in registry.final and result is not None:
-            raise TypeError(f"`{name}` returned {result!r}; a final check asserts with always()")
+            raise TypeError(
+                f"`{name}` returned {result!r}; a final check asserts with always()"
+            )
         if name in registry.eventually and not isinstance(result, (bool, str)):
-            raise TypeError(f"`{name}` returned {result!r}, not True, False or a string")
+            raise TypeError(
+                f"`{name}` returned {result!r}, not True, False or a string"
+            )
         return result[:1000] if isinstance(result, str) else result
 
 
@@ -198,7 +221,14 @@ def _dispatch(request: Message, processes: dict[int, _Process]) -> None:
     elif kind in ("generate", "init", "step"):
         model = registry.model if kind != "generate" else None
         value = model.answer(request) if model else _generate(request)
-        _send({"type": "ok", "process": request["process"], "id": request["id"], "value": value})
+        _send(
+            {
+                "type": "ok",
+                "process": request["process"],
+                "id": request["id"],
+                "value": value,
+            }
+        )
 
 
 def main() -> None:

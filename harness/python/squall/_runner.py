@@ -45,7 +45,9 @@ def _flags(flags: Mapping[str, Any]) -> list[str]:
     return words
 
 
-def _execute(command: str, files: list[str], flags: Mapping[str, Any]) -> tuple[bool, Any]:
+def _execute(
+    command: str, files: list[str], flags: Mapping[str, Any]
+) -> tuple[bool, Any]:
     import subprocess
 
     argv = [_binary(), command, "--format=json", *_flags(flags), "--", *files]
@@ -81,11 +83,15 @@ def check(
         with tempfile.NamedTemporaryFile("w", suffix=".jsonl") as file:
             for op in history:
                 if not isinstance(op, Op) or op.outcome != "fail":
-                    print(json.dumps(_span(op) if isinstance(op, Op) else op), file=file)
+                    print(
+                        json.dumps(_span(op) if isinstance(op, Op) else op), file=file
+                    )
             file.flush()
             return check(file.name, model, **flags)
     if not isinstance(model, Model):
-        passed, data = _execute("check", [os.fspath(history)], {"model": model, **flags})
+        passed, data = _execute(
+            "check", [os.fspath(history)], {"model": model, **flags}
+        )
     elif flags:
         raise TypeError(f"a model in Python takes no flags, but got {', '.join(flags)}")
     else:

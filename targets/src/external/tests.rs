@@ -248,7 +248,7 @@ fn questions_are_as_their_schema_says() {
     };
     let node = NodeHello { name: "n1".into(), address: "10.0.0.1".into(), ports: BTreeMap::new() };
     let hello = Hello { protocol: PROTOCOL, target: "t".into(), options: BTreeMap::new(), nodes: vec![node] };
-    assert_eq!(fits(&schema, "HelloQuestion", &hello_line(&hello)), described("HelloQuestion"));
+    assert_eq!(fits(&schema, "HelloQuestion", &hello_line(&hello, &["app".into()])), described("HelloQuestion"));
     let open = Open { bind: Some("10.0.0.9".into()), ..open() };
     let operation = read();
     let questions = [

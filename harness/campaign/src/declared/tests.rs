@@ -69,3 +69,69 @@ fn what_is_wrong_is_said_with_its_place() {
     }
     assert!(load("/no/such/target.yaml").unwrap_err().0.contains("cannot read the target"));
 }
+
+const WITH_ROLES: &str = r#"name: shop
+roles:
+  db: postgresql
+  app:
+    count: 2
+    depends_on: [db]
+    ports: {client: 80}
+    command: [app, "{db.address}:{db.port.client}"]
+client: {command: [client, "{app.endpoints.client}"]}
+"#;
+
+#[test]
+fn a_mistake_in_a_role_has_a_place_and_a_suggestion() {
+    assert_eq!(refusal(WITH_ROLES), "accepted");
+    for (from, to, line, said) in [
+        ("postgresql", "postgres", 3, "did you mean `postgresql`?"),
+        ("postgresql", "{system: postgresql, options: {isolaton: x}}", 3, "did you mean `isolation`?"),
+        ("postgresql", "{system: postgresql, command: x}", 3, "decides `command` itself"),
+        ("postgresql", "{system: postgresql, depends_on: app}", 3, "cycle"),
+        ("postgresql", "shop", 3, "has roles of its own"),
+        ("[db]", "[dbb]", 6, "did you mean `db`?"),
+        ("count", "cuont", 5, "did you mean `count`?"),
+        ("{db.address}", "{db.adress}", 8, "no placeholder is named `{db.adress}`"),
+        ("  db: ", "  app2: redis\n  db: ", 5, "a host named `app2`"),
+        ("  db: ", "  clients: redis\n  db: ", 3, "reserved"),
+        ("  db: ", "  web: {command: x, ports: {client: 1}}\n  db: ", 3, "`clients: true`"),
+        ("  db: ", "  job: {count: 1}\n  db: ", 3, "exactly one of `command`"),
+        ("name: shop", "name: shop\nready: {port: 1}", 2, "within each role"),
+    ] {
+        let told = refusal(&WITH_ROLES.replace(from, to));
+        assert!(
+            told.contains(&format!("target.yaml:{line}:")) && told.contains(said) && told.contains('^'),
+            "{to}: {told}"
+        );
+    }
+}
+
+#[test]
+fn a_mistake_in_an_aim_has_a_place_and_a_suggestion() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
+    std::fs::write(&path, WITH_ROLES).unwrap();
+    let told = |keys: &str| {
+        let campaign =
+            crate::campaign::Campaign::parse("c", &format!("targets: [{path:?}]\nworkloads: own\n{keys}"));
+        let plans = campaign.unwrap().resolve(&crate::Registry::default());
+        plans.map_or_else(|e| e.0, |plans| format!("{} nodes, {} clients", plans[0].nodes, plans[0].workers))
+    };
+    assert_eq!(told("faults: {reset: {from: app, to: db, port: client}}"), "3 nodes, 4 clients");
+    assert!(told("nodes: 5").contains("have 3 nodes, not 5"));
+    for (keys, column, said) in [
+        ("faults: {kill: {on: ap}}", 17, "did you mean `app`?"),
+        ("faults: {kill: {on: db, program: postgre}}", 25, "did you mean `postgres`?"),
+        ("faults: {delay: {to: db, port: clint}}", 26, "did you mean `client`?"),
+        ("faults: {partition: {groups: [app, app1]}}", 22, "overlap"),
+        ("faults: {partition: {on: all}}", 22, "names every node"),
+        ("faults: {loss: {between: [db]}}", 17, "two sides"),
+        ("faults: {loss: {between: [db, db]}}", 10, "no link between"),
+        ("faults: {pause: {program: app}}", 18, "unknown field `program`"),
+        ("schedule: {at: 1s, for: 1s, fault: kill, on: app3}", 46, "did you mean `app`?"),
+    ] {
+        let told = told(keys);
+        assert!(told.contains(&format!("c:3:{column}")) && told.contains(said), "{keys}: {told}");
+    }
+}

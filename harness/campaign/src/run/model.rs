@@ -39,15 +39,25 @@ struct Call {
     result: Option<Value>,
 }
 
+/// A state of the model. Explanations print it beside results, so it says what it is.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Deserialize)]
+struct State(Value);
+
+impl std::fmt::Debug for State {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "the model's state {}", self.0)
+    }
+}
+
 struct Asked<'a> {
     exchange: Exchange<'a>,
-    answers: HashMap<(Value, Call), Vec<Value>>,
+    answers: HashMap<(State, Call), Vec<State>>,
     /// After an error the program is not asked again, and the verdict is discarded.
     error: Option<String>,
 }
 
 impl Asked<'_> {
-    fn states(&mut self, mut request: Json) -> Result<Vec<Value>, String> {
+    fn states(&mut self, mut request: Json) -> Result<Vec<State>, String> {
         (request["process"], request["id"]) = (0.into(), 1.into());
         let line = (self.exchange)(format!("{request}\n").as_bytes())?;
         let answer: Json =
@@ -63,16 +73,16 @@ impl Asked<'_> {
 }
 
 struct ProgramModel<'a> {
-    initial: Vec<Value>,
+    initial: Vec<State>,
     asked: Mutex<Asked<'a>>,
     budget: &'a Budget,
 }
 
 impl NondeterministicModel for ProgramModel<'_> {
-    type State = Value;
+    type State = State;
     type Op = Call;
 
-    fn init(&self) -> Vec<Value> {
+    fn init(&self) -> Vec<State> {
         self.initial.clone()
     }
 
@@ -81,7 +91,7 @@ impl NondeterministicModel for ProgramModel<'_> {
         Ok(Some(Call { f: op.f.to_owned(), key: op.key.clone(), value: op.input.clone(), result }))
     }
 
-    fn step(&self, state: &Value, call: &Call) -> Vec<Value> {
+    fn step(&self, state: &State, call: &Call) -> Vec<State> {
         let mut asked = self.asked.lock().unwrap_or_else(PoisonError::into_inner);
         let question = (state.clone(), call.clone());
         if let Some(states) = asked.answers.get(&question) {
@@ -91,7 +101,7 @@ impl NondeterministicModel for ProgramModel<'_> {
         }
         let outcome = if call.result.is_some() { "ok" } else { "info" };
         let operation = json!({"f": call.f, "key": call.key, "value": call.value, "outcome": outcome, "result": call.result});
-        let states = asked.states(json!({"type": "step", "state": state, "operation": operation}));
+        let states = asked.states(json!({"type": "step", "state": state.0, "operation": operation}));
         let states = states.unwrap_or_else(|error| {
             asked.error = Some(error);
             self.budget.stop();

@@ -9,7 +9,11 @@ use std::process::{Command, Stdio};
 use crate::support::{finish, squall, wait_until};
 
 /// Commands that are not run, by how they begin.
-const NOT_RUN: [(&str, &str); 15] = [
+const NOT_RUN: [(&str, &str); 19] = [
+    ("pip install ", "`.ci/installed` installs the wheel"),
+    ("squall new-target myshop", "the test of the tutorial runs it"),
+    ("squall doctor myshop", "the test of the tutorial runs it"),
+    ("squall run myshop", "the test of the tutorial runs it"),
     ("cargo ", "it builds squall, which `.ci/run` does"),
     (
         "bash .ci/nightly",

@@ -12,7 +12,9 @@ use crate::{
 
 /// Simulations need processor time and real clusters mostly wait, so the two kinds alternate.
 pub fn tests() -> Vec<Test> {
-    let (real, mut simulated) = (real_time(), simulated_time());
+    let (mut real, mut simulated) = (real_time(), simulated_time());
+    real.splice(2..2, crate::applications::real_time());
+    simulated.splice(..0, crate::applications::simulated());
     simulated.extend(lies::tests());
     simulated.extend(crate::planted::gate());
     let stride = real.len() / simulated.len();

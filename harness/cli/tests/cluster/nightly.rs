@@ -8,11 +8,17 @@ use crate::needs::{can, clusters, etcd, installed, named, python};
 use crate::{examples, faults, lies, postgresql, systems, workloads};
 
 pub fn tests() -> Vec<Test> {
-    [lies::whole_table(), campaigns(), crate::planted::nightly(), third_party_systems()]
-        .into_iter()
-        .flatten()
-        .map(Test::nightly)
-        .collect()
+    [
+        lies::whole_table(),
+        campaigns(),
+        crate::planted::nightly(),
+        crate::applications::shipped::nightly(),
+        third_party_systems(),
+    ]
+    .into_iter()
+    .flatten()
+    .map(Test::nightly)
+    .collect()
 }
 
 fn campaigns() -> Vec<Test> {

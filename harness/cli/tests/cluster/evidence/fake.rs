@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;
+use squall_cluster::connections::{Connections, PortPolicy, ReplyRule};
 use squall_cluster::interception::{Failpoint, Interceptor, Point, Schedule, Stalls};
 use squall_cluster::{
     ClientNet, Clock, ClockChange, ClockReading, Damage, Damaged, Discarded, Disk, DiskCounters, DiskFault,
@@ -314,6 +315,24 @@ impl Links for Fake {
 
     fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters {
         self.links.lock().unwrap().entry((from, to)).or_default().1
+    }
+
+    fn connections(&self) -> Option<&dyn Connections> {
+        Some(self)
+    }
+}
+
+impl Connections for Fake {
+    fn set_ports(&self, _: &[PortPolicy]) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn lose_replies(&self, _: u32, _: &ReplyRule) -> Result<(), Error> {
+        Ok(())
+    }
+
+    fn keep_replies(&self, _: u32) -> Result<u64, Error> {
+        Ok((self.inert != Some(Part::Links)).into())
     }
 }
 

@@ -20,7 +20,7 @@ use fake::{Fake, NODES, Part};
 fn parts(fault: &str) -> &'static [Part] {
     match fault {
         "partition" | "flap" | "topple" | "delay" | "loss" | "duplicate" | "reorder" | "corrupt"
-        | "bandwidth" | "reset" | "half-open" => &[Part::Links],
+        | "bandwidth" | "reset" | "half-open" | "lost-reply" => &[Part::Links],
         "kill" | "pause" | "restart-all" | "stop" | "rolling-restart" | "crash-loop" | "upgrade" => {
             &[Part::Signals]
         }

@@ -76,10 +76,26 @@ pub fn one_campaign_on_both() {
         assert!(!log.is_empty(), "n{n} wrote nothing");
     }
     block_on(lab.assert_clean());
+    roles(&lab);
     bits_flip(&lab);
     harness_that_dies(&lab);
     agent_that_dies(&lab);
     block_on(what_is_refused(&lab));
+}
+
+/// Roles, a workload of the client and an aimed fault on hosts, where only addresses are known.
+fn roles(lab: &Lab) {
+    for name in ["target.yaml", "node.py", "workload.py"] {
+        let text = std::fs::read_to_string(crate::applications::fixture(name)).expect("a fixture");
+        std::fs::create_dir_all(lab.path().join("app")).expect("a folder");
+        lab.file(&format!("app/{name}"), &text);
+    }
+    let text = "provider: ssh\nrate: 20\nwarm_up: 0s\ntime_limit: 4s\nop_timeout: 5s\n\
+                targets: [{app/target.yaml: {host: address}}]\n\
+                schedule: [{at: 0s, for: 3s, fault: {partition: {between: [front, back]}}}]\n";
+    let done = block_on(lab.run("roles-store", &lab.file("roles.yaml", text), &[]));
+    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    assert!(done.stderr.contains("partition on back, front1, front2"), "{}", done.stderr);
 }
 
 /// A campaign that cuts links for as long as it lasts.

@@ -1,0 +1,88 @@
+//! Applications: roles, aimed faults, and workloads that a client defines.
+
+mod aimed;
+mod own;
+pub mod shipped;
+
+use std::path::PathBuf;
+
+use serde_json::Value as Json;
+use squall_cluster::Capability::LinkQuality;
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::needs::{can, clusters};
+use crate::support::{Done, finish, only_run, run};
+
+/// The interpreter of the fixture and of the examples, which need Debian's drivers.
+const PYTHON: &str = "/usr/bin/python3";
+
+pub fn simulated() -> Vec<Test> {
+    let own = [
+        Test::new("simulated_faults_hit_only_what_they_are_aimed_at", || {
+            aimed::hit_only_their_aim("simulated")
+        }),
+        Test::new("a_simulated_reply_is_lost_after_its_request_arrived", || {
+            aimed::replies_are_lost("simulated")
+        }),
+        Test::new("random_faults_keep_within_roles", aimed::random_faults_keep_within_roles),
+        Test::new("nodes_come_back_after_crashes_forced_stops_and_disk_errors", aimed::nodes_come_back),
+        Test::new("properties_decide_the_verdict_under_their_own_names", own::properties_decide),
+        Test::new("a_model_of_the_client_checks_linearizability", own::a_model_checks_linearizability),
+        Test::new("an_error_in_test_code_is_no_verdict", own::errors_in_test_code_are_no_verdicts),
+        Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),
+    ];
+    shipped::gate().into_iter().chain(own.map(|test| test.needs_program(PYTHON, "python3"))).collect()
+}
+
+pub fn real_time() -> Vec<Test> {
+    let tests = [
+        clusters("local_faults_hit_only_what_they_are_aimed_at", || aimed::hit_only_their_aim("local")),
+        clusters("a_local_reply_is_lost_after_its_request_arrived", || aimed::replies_are_lost("local")),
+    ];
+    tests.map(|test| test.needs(can(LinkQuality)).needs_program(PYTHON, "python3")).into()
+}
+
+pub fn fixture(file: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/applications").join(file)
+}
+
+/// A finished run of the fixture.
+struct Run {
+    done: Done,
+    store: TempDir,
+}
+
+impl Run {
+    /// `options` are those of the target, and `keys` further lines of the campaign.
+    fn of(provider: &str, options: &str, keys: &str) -> Run {
+        let store = tempfile::tempdir().expect("a folder");
+        let (file, target) = (store.path().join("campaign.yaml"), fixture("target.yaml"));
+        let length = if keys.contains("time_limit") { "" } else { "time_limit: 2s" };
+        let text = format!(
+            "provider: {provider}\nseed: 1\nrate: 20\nconcurrency: 3n\nwarm_up: 0s\nop_timeout: 5s\nrecovery_limit: 10s\n\
+             targets: [{{{target:?}: {{{options}}}}}]\n{length}\n{keys}\n"
+        );
+        std::fs::write(&file, text).expect("a file");
+        Run { done: finish(run(store.path(), &[]).arg(file)), store }
+    }
+
+    #[track_caller]
+    fn assert(&self, code: i32, says: &str) -> &Self {
+        let Done { code: found, stderr, .. } = &self.done;
+        assert!(
+            *found == Some(code) && stderr.contains(says),
+            "{found:?}, not {code} with `{says}`:\n{stderr}"
+        );
+        self
+    }
+
+    fn result(&self) -> &Json {
+        &self.done.json["runs"][0]
+    }
+
+    fn history(&self) -> squall::history::History {
+        let log = only_run(self.store.path()).join("history.jsonl.zst");
+        squall::history::runlog::read_log_file(&log).expect("a log").0
+    }
+}

@@ -1,0 +1,13 @@
+# The same faults as bug.yaml; no service uses a second twice, even after a restart.
+name: clock-ids-sound
+provider: simulated
+seed: 1
+targets: [./target.yaml]
+workloads: [unique-ids]
+schedule:
+  - {at: 2s, fault: clock, on: app, for: 2500ms, plan: {kind: jump, offset_seconds: -2}}
+  - {at: 3s, fault: kill, on: app1, for: 200ms}
+concurrency: 2
+rate: 20
+warm_up: 1s
+time_limit: 5s

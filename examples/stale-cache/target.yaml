@@ -1,0 +1,19 @@
+# Two services that keep prices in PostgreSQL and cache them in Redis.
+name: stale-cache
+package: python3-psycopg2 python3-redis
+options:
+  bug: none                      # none | only-on-success
+  python: /usr/bin/python3
+version: ["{option.python}", -c, "import psycopg2, redis; print(1)"]
+roles:
+  db: postgresql
+  redis: redis
+  app:
+    count: 2
+    depends_on: [db, redis]
+    ports: {client: 8000}
+    env: {BUG: "{option.bug}", DB_HOST: "{db.address}", REDIS_HOST: "{redis.address}"}
+    command: ["{option.python}", "{dir}/app.py"]
+    ready: {port: client}
+    jobs: {command: ["{option.python}", "{dir}/migrate.py"]}
+client: {command: ["{option.python}", workload.py]}

@@ -4,7 +4,7 @@ package: python3-redis
 options:
   bug: none                      # none | trusts-clock
   python: /usr/bin/python3
-version: ["{option.python}", -c, "import redis; print(1)"]
+version: ["{option.python}", -c, "import redis; print('with redis-py', redis.__version__)"]
 supports: [ids.generate]
 roles:
   redis: redis

@@ -4,7 +4,7 @@ package: python3-psycopg2 python3-redis
 options:
   bug: none                      # none | no-fencing
   python: /usr/bin/python3
-version: ["{option.python}", -c, "import psycopg2, redis; print(1)"]
+version: ["{option.python}", -c, "import psycopg2, redis; print('with psycopg2', psycopg2.__version__.split()[0])"]
 roles:
   db: postgresql
   redis: redis

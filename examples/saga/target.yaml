@@ -4,7 +4,7 @@ package: python3-psycopg2
 options:
   bug: none                      # none | fresh-key
   python: /usr/bin/python3
-version: ["{option.python}", -c, "import psycopg2; print(1)"]
+version: ["{option.python}", -c, "import psycopg2; print('with psycopg2', psycopg2.__version__.split()[0])"]
 roles:
   east: {system: postgresql, clients: true}
   west: postgresql

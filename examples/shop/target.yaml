@@ -2,7 +2,7 @@
 name: shop
 package: python3-psycopg2 python3-redis
 options: {bug: none, python: /usr/bin/python3}
-version: ["{option.python}", -c, "import psycopg2, redis; print(1)"]
+version: ["{option.python}", -c, "import psycopg2, redis; print('with psycopg2', psycopg2.__version__.split()[0])"]
 roles:
   db: postgresql
   redis: redis

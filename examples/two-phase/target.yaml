@@ -6,7 +6,7 @@ options:
   bin: /usr/lib/postgresql/15/bin
   python: /usr/bin/python3
 requires: ["{option.bin}/postgres"]
-version: ["{option.python}", -c, "import psycopg2; print(1)"]
+version: ["{option.python}", -c, "import psycopg2; print('with psycopg2', psycopg2.__version__.split()[0])"]
 roles:
   # The system `postgresql` refuses PREPARE TRANSACTION, so the databases are described here.
   east: &database

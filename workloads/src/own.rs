@@ -33,7 +33,7 @@ pub fn own() -> (WorkloadKind, Help) {
         needs: OWN,
         build: Box::new(|given| options::<Options>(OWN, given).map(|_| Arc::new(Own) as Arc<dyn Workload>)),
     };
-    (kind, Help::of::<Options>("{targets: [redis], workloads: [own]}"))
+    (kind, Help::of::<Options>("{targets: [examples/shop/target.yaml], workloads: [own]}"))
 }
 
 impl Workload for Own {

@@ -58,9 +58,16 @@ impl Watched {
             }
             if let Some(after) = watchdog.filter(|_| serves && !event.expected) {
                 if restart == Restart::OnFailure && !std::mem::replace(&mut warned, true) {
-                    let text = format!("`{}` on {} ended with {}; its role restarts it", event.program, node.name(), event.exit);
+                    let text = format!(
+                        "`{}` on {} ended with {}; its role restarts it",
+                        event.program,
+                        node.name(),
+                        event.exit
+                    );
                     let (kind, data) = ("warning".to_owned(), Default::default());
-                    deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+                    deployment
+                        .recorder
+                        .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
                 }
                 while restarts.try_join_next().is_some() {}
                 restarts.spawn(revive(deployment.clone(), index, after));

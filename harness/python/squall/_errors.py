@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import os
 import sys
+import threading
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
+
+
+#: `connected`: whether this thread's current attempt has made a connection already.
+attempt = threading.local()
 
 
 class Fail(Exception):

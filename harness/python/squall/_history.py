@@ -6,6 +6,7 @@ import time
 from collections.abc import Callable
 from typing import Any, TypeVar
 
+from . import _errors
 from ._errors import Fail, Info, describe, is_driver_error
 
 T = TypeVar("T")
@@ -51,7 +52,10 @@ class Op:
     def retry(self, attempt: Callable[[], T], times: int = 3, pause: float = 0.3) -> T:
         """Calls `attempt` until it returns, and records each try in `meta.attempts`."""
         attempts: list[dict[str, str]] = self.meta.setdefault("attempts", [])
+        # What the operation did before the first try may have had an effect.
+        was_connected = getattr(_errors.attempt, "connected", False)
         for left in reversed(range(times)):
+            _errors.attempt.connected = was_connected
             try:
                 result = attempt()
             except Exception as error:

@@ -10,7 +10,7 @@ from collections.abc import Iterable
 from queue import SimpleQueue
 from typing import Any
 
-from ._errors import Fail, describe, is_driver_error
+from ._errors import Fail, attempt, describe, is_driver_error
 from ._history import History, Op
 from ._workload import Draw, Node, options, registry
 
@@ -95,7 +95,7 @@ class _Process:
 
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
-            _running.op = None
+            _running.op, attempt.connected = None, False
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:

@@ -8,7 +8,7 @@ import socket
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple, TypeVar
 
-from ._errors import Fail, Info
+from ._errors import Fail, Info, attempt
 from ._history import History, Op
 
 Handler = Callable[[Any, Op], Any]
@@ -43,13 +43,17 @@ class Node:
         self.bind = bind
 
     def socket(self, timeout: float | None = 2, port: int = 0) -> socket.socket:
-        """Connects. If that fails nothing was sent, so it raises `Fail`."""
+        """Connects. It raises `Fail` if the first connection of an operation fails."""
         source = (self.bind, 0) if self.bind else None
         try:
             to = (self.host, port or self.port)
             made = socket.create_connection(to, timeout, source)
         except OSError as error:
-            raise Fail(f"no connection to {self.name}: {error}", closed=True) from error
+            text = f"no connection to {self.name}: {error}"
+            if getattr(attempt, "connected", False):
+                raise Info(text) from error
+            raise Fail(text, closed=True) from error
+        attempt.connected = True
         made.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return made
 

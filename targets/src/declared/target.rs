@@ -263,7 +263,14 @@ impl Declared {
     ) -> Result<ExternalClient, Error> {
         let ports = self.all_roles().first().map_or(&self.definition.ports, |role| &role.ports);
         let port = ports.get("client").copied().unwrap_or(0);
-        self.clients()?.connect(node, via, || self.launch(via.layout), port, is_up).await
+        let opened = self.clients()?.connect(node, via, || self.launch(via.layout), port, is_up).await;
+        opened.map_err(|error| match error {
+            // `requires` cannot name the libraries of a client, so a missing one shows only now.
+            Error::Target(text) if text.contains("No module named") => {
+                Error::Target(text + &self.how_to_install())
+            }
+            other => other,
+        })
     }
 
     /// The name of a program of the node that has exited.
@@ -374,7 +381,11 @@ impl Target for Declared {
     async fn prepare(&self) -> Result<String, Error> {
         let d = &self.definition;
         if let Some(root) = d.root.as_ref().filter(|r| !r.is_dir()) {
-            return Err(Error::Missing(format!("the root directory {} does not exist", root.display())));
+            return Err(Error::Missing(format!(
+                "the root directory {} does not exist{}",
+                root.display(),
+                self.how_to_install()
+            )));
         }
         if let Some(what) = self.executables().into_iter().find(|e| !is_there(e, &d.dir)) {
             return Err(self.missing(&what));

@@ -248,7 +248,10 @@ fn questions_are_as_their_schema_says() {
     };
     let node = NodeHello { name: "n1".into(), address: "10.0.0.1".into(), ports: BTreeMap::new() };
     let hello = Hello { protocol: PROTOCOL, target: "t".into(), options: BTreeMap::new(), nodes: vec![node] };
-    assert_eq!(fits(&schema, "HelloQuestion", &hello_line(&hello, &["app".into()])), described("HelloQuestion"));
+    assert_eq!(
+        fits(&schema, "HelloQuestion", &hello_line(&hello, &["app".into()])),
+        described("HelloQuestion")
+    );
     let open = Open { bind: Some("10.0.0.9".into()), ..open() };
     let operation = read();
     let questions = [
@@ -284,7 +287,11 @@ fn answers_are_as_their_schema_says() {
         }
         for (key, property) in properties {
             // Give each key a value of the wrong type, which the parser would accept if it ignored the key.
-            let wrong = if key == "supports" { serde_json::json!(7) } else { serde_json::json!([[]]) };
+            let wrong = if ["supports", "own"].contains(&&**key) {
+                serde_json::json!(7)
+            } else {
+                serde_json::json!([[]])
+            };
             let mut line =
                 serde_json::json!({"type": properties["type"].get("const").cloned().unwrap_or("ok".into())});
             line[key] = wrong;

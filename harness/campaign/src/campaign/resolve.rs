@@ -223,7 +223,7 @@ fn make<T: ?Sized>(what: &str, kinds: &[Kind<T>], choice: &Choice) -> Result<Arc
     let system =
         crate::suggest::nearest(&choice.name, crate::systems::all().iter().map(|system| system.name));
     let kind = find(what, kinds, &choice.name).map_err(|e| match system.filter(|_| what == "target") {
-        Some(meant) if !e.0.contains("did you mean") => {
+        Some(meant) if meant != choice.name && !e.0.contains("did you mean") => {
             format!("no target is named `{}`; did you mean `{meant}`?", choice.name)
         }
         _ => e.0,

@@ -44,7 +44,7 @@ fn what_is_wrong_is_said_with_its_place() {
         ("ready:", "raedy:", "target.yaml:9:", "unknown key `raedy`; did you mean `ready`?"),
         ("ready:", "refuses: {clok: why}\nready:", "target.yaml:9:", "did you mean `clock`"),
         ("name: mydb\n", "", "target.yaml:1:", "`name` is missing"),
-        ("supports: [read, write]\n", "", "target.yaml:1:", "`supports` is missing"),
+        ("ready: {port: client}\n", "", "target.yaml:1:", "`ready` is missing"),
         ("{dir}/client.py", "{address}", "target.yaml:10:", "no placeholder is named `{address}`"),
         ("client: 70", "client: 70000", "target.yaml:2:", "from 1 to 65535"),
         ("name: db, command", "name: a/b, command", "target.yaml:8:", "without `/`"),

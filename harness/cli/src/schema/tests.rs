@@ -35,7 +35,10 @@ fn a_campaign_has_the_keys_that_are_read_and_no_others() {
 fn the_campaign_schema_has_the_options_of_each_kind() {
     let schema = campaign(&Registry::default());
     let loss = &schema["definitions"]["Fault"]["anyOf"][1]["properties"]["loss"]["properties"];
-    assert_eq!(Vec::from_iter(keys(loss)), ["burst", "clients", "share", "targets"]);
+    assert_eq!(
+        Vec::from_iter(keys(loss)),
+        ["between", "burst", "clients", "from", "on", "port", "share", "targets", "to"]
+    );
     assert_eq!(loss["share"]["default"], 0.2);
     assert_eq!(loss["share"]["anyOf"][1]["type"], "string", "`20%` is a share");
     assert_eq!(loss["targets"]["anyOf"][1]["oneOf"][0]["const"], "one", "a single item is a list");

@@ -1,5 +1,6 @@
 """Uses the package as a test would. Its folder is the working directory."""
 
+import socket
 import sys
 
 import squall
@@ -53,3 +54,18 @@ assert not result and [violation.name for violation in result.violations] == [
     "the first is blamed"
 ]
 assert "on purpose" in repr(result)
+
+# A refused connection is a definite failure only if the operation has made none before.
+with socket.create_server(("127.0.0.1", 0)) as server, socket.socket() as deaf:
+    deaf.bind(("127.0.0.1", 0))
+    node = squall.Node(
+        {"name": "n1", "address": "127.0.0.1", "port": deaf.getsockname()[1]}
+    )
+    raised = []
+    for _ in range(2):
+        try:
+            node.socket()
+        except (squall.Fail, squall.Info) as error:
+            raised.append(type(error))
+        node.socket(port=server.getsockname()[1]).close()
+assert raised == [squall.Fail, squall.Info]

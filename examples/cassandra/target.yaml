@@ -1,10 +1,12 @@
 # Cassandra: three nodes, each with a copy of everything.
 name: cassandra
-root: ./lib                      # the README says where it comes from
+install: |
+  apt-get install default-jre-headless maven
+  mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
 options:
   writes: plain                  # plain, or conditional: lightweight transactions (IF), which use Paxos
-requires: [java, "{root}"]
-version: "ls {root} | sed -n 's/^cassandra-all-\\(.*\\).jar/\\1/p'"
+requires: [java, "{dir}/lib"]
+version: "ls {dir}/lib | sed -n 's/^cassandra-all-\\(.*\\).jar/\\1/p'"
 ports: {client: 9042, peers: 7000}
 lists:
   seeds: {each: "{address}:{port.peers}", join: ","}
@@ -14,7 +16,7 @@ supports: [read, write]
 programs:
   - name: cassandra
     command: >
-      exec java @{dir}/java.options -javaagent:$(ls {root}/jamm-*.jar) -cp '{root}/*'
+      exec java @{dir}/java.options -javaagent:$(ls {dir}/lib/jamm-*.jar) -cp '{dir}/lib/*'
       -Dlogback.configurationFile={dir}/logback.xml -Dcassandra.storagedir={data}
       -Dcassandra.config=file://{data}/cassandra.yaml org.apache.cassandra.service.CassandraDaemon
     files:

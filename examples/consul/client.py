@@ -1,82 +1,74 @@
-"""A client of Consul's HTTP interface, on nothing but the standard library: a register is a key.
+"""A client of Consul's HTTP interface: a register is a key.
 
-Error table: `No cluster leader` says that nothing was done, and so does the answer `false` to a compare-and-set. Whatever
-else goes wrong with a change is `info`.
+`No cluster leader` says that nothing was done, and so does the answer `false` to a
+compare-and-set. Whatever else goes wrong with a change is `info`.
 """
-import base64, http.client, json, os, queue, sys, threading
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+from http.client import HTTPConnection
+from typing import Any
+
+import squall
 
 READS = os.environ.get("READS", "default")
-out = threading.Lock()
 
-def say(answer):
-    with out:
-        print(json.dumps(answer), flush=True)
 
-class Refused(Exception):
-    """Nothing was done."""
+@squall.connect
+def connect(node: squall.Node) -> HTTPConnection:
+    connection = HTTPConnection(node.host, node.port)
+    connection.sock = node.socket(timeout=5)
+    connection.auto_open = 0  # a connection that broke stays broken
+    return connection
 
-class Connection:
-    def __init__(self, ask):
-        bind = (ask["bind"], 0) if "bind" in ask else None
-        self.http = http.client.HTTPConnection(ask["host"], ask["port"], 5, bind)
-        self.http.connect()
-        self.http.auto_open = 0  # a connection that broke stays broken
 
-    def ask(self, method, path, body=None):
-        self.http.request(method, "/v1/kv/" + path, body)
-        answer = self.http.getresponse()
-        text = answer.read()
-        if b"No cluster leader" in text:
-            raise Refused("No cluster leader")
-        if answer.status not in (200, 404):
-            raise OSError("HTTP %d: %s" % (answer.status, text[:200]))
-        return json.loads(text) if answer.status == 200 else None
+def request(
+    consul: HTTPConnection, method: str, path: str, body: str | None = None
+) -> Any:
+    consul.request(method, f"/v1/kv/{path}", body)
+    answer = consul.getresponse()
+    text = answer.read()
+    if b"No cluster leader" in text:
+        raise squall.Fail("No cluster leader")
+    if answer.status not in (200, 404):
+        raise squall.Info(f"HTTP {answer.status}: {text[:200]!r}")
+    return json.loads(text) if answer.status == 200 else None
 
-    def get(self, key, mode):
-        """The value and the index of its last change; none and 0 if there is nothing."""
-        found = self.ask("GET", key + ("" if mode == "default" else "?" + mode))
-        return (int(base64.b64decode(found[0]["Value"])), found[0]["ModifyIndex"]) if found else (None, 0)
 
-    def cas(self, key, old, new):
-        held, index = self.get(key, "consistent")
-        if held != old:
-            return {"type": "ok", "value": "mismatch"}
-        if not self.ask("PUT", "%s?cas=%d" % (key, index), str(new)):
-            raise Refused("the key has changed")
-        return {"type": "ok"}
+def get(consul: HTTPConnection, key: int, mode: str) -> tuple[int | None, int]:
+    """The value and the index of its last change; `None` and 0 if there is nothing."""
+    found = request(consul, "GET", f"r{key}" if mode == "default" else f"r{key}?{mode}")
+    if not found:
+        return None, 0
+    try:
+        return int(base64.b64decode(found[0]["Value"])), found[0]["ModifyIndex"]
+    except (ValueError, LookupError) as error:
+        raise squall.Info(f"an unexpected answer: {found}") from error
 
-def invoke(connection, ask):
-    key, value = "r%s" % ask["key"], ask["value"]
-    if ask["f"] == "read":
-        return {"type": "ok", "value": connection.get(key, READS)[0]}
-    if ask["f"] == "cas":
-        return connection.cas(key, *value)
-    if not connection.ask("PUT", key, str(value)):
-        raise OSError("the write was not confirmed")
-    return {"type": "ok"}
 
-def process(asked):
-    connection = None
-    while (ask := asked.get())["type"] != "close":
-        try:
-            answer = {"type": "ok"}
-            if ask["type"] == "open":
-                connection = Connection(ask)
-            elif ask["type"] == "invoke":
-                answer = invoke(connection, ask)
-        except Refused as e:
-            answer = {"type": "fail", "error": str(e)}
-        except (OSError, ValueError, LookupError, http.client.HTTPException) as e:
-            answer = {"type": "info", "error": repr(e)}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
+@squall.handle("read")
+def read(consul: HTTPConnection, op: squall.Op) -> int | None:
+    return get(consul, op.key, READS)[0]
 
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "consul.py", "supports": ["read", "write", "cas"]})
-        continue
-    if ask["type"] == "open":
-        processes[ask["process"]] = queue.Queue()
-        threading.Thread(target=process, args=(processes[ask["process"]],), daemon=True).start()
-    processes[ask["process"]].put(ask)
+
+@squall.handle("write")
+def write(consul: HTTPConnection, op: squall.Op) -> None:
+    if not request(consul, "PUT", f"r{op.key}", str(op.value)):
+        raise squall.Info("the write was not confirmed")
+
+
+@squall.handle("cas")
+def cas(consul: HTTPConnection, op: squall.Op) -> str | None:
+    old, new = op.value
+    held, index = get(consul, op.key, "consistent")
+    if held != old:
+        return "mismatch"
+    if not request(consul, "PUT", f"r{op.key}?cas={index}", str(new)):
+        raise squall.Fail("the key has changed")
+    return None
+
+
+squall.main()

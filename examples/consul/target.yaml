@@ -1,5 +1,8 @@
 # Consul: writes and compare-and-sets of its key-value store go through the leader, and reads are answered by it.
 name: consul
+install: |
+  micromamba create -y -n consul -c conda-forge consul
+  micromamba activate consul
 options:
   reads: consistent              # consistent (the leader asks the others first), default or stale (any server answers)
 requires: [consul, python3]

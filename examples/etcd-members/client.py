@@ -1,48 +1,60 @@
-"""A client of etcd's JSON gateway; one program a process, one connection each, nothing is tried again."""
-import base64, http.client, json, sys
+"""A client of etcd's JSON gateway. Whatever goes wrong with a change is `info`."""
 
-SUPPORTS = ["read", "write", "cas"]
-coded = lambda text: base64.b64encode(str(text).encode()).decode()
-connection = None
+from __future__ import annotations
 
-def post(path, body):
-    connection.request("POST", "/v3/kv/" + path, json.dumps(body))
-    answer = connection.getresponse()
+import base64
+import json
+from http.client import HTTPConnection
+from typing import Any
+
+import squall
+
+
+@squall.connect
+def connect(node: squall.Node) -> HTTPConnection:
+    connection = HTTPConnection(node.host, node.port)
+    connection.sock = node.socket(timeout=5)
+    connection.auto_open = 0  # a connection that broke stays broken
+    return connection
+
+
+def coded(text: object) -> str:
+    return base64.b64encode(str(text).encode()).decode()
+
+
+def post(etcd: HTTPConnection, path: str, body: object) -> Any:
+    etcd.request("POST", f"/v3/kv/{path}", json.dumps(body))
+    answer = etcd.getresponse()
     text = answer.read()
     if answer.status != 200:
-        raise OSError("HTTP %d: %s" % (answer.status, text[:200]))
+        raise squall.Info(f"HTTP {answer.status}: {text[:200]!r}")
     return json.loads(text)
 
-def invoke(ask):
-    key, value = coded("r%s" % ask["key"]), ask["value"]
-    if ask["f"] == "read":
-        found = post("range", {"key": key}).get("kvs")
-        return {"type": "ok", "value": int(base64.b64decode(found[0]["value"])) if found else None}
-    if ask["f"] == "write":
-        post("put", {"key": key, "value": coded(value)})
-        return {"type": "ok"}
-    old, new = value
-    nothing = {"key": key, "target": "CREATE", "create_revision": "0"}
-    compare = nothing if old is None else {"key": key, "target": "VALUE", "value": coded(old)}
-    put = {"request_put": {"key": key, "value": coded(new)}}
-    done = post("txn", {"compare": [compare], "success": [put]}).get("succeeded")
-    return {"type": "ok"} if done else {"type": "ok", "value": "mismatch"}
 
-for line in sys.stdin:
-    ask = json.loads(line)
+@squall.handle("read")
+def read(etcd: HTTPConnection, op: squall.Op) -> int | None:
+    found = post(etcd, "range", {"key": coded(f"r{op.key}")}).get("kvs")
     try:
-        if ask["type"] == "hello":
-            print(json.dumps({"type": "hello", "protocol": 1, "supports": SUPPORTS}), flush=True)
-            continue
-        if ask["type"] == "close":
-            connection.close()
-            continue
-        if ask["type"] == "open":
-            bind = (ask["bind"], 0) if "bind" in ask else None
-            connection = http.client.HTTPConnection(ask["host"], ask["port"], 5, bind)
-            connection.connect()
-            connection.auto_open = 0  # a connection that broke stays broken
-        answer = invoke(ask) if ask["type"] == "invoke" else {"type": "ok"}
-    except (OSError, ValueError, http.client.HTTPException) as e:
-        answer = {"type": "info", "error": repr(e)}
-    print(json.dumps({**answer, "process": ask["process"], "id": ask["id"]}), flush=True)
+        return int(base64.b64decode(found[0]["value"])) if found else None
+    except (ValueError, LookupError) as error:
+        raise squall.Info(f"an unexpected answer: {found}") from error
+
+
+@squall.handle("write")
+def write(etcd: HTTPConnection, op: squall.Op) -> None:
+    post(etcd, "put", {"key": coded(f"r{op.key}"), "value": coded(op.value)})
+
+
+@squall.handle("cas")
+def cas(etcd: HTTPConnection, op: squall.Op) -> str | None:
+    key, (old, new) = coded(f"r{op.key}"), op.value
+    if old is None:
+        compare = {"key": key, "target": "CREATE", "create_revision": "0"}
+    else:
+        compare = {"key": key, "target": "VALUE", "value": coded(old)}
+    put = {"request_put": {"key": key, "value": coded(new)}}
+    answer = post(etcd, "txn", {"compare": [compare], "success": [put]})
+    return None if answer.get("succeeded") else "mismatch"
+
+
+squall.main()

@@ -1,75 +1,69 @@
-"""A client of etcd's JSON gateway, on nothing but the standard library.
+"""A client of etcd's JSON gateway.
 
-A write is a transaction: it puts the new value, and reads the key as it was after this process's last write. If etcd
-no longer has that revision, it refuses the transaction, and nothing of it may happen: `fail`. Any other error of a write
-is `info`.
+A write is a transaction: it puts the new value, and reads the key as it was after this
+process's last write. If etcd no longer has that revision, it refuses the transaction, and
+nothing of it may happen: `fail`. Any other error of a write is `info`.
 """
-import base64, http.client, json, os, queue, sys, threading
+
+from __future__ import annotations
+
+import base64
+import json
+import os
+from http.client import HTTPConnection
+from typing import Any
+
+import squall
 
 BEFORE = os.environ.get("BEFORE") == "yes"
-coded = lambda text: base64.b64encode(str(text).encode()).decode()
-out = threading.Lock()
 
-def say(answer):
-    with out:
-        print(json.dumps(answer), flush=True)
 
-class Refused(Exception):
-    """etcd no longer has the revision that was asked for."""
+def coded(text: object) -> str:
+    return base64.b64encode(str(text).encode()).decode()
 
+
+@squall.connect
 class Connection:
-    def __init__(self, ask):
-        bind = (ask["bind"], 0) if "bind" in ask else None
-        self.http = http.client.HTTPConnection(ask["host"], ask["port"], 5, bind)
-        self.http.connect()
+    def __init__(self, node: squall.Node) -> None:
+        self.http = HTTPConnection(node.host, node.port)
+        self.http.sock = node.socket(timeout=5)
         self.http.auto_open = 0  # a connection that broke stays broken
-        self.revision = None     # of the last write
+        self.last_revision: str | None = None
 
-    def post(self, path, body):
-        self.http.request("POST", "/v3/kv/" + path, json.dumps(body))
+    def post(self, path: str, body: object) -> Any:
+        self.http.request("POST", f"/v3/kv/{path}", json.dumps(body))
         answer = self.http.getresponse()
         text = answer.read()
         if b"required revision has been compacted" in text:
-            raise Refused("required revision has been compacted")
+            raise squall.Fail("required revision has been compacted")
         if answer.status != 200:
-            raise OSError("HTTP %d: %s" % (answer.status, text[:200]))
+            raise squall.Info(f"HTTP {answer.status}: {text[:200]!r}")
         return json.loads(text)
 
-    def read(self, key):
-        found = self.post("range", {"key": key}).get("kvs")
-        return {"type": "ok", "value": int(base64.b64decode(found[0]["value"])) if found else None}
+    def close(self) -> None:
+        self.http.close()
 
-    def write(self, key, value):
-        steps = [{"request_put": {"key": key, "value": coded(value)}}]
-        if BEFORE and self.revision:
-            steps.append({"request_range": {"key": key, "revision": self.revision}})
-        self.revision = None
-        self.revision = self.post("txn", {"success": steps})["header"]["revision"]
-        return {"type": "ok"}
 
-def process(asked):
-    connection = None
-    while (ask := asked.get())["type"] != "close":
-        try:
-            answer = {"type": "ok"}
-            if ask["type"] == "open":
-                connection = Connection(ask)
-            elif ask["type"] == "invoke":
-                key = coded("r%s" % ask["key"])
-                answer = connection.read(key) if ask["f"] == "read" else connection.write(key, ask["value"])
-        except Refused as e:
-            answer = {"type": "fail", "error": str(e)}
-        except (OSError, ValueError, LookupError, http.client.HTTPException) as e:
-            answer = {"type": "info", "error": repr(e)}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
+@squall.handle("read")
+def read(etcd: Connection, op: squall.Op) -> int | None:
+    found = etcd.post("range", {"key": coded(f"r{op.key}")}).get("kvs")
+    try:
+        return int(base64.b64decode(found[0]["value"])) if found else None
+    except (ValueError, LookupError) as error:
+        raise squall.Info(f"an unexpected answer: {found}") from error
 
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "etcd-transaction.py", "supports": ["read", "write"]})
-        continue
-    if ask["type"] == "open":
-        processes[ask["process"]] = queue.Queue()
-        threading.Thread(target=process, args=(processes[ask["process"]],), daemon=True).start()
-    processes[ask["process"]].put(ask)
+
+@squall.handle("write")
+def write(etcd: Connection, op: squall.Op) -> None:
+    key = coded(f"r{op.key}")
+    steps = [{"request_put": {"key": key, "value": coded(op.value)}}]
+    if BEFORE and etcd.last_revision:
+        steps.append({"request_range": {"key": key, "revision": etcd.last_revision}})
+    etcd.last_revision = None
+    answer = etcd.post("txn", {"success": steps})
+    etcd.last_revision = answer.get("header", {}).get("revision")
+    if etcd.last_revision is None:
+        raise squall.Info(f"an answer without a revision: {answer}")
+
+
+squall.main()

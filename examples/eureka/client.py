@@ -1,86 +1,102 @@
-"""A client of Eureka on nothing but the standard library. A set is an application, its elements are the instances.
+"""A client of Eureka. A set is an application, and its elements are the instances.
 
-Each instance sends heartbeats to the server that it registered with. Only what could not be sent is `fail`; anything else
-that goes wrong is `info`.
+Each instance sends heartbeats to the server that it registered with. Only what could not
+be sent is `fail`; anything else that goes wrong is `info`.
 """
-import http.client, json, os, queue, sys, threading, time
+
+from __future__ import annotations
+
+import json
+import os
+import threading
+import time
+from http.client import HTTPConnection, HTTPException, NotConnected
+
+import squall
 
 HEARTBEATS = os.environ.get("HEARTBEATS", "yes") == "yes"
-INTERVAL = 5                                         # seconds between two heartbeats of an instance
-out = threading.Lock()
+HEARTBEAT_SECONDS = 5
+HEADERS = {"Accept": "application/json", "Content-Type": "application/json"}
+DATA_CENTER = "com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo"
 
-def say(answer):
-    with out:
-        print(json.dumps(answer), flush=True)
+# Each node has a client program of its own, so these instances share one server.
+registered: list[str] = []
+# Never released: the first process starts the heartbeats of all.
+beating = threading.Lock()
 
-def connect(ask):
-    conn = http.client.HTTPConnection(ask["host"], ask["port"], 10, (ask.get("bind", ""), 0))
-    conn.connect()
-    conn.auto_open = 0                               # a request never opens another connection
-    return conn
 
-def call(conn, method, path, body=None):
-    """The status, and what was answered."""
-    conn.request(method, path, body and json.dumps(body), {"Accept": "application/json", "Content-Type": "application/json"})
-    answer = conn.getresponse()
+def open_connection(node: squall.Node) -> HTTPConnection:
+    connection = HTTPConnection(node.host, node.port)
+    connection.sock = node.socket(timeout=10)
+    connection.auto_open = 0  # a request never opens another connection
+    return connection
+
+
+def call(
+    eureka: HTTPConnection, method: str, path: str, body: str | None = None
+) -> tuple[int, bytes]:
+    try:
+        eureka.request(method, path, body, HEADERS)
+    except NotConnected as error:  # nothing was sent
+        raise squall.Fail(repr(error), closed=True) from error
+    answer = eureka.getresponse()
     return answer.status, answer.read()
 
-registered = []                                      # with this client's server
 
-def heartbeats(ask):
-    conn = None
+def send_heartbeats(node: squall.Node) -> None:
+    eureka = None
     while True:
-        due = time.monotonic() + INTERVAL
+        due = time.monotonic() + HEARTBEAT_SECONDS
         try:
-            conn = conn or connect(ask)
-            for path in list(registered):
-                call(conn, "PUT", path)
-        except (OSError, http.client.HTTPException):
-            conn = None
+            eureka = eureka or open_connection(node)
+            for path in registered.copy():
+                call(eureka, "PUT", path)
+        except (OSError, HTTPException, squall.Fail):
+            eureka = None
         time.sleep(max(0, due - time.monotonic()))
 
-def invoke(conn, ask):
-    app = "/eureka/apps/SET%s" % ask["key"]
-    if ask["f"] == "add":
-        name = str(ask["value"])
-        status, text = call(conn, "POST", app, {"instance": {
-            "instanceId": name, "app": "SET%s" % ask["key"], "hostName": name, "ipAddr": "192.0.2.1", "status": "UP",
-            "dataCenterInfo": {"@class": "com.netflix.appinfo.InstanceInfo$DefaultDataCenterInfo", "name": "MyOwn"},
-            "leaseInfo": {"renewalIntervalInSecs": INTERVAL, "durationInSecs": 3600}}})
-        if status != 204:
-            raise OSError("status %s: %s" % (status, text[:200]))
-        registered.append("%s/%s" % (app, name))
-        return {"type": "ok"}
-    status, text = call(conn, "GET", app)
-    if status not in (200, 404):
-        raise OSError("status %s: %s" % (status, text[:200]))
-    found = json.loads(text)["application"]["instance"] if status == 200 else []
-    return {"type": "ok", "value": [int(i["instanceId"]) for i in found]}
 
-def process(asked):
-    conn = None
-    while (ask := asked.get())["type"] != "close":
-        answer = {"type": "ok"}
-        try:
-            if ask["type"] == "open":
-                conn = connect(ask)
-            elif ask["type"] == "invoke":
-                answer = invoke(conn, ask)
-        except http.client.NotConnected as e:        # nothing was sent
-            answer = {"type": "fail", "closed": True, "error": repr(e)}
-        except (OSError, ValueError, http.client.HTTPException) as e:
-            answer = {"type": "fail" if ask["type"] == "open" else "info", "error": repr(e)}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
+@squall.connect
+def connect(node: squall.Node) -> HTTPConnection:
+    if HEARTBEATS and beating.acquire(blocking=False):
+        threading.Thread(target=send_heartbeats, args=(node,), daemon=True).start()
+    return open_connection(node)
 
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "eureka.py", "supports": ["set.add", "set.read"]})
-        continue
-    if ask["type"] == "open":
-        if HEARTBEATS and not processes:
-            threading.Thread(target=heartbeats, args=(ask,), daemon=True).start()
-        processes[ask["process"]] = queue.Queue()
-        threading.Thread(target=process, args=(processes[ask["process"]],), daemon=True).start()
-    processes[ask["process"]].put(ask)
+
+@squall.handle("set.add")
+def add(eureka: HTTPConnection, op: squall.Op) -> None:
+    path = f"/eureka/apps/SET{op.key}"
+    instance = {
+        "instanceId": str(op.value),
+        "app": f"SET{op.key}",
+        "hostName": str(op.value),
+        "ipAddr": "192.0.2.1",
+        "status": "UP",
+        "dataCenterInfo": {"@class": DATA_CENTER, "name": "MyOwn"},
+        "leaseInfo": {
+            "renewalIntervalInSecs": HEARTBEAT_SECONDS,
+            "durationInSecs": 3600,
+        },
+    }
+    status, text = call(eureka, "POST", path, json.dumps({"instance": instance}))
+    if status != 204:
+        raise squall.Info(f"status {status}: {text[:200]!r}")
+    registered.append(f"{path}/{op.value}")
+
+
+@squall.handle("set.read")
+def read(eureka: HTTPConnection, op: squall.Op) -> list[int]:
+    status, text = call(eureka, "GET", f"/eureka/apps/SET{op.key}")
+    if status == 404:
+        return []
+    if status != 200:
+        raise squall.Info(f"status {status}: {text[:200]!r}")
+    try:
+        return [
+            int(i["instanceId"]) for i in json.loads(text)["application"]["instance"]
+        ]
+    except (ValueError, LookupError) as error:
+        raise squall.Info(f"an unexpected answer: {text[:200]!r}") from error
+
+
+squall.main()

@@ -1,10 +1,13 @@
 # Eureka: three servers that tell each other about the instances that registered with them.
 name: eureka
-root: ./lib                      # the README says where it comes from
+install: |
+  apt-get install default-jdk-headless maven
+  mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
+  javac -cp "{dir}/lib/*" -d "{dir}/lib" "{dir}/Server.java"
 options:
   heartbeats: "yes"              # whether instances send them
-requires: [java, "{root}/Server.class", python3]
-version: "ls {root} | sed -n 's/^eureka-core-\\([0-9.]*\\).jar/\\1/p'"
+requires: [java, "{dir}/lib/Server.class", python3]
+version: "ls {dir}/lib | sed -n 's/^eureka-core-\\([0-9.]*\\).jar/\\1/p'"
 ports: {client: 8761}
 lists:
   peers: {each: "http://{address}:{port.client}/eureka/", of: others, join: ","}
@@ -16,7 +19,7 @@ supports: [set.add, set.read]
 programs:
   - name: eureka
     command:
-      [java, -cp, "{root}:{root}/*", -Xms64m, -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Server,
+      [java, -cp, "{dir}/lib:{dir}/lib/*", -Xms64m, -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Server,
        "--spring.config.location=application.yaml"]
     files:
       application.yaml: |

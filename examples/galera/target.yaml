@@ -1,11 +1,12 @@
 # MariaDB with Galera: every node takes writes, and a transaction is certified by all of them when it commits.
 name: mariadb-galera
-package: mariadb-server galera-4 rsync
+package: mariadb-server galera-4 rsync python3-pymysql
 options:
+  python: /usr/bin/python3       # an interpreter that has PyMySQL
   snapshot: "OFF"                # innodb_snapshot_isolation; OFF is the default of 10.11
 requires: [mariadbd, mariadb, mariadb-install-db, /usr/lib/galera/libgalera_smm.so, rsync]
 unprivileged: true               # the copy of a node's data (rsync) gives up the rights of root
-version: [mariadbd, --version]
+version: "'{option.python}' -c 'import pymysql' && mariadbd --version"
 ports: {client: 3306, group: 4567, transfer: 4568, copy: 4444}
 lists:
   members: {each: "{address}", join: ","}
@@ -53,4 +54,4 @@ ready:
   contains: Synced
 trouble: ["[ERROR] mysqld got signal", "InnoDB: Assertion failure"]
 
-client: {command: [python3, client.py]}
+client: {command: ["{option.python}", client.py]}

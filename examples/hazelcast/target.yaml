@@ -1,10 +1,14 @@
 # Hazelcast: three members, whose CP subsystem uses Raft.
 name: hazelcast
-root: ./lib                      # the README says where it comes from
+install: |
+  apt-get install default-jre-headless maven python3-venv
+  mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
+  python3 -m venv "{dir}/venv"
+  "{dir}/venv/bin/pip" install -r "{dir}/requirements.txt"
 options:
   cp_members: "3"                # 0: the "unsafe mode", where the same objects are kept without Raft
-requires: [java, "{root}", "{dir}/venv/bin/python"]
-version: "ls {root} | sed -n 's/^hazelcast-\\(.*\\).jar/\\1/p'"
+requires: [java, "{dir}/lib", "{dir}/venv/bin/python"]
+version: "venv/bin/python -c 'import hazelcast' && ls {dir}/lib | sed -n 's/^hazelcast-\\(.*\\).jar/\\1/p'"
 ports: {client: 5701}
 lists:
   members: {each: "{address}", join: ", "}
@@ -14,7 +18,7 @@ supports: [read, write, cas]
 programs:
   - name: hazelcast
     command:
-      [java, -cp, "{root}/*", -Xms128m, -Xmx256m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+      [java, -cp, "{dir}/lib/*", -Xms128m, -Xmx256m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
        "-Dhazelcast.config=hazelcast.yaml", com.hazelcast.core.server.HazelcastMemberStarter]
     files:
       hazelcast.yaml: |

@@ -1,11 +1,14 @@
 # Kafka with consumer groups and transactions: each node is a broker and a controller.
 name: kafka-log
-root: ./lib                      # the README says where it comes from
+install: |
+  apt-get install default-jdk-headless maven
+  mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
+  javac -cp "{dir}/lib/*" -d "{dir}/lib" "{dir}/Client.java"
 options:                         # the client hands them to Kafka's library
   acks: all
   isolation: read_committed
-requires: [java, "{root}/Client.class"]
-version: "ls {root} | sed -n 's/^kafka_2.13-\\(.*\\).jar/\\1/p'"
+requires: [java, "{dir}/lib/Client.class"]
+version: "ls {dir}/lib | sed -n 's/^kafka_2.13-\\(.*\\).jar/\\1/p'"
 ports: {client: 9092, controller: 9093}
 lists:
   voters: {each: "{id}@{address}:{port.controller}", join: ","}
@@ -18,7 +21,7 @@ shared:
 setup:
   - files:
       java.options: |
-        -cp {root}/* -Xms128m -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1
+        -cp {dir}/lib/* -Xms128m -Xmx256m -XX:+UseSerialGC -XX:TieredStopAtLevel=1
         -Dorg.slf4j.simpleLogger.showDateTime=true
       server.properties: |
         process.roles=broker,controller
@@ -51,5 +54,5 @@ trouble: ["java.lang.OutOfMemoryError", "Encountered fatal fault"]
 
 client:
   command:
-    [java, -cp, "{root}:{root}/*", -Xmx256m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
+    [java, -cp, "{dir}/lib:{dir}/lib/*", -Xmx256m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
      -Dorg.slf4j.simpleLogger.defaultLogLevel=error, Client]

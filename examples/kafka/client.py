@@ -1,161 +1,152 @@
-"""A client of Kafka on nothing but the standard library: a set is the messages of a partition that have its key.
+"""A client of Kafka, without a driver: a set is the messages that begin with its key.
 
-An `add` is a message, a `read` fetches a partition from its beginning. Only the leader of a partition takes either, so
-the client of another node says `fail`. Error table: NOT_ENOUGH_REPLICAS is `fail`. NOT_LEADER_OR_FOLLOWER of a message
-is `info`, for a leader also says it when it loses its office after it has written the message; so the node is asked
+An `add` is a message, and a `read` fetches a partition from its beginning. Only the
+leader of a partition takes either, so the client of another node says `fail`.
+NOT_ENOUGH_REPLICAS is `fail` too. NOT_LEADER_OR_FOLLOWER for a message is `info`, because
+a leader also says it when it is deposed after writing the message; so the node is asked
 beforehand whether it leads. Everything else is `info`.
 """
-import json, os, queue, socket, struct, sys, threading
+
+from __future__ import annotations
+
+import os
+import struct
+from collections.abc import Iterator
+
+import squall
 
 ACKS = -1 if os.environ.get("ACKS", "all") == "all" else int(os.environ["ACKS"])
 TOPIC, PARTITIONS, REPLICAS = b"sets", 6, 3
-PRODUCE, FETCH, OFFSETS, CREATE = (0, 3), (1, 4), (2, 1), (19, 2)    # requests, and the versions used here
+# Requests, and the versions used here.
+PRODUCE, FETCH, OFFSETS, CREATE = (0, 3), (1, 4), (2, 1), (19, 2)
 EXISTS, NOT_ENOUGH_REPLICAS = 36, 19
-out = threading.Lock()
+# The bytes of a batch before its only record.
+BATCH_HEADER = 61
+# The bytes of an answer before its error: one topic, its name, one partition, its number.
+BEFORE_ERROR = 4 + 2 + len(TOPIC) + 4 + 4
 
-def say(answer):
-    with out:
-        print(json.dumps(answer), flush=True)
 
-class Refused(Exception):
-    """Certainly nothing happened."""
+def castagnoli(byte: int) -> int:
+    for _ in range(8):
+        byte = byte >> 1 ^ (0x82F63B78 if byte & 1 else 0)
+    return byte
 
-def castagnoli():
-    table = []
-    for n in range(256):
-        for _ in range(8):
-            n = n >> 1 ^ (0x82F63B78 if n & 1 else 0)
-        table.append(n)
-    return table
 
-TABLE = castagnoli()
+CRC_TABLE = [castagnoli(byte) for byte in range(256)]
 
-def checksum(data):
+
+def checksum(data: bytes) -> int:
     crc = 0xFFFFFFFF
     for byte in data:
-        crc = crc >> 8 ^ TABLE[(crc ^ byte) & 0xFF]
+        crc = crc >> 8 ^ CRC_TABLE[(crc ^ byte) & 0xFF]
     return crc ^ 0xFFFFFFFF
 
-def text(data):
+
+def text(data: bytes) -> bytes:
     return struct.pack(">h", len(data)) + data
 
-HEADER = 61        # bytes of a batch before its only record
 
-def batch(value):
-    """A batch of one short record without a key. Its numbers are below 64, so each takes a byte that is twice as large."""
+def batch(value: bytes) -> bytes:
+    """One short record without a key. A length below 64 is one byte: twice the length."""
     record = bytes([0, 0, 0, 1, 2 * len(value)]) + value + b"\0"
-    body = struct.pack(">hiqqqhii", 0, 0, 0, 0, -1, -1, -1, 1) + bytes([2 * len(record)]) + record
+    body = struct.pack(">hiqqqhii", 0, 0, 0, 0, -1, -1, -1, 1)
+    body += bytes([2 * len(record)]) + record
     return struct.pack(">qiibI", 0, len(body) + 9, -1, 2, checksum(body)) + body
 
-def values(data):
-    """Offset and value of each batch; the last may be cut off."""
+
+def values(data: bytes) -> Iterator[tuple[int, bytes]]:
+    """The offset and value of each batch; the last batch may be cut off."""
     at = 0
     while at + 12 <= len(data):
         offset, size = struct.unpack_from(">qi", data, at)
         if at + 12 + size > len(data):
             return
-        value = at + HEADER + 6
-        yield offset, data[value:value + data[value - 1] // 2]
+        value = at + BATCH_HEADER + 6
+        yield offset, data[value : value + data[value - 1] // 2]
         at += 12 + size
 
-def exactly(file, size):
-    """So many bytes: a reply that breaks off must not pass for a shorter one."""
-    data = file.read(size)
-    if len(data) < size:
-        raise OSError("the connection was closed")
-    return data
 
+def partition_of(key: int) -> bytes:
+    """One topic with one partition, as requests name them."""
+    return struct.pack(">i", 1) + text(TOPIC) + struct.pack(">ii", 1, key % PARTITIONS)
+
+
+@squall.connect
 class Connection:
-    def __init__(self, ask):
-        sock = socket.create_connection((ask["host"], ask["port"]), 3, (ask.get("bind", ""), 0))
-        self.file = sock.makefile("rwb")
+    def __init__(self, node: squall.Node) -> None:
+        with node.socket(timeout=3) as connection:
+            self.file = connection.makefile("rwb")
 
-    def request(self, kind, body):
+    def exactly(self, size: int) -> bytes:
+        """A reply that breaks off must not pass for a shorter one."""
+        data = self.file.read(size)
+        if len(data) < size:
+            raise ConnectionError("the connection was closed")
+        return data
+
+    def close(self) -> None:
+        self.file.close()
+
+    def request(self, kind: tuple[int, int], body: bytes) -> bytes:
         """The answer, without its number."""
-        head = struct.pack(">hhih", *kind, 1, -1)
-        self.file.write(struct.pack(">i", len(head + body)) + head + body)
+        message = struct.pack(">hhih", *kind, 1, -1) + body
+        self.file.write(struct.pack(">i", len(message)) + message)
         self.file.flush()
-        size = exactly(self.file, 4)
-        answer = exactly(self.file, struct.unpack(">i", size)[0])
-        return answer[4:]
+        return self.exactly(*struct.unpack(">i", self.exactly(4)))[4:]
 
-    def of_partition(self, partition, more):
-        """One topic with one partition, as requests name them."""
-        return struct.pack(">i", 1) + text(TOPIC) + struct.pack(">ii", 1, partition) + more
 
-    # What comes before the partition's error in an answer: one topic, its name, one partition, its number.
-    SKIP = 4 + 2 + len(TOPIC) + 4 + 4
+@squall.setup
+def create_topic(kafka: Connection) -> None:
+    topic = text(TOPIC) + struct.pack(">ihii", PARTITIONS, REPLICAS, 0, 0)
+    body = struct.pack(">i", 1) + topic + struct.pack(">i?", 10000, False)
+    answer = kafka.request(CREATE, body)
+    [error] = struct.unpack_from(">h", answer, 4 + 4 + 2 + len(TOPIC))
+    if error not in (0, EXISTS):
+        raise squall.Fail(f"the topic could not be created: error {error}")
 
-    def create(self):
-        topic = text(TOPIC) + struct.pack(">ihii", PARTITIONS, REPLICAS, 0, 0)
-        answer = self.request(CREATE, struct.pack(">i", 1) + topic + struct.pack(">i?", 10000, False))
-        error = struct.unpack_from(">h", answer, 4 + 4 + 2 + len(TOPIC))[0]
-        if error not in (0, EXISTS):
-            raise OSError("the topic could not be created: error %d" % error)
 
-    def must_lead(self, partition):
-        answer = self.request(OFFSETS, struct.pack(">i", -1) + self.of_partition(partition, struct.pack(">q", -1)))
-        error = struct.unpack_from(">h", answer, self.SKIP)[0]
+def require_leader(kafka: Connection, key: int) -> None:
+    body = struct.pack(">i", -1) + partition_of(key) + struct.pack(">q", -1)
+    [error] = struct.unpack_from(">h", kafka.request(OFFSETS, body), BEFORE_ERROR)
+    if error:
+        partition = key % PARTITIONS
+        raise squall.Fail(
+            f"this node does not lead partition {partition}: error {error}"
+        )
+
+
+@squall.handle("set.add")
+def add(kafka: Connection, op: squall.Op) -> None:
+    require_leader(kafka, op.key)
+    data = batch(b"%d %d" % (op.key, op.value))
+    body = struct.pack(">hhi", -1, ACKS, 2000) + partition_of(op.key)
+    answer = kafka.request(PRODUCE, body + struct.pack(">i", len(data)) + data)
+    error, offset = struct.unpack_from(">hq", answer, BEFORE_ERROR)
+    if error == NOT_ENOUGH_REPLICAS:
+        raise squall.Fail("not enough replicas")
+    if error:
+        raise squall.Info(f"error {error}")
+    op.meta["revision"] = offset
+
+
+@squall.handle("set.read")
+def read(kafka: Connection, op: squall.Op) -> list[int]:
+    """Everything up to the end that the first answer names."""
+    head = struct.pack(">iiiib", -1, 100, 1, 1 << 20, 0) + partition_of(op.key)
+    prefix, found = b"%d " % op.key, []
+    position, end = 0, None
+    while end is None or position < end:
+        answer = kafka.request(FETCH, head + struct.pack(">qi", position, 1 << 20))
+        error, mark, _, aborted = struct.unpack_from(">hqqi", answer, 4 + BEFORE_ERROR)
         if error:
-            raise Refused("this node does not lead partition %d: error %d" % (partition, error))
+            raise squall.Fail(f"error {error}")
+        end = mark if end is None else end
+        batches = answer[4 + BEFORE_ERROR + 22 + 16 * max(aborted, 0) + 4 :]
+        for offset, value in values(batches):
+            if value.startswith(prefix):
+                found.append(int(value[len(prefix) :]))
+            position = offset + 1
+    return sorted(found)
 
-    def add(self, partition, value):
-        self.must_lead(partition)
-        data = batch(value)
-        head = struct.pack(">hhi", -1, ACKS, 2000)
-        answer = self.request(PRODUCE, head + self.of_partition(partition, struct.pack(">i", len(data)) + data))
-        error, offset = struct.unpack_from(">hq", answer, self.SKIP)
-        if error == NOT_ENOUGH_REPLICAS:
-            raise Refused("not enough replicas")
-        if error:
-            raise OSError("error %d" % error)
-        return offset
 
-    def read(self, partition):
-        """Everything up to the end that the first answer names."""
-        found, next, end = [], 0, None
-        while end is None or next < end:
-            head = struct.pack(">iiiib", -1, 100, 1, 1 << 20, 0)
-            answer = self.request(FETCH, head + self.of_partition(partition, struct.pack(">qi", next, 1 << 20)))
-            error, mark, _, aborted = struct.unpack_from(">hqqi", answer, 4 + self.SKIP)
-            if error:
-                raise Refused("error %d" % error)
-            end = mark if end is None else end
-            for offset, value in values(answer[4 + self.SKIP + 22 + 16 * max(aborted, 0) + 4:]):
-                found.append(value)
-                next = offset + 1
-        return found
-
-def invoke(conn, ask):
-    partition, key = ask["key"] % PARTITIONS, b"%d " % ask["key"]
-    if ask["f"] == "add":
-        return {"type": "ok", "meta": {"revision": conn.add(partition, key + b"%d" % ask["value"])}}
-    return {"type": "ok", "value": sorted(int(v[len(key):]) for v in conn.read(partition) if v.startswith(key))}
-
-def process(asked):
-    conn = None
-    while (ask := asked.get())["type"] != "close":
-        try:
-            answer = {"type": "ok"}
-            if ask["type"] == "open":
-                conn = Connection(ask)
-            elif ask["type"] == "setup":
-                conn.create()
-            else:
-                answer = invoke(conn, ask)
-        except Refused as e:
-            answer = {"type": "fail", "error": str(e)}
-        except OSError as e:
-            answer = {"type": "info" if ask["type"] == "invoke" else "fail", "error": str(e)}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
-
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "kafka.py", "supports": ["set.add", "set.read"]})
-        continue
-    if ask["type"] == "open":
-        processes[ask["process"]] = queue.Queue()
-        threading.Thread(target=process, args=(processes[ask["process"]],), daemon=True).start()
-    processes[ask["process"]].put(ask)
+squall.main()

@@ -1,10 +1,12 @@
 # Kafka without ZooKeeper: each node is a broker and a controller.
 name: kafka
-root: ./lib                      # the README says where it comes from
+install: |
+  apt-get install default-jre-headless maven
+  mvn -f "{dir}/pom.xml" dependency:copy-dependencies -DoutputDirectory=lib
 options:
   acks: all                      # what a message waits for: all replicas that are in sync, or 1, the leader alone
-requires: [java, "{root}"]
-version: "ls {root} | sed -n 's/^kafka_2.13-\\(.*\\).jar/\\1/p'"
+requires: [java, "{dir}/lib"]
+version: "ls {dir}/lib | sed -n 's/^kafka_2.13-\\(.*\\).jar/\\1/p'"
 ports: {client: 9092, controller: 9093}
 lists:
   voters: {each: "{id}@{address}:{port.controller}", join: ","}
@@ -14,7 +16,7 @@ supports: [set.add, set.read]
 setup:
   - files:
       java.options: |
-        -cp {root}/*
+        -cp {dir}/lib/*
         -Xms128m
         -Xmx256m
         -Xss512k

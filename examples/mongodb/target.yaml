@@ -1,7 +1,13 @@
 # MongoDB: a replica set with a member on each node.
 name: mongodb
+install: |
+  apt-get install python3-venv
+  python3 -m venv "{dir}/venv"
+  "{dir}/venv/bin/pip" install -r "{dir}/requirements.txt"
+  micromamba create -y -n mongodb -c conda-forge mongodb
+  micromamba activate mongodb
 requires: [mongod, "{dir}/venv/bin/python"]
-version: "mongod --version | sed -n 's/^db version v//p'"
+version: "venv/bin/python -c 'import pymongo' && mongod --version | sed -n 's/^db version v//p'"
 options:
   write: majority                # write concern: majority, or 1 for the primary alone
   read: linearizable             # read concern: linearizable, or local

@@ -1,9 +1,10 @@
 # PostgreSQL: a primary on the first node, standbys that stream from it on the rest.
 # Debian keeps its programs out of the PATH; another version: options.
 name: postgresql
-package: postgresql-15
+package: postgresql-15 python3-psycopg2
 options:
   bin: /usr/lib/postgresql/15/bin
+  python: /usr/bin/python3       # an interpreter that has psycopg2
   isolation: serializable        # read committed | repeatable read | serializable
 requires: ["{option.bin}/postgres"]
 unprivileged: true               # PostgreSQL refuses to run as root
@@ -32,4 +33,4 @@ programs:
 ready: {command: ["{option.bin}/pg_isready", -q, -h, "{address}", -p, "{port.client}", -U, postgres]}
 trouble: ["PANIC:", "TRAP:"]
 
-client: {command: [python3, client.py], env: {ISOLATION: "{option.isolation}"}}
+client: {command: ["{option.python}", client.py], env: {ISOLATION: "{option.isolation}"}}

@@ -1,10 +1,11 @@
 # Redis Cluster: two servers on each node, three masters and three replicas in all. A third of the keys is at each.
 name: redis-cluster
-package: redis-server
+package: redis-server python3-redis
 options:
+  python: /usr/bin/python3       # an interpreter that has redis-py
   no_failover: "no"              # yes: no replica takes over, so whatever a master has stays
 requires: [redis-server, redis-cli]
-version: [redis-server, --version]
+version: "'{option.python}' -c 'import redis' && redis-server --version"
 ports: {client: 6379, second: 6380}
 lists:
   firsts: {each: "{address}:{port.client}", join: " "}
@@ -35,4 +36,4 @@ bootstrap:
 ready: {command: [sh, "{dir}/ready.sh", "{address}", "{port.client}", "{port.second}"]}
 trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
 
-client: {command: [python3, client.py], env: {SECOND: "{port.second}"}}
+client: {command: ["{option.python}", client.py]}

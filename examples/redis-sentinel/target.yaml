@@ -1,7 +1,9 @@
 # Redis with a Sentinel on every node: replication is asynchronous, Sentinels vote on who is master.
 name: redis
-package: redis-server redis-sentinel
-version: [redis-server, --version]
+package: redis-server redis-sentinel python3-redis
+options:
+  python: /usr/bin/python3       # an interpreter that has redis-py
+version: "'{option.python}' -c 'import redis' && redis-server --version"
 requires: [redis-sentinel, redis-cli]
 ports: {client: 6379, sentinel: 26379}
 promises: sequential             # what people take it for; its documentation promises less
@@ -36,4 +38,4 @@ ready: {command: [sh, "{dir}/ready.sh", "{address}"]}
 leader: {command: "redis-cli -h {address} role", contains: master}
 trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
 
-client: {command: [python3, client.py]}
+client: {command: ["{option.python}", client.py]}

@@ -1,62 +1,52 @@
-"""A client of the HTTP interface of SeaweedFS's filers, on nothing but the standard library: a register is a file.
+"""A client of the HTTP interface of SeaweedFS's filers: a register is a file.
 
-Error table: 404 to a read says that there is no such file. Whatever goes wrong with a write is `info`.
+404 to a read says that there is no such file. Whatever goes wrong with a write is `info`.
 """
-import http.client, json, queue, sys, threading
 
-out = threading.Lock()
+from __future__ import annotations
 
-def say(answer):
-    with out:
-        print(json.dumps(answer), flush=True)
+from http.client import HTTPConnection
 
+import squall
+
+
+@squall.connect
 class Filer:
-    def __init__(self, hello, ask):
-        self.node, host = ask["node"], ask["host"]
-        if hello["options"].get("filer") == "first":
-            self.node, host = hello["nodes"][0]["name"], hello["nodes"][0]["address"]
-        self.http = http.client.HTTPConnection(host, ask["port"], 5, (ask.get("bind", ""), 0))
-        self.http.connect()
+    def __init__(self, node: squall.Node) -> None:
+        if squall.options.get("filer") == "first":
+            node = squall.nodes()[0]
+        self.name = node.name
+        self.http = HTTPConnection(node.host, node.port)
+        self.http.sock = node.socket(timeout=5)
         self.http.auto_open = 0  # a connection that broke stays broken
 
-    def ask(self, method, key, body, expected):
-        self.http.request(method, "/registers/%s" % key, body)
+    def request(
+        self, op: squall.Op, method: str, body: str | None, *expected: int
+    ) -> squall.Response:
+        op.meta["node"] = self.name
+        self.http.request(method, f"/registers/{op.key}", body)
         answer = self.http.getresponse()
         text = answer.read()
         if answer.status not in expected:
-            raise OSError("HTTP %d: %s" % (answer.status, text[:200]))
-        return answer.status, text
+            raise squall.Info(f"HTTP {answer.status}: {text[:200]!r}")
+        return squall.Response(answer.status, text)
 
-    def invoke(self, ask):
-        if ask["f"] == "read":
-            status, text = self.ask("GET", ask["key"], None, (200, 404))
-            return {"type": "ok", "value": int(text) if status == 200 else None}
-        self.ask("PUT", ask["key"], str(ask["value"]), (201,))
-        return {"type": "ok"}
+    def close(self) -> None:
+        self.http.close()
 
-def process(hello, asked):
-    filer = None
-    while (ask := asked.get())["type"] != "close":
-        try:
-            if ask["type"] == "open":
-                filer = Filer(hello, ask)
-            answer = filer.invoke(ask) if ask["type"] == "invoke" else {"type": "ok"}
-        except (OSError, ValueError, http.client.HTTPException) as e:
-            answer = {"type": "fail" if ask["type"] == "open" else "info", "error": repr(e)}
-        if filer:
-            answer["meta"] = {"node": filer.node}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
-    if filer:
-        filer.http.close()
 
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        hello = ask
-        say({"type": "hello", "protocol": 1, "client": "seaweedfs.py", "supports": ["read", "write"]})
-    elif ask["type"] in ("open", "setup", "invoke", "close"):
-        if ask["type"] == "open":
-            processes[ask["process"]] = queue.Queue()
-            threading.Thread(target=process, args=(hello, processes[ask["process"]]), daemon=True).start()
-        processes[ask["process"]].put(ask)
+@squall.handle("read")
+def read(filer: Filer, op: squall.Op) -> int | None:
+    status, text = filer.request(op, "GET", None, 200, 404)
+    try:
+        return int(text) if status == 200 else None
+    except ValueError as error:
+        raise squall.Info(f"not a number: {text[:200]!r}") from error
+
+
+@squall.handle("write")
+def write(filer: Filer, op: squall.Op) -> None:
+    filer.request(op, "PUT", str(op.value), 201)
+
+
+squall.main()

@@ -1,5 +1,9 @@
 # SeaweedFS: each node is a master, a volume server and a filer with an embedded store of its own.
 name: seaweedfs
+install: |
+  apt-get install curl python3
+  micromamba create -y -n seaweedfs -c conda-forge seaweedfs
+  micromamba activate seaweedfs
 options:
   filer: own                     # whose filer a client uses: that of its own node, or of the first
 requires: [weed, curl, python3]

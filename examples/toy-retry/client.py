@@ -1,64 +1,66 @@
-"""A client with a classic mistake: what got no answer is asked again, though adding twice is not adding once."""
-import itertools, json, socket, sys
+"""A client with a classic mistake: it repeats a request that got no answer."""
 
-LIMIT = 0.8  # seconds for an answer; tried twice, that is less than the run's op_timeout
-options, place, source, conn = {}, None, None, None
+import itertools
+import socket
+
+import squall
+
+# Tried twice, this is still less than the run's op_timeout.
+ANSWER_SECONDS = 0.8
 numbers = itertools.count(1)
 
-def connect():
-    kind = socket.SOCK_DGRAM if options["transport"] == "udp" else socket.SOCK_STREAM
-    made = socket.socket(socket.AF_INET, kind)
-    made.settimeout(4)  # a connection may take its time
-    made.bind((source, 0))
-    made.connect(place)
-    made.settimeout(LIMIT)
-    return made
 
-def once(line):
-    number = b"%d" % next(numbers)
-    conn.sendall(number + b" " + line)
-    got = b""
-    while True:
-        part = conn.recv(65536)
-        if not part:
-            raise OSError("the connection was closed")
-        got += part
-        while b"\n" in got:
-            answer, got = got.split(b"\n", 1)
-            first, *rest = answer.split()
-            if first == number:  # the answer to something else came late, or twice
-                return rest
+@squall.connect
+class Connection:
+    def __init__(self, node: squall.Node) -> None:
+        self.node = node
+        self.open()
 
-def ask(line):
-    global conn
-    try:
-        return once(line)
-    except OSError:
-        if options["retry"] != "yes":
-            raise
+    def open(self) -> None:
+        # Not `node.socket()`: its `Fail` would be wrong after a first attempt.
+        is_udp = squall.options["transport"] == "udp"
+        self.socket = socket.socket(
+            type=socket.SOCK_DGRAM if is_udp else socket.SOCK_STREAM
+        )
+        self.socket.settimeout(4)  # a connection may take its time
+        self.socket.connect((self.node.host, self.node.port))
+        self.socket.settimeout(ANSWER_SECONDS)
+
+    def close(self) -> None:
+        self.socket.close()
+
+    def once(self, request: str) -> list[bytes]:
+        number = next(numbers)
+        self.socket.sendall(f"{number} {request}\n".encode())
+        received = b""
+        while part := self.socket.recv(65536):
+            *lines, received = (received + part).split(b"\n")
+            for first, *rest in map(bytes.split, lines):
+                # The answer to another request may come late, or twice.
+                if first == b"%d" % number:
+                    return rest
+        raise ConnectionError("the connection was closed")
+
+    def ask(self, request: str) -> list[bytes]:
+        try:
+            return self.once(request)
+        except OSError:
+            if squall.options["retry"] != "yes":
+                raise
         # The mistake. The first request may have been done; only its answer was lost.
-        conn.close()
-        conn = connect()
-        return once(line)
+        self.close()
+        self.open()
+        return self.once(request)
 
-for line in sys.stdin:
-    asked = json.loads(line)
-    answer = {"type": "ok"}
-    if asked["type"] == "close":
-        break
-    try:
-        if asked["type"] == "hello":
-            options = asked["options"]
-            answer = {"type": "hello", "protocol": 1, "client": "toy", "supports": ["set.add", "set.read"]}
-        elif asked["type"] == "open":
-            place, source = (asked["host"], asked["port"]), asked.get("bind", "")
-            conn = connect()
-        elif asked["type"] == "invoke" and asked["f"] == "add":
-            ask(b"add %s %d\n" % (str(asked["key"]).encode(), asked["value"]))
-        elif asked["type"] == "invoke":
-            found = ask(b"read %s\n" % str(asked["key"]).encode())
-            answer["value"] = [int(element) for element in found]
-    except OSError as e:
-        answer = {"type": "fail" if asked["type"] == "open" else "info", "error": str(e)}
-    about = {key: asked[key] for key in ("process", "id") if key in asked}
-    print(json.dumps({**answer, **about}), flush=True)
+
+@squall.handle("set.add")
+def add(server: Connection, op: squall.Op) -> None:
+    server.ask(f"add {op.key} {op.value}")
+
+
+@squall.handle("set.read")
+def read(server: Connection, op: squall.Op) -> list[int]:
+    return [int(element) for element in server.ask(f"read {op.key}")]
+
+
+squall.main()

@@ -1,13 +1,18 @@
 # Valkey Cluster: a server on each node with a third of the keys, and no replicas. Each change goes to a log on disk.
 name: valkey
-package: valkey-server
+install: |
+  apt-get install python3-redis
+  # Debian 13 and newer also have it: apt-get install valkey-server
+  micromamba create -y -n valkey -c conda-forge valkey-server
+  micromamba activate valkey
 options:
+  python: /usr/bin/python3       # an interpreter that has redis-py
   fsync: everysec                # appendfsync: everysec (the default), or always
   rewrite_size: 64mb             # auto-aof-rewrite-min-size: the log is not rewritten while it is smaller
   rdb_preamble: "yes"            # aof-use-rdb-preamble: whether a rewritten log begins with a snapshot
   intset_entries: 512            # set-max-intset-entries: larger sets change their encoding
 requires: [valkey-server, valkey-cli]
-version: "valkey-server --version | sed 's/.* v=\\([^ ]*\\).*/\\1/'"
+version: "'{option.python}' -c 'import redis' && valkey-server --version | sed 's/.* v=\\([^ ]*\\).*/\\1/'"
 ports: {client: 6379}
 lists:
   members: {each: "{address}:{port.client}", join: " "}
@@ -40,7 +45,7 @@ ready:
   - {command: "valkey-cli -h {address} cluster info", contains: "cluster_known_nodes:{count}"}
 trouble: ["=== VALKEY BUG REPORT", "Guru Meditation"]
 
-client: {command: [python3, client.py]}
+client: {command: ["{option.python}", client.py]}
 
 vary:
   nodes: 3

@@ -1,181 +1,189 @@
-"""A client of ZooKeeper on nothing but the standard library: a register is a znode, and a set the children of one.
+"""A client of ZooKeeper, without a driver: a register is a znode, a set its children.
 
-Error table (ZooKeeper's KeeperException): NoNode, NodeExists and BadVersion say that nothing was done; whatever
-else goes wrong with a change is `info`.
+The errors NoNode, NodeExists and BadVersion say that nothing was done; whatever else goes
+wrong with a change is `info`.
 """
-import json, os, queue, socket, struct, sys, threading
 
-SYNC = os.environ.get("READ") != "plain"
-CREATE, GET, SET, CHILDREN, SYNC_OP, PING, CLOSE = 1, 4, 5, 8, 9, 11, -11
-NO_NODE, BAD_VERSION, NODE_EXISTS = -101, -103, -110
-TIMEOUT_MS = 10000
-out = threading.Lock()
+from __future__ import annotations
 
-def say(answer):
-    with out:
-        sys.stdout.write(json.dumps(answer) + "\n")
-        sys.stdout.flush()
+import os
+import struct
+import threading
+import time
 
-class Refused(Exception):
-    """The server answered with an error code."""
+import squall
 
-def text(b):
-    b = b.encode() if isinstance(b, str) else b
-    return struct.pack("!i", len(b)) + b
+SYNCS = os.environ.get("READ") != "plain"
+CREATE, GET, SET, CHILDREN, SYNC, PING = 1, 4, 5, 8, 9, 11
+SESSION_MS = 10000
+PING_SECONDS = SESSION_MS / 4000
+ANY_VERSION = -1
 
-def exactly(file, size):
-    """So many bytes: a reply that breaks off must not pass for a shorter one."""
-    data = file.read(size)
-    if len(data) < size:
-        raise OSError("the connection was closed")
-    return data
 
+class NoNode(squall.Fail):
+    pass
+
+
+class NodeExists(squall.Fail):
+    pass
+
+
+# The errors that certainly changed nothing; -103 is BadVersion.
+REFUSALS: dict[int, type[Exception]] = {
+    -101: NoNode,
+    -103: squall.Fail,
+    -110: NodeExists,
+}
+
+
+def sized(data: bytes) -> bytes:
+    return struct.pack("!i", len(data)) + data
+
+
+def text(value: object) -> bytes:
+    return sized(str(value).encode())
+
+
+def number(data: bytes) -> int:
+    try:
+        return int(data)
+    except ValueError as error:
+        raise squall.Info(f"not a number: {data[:100]!r}") from error
+
+
+@squall.connect
 class Session:
-    def __init__(self, ask):
-        sock = socket.create_connection((ask["host"], ask["port"]), 2, (ask.get("bind", ""), 0))
-        self.file, self.xid = sock.makefile("rwb"), 0
-        self.send(struct.pack("!iqiq", 0, 0, TIMEOUT_MS, 0) + text(bytes(16)))
+    def __init__(self, node: squall.Node) -> None:
+        with node.socket() as connection:
+            self.file = connection.makefile("rwb")
+        self.xid = 0
+        self.lock, self.closed = threading.Lock(), threading.Event()
+        self.send(struct.pack("!iqiq", 0, 0, SESSION_MS, 0) + sized(bytes(16)))
         self.receive()
+        threading.Thread(target=self.keep_alive, daemon=True).start()
 
-    def send(self, packet):
-        self.file.write(text(packet))
+    def close(self) -> None:
+        self.closed.set()
+        with self.lock:
+            self.file.close()
+
+    def keep_alive(self) -> None:
+        """An idle session would expire."""
+        while not self.closed.wait(self.ping_due - time.monotonic()):
+            with self.lock:
+                if self.closed.is_set() or time.monotonic() < self.ping_due:
+                    continue
+                try:
+                    self.send(struct.pack("!ii", -2, PING))
+                except OSError:
+                    return  # the next operation will see it
+
+    def send(self, packet: bytes) -> None:
+        self.ping_due = time.monotonic() + PING_SECONDS
+        self.file.write(sized(packet))
         self.file.flush()
 
-    def receive(self):
-        head = exactly(self.file, 4)
-        return exactly(self.file, struct.unpack("!i", head)[0])
+    def exactly(self, size: int) -> bytes:
+        """A reply that breaks off must not pass for a shorter one."""
+        data = self.file.read(size)
+        if len(data) < size:
+            raise ConnectionError("the connection was closed")
+        return data
 
-    def call(self, kind, body=b""):
-        self.xid += 1
-        self.send(struct.pack("!ii", self.xid, kind) + body)
-        while True:
-            packet = self.receive()
-            xid, _, error = struct.unpack("!iqi", packet[:16])
-            if xid == self.xid:
-                break
+    def receive(self) -> bytes:
+        return self.exactly(*struct.unpack("!I", self.exactly(4)))
+
+    def call(self, kind: int, body: bytes) -> bytes:
+        with self.lock:
+            self.xid += 1
+            self.send(struct.pack("!ii", self.xid, kind) + body)
+            xid = None
+            while xid != self.xid:  # answers to pings may come first
+                packet = self.receive()
+                xid, _, error = struct.unpack_from("!iqi", packet)
         if error:
-            raise Refused(error)
+            raise REFUSALS.get(error, squall.Info)(f"ZooKeeper error {error}")
         return packet[16:]
 
-    def ping(self):
-        self.send(struct.pack("!ii", -2, PING))
-
-    def get(self, path):
-        """The value and its version; none and -1 if there is nothing."""
-        if SYNC:
-            self.call(SYNC_OP, text("/"))
+    def read(self, kind: int, path: str) -> bytes | None:
+        if SYNCS:
+            self.call(SYNC, text("/"))
         try:
-            body = self.call(GET, text(path) + b"\0")
-        except Refused as e:
-            if e.args[0] == NO_NODE:
-                return None, -1
-            raise
-        length = struct.unpack("!i", body[:4])[0]
+            return self.call(kind, text(path) + b"\0")
+        except NoNode:
+            return None
+
+    def get(self, path: str) -> tuple[int | None, int]:
+        """The value and its version; `None` and -1 if there is nothing."""
+        body = self.read(GET, path)
+        if body is None:
+            return None, -1
+        [size] = struct.unpack_from("!i", body)
         # After the data comes the stat: four longs, then the version.
-        return int(body[4:4 + length]), struct.unpack("!i", body[36 + length:40 + length])[0]
+        return number(body[4 : 4 + size]), struct.unpack_from("!i", body, 36 + size)[0]
 
-    def children(self, path):
-        """The names of a znode's children, as numbers."""
-        if SYNC:
-            self.call(SYNC_OP, text("/"))
-        try:
-            body = self.call(CHILDREN, text(path) + b"\0")
-        except Refused as e:
-            if e.args[0] == NO_NODE:
-                return []
-            raise
-        names, at = [], 4
-        for _ in range(struct.unpack("!i", body[:4])[0]):
-            end = at + 4 + struct.unpack("!i", body[at:at + 4])[0]
-            names.append(int(body[at + 4:end]))
-            at = end
-        return sorted(names)
+    def set(self, path: str, value: int, version: int) -> None:
+        self.call(SET, text(path) + text(value) + struct.pack("!i", version))
 
-    def set(self, path, value, version):
-        self.call(SET, text(path) + text(str(value)) + struct.pack("!i", version))
-
-    def create(self, path, value):
+    def create(self, path: str, value: int) -> None:
         world = struct.pack("!ii", 1, 31) + text("world") + text("anyone")
-        self.call(CREATE, text(path) + text(str(value)) + world + struct.pack("!i", 0))
+        self.call(CREATE, text(path) + text(value) + world + struct.pack("!i", 0))
 
-def write(s, path, value):
-    try:
-        return s.set(path, value, -1)
-    except Refused as e:
-        if e.args[0] != NO_NODE:
-            raise
-    try:
-        s.create(path, value)
-    except Refused as e:
-        if e.args[0] != NODE_EXISTS:
-            raise
-        s.set(path, value, -1)
-
-def add(s, path, element):
-    try:
-        return s.create("%s/%s" % (path, element), 0)
-    except Refused as e:
-        if e.args[0] != NO_NODE:
-            raise
-    write(s, path, 0)
-    s.create("%s/%s" % (path, element), 0)
-
-def cas(s, path, old, new):
-    held, version = s.get(path)
-    if held != old:
-        # Without a sync this may be old news, and no observation.
-        return {"type": "ok", "value": "mismatch"} if SYNC else {"type": "fail", "error": "mismatch"}
-    s.create(path, new) if old is None else s.set(path, new, version)
-    return {"type": "ok"}
-
-def invoke(s, ask):
-    path, value = "/r%s" % ask["key"], ask["value"]
-    try:
-        if ask.get("on") == "set":
-            if ask["f"] == "read":
-                return {"type": "ok", "value": s.children("/s%s" % ask["key"])}
-            add(s, "/s%s" % ask["key"], value)
-            return {"type": "ok"}
-        if ask["f"] == "read":
-            return {"type": "ok", "value": s.get(path)[0]}
-        if ask["f"] == "cas":
-            return cas(s, path, *value)
-        write(s, path, value)
-        return {"type": "ok"}
-    except Refused as e:
-        certain = e.args[0] in (NO_NODE, BAD_VERSION, NODE_EXISTS)
-        return {"type": "fail" if certain else "info", "error": "ZooKeeper error %d" % e.args[0]}
-
-def process(asked):
-    session = None
-    while True:
+    def put(self, path: str, value: int) -> None:
         try:
-            ask = asked.get(timeout=TIMEOUT_MS / 4000)
-        except queue.Empty:
+            self.set(path, value, ANY_VERSION)
+        except NoNode:
             try:
-                session and session.ping()
-            except OSError:
-                pass  # the next operation will see it
-            continue
-        if ask["type"] == "close":
-            return
-        try:
-            answer = {"type": "ok"}
-            if ask["type"] == "open":
-                session = Session(ask)
-            elif ask["type"] == "invoke":
-                answer = invoke(session, ask)
-        except OSError as e:
-            answer = {"type": "info", "error": str(e)}
-        say({**answer, "process": ask["process"], "id": ask["id"]})
+                self.create(path, value)
+            except NodeExists:
+                self.set(path, value, ANY_VERSION)
 
-processes = {}
-for line in sys.stdin:
-    ask = json.loads(line)
-    if ask["type"] == "hello":
-        say({"type": "hello", "protocol": 1, "client": "zookeeper.py", "supports": ["read", "write", "cas", "set.add", "set.read"]})
-        continue
-    if ask["type"] == "open":
-        processes[ask["process"]] = queue.Queue()
-        threading.Thread(target=process, args=(processes[ask["process"]],), daemon=True).start()
-    processes[ask["process"]].put(ask)
+
+@squall.handle("read")
+def read(session: Session, op: squall.Op) -> int | None:
+    return session.get(f"/r{op.key}")[0]
+
+
+@squall.handle("write")
+def write(session: Session, op: squall.Op) -> None:
+    session.put(f"/r{op.key}", op.value)
+
+
+@squall.handle("cas")
+def cas(session: Session, op: squall.Op) -> str | None:
+    path, (old, new) = f"/r{op.key}", op.value
+    held, version = session.get(path)
+    if held != old:
+        if not SYNCS:  # without a sync the value may be stale, so it is no observation
+            raise squall.Fail("mismatch")
+        return "mismatch"
+    if old is None:
+        session.create(path, new)
+    else:
+        session.set(path, new, version)
+    return None
+
+
+@squall.handle("set.add")
+def add(session: Session, op: squall.Op) -> None:
+    try:
+        session.create(f"/s{op.key}/{op.value}", 0)
+    except NoNode:
+        session.put(f"/s{op.key}", 0)
+        session.create(f"/s{op.key}/{op.value}", 0)
+
+
+@squall.handle("set.read")
+def children(session: Session, op: squall.Op) -> list[int]:
+    body = session.read(CHILDREN, f"/s{op.key}")
+    if body is None:
+        return []
+    names, at = [], 4
+    for _ in range(*struct.unpack_from("!i", body)):
+        end = at + 4 + struct.unpack_from("!i", body, at)[0]
+        names.append(number(body[at + 4 : end]))
+        at = end
+    return sorted(names)
+
+
+squall.main()

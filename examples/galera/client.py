@@ -20,16 +20,17 @@ ROLLED_BACK = {1213, 1047}
 @squall.connect
 def connect(node: squall.Node) -> pymysql.Connection:
     """PyMySQL neither retries nor reconnects by itself."""
-    return pymysql.connect(
+    db = pymysql.connect(
         host=node.host,
         port=node.port,
         user="root",
         autocommit=None,  # as the server has it
-        init_command="SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ",
         connect_timeout=2,
         read_timeout=2,
         write_timeout=2,
     )
+    query(db, "SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+    return db
 
 
 def query(db: pymysql.Connection, sql: str, *arguments: object) -> list[Any]:

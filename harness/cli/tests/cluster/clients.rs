@@ -50,6 +50,14 @@ struct Server {
     read: fn(&[u8]) -> Request,
 }
 
+/// The examples whose clients use a driver, which Debian installs only for its own interpreter.
+const WITH_DRIVER: [&str; 6] =
+    ["galera", "patroni", "postgresql", "redis-cluster", "redis-sentinel", "valkey"];
+
+/// A header, protocol 10, the version, a connection's number, a salt, capabilities, a character set and a status.
+const MARIADB_GREETING: &str =
+    "\x24\0\0\0\n10.\0\x01\0\0\0saltsalt\0\x01\x02\x21\x02\0\0\0\0\0\0\0\0\0\0\0\0\0\0";
+
 const SERVERS: [Server; 15] = [
     Server { example: None, greeting: "", change: write, read: lines },
     Server { example: Some("toy-retry"), greeting: "", change: add, read: numbered_lines },
@@ -59,7 +67,7 @@ const SERVERS: [Server; 15] = [
     Server { example: Some("zookeeper"), greeting: "", change: write, read: zookeeper },
     Server { example: Some("postgresql"), greeting: "", change: append, read: postgresql },
     Server { example: Some("redis-cluster"), greeting: "", change: add, read: redis },
-    Server { example: Some("galera"), greeting: "\x01\0\0\0\n", change: append, read: mariadb },
+    Server { example: Some("galera"), greeting: MARIADB_GREETING, change: append, read: mariadb },
     Server { example: Some("rabbitmq"), greeting: "", change: enqueue, read: amqp },
     Server { example: Some("kafka"), greeting: "", change: add, read: kafka },
     Server { example: Some("cassandra"), greeting: "", change: write, read: cassandra },
@@ -156,7 +164,12 @@ fn postgresql(came: &[u8]) -> Request {
     let Some(all) = length.map(|length| letter + length as usize).filter(|all| came.len() >= *all) else {
         return Request::Partly;
     };
-    let ready = b"Z\0\0\0\x05I".to_vec();
+    // libpq needs a session that is authenticated and has settings, and a command tag for each statement.
+    let before: &[u8] = match letter {
+        0 => b"R\0\0\0\x08\0\0\0\0S\0\0\0\x19client_encoding\0UTF8\0S\0\0\0\x12DateStyle\0ISO\0",
+        _ => b"C\0\0\0\x07OK\0",
+    };
+    let ready = [before, &b"Z\0\0\0\x05I"[..]].concat();
     if came[..all].ends_with(b"COMMIT\0") { Request::Change(all, ready) } else { Request::Answer(all, ready) }
 }
 
@@ -164,7 +177,9 @@ fn postgresql(came: &[u8]) -> Request {
 fn primary(came: &[u8]) -> Request {
     let Request::Answer(all, ready) = postgresql(came) else { return Request::Partly };
     let says = |word: &[u8]| came[..all].windows(word.len()).any(|part| part == word);
-    let row = b"D\0\0\0\x0b\0\x01\0\0\0\x01f";
+    // The description of a column of type `bool`, then a row.
+    let row = b"T\0\0\0\x1a\0\x01r\0\0\0\0\0\0\0\0\0\0\x10\0\x01\xff\xff\xff\xff\0\0\
+                D\0\0\0\x0b\0\x01\0\0\0\x01f";
     match says(b"INSERT") {
         true => Request::Change(all, ready),
         false if says(b"pg_is_in_recovery") => Request::Answer(all, [&row[..], &ready].concat()),
@@ -176,7 +191,7 @@ fn primary(came: &[u8]) -> Request {
 fn mariadb(came: &[u8]) -> Request {
     let length = came.get(..3).map(|b| 4 + u32::from_le_bytes([b[0], b[1], b[2], 0]) as usize);
     let Some(all) = length.filter(|all| came.len() >= *all) else { return Request::Partly };
-    let done = vec![1, 0, 0, came[3] + 1, 0];
+    let done = vec![7, 0, 0, came[3] + 1, 0, 0, 0, 2, 0, 0, 0];
     if came[..all].ends_with(b"COMMIT") { Request::Change(all, done) } else { Request::Answer(all, done) }
 }
 
@@ -260,9 +275,11 @@ async fn started(server: &Server, folder: &Path) -> Program {
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples");
     let skeleton = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/skeleton");
     let cwd: PathBuf = server.example.map_or(skeleton, |name| examples.join(name));
+    let has_driver = server.example.is_some_and(|name| WITH_DRIVER.contains(&name));
+    let python = if has_driver { "/usr/bin/python3" } else { "python3" };
     let spec = Spec {
         name: "client".into(),
-        argv: vec!["python3".into(), "client.py".into()],
+        argv: vec![python.into(), "client.py".into()],
         env: BTreeMap::new(),
         cwd,
     };

@@ -63,7 +63,7 @@ for line in sys.stdin:
 
 /// The conformance test passes a good client, and names what a bad one does.
 pub fn clients_are_tried_out() {
-    let good = std::fs::read_to_string(example("redis-sentinel", "client.py")).expect("the example");
+    let good = std::fs::read_to_string(example("redis", "client.py")).expect("the example");
     let check = |text: &str, with: &[&str]| {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("client.py");
@@ -82,15 +82,19 @@ pub fn clients_are_tried_out() {
     assert_eq!(passed.code, Some(0), "{}\n{}", passed.json, passed.stderr);
     assert_eq!(marks(&passed, "numbers"), ["pass"], "{}", passed.json);
     // A process that looks something up before its first change sends fewer requests afterwards.
-    let first = "known = set()\ndef invoke(conn, ask):\n    if conn not in known:\n        known.add(conn)\n        command(conn, 'PING')\n";
-    let looks_up = check(&good.replace("def invoke(conn, ask):\n", first), &["--server", &yes_man()]);
+    let add = "    command(redis, f\"SADD";
+    assert!(good.contains(add), "{good}");
+    let first = "    if not hasattr(redis, 'known'):\n        redis.known = command(redis, 'PING')\n";
+    let looks_up = check(&good.replace(add, &format!("{first}{add}")), &["--server", &yes_man()]);
     assert_eq!(
         (looks_up.code, marks(&looks_up, "silence")),
         (Some(0), vec!["pass".into()]),
         "{}",
         looks_up.json
     );
-    let fails = check(&good.replace("\"type\": \"info\"", "\"type\": \"fail\""), &[]);
+    let blind = "    try:\n        reply = redis.readline()\n    except OSError:\n        reply = ''\n";
+    let blind = good.replace("    reply = redis.readline()\n", blind);
+    let fails = check(&blind.replace("squall.Info", "squall.Fail"), &[]);
     assert_eq!(fails.code, Some(1), "{}", fails.json);
     assert_eq!(
         (marks(&fails, "hang-up"), marks(&fails, "silence")),

@@ -20,12 +20,12 @@ import org.apache.hadoop.hdfs.DistributedFileSystem;
 public class Client {
     static final ObjectMapper JSON = new ObjectMapper();
     static DistributedFileSystem fs;
-    static int nodes;
+    static int datanodes;
 
     /** Until then the NameNode knows no place for blocks that exist. */
     static void awaitReports() throws Exception {
         for (int tries = 0; tries < 50; tries++, Thread.sleep(100)) {
-            if (Arrays.stream(fs.getDataNodeStats()).filter(node -> node.getLastBlockReportTime() > 0).count() == nodes) return;
+            if (Arrays.stream(fs.getDataNodeStats()).filter(node -> node.getLastBlockReportTime() > 0).count() == datanodes) return;
         }
         throw new IOException("not every DataNode has reported its blocks");
     }
@@ -66,7 +66,7 @@ public class Client {
     public static void main(String[] args) throws Exception {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         JsonNode all = JSON.readTree(in.readLine()).get("nodes");
-        nodes = all.size();
+        datanodes = Collections.frequency(all.findValuesAsText("role"), "datanode");
         Configuration settings = new Configuration();
         settings.setInt("ipc.client.connect.max.retries", 0);
         settings.setInt("dfs.client.max.block.acquire.failures", 0);

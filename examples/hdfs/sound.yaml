@@ -1,7 +1,6 @@
 # The same power failure, where DataNodes flush each block when it is closed.
 name: hdfs-sound
 seed: 7
-nodes: 3
 concurrency: 6
 warm_up: 30s
 time_limit: 12s

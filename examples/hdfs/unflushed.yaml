@@ -1,7 +1,6 @@
 # By default a file that was closed is not on disk yet: a power failure takes all three replicas.
 name: hdfs-unflushed
 seed: 7
-nodes: 3
 concurrency: 6
 warm_up: 30s
 time_limit: 12s

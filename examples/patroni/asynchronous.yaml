@@ -1,7 +1,6 @@
 # The primary is cut off with its clients: until it notices, it commits what its successor never sees.
 name: patroni-asynchronous
 seed: 7
-nodes: 3
 warm_up: 2s
 time_limit: 45s
 op_timeout: 5s

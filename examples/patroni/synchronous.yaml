@@ -1,7 +1,6 @@
 # The same where a commit waits for a standby: nothing is lost.
 name: patroni-synchronous
 seed: 7
-nodes: 3
 warm_up: 2s
 time_limit: 45s
 op_timeout: 5s

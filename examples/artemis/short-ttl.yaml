@@ -2,13 +2,11 @@
 # A session of 18 s is the default.
 name: artemis-short-ttl
 seed: 7
-nodes: 3
 warm_up: 3s
 time_limit: 34s
 op_timeout: 5s
 ready_limit: 180s
 recovery_limit: 60s
-watchdog: 2s
 rate: 60
 targets: [{./target.yaml: {session: "18000", ttl: "2000"}}]
 workloads: [{set: {life_min: 60s, life_max: 90s}}]

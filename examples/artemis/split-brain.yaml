@@ -1,13 +1,11 @@
 # A pair of brokers without a third party: each side of a partition has an active broker.
 name: artemis-split-brain
 seed: 7
-nodes: 3
 warm_up: 3s
 time_limit: 34s
 op_timeout: 5s
 ready_limit: 180s
 recovery_limit: 60s
-watchdog: 2s
 rate: 60
 targets: [{./target.yaml: {manager: none, ttl: "2000"}}]
 workloads: [{set: {life_min: 60s, life_max: 90s}}]

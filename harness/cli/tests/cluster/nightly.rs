@@ -101,6 +101,9 @@ fn third_party_systems() -> Vec<Test> {
         clusters("hdfs_keeps_the_blocks_that_it_flushed", systems::hdfs_keeps_the_blocks_that_it_flushed)
             .needs(can(Disk))
             .needs(installed(systems::HDFS, "hdfs")),
+        clusters("hbase_keeps_the_puts_that_it_flushed", systems::hbase_keeps_the_puts_that_it_flushed)
+            .needs(can(Disk))
+            .needs(installed(systems::HBASE, "hbase")),
         clusters("current_versions_of_etcd_are_judged", systems::current_versions_of_etcd_are_judged)
             .needs(named(systems::CURRENT_ETCD[0]))
             .needs(named(systems::CURRENT_ETCD[1]))

@@ -148,6 +148,14 @@ pub fn hdfs_keeps_the_blocks_that_it_flushed() {
     as_expected(&campaign("hdfs", "sound.yaml"));
 }
 
+/// The client of HBase, compiled beside its libraries as `examples/hbase` says.
+pub const HBASE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/hbase/lib/Client.class");
+
+pub fn hbase_keeps_the_puts_that_it_flushed() {
+    as_expected(&campaign("hbase", "unflushed.yaml"));
+    as_expected(&campaign("hbase", "sound.yaml"));
+}
+
 /// Name executables of etcd 3.6 and 3.7, which `.ci/etcd` builds.
 pub const CURRENT_ETCD: [&str; 2] = ["SQUALL_ETCD_3_6", "SQUALL_ETCD_3_7"];
 

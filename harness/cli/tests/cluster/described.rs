@@ -323,37 +323,41 @@ pub fn refused(done: &Done, said: &[&str]) {
     assert!(said.iter().all(|s| reason.contains(s)), "{said:?}: {reason}");
 }
 
+/// The skeleton with a client that evaluates this expression instead of `send(message)`. `count` counts its messages.
+fn sending(instead: &str) -> Done {
+    let patch = format!(
+        "import itertools, os, sys\nprotocol, count = squall._protocol, itertools.count()\nsend = protocol._send\n\
+         protocol._send = lambda message: {instead}\nsquall.main()"
+    );
+    changed("client.py", "squall.main()", &patch)
+}
+
 /// Each mistake of a client ends the run with what was seen.
 pub fn a_client_that_breaks_the_protocol_is_quoted() {
-    let done =
-        changed("client.py", "def process(asked):\n", "def process(asked):\n    print('connecting')\n");
+    let done = sending("os.write(protocol._output, b'connecting\\n') if 'id' in message else send(message)");
     refused(
         &done,
         &["the client of n", "wrote a line that is not a valid answer: connecting", "standard error"],
     );
-    let done = changed(
-        "client.py",
-        "\"id\": ask[\"id\"]})",
-        "\"id\": ask[\"id\"]})\n        if ask[\"type\"] == \"invoke\": say({\"type\": \"ok\", \"process\": ask[\"process\"], \"id\": ask[\"id\"], \"value\": 1})",
-    );
+    let done = sending("[send(message) for _ in range(1 + ('value' in message))]");
     refused(&done, &["twice, the second time", "python3 client.py"]);
 }
 
 /// A client that dies now and then costs operations, no more; one that cannot start is told with its last words.
 pub fn a_client_that_dies_is_replaced_or_given_up() {
-    let dies = "for count, line in enumerate(sys.stdin):\n    if count == 60: sys.exit('out of luck')";
-    let done = changed("client.py", "for line in sys.stdin:", dies);
+    let done = sending("send(message) if next(count) < 60 else (os.write(2, b'out of luck'), os._exit(1))");
     assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
     let text = done.json["runs"][0].to_string();
     assert!(text.contains("ended by itself (exit code 1)") && text.contains("out of luck"), "{text}");
-    let done = changed("client.py", "import json,", "import no_such_module, json,");
+    let done = changed("client.py", "import squall", "import no_such_module");
     refused(&done, &["before it said hello", "no_such_module"]);
 }
 
 /// A node that says that it is ready may answer its first clients late.
 pub fn a_node_that_is_slow_at_first_is_waited_for() {
-    let late = "if len(processes) < 4: raise OSError('timed out')\n                sock =";
-    let done = changed("client.py", "sock =", late);
+    let done = sending(
+        "send({**message, 'type': 'fail', 'error': 'timed out'} if 0 < next(count) < 4 else message)",
+    );
     assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
 }
 
@@ -369,8 +373,8 @@ pub fn a_slow_question_for_the_leader_is_waited_for() {
 
 /// A client may say much on its standard error, but not without end.
 pub fn a_client_that_floods_its_log_is_ended() {
-    let flood = "import os; os.write(2, b'all is well\\n' * (6 << 20))\nimport json,";
-    let done = changed("client.py", "import json,", flood);
+    let flood = "import os; os.write(2, b'all is well\\n' * (6 << 20))\nimport squall";
+    let done = changed("client.py", "import squall", flood);
     refused(&done, &["the client of n", "more than 64 MiB to its standard error", "all is well"]);
 }
 

@@ -97,10 +97,10 @@ pub fn nodes_with_ipv6_are_cut_off() {
 }
 
 pub fn the_node_that_answered_is_blamed() {
-    let lie = r#""value": None, "meta": {"node": "the-leader"}"#;
+    let lie = r#"op.meta["node"] = "the-leader""#;
     let skeleton = Skeleton::new("", "true").change(
         "client.py",
-        r#""value": None if answer == "none" else int(answer)"#,
+        r#"return None if answer == "none" else int(answer)"#,
         lie,
     );
     let done = skeleton.run(SHORT);
@@ -128,8 +128,8 @@ pub fn an_option_names_a_file_beside_the_description() {
 pub fn the_doctor_finds_a_cluster_that_only_reads() {
     let skeleton = Skeleton::new("", "sleep 12").change(
         "client.py",
-        r#"request(conn, "set %s %s" % (key, value))"#,
-        r#"return {"type": "fail", "error": "no volume yet"}"#,
+        r#"request(connection, "set", f"r{op.key}", op.value)"#,
+        r#"raise squall.Fail("no volume yet")"#,
     );
     let done = finish(
         squall()

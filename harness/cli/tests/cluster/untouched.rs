@@ -41,7 +41,7 @@ fn project(folder: &Path) -> PathBuf {
     assert!(venv.status().expect("python3").success());
     // Python keeps what it compiled beside a module, where it can.
     write(&own.join("mine.py"), "VERSION = 'mydb 1'\n");
-    write(&own.join("client.py"), &format!("import mine\n{}", read("client.py")));
+    write(&own.join("client.py"), &read("client.py").replace("import squall", "import mine, squall"));
     let target = read("target.yaml")
         .replace("[python3, \"{dir}/server.py\"", "[\"{dir}/current\"")
         .replace("[python3, client.py]", "[venv/bin/python, client.py]")

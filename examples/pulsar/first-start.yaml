@@ -1,7 +1,6 @@
 # All nodes lose power soon after their first start, and bookies never start again: their cookie was not flushed.
 name: pulsar-first-start
 seed: 7
-nodes: 3
 warm_up: 2s
 time_limit: 9s
 op_timeout: 10s

@@ -2,7 +2,6 @@
 # saves what bookies wrote at their first start: see first-start.yaml.
 name: pulsar-sound
 seed: 7
-nodes: 3
 warm_up: 28s
 time_limit: 18s
 op_timeout: 10s

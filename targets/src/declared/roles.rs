@@ -159,12 +159,13 @@ impl Target for WithRoles {
     }
 
     async fn prepare(&self) -> Result<String, Error> {
+        // This comes first, because a role may run a shipped system from files that the description installs.
+        let own = self.front.prepare().await?;
         let mut versions = Vec::new();
         for (role, part) in self.roles.iter().zip(&self.parts) {
             let version = part.prepare().await?;
             versions.extend(part.definition.version.is_some().then(|| format!("{}: {version}", role.name)));
         }
-        let own = self.front.prepare().await?;
         Ok(if self.front.definition.version.is_some() || versions.is_empty() {
             own
         } else {

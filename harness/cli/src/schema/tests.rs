@@ -244,6 +244,8 @@ fn the_targets_of_the_examples_fit_their_schema() {
         "kafka",
         "kafka-log",
         "hdfs",
+        "hbase",
+        "shop",
         "cassandra",
         "valkey",
         "mongodb",

@@ -300,7 +300,9 @@ impl Deployment {
                 ends.push(self.nodes[node].stop(&program.name, grace).await?);
             }
         }
-        self.end_leftovers(node).await?;
+        if !ends.is_empty() {
+            self.end_leftovers(node).await?;
+        }
         Ok(ends)
     }
 

@@ -30,7 +30,7 @@ const PARTITION: &str = "partition";
 pub(crate) struct Aimed {
     fault: Arc<dyn Fault>,
     aim: Aim,
-    /// Whether the fault's own options choose among the nodes, with `targets` or `shapes`.
+    /// Whether the fault's own options choose among the nodes that the aim names, with `targets` or `shapes`.
     chooses: bool,
 }
 
@@ -44,7 +44,8 @@ impl Aimed {
                 "`{own}` of `{name}` cannot be combined with `between`, `from`, `to` or `groups`, which name the links"
             )));
         }
-        Ok(Aimed { fault, aim, chooses: own.is_some_and(|own| own != "clients") })
+        let names_nodes = aim.on.is_some() || aim.program.is_some();
+        Ok(Aimed { fault, aim, chooses: names_nodes && own.is_some_and(|own| own != "clients") })
     }
 
     /// Adapts the `drawn` plan to the aim and to the target's roles. `given` are the values that a step fixes.

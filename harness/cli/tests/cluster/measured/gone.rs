@@ -63,6 +63,6 @@ pub async fn gone() {
     }
     // Nothing ran that could have been asked to end. A clock is a page of memory: it can be moved, and nobody reads it.
     nothing_done.sort_unstable();
-    assert_eq!(nothing_done, ["clock", "rolling-restart"], "all others are errors");
+    assert_eq!(nothing_done, ["clock", "rolling-restart", "stop"], "all others are errors");
     stage.down().await;
 }

@@ -25,8 +25,10 @@ setup:
 start: one-by-one                # a standby begins as a copy of the primary
 programs:
   - name: postgres
+    # A kill can leave the lock file empty, and PostgreSQL then refuses to start. Debian's pg_ctlcluster removes it too.
     command:
-      ["{option.bin}/postgres", -D, pg, -h, "{address}",
+      [sh, -c, 'test -s pg/postmaster.pid || rm -f pg/postmaster.pid; exec "$@"', sh,
+       "{option.bin}/postgres", -D, pg, -h, "{address}",
        -p, "{port.client}", -c, unix_socket_directories=, -c, wal_receiver_timeout=2s, -c, wal_sender_timeout=2s,
        -c, wal_retrieve_retry_interval=500ms, -c, shared_buffers=16MB]
 

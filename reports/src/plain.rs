@@ -53,6 +53,10 @@ const WORDS: &[(&str, &str)] = &[
 
 /// Describes an anomaly in a few words, falling back to its kind.
 pub fn plainly(anomaly: &Anomaly) -> String {
+    // The name of a user's property says what should be true, so alone it would read as the opposite.
+    if anomaly.signature.starts_with("properties/") {
+        return format!("a violation of “{}”", inert(&anomaly.kind));
+    }
     let told = [
         ("Stale read: ", "a stale read"),
         ("Read from the future: ", "a read from the future"),
@@ -97,5 +101,17 @@ mod tests {
         assert_eq!(told("nonlinearizable", "Key 7: Stale read: n5 returned 3"), "a stale read");
         assert_eq!(told("G-single-realtime", "#1"), "a transaction that missed an earlier write");
         assert_eq!(told("somebody's own", ""), "somebody's own");
+    }
+
+    #[test]
+    fn a_property_is_told_as_violated() {
+        let anomaly = Anomaly {
+            kind: "lost".into(),
+            signature: "properties/lost".into(),
+            explanation: String::new(),
+            operations: vec![],
+            details: Default::default(),
+        };
+        assert_eq!(plainly(&anomaly), "a violation of “lost”");
     }
 }

@@ -81,7 +81,11 @@ fn expectation(run: &Run<'_>) -> Option<String> {
 fn facts(run: &Run<'_>) -> Markup {
     let r = run.result;
     let header = run.history.run.as_deref();
-    let consistency = header.map_or("", |h| h.consistency.as_str());
+    let consistency = match r.workload.as_str() {
+        // This workload ignores what the target promises.
+        "own" => "the properties that the client program defines",
+        _ => header.map_or("", |h| h.consistency.as_str()),
+    };
     html! {
         dl.meta {
             div { dt { "target" } dd { (inert(&r.target)) " " (inert(&r.target_version)) } }

@@ -37,8 +37,11 @@ pub fn gate() -> Vec<Test> {
             assert_says(&typed(home.path(), &format!("squall run {name}/sound")), 0, "Valid");
         })
     };
-    let applications =
-        [clusters("the_tutorial_finds_a_double_charge", tutorial)].into_iter().chain(EXAMPLES.map(example));
+    let applications = [
+        clusters("the_tutorial_finds_a_double_charge", tutorial),
+        Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
+    ];
+    let applications = applications.into_iter().chain(EXAMPLES.map(example));
     let others = [
         Test::new("every_example_ships_and_can_be_copied", every_example_ships),
         clusters("the_go_skeleton_works", || skeleton("go", "go build client.go"))
@@ -101,6 +104,18 @@ fn tutorial() {
     for (command, (code, text)) in typed_in.iter().zip(expected) {
         assert_says(&typed(home.path(), command), code, text);
     }
+}
+
+fn empty_lock_file() {
+    let home = tempfile::tempdir().expect("a folder");
+    let campaign = "name: lock\nprovider: simulated\ntargets: [postgresql]\nworkloads: [append]\nnodes: 1\n\
+        concurrency: 2\nrate: 20\nwarm_up: 500ms\ntime_limit: 5s\nschedule:\n\
+        - {at: 500ms, for: 4s, fault: {failpoint-kill: {after: create postmaster.pid, stall: 0s, times: 1}}}\n\
+        - {at: 1s, for: 500ms, fault: kill}\n";
+    std::fs::write(home.path().join("lock.yaml"), campaign).expect("a file");
+    let done = typed(home.path(), "squall run lock.yaml --seed 1");
+    assert_says(&done, 0, "failpoint-kill on n1: hits 1");
+    assert_says(&done, 0, "Valid");
 }
 
 fn every_example_ships() {

@@ -1,6 +1,8 @@
 //! The circumstances of a finding: the faults around an anomaly, and the file systems on which a power failure has the
 //! simulated effect.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use squall_checkers::run::{Window, seconds};
 use squall_checkers::{Anomaly, Valid};
@@ -17,6 +19,8 @@ const OPERATIONS: usize = 100;
 const FAULTS: usize = 6;
 /// The key of these faults in an anomaly's `details`.
 const KEY: &str = "nearby_faults";
+/// The key of the kinds of faults that began after the operations of a violated property, and before it was checked.
+const LATER_KEY: &str = "later_faults";
 /// The maximum number of failpoints that are named for one anomaly, and their key in its `details`.
 const FAILPOINTS: usize = 3;
 const FAILPOINTS_KEY: &str = "failpoints";
@@ -60,6 +64,15 @@ pub(crate) fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, window
     if !nearby.is_empty() {
         anomaly.details.insert(KEY.to_owned(), serde_json::json!(nearby));
     }
+    // An application goes on working after it has answered, so a later fault may have caused the violation.
+    let seen = anomaly.details.get("time").and_then(|time| time.as_u64());
+    if let Some(seen) = seen.filter(|_| anomaly.signature.starts_with("properties/")) {
+        let later = windows.iter().filter(|w| (ops[0].end..seen).contains(&w.from()));
+        let kinds: BTreeSet<&str> = later.map(|w| w.begin.kind.as_str()).collect();
+        if !kinds.is_empty() {
+            anomaly.details.insert(LATER_KEY.to_owned(), serde_json::json!(kinds));
+        }
+    }
     let hits = history.notes.iter().rev().filter(|note| note.kind == "failpoint" && note.time <= ops[0].end);
     let hits: Vec<String> =
         hits.take(FAILPOINTS).map(|hit| format!("at {:.3} s, {}", seconds(hit.time), hit.text)).collect();
@@ -81,7 +94,10 @@ pub(crate) fn nearby_faults(anomaly: &Anomaly) -> Option<String> {
     let faults = nearby.into_iter().map(phrase).collect::<Vec<_>>().join("; ");
     let hits = anomaly.details.get(FAILPOINTS_KEY).and_then(|hits| Vec::<String>::deserialize(hits).ok());
     let hits = hits.map_or_else(String::new, |hits| format!(" Latest failpoints: {}.", hits.join("; ")));
-    Some(format!("Faults at that time: {faults}.{hits}"))
+    let later = anomaly.details.get(LATER_KEY).and_then(|kinds| Vec::<String>::deserialize(kinds).ok());
+    let later =
+        later.map_or_else(String::new, |kinds| format!(" Later, before the check: {}.", kinds.join(", ")));
+    Some(format!("Faults at that time: {faults}.{later}{hits}"))
 }
 
 /// Says on which file systems a finding can happen, if a simulated power failure discarded data in its run.

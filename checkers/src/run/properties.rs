@@ -10,6 +10,8 @@ use crate::{Anomaly, Budget, Check, Verdict};
 const NAME: &str = "properties";
 /// How many operations an anomaly names at most.
 const OPERATIONS_MAX: usize = 20;
+/// How many later violations of the same property an anomaly quotes at most.
+const MORE_MAX: usize = 3;
 
 /// The check `properties`: `invalid` if an `always` or an `eventually` was false. Otherwise `unknown` if a `sometimes` was
 /// never true, if a declared property has no result, or if there is nothing to check. Figure: `properties`, by name.
@@ -23,6 +25,8 @@ struct Seen<'a> {
     held: bool,
     first_failure: Option<&'a Note>,
     failures: u64,
+    /// The details of later failures, as far as they differ.
+    more: Vec<&'a str>,
     /// The error that kept it from being evaluated.
     error: Option<&'a str>,
 }
@@ -71,7 +75,12 @@ fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
         match note.data.get("holds").and_then(Json::as_bool) {
             Some(true) => seen.held = true,
             Some(false) => {
-                seen.first_failure.get_or_insert(note);
+                let (first, details) = (*seen.first_failure.get_or_insert(note), text(note, "details"));
+                let is_new =
+                    !details.is_empty() && details != text(first, "details") && !seen.more.contains(&details);
+                if is_new && seen.more.len() < MORE_MAX {
+                    seen.more.push(details);
+                }
                 seen.failures += 1;
             }
             None => seen.error = Some(text(note, "details")),
@@ -80,7 +89,7 @@ fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
     all
 }
 
-fn anomaly(history: &History, name: &str, first: &Note, failures: u64) -> Anomaly {
+fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anomaly {
     let named = |key: &str| first.data.get(key).and_then(Json::as_array).into_iter().flatten();
     // The engine does not know the numbers of operations yet, so a note names each by its process and its start.
     let is_named = |process: u32, start: u64| named("operations").any(|op| *op == json!([process, start]));
@@ -99,11 +108,14 @@ fn anomaly(history: &History, name: &str, first: &Note, failures: u64) -> Anomal
         let listed: Vec<String> = operations.iter().take(5).map(|index| format!("#{index}")).collect();
         explanation += &format!(" ({})", listed.join(", "));
     }
+    for more in &seen.more {
+        explanation += &format!(".\nAlso: {}", more.trim_end_matches('.'));
+    }
     let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
     let signature = format!("{NAME}/{name}");
     let mut anomaly =
         Anomaly { kind: name.to_owned(), signature, explanation: explanation + ".", operations, details };
-    anomaly.omit(failures - 1);
+    anomaly.omit(seen.failures - 1);
     anomaly
 }
 
@@ -118,7 +130,7 @@ impl Check for Properties {
         for (&(kind, name), seen) in &all {
             let state = match seen.first_failure {
                 Some(first) if kind != "sometimes" => {
-                    anomalies.push(anomaly(history, name, first, seen.failures));
+                    anomalies.push(anomaly(history, name, first, seen));
                     "violated"
                 }
                 _ if seen.held => "held",
@@ -166,6 +178,19 @@ mod tests {
         } else {
             Valid::Yes
         }
+    }
+
+    #[test]
+    fn later_violations_are_quoted() {
+        let mut history = History::default();
+        for details in ["a", "b", "a", "b", "c", "d", "e"] {
+            let data = json!({"kind": "always", "name": "p", "holds": false, "details": details});
+            let (kind, data) = (Properties::RESULT.into(), serde_json::from_value(data).unwrap());
+            history.notes.push(Note { kind, data, ..Note::default() });
+        }
+        let anomaly = Properties.check(&history, &Budget::default()).anomalies.remove(0);
+        assert_eq!(anomaly.explanation, "`p` was violated: a.\nAlso: b.\nAlso: c.\nAlso: d.");
+        assert_eq!(anomaly.occurrences(), 7);
     }
 
     #[test]

@@ -57,7 +57,8 @@ impl Watched {
                 deployment.stop.stop(&format!("a node was lost: {gone}"));
             }
             if let Some(after) = watchdog.filter(|_| serves && !event.expected) {
-                if restart == Restart::OnFailure && !std::mem::replace(&mut warned, true) {
+                let failed = restart.after(event.exit).and(Restart::OnFailure.after(event.exit)).is_some();
+                if failed && !std::mem::replace(&mut warned, true) {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",
                         event.program,

@@ -274,6 +274,13 @@ fn a_fault_that_ended_just_before_an_anomaly_is_named() {
     assert!(text.contains("Faults at that time: clock of n4 was active during #"), "{text}");
     assert!(text.contains("; partition of n1, n2 ended 4.0"), "{text}");
     assert!(html.contains("partition of n1, n2</div><div class=\"soft ended\">ended 4.0"));
+    for (checked, named) in [(9, false), (15, true)] {
+        let mut verdicts = anomaly_at(&history, 8 * demo::S);
+        verdicts[0].anomalies[0].signature = "properties/stale".into();
+        verdicts[0].anomalies[0].details.insert("time".into(), (checked * demo::S).into());
+        let text = terminal::summary(&page("later", &history, &verdicts).0);
+        assert_eq!(text.contains("Later, before the check: clock."), named, "{text}");
+    }
     let (result, html) = page("long-ago", &history, &anomaly_at(&history, 18 * demo::S));
     assert!(
         !terminal::summary(&result).contains("n2 ended ")

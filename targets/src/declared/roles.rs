@@ -14,7 +14,7 @@ use squall_engine::{Deployment, Error};
 
 use super::definition::{Definition, StepOf};
 use super::target::Declared;
-use super::template::Template;
+use super::template::{Template, outer};
 
 /// One role of a description.
 #[derive(Clone, Debug, Default)]
@@ -86,7 +86,8 @@ impl WithRoles {
             }
         };
         let roles: Arc<[Role]> = definitions.iter().map(role).collect();
-        let common = front.common();
+        let common: BTreeMap<String, String> =
+            front.common().into_iter().map(|(name, value)| (outer(&name), value)).collect();
         let part = |(at, of): (usize, &RoleDefinition)| {
             let options = match &of.system_options {
                 Some(own) => {
@@ -94,7 +95,8 @@ impl WithRoles {
                 }
                 None => front.options.clone().into_iter().collect(),
             };
-            let part = Declared::new(of.definition.clone(), &Json::Object(options))?;
+            let mut part = Declared::new(of.definition.clone(), &Json::Object(options))?;
+            part.outer.clone_from(&common);
             Ok(part.installed_by(of.install.clone()).as_role(roles.clone(), at))
         };
         let parts = definitions.iter().enumerate().map(part).collect::<Result<_, Error>>()?;

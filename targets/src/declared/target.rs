@@ -42,6 +42,8 @@ pub struct Declared {
     terms: Terms,
     /// The roles of the whole target and the place of this one among them, if this is a role.
     role: Option<(Arc<[Role]>, usize)>,
+    /// The placeholder values of the description that uses this one as a role.
+    pub(super) outer: BTreeMap<String, String>,
     /// What to do if something is missing.
     install: Option<Template>,
     /// The client's own workload, once it has declared one.
@@ -103,6 +105,7 @@ impl Declared {
             shared: Shared::default(),
             terms: Terms::default(),
             role: None,
+            outer: BTreeMap::new(),
             install: None,
             workload: OnceLock::new(),
         })
@@ -145,6 +148,7 @@ impl Declared {
         values.extend(d.ports.iter().map(|(name, port)| (format!("port.{name}"), port.to_string())));
         values.extend(self.options.iter().map(|(name, value)| (format!("option.{name}"), plain(value))));
         values.extend(self.shared.values());
+        values.extend(self.outer.clone());
         values
     }
 

@@ -75,10 +75,31 @@ impl Template {
         self.parts.iter().map(part).collect()
     }
 
+    /// For a text that the user wrote into a role with a `system`: its folders and options are those of the user's
+    /// description, although it is rendered together with the texts of the system.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn beside_system(mut self) -> Self {
+        for part in &mut self.parts {
+            match part {
+                Part::Place(name) if name == "dir" || name == "root" || name.starts_with("option.") => {
+                    *name = outer(name);
+                }
+                _ => {}
+            }
+        }
+        self
+    }
+
     /// Whether it has this placeholder.
     pub fn uses(&self, name: &str) -> bool {
         self.parts.iter().any(|p| matches!(p, Part::Place(n) if n == name))
     }
+}
+
+/// The name under which a system knows a placeholder of the user's description. No text can contain it.
+pub(super) fn outer(name: &str) -> String {
+    format!("outer:{name}")
 }
 
 /// The word of `{word}` or `{{word}}` at the beginning, and how many bytes that takes.

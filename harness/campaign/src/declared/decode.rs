@@ -28,6 +28,8 @@ pub(super) struct Scope {
     pub placeholders: BTreeSet<String>,
     pub ports: BTreeMap<String, u16>,
     pub roles: Vec<String>,
+    /// Whether this is within a role that has a `system`.
+    pub beside_system: bool,
 }
 
 /// A decoder for one value syntax, such as a command or a port.
@@ -42,7 +44,13 @@ pub(super) fn definition(node: &Node, dir: &Path) -> Result<Description, Complai
     // `{root}` exists only if the key `root` is given.
     let placeholders =
         FIXED.iter().map(|(name, _)| (*name).to_owned()).filter(|name| name != "root").collect();
-    let mut scope = Scope { dir: dir.to_owned(), placeholders, ports: BTreeMap::new(), roles: Vec::new() };
+    let mut scope = Scope {
+        dir: dir.to_owned(),
+        placeholders,
+        ports: BTreeMap::new(),
+        roles: Vec::new(),
+        beside_system: false,
+    };
     let fields = Fields::of(node, "a target: a map with keys such as `programs` and `client`")?;
     let roles = node.child("roles");
     if let Some(roles) = roles {

@@ -140,6 +140,7 @@ fn role(
     let system = system(node, scope)?;
     let mut scope = scope.clone();
     if let Some((_, system)) = &system {
+        scope.beside_system = true;
         scope.ports.clone_from(&system.definition.ports);
         scope.placeholders.extend(scope.ports.keys().map(|name| format!("port.{name}")));
     }

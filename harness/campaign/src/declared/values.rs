@@ -123,7 +123,9 @@ impl Decode for Template {
     type Value = Template;
 
     fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
-        Template::parse(&text_or_empty(node)?, &scope.placeholders).map_err(|e| node.complain(e))
+        let template =
+            Template::parse(&text_or_empty(node)?, &scope.placeholders).map_err(|e| node.complain(e))?;
+        Ok(if scope.beside_system { template.beside_system() } else { template })
     }
 }
 

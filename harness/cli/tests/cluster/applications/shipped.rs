@@ -39,6 +39,7 @@ pub fn gate() -> Vec<Test> {
     };
     let applications = [
         clusters("the_tutorial_finds_a_double_charge", tutorial),
+        Test::new("a_job_beside_a_system_has_the_options_of_its_own_description", job_beside_a_system),
         Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
     ];
     let applications = applications.into_iter().chain(EXAMPLES.map(example));
@@ -104,6 +105,16 @@ fn tutorial() {
     for (command, (code, text)) in typed_in.iter().zip(expected) {
         assert_says(&typed(home.path(), command), code, text);
     }
+}
+
+/// PostgreSQL has an option `isolation` too, and none named `word`.
+fn job_beside_a_system() {
+    let home = tempfile::tempdir().expect("a folder");
+    let description = "name: app\noptions: {isolation: mine, word: too}\nroles:\n  db:\n    system: postgresql\n    \
+        jobs: {command: 'echo got {option.isolation} {option.word} >&2; exit 1'}\nclient: {command: [cat]}\n";
+    std::fs::write(home.path().join("target.yaml"), description).expect("a file");
+    let done = typed(home.path(), "TMPDIR=. squall doctor ./target.yaml --provider simulated");
+    assert_says(&done, 1, "got mine too");
 }
 
 fn empty_lock_file() {

@@ -64,8 +64,11 @@ impl Spec {
     /// Each program has its own copy of the package, because another one may start while it imports these files.
     fn program(&self, data: &Path) -> squall_cluster::Program {
         let folder = PathBuf::from(format!(".python/{}", self.name));
+        // The program has another working directory, and a store is usually named by a relative path.
+        let package = data.join(&folder);
+        let package = std::path::absolute(&package).unwrap_or(package);
         squall_cluster::Program {
-            env: python::with_package(&self.env, &data.join(&folder)),
+            env: python::with_package(&self.env, &package),
             cwd: Some(self.cwd.clone()),
             files: python::files(&folder),
             ..squall_cluster::Program::new(&self.name, self.argv.iter().cloned())

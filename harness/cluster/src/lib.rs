@@ -11,6 +11,8 @@ mod capability;
 mod clock;
 #[doc(hidden)]
 pub mod connections;
+#[doc(hidden)]
+pub mod container;
 mod damage;
 mod disk;
 mod disk_rules;

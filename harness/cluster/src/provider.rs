@@ -10,6 +10,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use tokio::net::{TcpListener, TcpStream};
 
+use crate::container::Container;
 use crate::{Capability, Error, Links, Node, Probe};
 
 /// What cluster is wanted.
@@ -40,12 +41,17 @@ pub struct NodeName {
     pub name: String,
     /// The name of its role, if it has one.
     pub role: Option<String>,
+    /// More names that resolve to it.
+    pub aliases: Vec<String>,
+    /// The image that it runs, if any.
+    #[doc(hidden)]
+    pub container: Option<Container>,
 }
 
 impl NodeName {
     /// A node with this name.
     pub fn new(name: &str, role: Option<&str>) -> Self {
-        NodeName { name: name.to_owned(), role: role.map(str::to_owned) }
+        NodeName { name: name.to_owned(), role: role.map(str::to_owned), aliases: Vec::new(), container: None }
     }
 
     /// The default names: `n1`, `n2` and so on.
@@ -55,10 +61,8 @@ impl NodeName {
 
     /// The node's line in `/etc/hosts`.
     pub fn hosts_line(&self, address: IpAddr) -> String {
-        match self.role.as_ref().filter(|role| **role != self.name) {
-            Some(role) => format!("{address} {} {role}\n", self.name),
-            None => format!("{address} {}\n", self.name),
-        }
+        let others = self.role.iter().chain(&self.aliases).filter(|other| **other != self.name);
+        format!("{address} {}{}\n", self.name, others.map(|name| format!(" {name}")).collect::<String>())
     }
 }
 

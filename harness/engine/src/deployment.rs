@@ -48,6 +48,9 @@ pub struct Deployment {
     pub roll: Standings,
     /// Where foreign client programs run, in the clients' network.
     pub client_host: Option<Arc<dyn Node>>,
+    /// The hosts of the roles that run once, in the order of [`crate::described::Described::hosts`].
+    #[doc(hidden)]
+    pub job_hosts: Vec<Arc<dyn Node>>,
     /// How long nodes may take to serve after they were started.
     pub ready_limit: Duration,
     links: Option<Layers>,
@@ -113,6 +116,7 @@ impl Deployment {
             links: links.map(|links| Layers::new(links, recorder.clone(), layout.names())),
             leader: LeaderView::default(),
             client_host: None,
+            job_hosts: Vec::new(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
             harmed: AtomicBool::default(),

@@ -81,6 +81,24 @@ pub trait Described: Send + Sync {
     /// Whether the node is the leader of its role now.
     async fn leads(&self, node: usize, via: Via<'_>) -> bool;
 
+    /// The names and images of its nodes, followed by those of its job hosts. Empty if it has no roles. A job host runs a
+    /// role with `once`; it is no part of the cluster, so faults, probes and reports leave it out.
+    ///
+    /// Images are there after [`Target::prepare`].
+    fn hosts(&self) -> Vec<NodeName> {
+        Vec::new()
+    }
+
+    /// Obtains its images, and leaves in the run's folder what an engine inside a simulation needs to know of them.
+    async fn export_images(&self, _dir: &Path) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Takes its images from what [`Described::export_images`] has written.
+    fn import_images(&self, _dir: &Path) -> Result<(), Error> {
+        Ok(())
+    }
+
     /// The workload of its client program.
     fn own_workload(&self) -> &dyn OwnWorkload;
 }

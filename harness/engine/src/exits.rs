@@ -56,9 +56,11 @@ impl Watched {
             if let Err(gone) = node.is_paused().await {
                 deployment.stop.stop(&format!("a node was lost: {gone}"));
             }
-            if let Some(after) = watchdog.filter(|_| serves && !event.expected) {
+            // Many services exit until those that they need are up, and rely on their restart policy.
+            let delay = if serves { watchdog } else { restart.after(event.exit) };
+            if let Some(after) = delay.filter(|_| !event.expected) {
                 let failed = restart.after(event.exit).and(Restart::OnFailure.after(event.exit)).is_some();
-                if failed && !std::mem::replace(&mut warned, true) {
+                if serves && failed && !std::mem::replace(&mut warned, true) {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",
                         event.program,

@@ -5,8 +5,9 @@ use std::io::BufReader;
 use std::path::Path;
 use std::time::Duration;
 
-use squall_cluster::ProgramState;
+use squall_cluster::{Node, ProgramState};
 
+use crate::described::role_of;
 use crate::protocol::LogPattern;
 use crate::{Deployment, Error, logscan};
 
@@ -30,11 +31,14 @@ const MARKS: [&str; 14] = [
 /// How much of a log is searched for its first error.
 const SEARCHED_BYTES: u64 = 16 << 20;
 
-/// An error if a program of one of these nodes has ended.
+/// An error if a program of one of these nodes has ended, and its role does not restart it.
 pub fn none_exited(deployment: &Deployment, nodes: impl IntoIterator<Item = usize>) -> Result<(), Error> {
     for node in nodes {
+        let restart = role_of(&*deployment.target, node).map(|role| role.restart).unwrap_or_default();
         for program in deployment.programs(node) {
-            if let ProgramState::Exited(exit) = deployment.nodes[node].state(&program.name) {
+            if let ProgramState::Exited(exit) = deployment.nodes[node].state(&program.name)
+                && restart.after(exit).is_none()
+            {
                 let (program, name, hint) = (program.name, deployment.name(node), background_hint(exit));
                 let logs = quotes(deployment, node);
                 return Err(Error::Target(format!(
@@ -101,11 +105,22 @@ fn log_tail(deployment: &Deployment, node: usize) -> String {
     if out.is_empty() { out } else { format!("; its log ends:{out}") }
 }
 
+/// Like the end of the errors above, for one program on any host.
+#[doc(hidden)]
+pub fn end_of_log(host: &dyn Node, program: &str) -> String {
+    let lines: String = lines_at_end(host, program).iter().map(|line| format!("\n    {line}")).collect();
+    if lines.is_empty() { lines } else { format!("; its log ends:{lines}") }
+}
+
 /// The last lines of a program's log: enough for an error with the calls that led to it.
 pub(crate) fn last_lines(deployment: &Deployment, node: usize, program: &str) -> Vec<String> {
+    lines_at_end(&*deployment.nodes[node], program)
+}
+
+fn lines_at_end(host: &dyn Node, program: &str) -> Vec<String> {
     const LINES: usize = 8;
     const CHARS_MAX: usize = 300;
-    let path = deployment.nodes[node].log_dir().join(format!("{program}.log"));
+    let path = host.log_dir().join(format!("{program}.log"));
     let text = logscan::tail(&path).unwrap_or_default();
     let lines: Vec<&str> = text.lines().filter(|line| !line.trim().is_empty()).collect();
     let clean = |line: &&str| printable(line).take(CHARS_MAX).collect();

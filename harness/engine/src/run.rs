@@ -153,8 +153,9 @@ pub async fn run(
     progress.phase("provision");
     let mut needs = spec.nemesis.needs();
     needs.insert(Capability::Nodes);
+    let hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
     let wanted = ClusterSpec {
-        nodes: spec.nodes,
+        nodes: spec.nodes.max(hosts.len()),
         clients: spec.workers + 1,
         seed: Seed(spec.seed).network(),
         dir: spec.dir.clone(),
@@ -162,12 +163,13 @@ pub async fn run(
         pcap: spec.pcap,
         visible: spec.target.uses(),
     };
-    let cluster = match described::roles(&*spec.target) {
+    let mut cluster = match hosts[..] {
         [] => provider.provision(&wanted).await?,
-        _ => provider.provision_named(&wanted, &described::node_names(&*spec.target, spec.nodes)).await?,
+        _ => provider.provision_named(&wanted, &hosts).await?,
     };
+    let job_hosts = cluster.nodes.split_off(cluster.nodes.len() - (wanted.nodes - spec.nodes));
     let nodes = spec.dir.join("nodes");
-    let live = ActiveRun::start(spec, &cluster, (version, found.is_some()), stop, progress.clone(), watcher);
+    let live = ActiveRun::start(spec, (&cluster, job_hosts), (version, found.is_some()), stop, progress.clone(), watcher);
     let result = match live {
         Ok(live) => live.finish().await,
         Err(e) => Err(e),
@@ -216,7 +218,7 @@ struct ActiveRun {
 impl ActiveRun {
     fn start(
         spec: RunSpec,
-        cluster: &Cluster,
+        (cluster, job_hosts): (&Cluster, Vec<Arc<dyn squall_cluster::Node>>),
         (version, found): (String, bool),
         stop: Stop,
         progress: Progress,
@@ -239,7 +241,8 @@ impl ActiveRun {
             recorder.clone(),
             stop,
         );
-        let deployment = deployment.with_client_host(cluster.client_host.clone());
+        let mut deployment = deployment.with_client_host(cluster.client_host.clone());
+        deployment.job_hosts = job_hosts;
         let deployment = Arc::new(deployment.with_ready_limit(spec.ready_limit));
         progress.set(|w| {
             w.recorder = Some(recorder);

@@ -11,17 +11,19 @@ use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction
 use nix::sys::wait::waitpid;
 use nix::unistd::{AccessFlags, ForkResult, access, execve, fork, pipe2, read, setsid, write};
 
-use crate::clock::{Launch, LaunchError, exec_with_clock};
+use crate::clock::{LaunchError, Supervised, exec_supervised};
 use crate::protocol::{self, Failed, FromNode, Spawn};
 use crate::{surroundings, sys, usage, view};
 
 /// Starts a program and returns its process id once its `exec` succeeded. `with` is its standard input if it has
-/// one, its output and error, and its node's clock if that can be moved. Just before `exec` the child sends the
+/// one, its output and error, and its node's clock if that can be moved. `user` is its user and group in a container.
+/// Just before `exec` the child sends the
 /// harness a message, whose credentials carry the pid outside the node.
 pub(crate) fn start(
     spawn: &Spawn,
     with: &[OwnedFd],
     memory: Option<u64>,
+    user: Option<[u32; 2]>,
     harness: BorrowedFd<'_>,
 ) -> Result<i32, Failed> {
     let (stdin, with) = with.split_at(usize::from(spawn.input).min(with.len()));
@@ -30,7 +32,7 @@ pub(crate) fn start(
     };
     let stdin = stdin.first().map(AsFd::as_fd);
     let clock = clock.first().map(AsFd::as_fd);
-    let command = Command::prepare(spawn)?;
+    let command = Command::prepare(spawn, user)?;
     let (reader, writer) = pipe2(OFlag::O_CLOEXEC).map_err(Failed::at("making a pipe"))?;
     // SAFETY: a node's init has one thread, so the child may do anything that its parent might.
     match unsafe { fork() }.map_err(Failed::at("forking"))? {
@@ -89,10 +91,11 @@ struct Command {
     argv: Vec<CString>,
     env: Vec<CString>,
     cwd: std::path::PathBuf,
+    user: Option<[u32; 2]>,
 }
 
 impl Command {
-    fn prepare(spawn: &Spawn) -> Result<Self, Failed> {
+    fn prepare(spawn: &Spawn, user: Option<[u32; 2]>) -> Result<Self, Failed> {
         let strings = |parts: &[Vec<u8>]| {
             let strings: Result<Vec<CString>, _> =
                 parts.iter().map(|part| CString::new(part.as_slice())).collect();
@@ -104,7 +107,7 @@ impl Command {
         let name =
             name.ok_or(Errno::EINVAL).map_err(Failed::at("reading its arguments: there is no executable"))?;
         let path = find(name, &spawn.env)?;
-        Ok(Command { path, argv, env, cwd: spawn.cwd.clone() })
+        Ok(Command { path, argv, env, cwd: spawn.cwd.clone(), user })
     }
 
     /// Executes the program and returns only on failure. The clock's supervisor writes later errors to `report`.
@@ -142,15 +145,15 @@ impl Command {
         protocol::send(harness, &FromNode::Hello { token }, &[])
             .map_err(Failed::at("reporting its pid to squall"))?;
         let path = self.path.to_string_lossy().into_owned();
-        let hidden = view::is_covered(Path::new(&path)) && !Path::new(&path).exists();
+        let hidden = self.user.is_none() && view::is_covered(Path::new(&path)) && !Path::new(&path).exists();
         let hint = if hidden { " (each node has a /tmp, /run and /dev/shm of its own)" } else { "" };
-        let Some(page) = clock else {
+        if clock.is_none() && self.user.is_none() {
             return execve(&self.path, &self.argv, &self.env)
                 .map_err(Failed::at(format!("executing {path}{hint}")));
-        };
-        let launch =
-            Launch { page, report: Some(report), path: &self.path, argv: &self.argv, env: &self.env };
-        Err(match exec_with_clock(&launch) {
+        }
+        let Command { argv, env, user, .. } = &self;
+        let launch = Supervised { page: clock, user: *user, report: Some(report), path: &self.path, argv, env };
+        Err(match exec_supervised(&launch) {
             LaunchError::Execute { path, source } => {
                 surroundings::failed(format!("executing {path}{hint}"))(source)
             }

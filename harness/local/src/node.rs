@@ -14,8 +14,9 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::pipe2;
+use squall_cluster::container::Container;
 use squall_cluster::{
-    Clock, Conversation, Disk, Error, Exit, ExitEvent, Limits, Node, Output, Program, ProgramState,
+    Clock, Conversation, Disk, Error, Exit, ExitEvent, Limits, Node, NodeName, Output, Program, ProgramState,
     empty_folder,
 };
 use tokio::sync::{broadcast, watch};
@@ -27,7 +28,7 @@ use crate::limits::LocalLimits;
 use crate::log::Log;
 use crate::output;
 use crate::protocol::{Answer, Request, Spawn};
-use crate::sys;
+use crate::{sys, view};
 
 /// How many exit events a slow receiver may lag behind.
 const EXITS: usize = 1024;
@@ -40,6 +41,7 @@ const KILL_LIMIT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct LocalNode {
     name: String,
+    container: Option<Container>,
     index: usize,
     address: Ipv4Addr,
     address6: Ipv6Addr,
@@ -160,7 +162,7 @@ impl Process {
 impl LocalNode {
     /// For a node whose init answers on `channel`.
     pub(crate) fn new(
-        name: &str,
+        host: &NodeName,
         (address, address6): (Ipv4Addr, Ipv6Addr),
         data: PathBuf,
         logs: PathBuf,
@@ -168,10 +170,11 @@ impl LocalNode {
         book: Arc<ProcessTable>,
         clock: Option<Arc<ClockPage>>,
     ) -> Self {
-        let limits = Arc::new(LocalLimits::new(name, Arc::clone(&channel)));
+        let limits = Arc::new(LocalLimits::new(&host.name, Arc::clone(&channel)));
         LocalNode {
             limits,
-            name: name.to_owned(),
+            name: host.name.clone(),
+            container: host.container.clone(),
             index: book.index,
             address,
             address6,
@@ -190,7 +193,7 @@ impl LocalNode {
         env.insert(b"PATH", path.as_bytes());
         env.insert(b"HOME", self.data.as_os_str().as_bytes());
         env.insert(b"LANG", b"C.UTF-8");
-        for (name, value) in &program.env {
+        for (name, value) in self.container.iter().flat_map(|container| &container.env).chain(&program.env) {
             env.insert(name.as_bytes(), value.as_bytes());
         }
         env.into_iter().map(|(name, value)| [name, b"=", value].concat()).collect()
@@ -212,8 +215,8 @@ impl LocalNode {
 
     /// Puts a disk that can be harmed under the data directory. Before any program of the node is started.
     pub(crate) async fn give_disk(&self, seed: u64) -> Result<(), Error> {
-        let (result, fds) =
-            self.channel.ask("making a disk", Request::MountDisk { on: self.data.clone() }, &[]).await?;
+        let on = if self.container.is_some() { view::disk_place() } else { self.data.clone() };
+        let (result, fds) = self.channel.ask("making a disk", Request::MountDisk { on }, &[]).await?;
         result.map_err(|failed| self.channel.failed("making a disk", &failed))?;
         let fuse = fds.into_iter().next();
         let fuse =
@@ -228,6 +231,14 @@ impl LocalNode {
             served.map_err(|error| Error::Broken(format!("serving the disk of {}: {error}", self.name)))?;
         // Given once, by the provider.
         self.disk.set(Arc::new(served?)).ok();
+        Ok(())
+    }
+
+    /// Completes the root of a container. After [`LocalNode::give_disk`], and before any program is started.
+    pub(crate) async fn mount_container(&self) -> Result<(), Error> {
+        if self.container.is_some() {
+            self.channel.done("mounting volumes", Request::MountContainer, &[]).await?;
+        }
         Ok(())
     }
 
@@ -257,11 +268,12 @@ impl LocalNode {
     ) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
         let (exit, ends) = watch::channel(None);
         let token = self.enter(program, listed, exit)?;
+        let usual_cwd = self.container.as_ref().map_or(&self.data, |container| &container.working_dir);
         let spawn = Spawn {
             token,
             argv: program.argv.iter().map(|part| part.clone().into_vec()).collect(),
             env: self.environment(program),
-            cwd: program.cwd.as_ref().map_or_else(|| self.data.clone(), |cwd| self.data.join(cwd)),
+            cwd: program.cwd.as_ref().map_or_else(|| usual_cwd.clone(), |cwd| self.data.join(cwd)),
             input: stdin.is_some(),
         };
         let started = async {
@@ -461,7 +473,8 @@ impl Node for LocalNode {
         };
         let gone = || Error::Broken(format!("{} is gone", self.name));
         if !grace.is_zero() {
-            self.signal(token, libc::SIGTERM, false).await?;
+            let signal = self.container.as_ref().map_or(libc::SIGTERM, |container| container.stop_signal);
+            self.signal(token, signal, false).await?;
             if let Ok(exit) = tokio::time::timeout(grace, ended(&mut ends)).await {
                 return exit.ok_or_else(gone);
             }
@@ -530,8 +543,9 @@ impl Node for LocalNode {
                 self.name
             )));
         }
-        let data = self.data.clone();
-        let wiped = tokio::task::spawn_blocking(move || empty_folder(&data)).await;
+        let (data, container) = (self.data.clone(), self.container.clone());
+        let wipe = move || container.map_or_else(|| empty_folder(&data), |it| it.root.reset_data(&data));
+        let wiped = tokio::task::spawn_blocking(wipe).await;
         let wiped =
             wiped.map_err(|error| Error::Broken(format!("wiping the data of {}: {error}", self.name)))?;
         wiped.map_err(|error| Error::io(format!("wiping {}", self.data.display()), error))

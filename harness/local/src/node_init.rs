@@ -27,7 +27,7 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
             // The fabric alone may hold the wire: a TUN device lasts as long as its last descriptor.
             drop(wire);
             match told
-                .and_then(|()| Init { harness, children, programs: HashMap::new(), memory: None }.serve())
+                .and_then(|()| Init { harness, node, children, programs: HashMap::new(), memory: None }.serve())
             {
                 Ok(()) => 0,
                 Err(error) => {
@@ -48,9 +48,13 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
 fn set_up(plan: &Plan, node: &NodePlan) -> Result<(OwnedFd, SignalFd, View), Failed> {
     prctl::set_pdeathsig(Signal::SIGKILL).map_err(Failed::at("setting the node's parent-death signal"))?;
     prctl::set_name(c"squall-node").ok();
-    nix::unistd::sethostname(&node.name).map_err(Failed::at("setting its host name"))?;
+    nix::unistd::sethostname(node.hostname()).map_err(Failed::at("setting its host name"))?;
     let view = view::enter(plan, node)?;
     let wire = wire::connect(plan, node)?;
+    if node.container.is_some() {
+        // As in Docker, every user may listen on every port. The setting is that of the node's network namespace.
+        std::fs::write("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0").ok();
+    }
     let mut chld = SigSet::empty();
     chld.add(Signal::SIGCHLD);
     let children = SignalFd::with_flags(&chld, SfdFlags::SFD_CLOEXEC | SfdFlags::SFD_NONBLOCK)
@@ -60,6 +64,7 @@ fn set_up(plan: &Plan, node: &NodePlan) -> Result<(OwnedFd, SignalFd, View), Fai
 
 struct Init<'a> {
     harness: BorrowedFd<'a>,
+    node: &'a NodePlan,
     children: SignalFd,
     /// The tokens of running programs, by their pid inside the node.
     programs: HashMap<i32, u64>,
@@ -102,7 +107,8 @@ impl Init<'_> {
     ) -> Result<Answer, Failed> {
         match request {
             Request::Spawn(spawn) => {
-                let pid = exec::start(&spawn, &with, self.memory, self.harness)?;
+                let user = self.node.container.as_ref().map(|container| container.user);
+                let pid = exec::start(&spawn, &with, self.memory, user, self.harness)?;
                 self.programs.insert(pid, spawn.token);
                 Ok(Answer::Started(pid))
             }
@@ -145,6 +151,10 @@ impl Init<'_> {
                 let step = format!("mounting a disk on {}", on.display());
                 give.push(faultfs::mount(&on).map_err(surroundings::failed(step))?);
                 Ok(Answer::Mounted)
+            }
+            Request::MountContainer => {
+                let mount = |container| view::mount_all(container, &self.node.data);
+                self.node.container.as_ref().map_or(Ok(()), mount).map(|()| Answer::Done)
             }
         }
     }

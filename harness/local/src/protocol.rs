@@ -16,6 +16,7 @@ use std::path::PathBuf;
 
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use squall_cluster::container::ContainerRoot;
 
 use crate::sys::{self, Message};
 use crate::view::View;
@@ -34,7 +35,7 @@ pub(crate) enum Wire {
 /// What one node is to be.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct NodePlan {
-    /// Host name.
+    /// Its name in the cluster.
     pub name: String,
     /// Number of its port at the fabric.
     pub port: u16,
@@ -49,6 +50,14 @@ pub(crate) struct NodePlan {
     /// Its folder on the machine, in which what it writes elsewhere is kept. Without one it leaves no trace, and its
     /// data directory is in memory, too.
     pub own: Option<PathBuf>,
+    /// The image that is its root, instead of the machine's files.
+    pub container: Option<ContainerRoot>,
+}
+
+impl NodePlan {
+    pub fn hostname(&self) -> &str {
+        self.container.as_ref().and_then(|container| container.hostname.as_deref()).unwrap_or(&self.name)
+    }
 }
 
 /// What a whole cluster is to be; the nodes' sockets come with it, in order.
@@ -123,6 +132,8 @@ pub(crate) enum Request {
         /// Where.
         on: PathBuf,
     },
+    /// Put the volumes and other mounts of the node's container in place.
+    MountContainer,
 }
 
 /// A program to start.

@@ -128,6 +128,9 @@ impl Provider for LocalProvider {
 
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
         check(spec)?;
+        if names.iter().any(|name| name.container.is_some()) {
+            crate::clock::supported().map_err(|e| Error::Unavailable(format!("images cannot run here, for the same reason that {e}")))?;
+        }
         let folders = Folders::make(&spec.dir, names)?;
         let (cluster, nodes, view) = self.make(spec.clone(), folders).await?;
         if let Some(warning) = view.warning(&spec.dir) {
@@ -137,6 +140,9 @@ impl Provider for LocalProvider {
             for (index, node) in nodes.iter().enumerate() {
                 node.give_disk(spec.seed.wrapping_add(index as u64)).await?;
             }
+        }
+        for node in &nodes {
+            node.mount_container().await?;
         }
         Ok(cluster)
     }
@@ -190,8 +196,10 @@ impl Folders {
         std::fs::create_dir_all(dir).map_err(failed)?;
         let root = dir.canonicalize().map_err(failed)?;
         let folders = Folders { made: true, ..Folders::in_memory(&root, nodes) };
-        for name in folders.names() {
-            std::fs::create_dir_all(folders.data(name)).map_err(failed)?;
+        for host in &folders.hosts {
+            let data = folders.data(&host.name);
+            std::fs::create_dir_all(&data).map_err(failed)?;
+            host.container.iter().try_for_each(|container| container.root.reset_data(&data)).map_err(failed)?;
         }
         Ok(folders)
     }
@@ -235,6 +243,7 @@ fn plan(map: Map, wire: Wire, folders: &Folders, visible: Vec<PathBuf>, overlays
             own_networks: if host { own_networks(map) } else { Vec::new() },
             data: folders.data(name),
             own: folders.made.then(|| folders.logs(name)),
+            container: folders.hosts[port].container.as_ref().map(|container| container.root.clone()),
         });
     }
     Plan { nodes, hosts, wire, mtu: MTU, visible, overlays }
@@ -400,7 +409,8 @@ fn assemble(
         let clock = skewed.then(ClockPage::new).transpose().map_err(failed("making a node's clock"))?;
         let clock = clock.map(Arc::new);
         let addresses = (node.address, node.address6);
-        locals.push(Arc::new(LocalNode::new(&node.name, addresses, data, logs, channel, book, clock)));
+        let host = &folders.hosts[index];
+        locals.push(Arc::new(LocalNode::new(host, addresses, data, logs, channel, book, clock)));
     }
     let host =
         heard.last().map(|(channel, _)| Arc::clone(channel)).expect("the clients' host is always planned");

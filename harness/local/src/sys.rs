@@ -275,8 +275,8 @@ pub(crate) fn io_error(errno: Errno) -> io::Error {
     io::Error::from_raw_os_error(errno as i32)
 }
 
-/// Forbids writing on a mount and on all below it.
-pub(crate) fn set_read_only(mount: &std::path::Path) -> nix::Result<()> {
+/// Forbids writing on a mount, and if `recursive` on all below it.
+pub(crate) fn set_read_only(mount: &std::path::Path, recursive: bool) -> nix::Result<()> {
     /// `struct mount_attr`, which the C library's headers may lack.
     #[repr(C)]
     struct Attributes {
@@ -297,7 +297,7 @@ pub(crate) fn set_read_only(mount: &std::path::Path) -> nix::Result<()> {
             libc::SYS_mount_setattr,
             libc::AT_FDCWD,
             path.as_ptr(),
-            AT_RECURSIVE,
+            if recursive { AT_RECURSIVE } else { 0 },
             std::ptr::from_ref(&attributes),
             size_of_val(&attributes),
         )

@@ -30,7 +30,7 @@ pub mod within;
 pub use gaps::Gaps;
 pub use provider::{CLIENTS, Named, PROVIDER, Simulated};
 #[doc(hidden)]
-pub use root::{TARGET_FOLDER, show_target_folder};
+pub use root::{TARGET_FOLDER, show_containers, show_target_folder};
 pub use run::api::*;
 pub use simulation::{Failed, Finished, Simulation, simulate};
 pub use sites::SiteCount;

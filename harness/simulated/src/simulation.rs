@@ -175,6 +175,7 @@ impl World {
         };
         // It is no child that programs of its parent ask about by chance.
         kernel.processes[process].quiet = true;
+        kernel.set_user(process, self.files.user(host));
         for (place, descriptor) in start.pipes.into_iter().flatten().enumerate() {
             kernel.pass([parent, descriptor as usize], [process, place]);
         }

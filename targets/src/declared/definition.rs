@@ -11,11 +11,12 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value as Json;
+use squall_cluster::container::Mount;
 use squall_engine::described::Restart;
 
 use super::forms::{
     Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, NodeCount, Nodes, OneOrMore,
-    Options, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems, Text, Timeout,
+    Options, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems, Signal, Text, Timeout, Volume,
     Vary, Word,
 };
 use super::keys::section;
@@ -115,6 +116,20 @@ section! {
         pub shared: Vec<SharedOf> => optional SharedItems,
         /// Steps before the first start of a node's programs.
         pub setup: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// A container image that is the root directory of its nodes, such as `postgres:15`.
+        pub image: Option<Template> => optional Template,
+        /// What replaces the image's entrypoint and command.
+        pub entrypoint: Option<Vec<Template>> => optional OneOrMore<Template>,
+        /// The user of the image that programs start as: `NAME`, `UID` or `UID:GID`.
+        pub user: Option<String> => optional Text,
+        /// The folder of the image in which programs start.
+        pub working_dir: Option<String> => optional Text,
+        /// The signal that asks the image's programs to end.
+        pub stop_signal: Option<i32> => optional Signal,
+        /// Paths of the image on the faulty disk, `PATH`, and your own files to show there, `FILE:PATH[:ro]`.
+        pub volumes: Vec<Mount> => optional OneOrMore<Volume>,
+        /// Whether its command runs to its end while the cluster starts, on a host that faults leave alone.
+        pub once: bool => optional bool,
         /// The command of its only program, which is named after the role.
         pub command: Option<CommandOf> => optional Command,
         /// Environment variables of all its programs, setup steps and jobs.

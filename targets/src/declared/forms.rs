@@ -144,4 +144,6 @@ written_as! {
     Root: Text,
     Separator: Text,
     SharedItems: Map<SharedOf>,
+    Signal: Text,
+    Volume: Text,
 }

@@ -11,13 +11,16 @@ mod definition;
 mod excerpt;
 #[doc(hidden)]
 pub mod forms;
+mod image;
 #[doc(hidden)]
 pub mod keys;
 mod log_files;
 mod members;
+mod once;
 mod own;
 mod probe;
 mod properties;
+mod role_images;
 mod roles;
 mod shared;
 mod start;
@@ -28,6 +31,8 @@ pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,
     Promises, SharedOf, Start, StepOf,
 };
+#[doc(hidden)]
+pub use image::{ImageOf, report_image_progress, signal_number};
 #[doc(hidden)]
 pub use roles::{RoleDefinition, WithRoles, role_placeholders};
 pub use target::Declared;

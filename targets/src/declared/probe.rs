@@ -65,7 +65,8 @@ async fn answer(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -
             let argv = target.definition.on_node(command, values);
             let contains = filled_in(contains, values);
             let shown = command.argv(values).join(" ");
-            let output = handle.run(&Program::new("probe", argv), *limit).await?;
+            let program = Program { env: target.image_env(values), ..Program::new("probe", argv) };
+            let output = handle.run(&program, *limit).await?;
             let said = String::from_utf8_lossy(&output.stdout);
             if output.exit != Exit::Code(0) {
                 let all = format!("{said}{}", String::from_utf8_lossy(&output.stderr));

@@ -1,18 +1,20 @@
 //! A described target with roles. Each role is a [`Declared`] of its own on a part of the nodes.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use serde_json::Value as Json;
-use squall_cluster::Program;
+use squall_cluster::{NodeName, Program};
 use squall_engine::described::{Described, OwnWorkload, Restart, Role};
 use squall_engine::protocol::{Client, Layout, LogPattern, NodeStatus, Status, Target, Via, merged};
 use squall_engine::{Deployment, Error};
 
 use super::definition::{Definition, StepOf};
+use super::image::ImageOf;
+use super::role_images;
 use super::target::Declared;
 use super::template::{Template, outer};
 
@@ -29,6 +31,13 @@ pub struct RoleDefinition {
     /// How to install that system.
     pub install: Option<Template>,
     pub depends_on: Vec<String>,
+    /// Roles that must have been started before this one, but need not be ready.
+    pub after: Vec<String>,
+    /// Whether its program runs to its end while the cluster starts.
+    pub once: bool,
+    /// More names of its nodes.
+    pub aliases: Vec<String>,
+    pub image: Option<Arc<ImageOf>>,
     pub jobs: Vec<StepOf>,
     pub restart: Restart,
 }
@@ -72,7 +81,8 @@ pub struct WithRoles {
 }
 
 impl WithRoles {
-    /// The first of `definitions` is the role that clients connect to. Their dependencies must have no cycle.
+    /// The first of `definitions` is the role that clients connect to, and those with `once` are the last. Their
+    /// dependencies must have no cycle.
     pub fn new(front: Declared, definitions: Vec<RoleDefinition>) -> Result<Self, Error> {
         let mut next = 0;
         let role = |of: &RoleDefinition| {
@@ -97,6 +107,7 @@ impl WithRoles {
             };
             let mut part = Declared::new(of.definition.clone(), &Json::Object(options))?;
             part.outer.clone_from(&common);
+            part.image.clone_from(&of.image);
             Ok(part.installed_by(of.install.clone()).as_role(roles.clone(), at))
         };
         let parts = definitions.iter().enumerate().map(part).collect::<Result<_, Error>>()?;
@@ -122,14 +133,22 @@ impl WithRoles {
         let (mut started, mut done): (Vec<usize>, Vec<usize>) = (Vec::new(), Vec::new());
         while done.len() < all.len() {
             let is_done = |name: &String| done.iter().any(|at| self.roles[*at].name == *name);
-            let can_start =
-                |at: &usize| !started.contains(at) && self.definitions[*at].depends_on.iter().all(is_done);
+            let is_started = |name: &String| started.iter().any(|at| self.roles[*at].name == *name);
+            let can_start = |at: &usize| {
+                let role = &self.definitions[*at];
+                !started.contains(at) && role.depends_on.iter().all(is_done) && role.after.iter().all(is_started)
+            };
             if let Some(at) = all.clone().find(can_start) {
+                started.push(at);
+                if self.definitions[at].once {
+                    self.parts[at].run_once(self.roles[at].restart, on).await?;
+                    done.push(at);
+                    continue;
+                }
                 for node in self.roles[at].nodes.clone() {
                     self.parts[at].start_first_time(node, on).await?;
                 }
                 self.parts[at].bootstrap(on).await?;
-                started.push(at);
                 continue;
             }
             // A role that no other one waits for may itself need a role that has yet to start.
@@ -168,11 +187,12 @@ impl Target for WithRoles {
             let version = part.prepare().await?;
             versions.extend(part.definition.version.is_some().then(|| format!("{}: {version}", role.name)));
         }
-        Ok(if self.front.definition.version.is_some() || versions.is_empty() {
-            own
-        } else {
-            versions.join("; ")
-        })
+        if self.front.definition.version.is_some() {
+            versions = vec![own.clone()];
+        }
+        role_images::obtain(&self.definitions, &self.front).await?;
+        versions.extend(role_images::versions(&self.definitions));
+        Ok(if versions.is_empty() { own } else { versions.join("; ") })
     }
 
     async fn prepare_clients(&self) -> Result<(), Error> {
@@ -212,6 +232,7 @@ impl Target for WithRoles {
     fn upgraded(&self, options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {
         let own = Json::Object(self.front.options.clone().into_iter().collect());
         let front = Declared::new(self.front.definition.clone(), &merged(&own, options))?;
+        role_images::check_unchanged(&self.definitions, &self.front, &front)?;
         let mut upgraded = WithRoles::new(front, self.definitions.clone())?;
         upgraded.parts.iter_mut().zip(&self.parts).for_each(|(new, old)| new.shared = old.shared.clone());
         Ok(Some(Arc::new(upgraded)))
@@ -253,7 +274,29 @@ impl Target for WithRoles {
 #[async_trait]
 impl Described for WithRoles {
     fn roles(&self) -> &[Role] {
-        &self.roles
+        &self.roles[..self.definitions.iter().take_while(|role| !role.once).count()]
+    }
+
+    fn hosts(&self) -> Vec<NodeName> {
+        let mut hosts = Vec::new();
+        for (role, definition) in self.roles.iter().zip(&self.definitions) {
+            for node in role.nodes.clone() {
+                let mut host = NodeName::new(&role.node_name(node), Some(&role.name));
+                host.aliases.clone_from(&definition.aliases);
+                host.container = role_images::container(definition, &host.name);
+                hosts.push(host);
+            }
+        }
+        hosts
+    }
+
+    async fn export_images(&self, dir: &Path) -> Result<(), Error> {
+        role_images::obtain(&self.definitions, &self.front).await?;
+        role_images::export(&self.definitions, dir)
+    }
+
+    fn import_images(&self, dir: &Path) -> Result<(), Error> {
+        role_images::import(&self.definitions, dir)
     }
 
     fn ports(&self, node: usize) -> BTreeMap<String, u16> {

@@ -11,7 +11,7 @@ use super::target::{Declared, files, rendered};
 use super::{excerpt, log_files, probe};
 
 /// How long a step of the set-up, or the bootstrap, may take.
-const STEP_LIMIT: Duration = Duration::from_secs(120);
+pub(super) const STEP_LIMIT: Duration = Duration::from_secs(120);
 /// The minimum timeout for a node to become ready before the next node or the bootstrap starts.
 const TURN_LIMIT_MIN: Duration = Duration::from_secs(60);
 const ASK_EVERY: Duration = Duration::from_millis(50);

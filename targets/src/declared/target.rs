@@ -17,6 +17,7 @@ use squall_engine::{Deployment, Error};
 use super::clients::{Clients, Launch};
 use super::definition::{AS_NOBODY, CommandOf, Definition, Members, On, ProbeOf, ProgramOf, StepOf};
 use super::excerpt::one_line;
+use super::image::ImageOf;
 use super::probe;
 use super::roles::role_values;
 use super::shared::Shared;
@@ -44,6 +45,8 @@ pub struct Declared {
     role: Option<(Arc<[Role]>, usize)>,
     /// The placeholder values of the description that uses this one as a role.
     pub(super) outer: BTreeMap<String, String>,
+    /// The image that its nodes run.
+    pub(super) image: Option<Arc<ImageOf>>,
     /// What to do if something is missing.
     install: Option<Template>,
     /// The client's own workload, once it has declared one.
@@ -106,6 +109,7 @@ impl Declared {
             terms: Terms::default(),
             role: None,
             outer: BTreeMap::new(),
+            image: None,
             install: None,
             workload: OnceLock::new(),
         })
@@ -179,12 +183,24 @@ impl Declared {
     ) -> Vec<Program> {
         let values = self.values_among(members, node, layout);
         let here = programs.iter().filter(|p| self.selects(&p.on, node, &layout.nodes[node].name));
+        let argv = |program: &ProgramOf| {
+            let own = self.definition.on_node(&program.command, &values);
+            match &self.image {
+                Some(image) => image.command(own, &values),
+                None => own,
+            }
+        };
         here.map(|p| Program {
             env: rendered(&p.env, &values),
             files: files(&p.files, &values),
-            ..Program::new(&p.name, self.definition.on_node(&p.command, &values))
+            ..Program::new(&p.name, argv(p))
         })
         .collect()
+    }
+
+    /// The environment of a role with an image. As in Docker, every command on its nodes gets it.
+    pub(super) fn image_env(&self, values: &BTreeMap<String, String>) -> BTreeMap<String, String> {
+        self.image.as_ref().map(|image| rendered(&image.env, values)).unwrap_or_default()
     }
 
     /// What runs on a node when it is started for the first time.
@@ -345,7 +361,7 @@ impl Declared {
             CommandOf::Shell(_) => None,
         };
         let mut all: Vec<String> = d.requires.iter().map(|r| r.render(&common)).collect();
-        all.extend(d.commands().filter_map(first));
+        all.extend(d.commands().filter(|_| self.image.is_none()).filter_map(first));
         all.extend(d.unprivileged.then(|| AS_NOBODY[0].to_owned()));
         all
     }
@@ -465,7 +481,10 @@ impl Target for Declared {
     }
 
     async fn ready(&self, node: usize, via: Via<'_>) -> Result<(), Error> {
-        self.passes(&self.definition.ready, node, via).await
+        match self.image.as_ref().filter(|_| self.definition.ready.is_empty()) {
+            Some(image) => self.passes(image.probe().as_slice(), node, via).await,
+            None => self.passes(&self.definition.ready, node, via).await,
+        }
     }
 
     async fn healed(&self, node: usize, via: Via<'_>) -> Result<(), Error> {

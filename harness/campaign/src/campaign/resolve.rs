@@ -213,8 +213,8 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
     if !declared::is_path(&choice.name) {
         return make("target", registry.targets(), choice);
     }
-    let build = declared::make(&choice.name).map_err(|e| Complaint::new(e.0, choice.at))?;
-    build(&choice.options)
+    let build = declared::make(&choice.name, &choice.options).map_err(|e| Complaint::new(e.0, choice.at))?;
+    build()
         .map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))
 }
 

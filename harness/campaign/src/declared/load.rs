@@ -8,6 +8,7 @@ use squall_engine::Error;
 use squall_engine::protocol::Target;
 use squall_targets::declared::{Declared, Definition, WithRoles};
 
+use super::compose;
 use super::decode::{Description, definition};
 use crate::Refused;
 use crate::yaml::{Node, Source};
@@ -32,13 +33,16 @@ pub(crate) fn label(path: &str) -> String {
 
 /// Loads a target description. Parse errors include their position in the file.
 pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
-    Ok(Arc::new(load_whole(path)?.definition))
+    Ok(Arc::new(load_whole(path, &Json::Null)?.definition))
 }
 
-/// Loads a description. The function that it returns builds its target with options.
-pub(crate) fn make(path: &str) -> Result<impl FnOnce(&Json) -> Result<Arc<dyn Target>, Error>, Refused> {
-    let Description { definition, roles, install, .. } = load_whole(path)?;
-    Ok(move |options: &Json| {
+/// Loads a description. The function that it returns builds its target, and fails if the options do not fit.
+pub(crate) fn make<'a>(
+    path: &str,
+    options: &'a Json,
+) -> Result<impl FnOnce() -> Result<Arc<dyn Target>, Error> + use<'a>, Refused> {
+    let Description { definition, roles, install, .. } = load_whole(path, options)?;
+    Ok(move || {
         let declared = Declared::new(Arc::new(definition), options)?.installed_by(install);
         Ok(match roles.is_empty() {
             true => Arc::new(declared) as Arc<dyn Target>,
@@ -47,7 +51,11 @@ pub(crate) fn make(path: &str) -> Result<impl FnOnce(&Json) -> Result<Arc<dyn Ta
     })
 }
 
-pub(super) fn load_whole(path: &str) -> Result<Description, Refused> {
+/// Only the reading of a Compose file depends on the target's `options`.
+pub(super) fn load_whole(path: &str, options: &Json) -> Result<Description, Refused> {
+    if compose::is_compose(Path::new(path)) {
+        return compose::load(path, options);
+    }
     let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
     let length = std::fs::metadata(path).map_err(unreadable)?.len();
     if length > MAX_BYTES {

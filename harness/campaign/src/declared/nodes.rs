@@ -2,7 +2,7 @@
 
 use squall_targets::declared::{Definition, On};
 
-use super::load::{is_path, load, load_whole};
+use super::load::{is_path, load_whole};
 use crate::Refused;
 use crate::campaign::Choice;
 
@@ -12,7 +12,7 @@ pub fn check_nodes(target: &Choice, nodes: usize) -> Result<(), Refused> {
     if !is_path(&target.name) {
         return Ok(());
     }
-    check(&*load(&target.name)?, nodes).map_err(|why| Refused(format!("{}: {why}", target.name)))
+    check(&load_whole(&target.name, &target.options)?.definition, nodes).map_err(|why| Refused(format!("{}: {why}", target.name)))
 }
 
 fn check(definition: &Definition, nodes: usize) -> Result<(), String> {
@@ -73,9 +73,9 @@ fn placements(definition: &Definition) -> Vec<(String, &On)> {
 /// The highest node that a description or its options mention, in an `on` or as a host name. At least 2 if something
 /// runs only on the `rest`. With roles, all of their nodes.
 pub(crate) fn nodes_needed(target: &Choice) -> u32 {
-    let description = load_whole(&target.name).ok();
+    let description = load_whole(&target.name, &target.options).ok();
     if let Some(description) = description.as_ref().filter(|description| !description.roles.is_empty()) {
-        return description.roles.iter().map(|role| role.count as u32).sum();
+        return description.roles.iter().filter(|role| !role.once).map(|role| role.count as u32).sum();
     }
     let has_rest =
         description.is_some_and(|d| placements(&d.definition).iter().any(|(_, on)| **on == On::Rest));

@@ -9,6 +9,7 @@ use squall_targets::declared::{
 };
 
 use super::decode::{Decode, Description, Scope, section};
+use super::image;
 use super::load::parse;
 use super::nodes::{check_named, nodes_mentioned};
 use super::values::entries;
@@ -37,8 +38,10 @@ const UNSUPPORTED: [&str; 2] = ["members", "maintenance"];
 /// The keys of a role that runs a shipped system.
 const WITH_SYSTEM: [&str; 8] =
     ["system", "options", "count", "clients", "depends_on", "restart", "jobs", "healed"];
+/// The keys of a role that runs once, beside those of an image.
+const WITH_ONCE: [&str; 6] = ["once", "image", "command", "env", "depends_on", "restart"];
 /// Words that placeholders and selectors use for something else.
-const RESERVED: [&str; 9] =
+pub(super) const RESERVED: [&str; 9] =
     ["all", "clients", "first", "localhost", "member", "option", "port", "shared", "writer"];
 
 fn at(key: &Key, text: String) -> Complaint {
@@ -81,9 +84,9 @@ pub(super) fn announce(description: &Node, roles: &Node, scope: &mut Scope) -> R
     }
     for (key, role) in entries(roles)? {
         let name = &key.name;
-        let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
         if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(fits) || name.len() > 40 {
-            let rule = "up to 40 lowercase letters, digits and `-`, beginning with a letter";
+            let rule = "up to 40 lowercase letters, digits, `-` and `_`, beginning with a letter";
             return Err(at(key, format!("a role's name is a host name, so it must be {rule}, not `{name}`")));
         } else if RESERVED.contains(&&**name) {
             return Err(at(key, format!("`{name}` is reserved; give the role another name")));
@@ -125,8 +128,12 @@ pub(super) fn decode(
         return Err(node.complain(format!("the roles must have 1 to {MAX_NODES} nodes in all, not {nodes}")));
     }
     check_cycles(node, &roles)?;
+    if roles.iter().all(|role| role.once) {
+        return Err(node.complain("every role has `once`, so nothing would be left to test"));
+    }
     let first = role_of_clients(&roles, chosen).map_err(|text| node.complain(text))?;
     roles[..=first].rotate_right(1);
+    roles.sort_by_key(|role| role.once);
     Ok(roles)
 }
 
@@ -161,6 +168,9 @@ fn role(
     let mut role = RoleDefinition::default();
     (role.name, role.count, role.restart) = (key.name.clone(), of.count.unwrap_or(1), of.restart);
     (role.depends_on, role.jobs) = (of.depends_on.clone(), of.jobs.clone());
+    role.once = of.once;
+    check_once(node, &of)?;
+    role.image = image::decode(node, &mut of)?.map(Arc::new);
     let has_clients = of.clients;
     let definition = match system {
         Some((system, description)) => {
@@ -176,6 +186,15 @@ fn role(
     check_named(&definition, names.collect()).map_err(|text| at(key, text))?;
     role.definition = Arc::new(definition);
     Ok((role, has_clients))
+}
+
+/// A role with `once` has one command and nothing that is about a running node.
+fn check_once(node: &Node, of: &RoleOf) -> Result<(), Complaint> {
+    let keys = if of.once { entries(node)? } else { &[] };
+    match keys.iter().find(|(key, _)| !WITH_ONCE.contains(&&*key.name) && !image::KEYS.contains(&&*key.name)) {
+        Some((key, _)) => Err(at(key, format!("a role with `once` cannot have `{}`; remove one of them", key.name))),
+        None => Ok(()),
+    }
 }
 
 fn check_system(
@@ -218,7 +237,7 @@ fn own_definition(key: &Key, node: &Node, of: RoleOf, whole: &Definition) -> Res
         (Some(command), true) => vec![ProgramOf { name: key.name.clone(), command, ..ProgramOf::default() }],
         (None, false) => of.programs,
         _ => {
-            return Err(at(key, "a role needs exactly one of `command`, `programs` and `system`".to_owned()));
+            return Err(at(key, "a role needs exactly one of `command`, `programs` and `system`, or an `image`".to_owned()));
         }
     };
     for program in &mut programs {

@@ -20,7 +20,7 @@ pub fn variations(target: &Choice) -> Result<Option<TargetVariations>, Refused> 
     if !is_path(&target.name) {
         return Ok(None);
     }
-    let Description { definition, mut variations, roles, .. } = load_whole(&target.name)?;
+    let Description { definition, mut variations, roles, .. } = load_whole(&target.name, &target.options)?;
     if !roles.is_empty() {
         if !variations.nodes.is_empty() {
             return Err(Refused(format!(

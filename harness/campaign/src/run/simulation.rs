@@ -10,13 +10,13 @@ use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
-use squall_simulated::{CLIENTS, FOLDER, Named};
+use squall_simulated::{CLIENTS, FOLDER, Named, show_containers};
 
 use super::watch;
 use crate::campaign::RunPlan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
-use crate::{Exit, Refused, Registry, store, systems};
+use crate::{Exit, Refused, Registry, declared, store, systems};
 
 /// The hidden command that runs the engine inside the simulator.
 pub const ENGINE: &str = "simulated-engine";
@@ -25,6 +25,7 @@ const ENGINE_PLAN: &str = "engine.yaml";
 /// What the runs near a failure showed, in its folder.
 const NEARBY: &str = "nearby.json";
 const CACHE: &str = "--cache";
+const VARIABLE: &str = "--variable";
 const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
 
 /// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
@@ -50,6 +51,10 @@ pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), R
 pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Result<(), Error> {
     // Validate outside the simulator, where the error keeps its type.
     squall_engine::run::check(&spec)?;
+    if let Some(described) = spec.target.described() {
+        described.export_images(&spec.dir).await?;
+        show_containers(&spec.dir, &described.hosts()).map_err(|e| Error::io("preparing the images", e))?;
+    }
     let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
     engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
@@ -63,6 +68,8 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     };
     engine
         .extend(systems::cache().filter(is_used).into_iter().flat_map(|cache| [CACHE.into(), cache.into()]));
+    let variables = declared::hidden_variables(&plan.target, spec.target.name()).map_err(|e| Error::Config(e.0))?;
+    engine.extend(variables.into_iter().flat_map(|variable| [VARIABLE.into(), variable.into()]));
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
     plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
@@ -119,8 +126,10 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     if let Some(cache) = args.iter().skip_while(|arg| *arg != CACHE).nth(1) {
         systems::use_cache(cache.into());
     }
+    declared::use_variables(args.windows(2).filter(|pair| pair[0] == VARIABLE).filter_map(|pair| pair[1].to_str()));
     let plan = read_plan(&dir.join(ENGINE_PLAN))?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
+    spec.target.described().map_or(Ok(()), |described| described.import_images(dir))?;
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();
     let provider = provider_inside(&plan)?;

@@ -5,9 +5,11 @@ use std::path::Path;
 
 use anyhow::Context;
 use squall_campaign::campaign::{Campaign, Choice, Complaint, Expect, set_of_faults};
+use squall_campaign::declared::{is_compose, read_compose_variables};
 use squall_campaign::systems;
 
 use crate::args::RunArgs;
+use crate::output::say;
 use crate::{Refused, Registry, home, suggest};
 
 /// The maximum size of a campaign file.
@@ -39,11 +41,19 @@ pub(crate) fn load_for(
 ) -> anyhow::Result<Campaign> {
     let mut campaign = load(args, built_in)?;
     campaign.locate_systems(registry)?;
+    campaign.targets.iter_mut().try_for_each(prepare_target)?;
     let is_default = args.workload.is_empty() && args.consistency.is_none();
     if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
         campaign.choose_workload(registry);
     }
     Ok(campaign)
+}
+
+/// Gives a Compose file its variables, and lets the user know of its warnings and of work on images.
+pub(crate) fn prepare_target(target: &mut Choice) -> Result<(), Refused> {
+    squall_targets::declared::report_image_progress(say);
+    read_compose_variables(target)?.iter().for_each(|warning| say(&format!("warning: {warning}")));
+    Ok(())
 }
 
 /// Overrides the campaign's settings with flags and environment variables.
@@ -109,9 +119,13 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
 }
 
 /// Treats the file argument as a name if no such file exists: a target as in `squall run etcd`, or a shipped system with
-/// its campaigns as in `squall run postgresql` and `squall run postgresql/read-committed`.
+/// its campaigns as in `squall run postgresql` and `squall run postgresql/read-committed`. A Compose
+/// file is a target too.
 pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::Result<RunArgs> {
     let mut args = args.clone();
+    if let Some(file) = args.file.take_if(|file| args.target.is_empty() && is_compose(file)) {
+        args.target = vec![Choice::named(&file.to_string_lossy())];
+    }
     let Some(name) = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str) else {
         return Ok(args);
     };

@@ -16,7 +16,7 @@ pub use squall_campaign::campaign::{
     StepPlan, Timing, Trigger,
 };
 
-pub(crate) use load::{load_for, with_named_target};
+pub(crate) use load::{load_for, prepare_target, with_named_target};
 pub(crate) use squall_campaign::campaign::{ALL, MAX_NODES, MAX_REPEAT, NONE, OWN};
 
 /// The earlier name of [`Choice`].

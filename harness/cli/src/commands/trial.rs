@@ -72,6 +72,7 @@ pub(crate) fn trial_on(
 ) -> anyhow::Result<Exit> {
     let cell = &mut cell.clone();
     squall_campaign::systems::locate(registry, &mut cell.name)?;
+    crate::campaign::prepare_target(cell)?;
     let simulated = match args.provider.as_ref().map(|provider| provider.name()) {
         None | Some("local") => None,
         Some("simulated") => args.provider.clone(),

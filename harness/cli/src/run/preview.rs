@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use squall_campaign::campaign::{Campaign, RunPlan};
+use squall_campaign::declared::compose_summary;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
@@ -61,6 +62,11 @@ pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) ->
         );
         for warning in &plan.warnings {
             let _ = writeln!(out, "    {warning}");
+        }
+    }
+    for target in &campaign.targets {
+        if let Ok(Some(summary)) = compose_summary(target) {
+            let _ = write!(out, "\n{summary}");
         }
     }
     print(&format!("{}\n", inert_lines(&out)))

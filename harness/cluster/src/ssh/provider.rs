@@ -86,6 +86,12 @@ impl Provider for SshProvider {
     }
 
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
+        if let Some(node) = names.iter().find(|name| name.container.is_some()) {
+            return Err(Error::Unavailable(format!(
+                "the provider `ssh` cannot run images, but {} has one; use `local` or `simulated`",
+                node.name
+            )));
+        }
         let busy = self.busy.clone().lock_owned().await;
         let there = self.inventory.hosts.len();
         if spec.nodes == 0 || spec.nodes > there {

@@ -51,16 +51,10 @@ pub(super) fn failed(what: &'static str) -> impl FnOnce(io::Error) -> Refused {
 
 /// Patches a program that stands at the end of a successful `execve`.
 pub(super) fn give_clock(tracee: Tracee, page: BorrowedFd<'_>) -> Result<(), Refused> {
-    let registers = tracee.registers().map_err(failed("reading its registers"))?;
-    if registers.cs != USER_CODE_SEGMENT_64 {
-        return Err(Refused::NotNative);
-    }
-    let auxiliary = find_vdso_entry(tracee, registers.rsp)?;
-    let vdso = read_vdso(tracee, auxiliary.value)?;
-    let mut calls = Calls { tracee, instruction: vdso.syscall_instruction()?, registers };
+    let (mut calls, auxiliary, vdso) = Calls::with_vdso(tracee)?;
     let copy = install(&mut calls, &vdso, page)?;
     tracee.write(auxiliary.value_at, &copy.to_le_bytes()).map_err(failed("pointing it to its clock"))?;
-    tracee.set_registers(&registers).map_err(failed("restoring its registers"))
+    calls.finish()
 }
 
 /// The code segment of 64-bit user programs in Linux; 32-bit ones have another.
@@ -155,7 +149,7 @@ fn send_descriptor(abstract_name: &[u8], page: BorrowedFd<'_>) -> io::Result<()>
 }
 
 /// Runs system calls in a stopped program.
-struct Calls {
+pub(super) struct Calls {
     tracee: Tracee,
     instruction: u64,
     /// Its registers as they were, which each call starts from.
@@ -163,9 +157,29 @@ struct Calls {
 }
 
 impl Calls {
+    /// For a program that stands at the end of a successful `execve`.
+    pub fn new(tracee: Tracee) -> Result<Calls, Refused> {
+        Calls::with_vdso(tracee).map(|(calls, ..)| calls)
+    }
+
+    fn with_vdso(tracee: Tracee) -> Result<(Calls, VdsoEntry, Vdso), Refused> {
+        let registers = tracee.registers().map_err(failed("reading its registers"))?;
+        if registers.cs != USER_CODE_SEGMENT_64 {
+            return Err(Refused::NotNative);
+        }
+        let auxiliary = find_vdso_entry(tracee, registers.rsp)?;
+        let vdso = read_vdso(tracee, auxiliary.value)?;
+        Ok((Calls { tracee, instruction: vdso.syscall_instruction()?, registers }, auxiliary, vdso))
+    }
+
+    /// Puts the program back where it stood.
+    pub fn finish(self) -> Result<(), Refused> {
+        self.tracee.set_registers(&self.registers).map_err(failed("restoring its registers"))
+    }
+
     /// Runs one call to its end, which is the trap that follows it. A stop of another kind may come between the
     /// call and its trap: a trap left pending there would kill the program once it is let go.
-    fn call(&mut self, what: &'static str, number: i64, arguments: [u64; 6]) -> Result<u64, Refused> {
+    pub fn call(&mut self, what: &'static str, number: i64, arguments: [u64; 6]) -> Result<u64, Refused> {
         let mut registers = self.registers;
         registers.rip = self.instruction;
         registers.rax = number as u64;

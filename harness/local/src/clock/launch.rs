@@ -22,6 +22,18 @@ pub struct Launch<'a> {
     pub env: &'a [CString],
 }
 
+/// Like [`Launch`], for a program that needs a supervisor for its clock, its users or both.
+#[derive(Debug)]
+pub(crate) struct Supervised<'a> {
+    pub page: Option<BorrowedFd<'a>>,
+    /// The user and group that it starts as, if it runs in a container.
+    pub user: Option<[u32; 2]>,
+    pub report: Option<BorrowedFd<'a>>,
+    pub path: &'a CStr,
+    pub argv: &'a [CString],
+    pub env: &'a [CString],
+}
+
 /// Why a program did not start.
 #[derive(Debug, thiserror::Error)]
 pub enum LaunchError {
@@ -60,6 +72,11 @@ pub fn supported() -> Result<(), LaunchError> {
 /// To be called in a freshly forked process with one thread. Needs Linux 5.9. Without a capability over its
 /// user namespace the process gives up gaining privileges (`no_new_privs`).
 pub fn exec_with_clock(launch: &Launch<'_>) -> LaunchError {
+    let Launch { page, report, path, argv, env } = *launch;
+    exec_supervised(&Supervised { page: Some(page), user: None, report, path, argv, env })
+}
+
+pub(crate) fn exec_supervised(launch: &Supervised<'_>) -> LaunchError {
     if let Err(error) = supported() {
         return error;
     }

@@ -36,8 +36,11 @@ mod supervisor;
 #[cfg(target_arch = "x86_64")]
 mod tracee;
 #[cfg(target_arch = "x86_64")]
+mod users;
+#[cfg(target_arch = "x86_64")]
 mod vdso;
 
 pub use child::{run_if_asked, with_clock};
 pub use launch::{Launch, LaunchError, exec_with_clock, supported};
+pub(crate) use launch::{Supervised, exec_supervised};
 pub use page::ClockPage;

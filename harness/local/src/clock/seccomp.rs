@@ -8,17 +8,19 @@ use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 
 use libc::{c_ulong, pid_t, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
 
+use super::users::{ANNOUNCED, IGNORED};
+
 /// Puts the calling thread, and all it starts from now on, under a filter, and returns the filter's listener.
-/// Only for processes with one thread.
-pub(super) fn listen_to_execs() -> io::Result<OwnedFd> {
-    match install_best() {
+/// Only for processes with one thread. With `users`, the filter also has the calls of [`super::users`].
+pub(super) fn listen_to_execs(users: bool) -> io::Result<OwnedFd> {
+    match install_best(users) {
         // Without a capability over its user namespace a process must first give up gaining privileges.
         Err(error) if error.raw_os_error() == Some(libc::EACCES) => {
             // SAFETY: takes no memory.
             if unsafe { libc::prctl(libc::PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) } < 0 {
                 return Err(io::Error::last_os_error());
             }
-            install_best()
+            install_best(users)
         }
         other => other,
     }
@@ -34,16 +36,16 @@ pub(super) fn is_available() -> bool {
 /// SPEC_ALLOW: programs are slowed by no mitigation that they would not have otherwise.
 const FLAGS: c_ulong = libc::SECCOMP_FILTER_FLAG_NEW_LISTENER | libc::SECCOMP_FILTER_FLAG_SPEC_ALLOW;
 
-fn install_best() -> io::Result<OwnedFd> {
+fn install_best(users: bool) -> io::Result<OwnedFd> {
     // WAIT_KILLABLE (Linux 5.19): an announced `execve` is not announced anew after every signal.
-    match install(FLAGS | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV) {
-        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => install(FLAGS),
+    match install(FLAGS | libc::SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, users) {
+        Err(error) if error.raw_os_error() == Some(libc::EINVAL) => install(FLAGS, users),
         other => other,
     }
 }
 
-fn install(flags: c_ulong) -> io::Result<OwnedFd> {
-    let mut filter = filter();
+fn install(flags: c_ulong, users: bool) -> io::Result<OwnedFd> {
+    let mut filter = filter(users);
     let program = sock_fprog { len: filter.len() as u16, filter: filter.as_mut_ptr() };
     // SAFETY: the kernel copies the program, which lives until after the call.
     let fd =
@@ -61,7 +63,7 @@ const EXECS: [(u32, [u32; 2]); 2] = [(0xc000_003e, [59, 322]), (0x4000_0003, [11
 /// The x32 table of x86-64: numbers with this bit.
 const X32_EXECS: [u32; 2] = [0x4000_0000 + 520, 0x4000_0000 + 545];
 
-fn filter() -> Vec<sock_filter> {
+fn filter(users: bool) -> Vec<sock_filter> {
     const LOAD: u16 = (libc::BPF_LD | libc::BPF_W | libc::BPF_ABS) as u16;
     const EQUAL: u16 = (libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K) as u16;
     const RETURN: u16 = (libc::BPF_RET | libc::BPF_K) as u16;
@@ -69,18 +71,24 @@ fn filter() -> Vec<sock_filter> {
     const ARCHITECTURE_AT: u32 = 4;
     let op = |code, jt, jf, k| sock_filter { code, jt, jf, k };
     let announce = op(RETURN, 0, 0, libc::SECCOMP_RET_USER_NOTIF);
+    let succeed = op(RETURN, 0, 0, libc::SECCOMP_RET_ERRNO);
     let mut program = Vec::new();
     for (architecture, numbers) in EXECS {
         let native = architecture == EXECS[0].0;
-        let numbers: Vec<u32> = numbers.into_iter().chain(X32_EXECS.into_iter().filter(|_| native)).collect();
+        let execs = numbers.into_iter().chain(X32_EXECS.into_iter().filter(|_| native));
+        let mut numbers: Vec<_> = execs.map(|number| (number, announce)).collect();
+        if users && native {
+            numbers.extend(ANNOUNCED.map(|number| (number as u32, announce)));
+            numbers.extend(IGNORED.map(|number| (number as u32, succeed)));
+        }
         // Each number is a comparison and a return, before and after them a load and an allowing return.
         let block = numbers.len() as u8 * 2 + 2;
         program.push(op(LOAD, 0, 0, ARCHITECTURE_AT));
         program.push(op(EQUAL, 0, block, architecture));
         program.push(op(LOAD, 0, 0, NUMBER_AT));
-        for number in numbers {
+        for (number, action) in numbers {
             program.push(op(EQUAL, 0, 1, number));
-            program.push(announce);
+            program.push(action);
         }
         program.push(op(RETURN, 0, 0, libc::SECCOMP_RET_ALLOW));
     }
@@ -88,12 +96,30 @@ fn filter() -> Vec<sock_filter> {
     program
 }
 
-/// An `execve` that waits for an answer.
+/// A call that waits for an answer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Announced {
     id: u64,
     /// The thread that calls, as numbered in this process's pid namespace; 0 if it has no number there.
     pub pid: pid_t,
+    pub number: i64,
+    pub arguments: [u64; 3],
+}
+
+impl Announced {
+    /// Whether it is a call about users. No number of those is that of an `execve` in any table.
+    pub fn changes_user(&self) -> bool {
+        ANNOUNCED.contains(&self.number)
+    }
+}
+
+/// What becomes of an announced call.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Reply {
+    Continue,
+    /// It returns 0 without being made.
+    Succeed,
+    Fail(i32),
 }
 
 /// Waits for the next announcement; `None` when nobody is left under the filter.
@@ -129,13 +155,18 @@ fn receive(listener: BorrowedFd<'_>) -> io::Result<Announced> {
     if done < 0 {
         return Err(io::Error::last_os_error());
     }
-    Ok(Announced { id: notification.id, pid: notification.pid as pid_t })
+    let ([a, b, c, ..], number) = (notification.data.args, notification.data.nr.into());
+    Ok(Announced { id: notification.id, pid: notification.pid as pid_t, number, arguments: [a, b, c] })
 }
 
-/// Lets an announced call go on, or fail with an error number. That the caller is gone is no error.
-pub(super) fn answer(listener: BorrowedFd<'_>, announced: Announced, error: Option<i32>) -> io::Result<()> {
-    let flags = if error.is_none() { libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32 } else { 0 };
-    let mut response = seccomp_notif_resp { id: announced.id, val: 0, error: -error.unwrap_or(0), flags };
+/// Answers an announced call. That the caller is gone is no error.
+pub(super) fn answer(listener: BorrowedFd<'_>, announced: Announced, reply: Reply) -> io::Result<()> {
+    let (flags, error) = match reply {
+        Reply::Continue => (libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32, 0),
+        Reply::Succeed => (0, 0),
+        Reply::Fail(error) => (0, -error),
+    };
+    let mut response = seccomp_notif_resp { id: announced.id, val: 0, error, flags };
     // SAFETY: the request reads one `seccomp_notif_resp`.
     let done =
         unsafe { libc::ioctl(listener.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND as _, &mut response) };

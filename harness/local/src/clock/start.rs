@@ -12,10 +12,10 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
 use libc::{c_char, c_int, c_uint};
 
-use super::launch::{Launch, LaunchError};
+use super::launch::{LaunchError, Supervised};
 use super::page::MappedPage;
 use super::supervisor::Supervisor;
-use super::{descriptors, seccomp};
+use super::{descriptors, seccomp, users};
 
 /// What is missing here, if anything.
 pub(super) fn supported() -> Result<(), &'static str> {
@@ -32,7 +32,7 @@ pub(super) fn supported() -> Result<(), &'static str> {
 }
 
 /// Becomes the program; returns only if that failed.
-pub(super) fn start(launch: &Launch<'_>) -> Result<Infallible, LaunchError> {
+pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> {
     let failed = |what| move |source| LaunchError::Prepare { what, source };
     let (ours, theirs) = socket_pair().map_err(failed("making a socket pair"))?;
     fork_supervisor(launch, theirs).map_err(failed("starting the clock's supervisor"))?;
@@ -42,9 +42,10 @@ pub(super) fn start(launch: &Launch<'_>) -> Result<Infallible, LaunchError> {
         libc::prctl(libc::PR_SET_DUMPABLE, 1, 0, 0, 0);
         libc::prctl(libc::PR_SET_PTRACER, libc::PR_SET_PTRACER_ANY, 0, 0, 0);
     }
-    let listener = seccomp::listen_to_execs().map_err(failed("installing a seccomp filter"))?;
+    let listener = seccomp::listen_to_execs(launch.user.is_some()).map_err(failed("installing a seccomp filter"))?;
     descriptors::send(ours.as_fd(), listener.as_fd()).map_err(failed("reaching the clock's supervisor"))?;
     drop(listener);
+    launch.user.map_or(Ok(()), users::ask_for).map_err(failed("changing its user"))?;
     let argv = pointers(launch.argv);
     let env = pointers(launch.env);
     // SAFETY: both arrays end with a null pointer and point to live C strings.
@@ -64,7 +65,7 @@ fn socket_pair() -> io::Result<(OwnedFd, OwnedFd)> {
 
 /// Forks the supervisor by way of a process that ends at once, so that the program to be has no child that it
 /// does not know of.
-fn fork_supervisor(launch: &Launch<'_>, socket: OwnedFd) -> io::Result<()> {
+fn fork_supervisor(launch: &Supervised<'_>, socket: OwnedFd) -> io::Result<()> {
     // SAFETY: the caller has one thread, so its copy may do anything.
     match unsafe { libc::fork() } {
         -1 => Err(io::Error::last_os_error()),
@@ -104,7 +105,7 @@ fn wait_for(child: libc::pid_t) -> io::Result<()> {
 }
 
 /// The life of a supervisor: it keeps nothing of its parent's but the page and the report.
-fn supervise(launch: &Launch<'_>, socket: OwnedFd) -> io::Result<()> {
+fn supervise(launch: &Supervised<'_>, socket: OwnedFd) -> io::Result<()> {
     // A session of its own: signals to the program's group are not for it. All signals but SIGKILL and SIGSTOP
     // are blocked: it ends when its tree does, and not before.
     // SAFETY: takes no memory but a C string and a signal set of ours.
@@ -115,13 +116,13 @@ fn supervise(launch: &Launch<'_>, socket: OwnedFd) -> io::Result<()> {
         libc::sigprocmask(libc::SIG_BLOCK, &all, std::ptr::null_mut());
         libc::prctl(libc::PR_SET_NAME, c"squall-clock".as_ptr(), 0, 0, 0);
     }
-    let page = launch.page.try_clone_to_owned()?;
+    let page = launch.page.map(|page| page.try_clone_to_owned()).transpose()?;
     let report = launch.report.map(|report| report.try_clone_to_owned()).transpose()?;
-    close_all_but(&[socket.as_raw_fd(), page.as_raw_fd(), report.as_ref().map_or(-1, AsRawFd::as_raw_fd)]);
-    let page = MappedPage::of(page)?;
+    close_all_but(&[Some(&socket), page.as_ref(), report.as_ref()].map(|fd| fd.map_or(-1, AsRawFd::as_raw_fd)));
+    let page = page.map(MappedPage::of).transpose()?;
     let listener = descriptors::receive(socket.as_fd())?;
     drop(socket);
-    Supervisor { listener, page, report: report.map(File::from) }.run()
+    Supervisor { listener, page, users: users::Users::default(), report: report.map(File::from) }.run()
 }
 
 /// Closes every descriptor but these, so that pipes and files of the program end when the program does.

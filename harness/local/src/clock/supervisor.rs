@@ -14,15 +14,17 @@ use libc::pid_t;
 
 use super::inject::{Refused, failed, give_clock};
 use super::page::MappedPage;
-use super::seccomp::{self, Announced};
+use super::seccomp::{self, Announced, Reply};
 use super::tracee::{Stop, Tracee, wait};
+use super::users::{Ids, Users, become_user};
 
 /// A supervisor's state. `report` is closed when the first program starts, or receives the reason why it was
 /// refused.
 #[derive(Debug)]
 pub(super) struct Supervisor {
     pub listener: OwnedFd,
-    pub page: MappedPage,
+    pub page: Option<MappedPage>,
+    pub users: Users,
     pub report: Option<File>,
 }
 
@@ -44,11 +46,19 @@ impl Supervisor {
     }
 
     fn serve(&mut self, announced: Announced) -> io::Result<()> {
+        if announced.changes_user() {
+            return seccomp::answer(self.listener.as_fd(), announced, self.users.change(announced));
+        }
+        let ids = self.users.after_exec(announced.pid);
+        if self.page.is_none() && ids.is_none() {
+            self.report = None;
+            return seccomp::answer(self.listener.as_fd(), announced, Reply::Continue);
+        }
         let tracee = match Tracee::seize(announced.pid) {
             Ok(tracee) => tracee,
             Err(error) => {
                 // It may be gone already; if not, it must not run without its clock.
-                seccomp::answer(self.listener.as_fd(), announced, Some(libc::EPERM))?;
+                seccomp::answer(self.listener.as_fd(), announced, Reply::Fail(libc::EPERM))?;
                 if error.raw_os_error() != Some(libc::ESRCH) {
                     self.refuse(announced.pid, &format!("ptrace cannot attach to it: {error}"));
                 }
@@ -56,7 +66,7 @@ impl Supervisor {
             }
         };
         let mut execution = Execution { tracee, executed: false };
-        match execution.run(self.listener.as_fd(), announced, &self.page) {
+        match execution.run(self.listener.as_fd(), announced, self.page.as_ref(), ids) {
             Ok(Outcome::Patched) => self.report = None,
             Ok(Outcome::NotExecuted | Outcome::Gone) | Err(Refused::Gone) => {}
             Err(refused) => {
@@ -72,8 +82,11 @@ impl Supervisor {
     /// Counts a refusal and writes the reason to the launcher, if it still waits, and to the program's standard
     /// error.
     fn refuse(&mut self, pid: pid_t, why: &str) {
-        self.page.get().refused.0.fetch_add(1, Ordering::Relaxed);
-        let text = format!("squall: cannot give this program the clock of its node: {why}\n");
+        if let Some(page) = &self.page {
+            page.get().refused.0.fetch_add(1, Ordering::Relaxed);
+        }
+        let what = if self.page.is_some() { "the clock of its node" } else { "its user" };
+        let text = format!("squall: cannot give this program {what}: {why}\n");
         if let Some(mut report) = self.report.take() {
             report.write_all(text.as_bytes()).ok();
         }
@@ -97,9 +110,10 @@ impl Execution {
         &mut self,
         listener: BorrowedFd<'_>,
         announced: Announced,
-        page: &MappedPage,
+        page: Option<&MappedPage>,
+        ids: Option<Ids>,
     ) -> Result<Outcome, Refused> {
-        seccomp::answer(listener, announced, None).map_err(failed("letting it execute"))?;
+        seccomp::answer(listener, announced, Reply::Continue).map_err(failed("letting it execute"))?;
         // The thread stops after a failed `execve`, or inside a successful one. If its id has already changed, it
         // stops without this interrupt.
         self.tracee.interrupt().ok();
@@ -113,9 +127,12 @@ impl Execution {
                     self.resume(0)?;
                 }
                 Stop::Syscall if self.executed => {
-                    give_clock(tracee, page.fd())?;
-                    // Count before detaching, so that a running program is always counted.
-                    page.get().patched.0.fetch_add(1, Ordering::Relaxed);
+                    ids.map_or(Ok(()), |ids| become_user(tracee, ids))?;
+                    if let Some(page) = page {
+                        give_clock(tracee, page.fd())?;
+                        // Count before detaching, so that a running program is always counted.
+                        page.get().patched.0.fetch_add(1, Ordering::Relaxed);
+                    }
                     tracee.detach().map_err(failed("detaching from it"))?;
                     return Ok(Outcome::Patched);
                 }

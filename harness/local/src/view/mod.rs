@@ -20,6 +20,7 @@
 //!   private memory, and in the node's folder of the run.
 //! - The old root is gone before the first program starts.
 
+mod container;
 mod devices;
 mod kept;
 mod layers;
@@ -43,6 +44,7 @@ use layers::Layers;
 use mounts::{bind, by_descriptor, memory, refer};
 use tree::Tree;
 
+pub(crate) use container::{disk_place, mount_all};
 pub(crate) use kept::tidy_all;
 pub(crate) use seen::{Keeping, View};
 pub(crate) use squall_cluster::private_folders::{PRIVATE, is_covered, needed};
@@ -51,13 +53,15 @@ pub(crate) use squall_cluster::private_folders::{PRIVATE, is_covered, needed};
 pub(crate) fn enter(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     // Every user of the node has to get through the folders that are made here.
     let given = umask(Mode::from_bits_truncate(0o022));
-    let entered = build(plan, node);
+    let entered = mount_proc().and_then(|()| match &node.container {
+        Some(container) => container::enter(plan, node, container),
+        None => build(plan, node),
+    });
     umask(given);
     entered
 }
 
 fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
-    mount_proc()?;
     let inherited = mounts::points().map_err(failed("reading the machine's mounts"))?;
     // Opened before anything covers them.
     let shown = open_all(&plan.visible)?;

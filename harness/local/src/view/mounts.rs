@@ -37,7 +37,7 @@ pub(super) fn bind(from: &Path, on: &Path) -> nix::Result<()> {
 /// had nothing is shown.
 pub(super) fn show_read_only(from: &Path, on: &Path) -> nix::Result<()> {
     bind(from, on)?;
-    sys::set_read_only(on).inspect_err(|_| {
+    sys::set_read_only(on, true).inspect_err(|_| {
         // Nothing of it is in use, and what could not be removed ends the node below.
         umount2(on, MntFlags::MNT_DETACH).ok();
     })

@@ -17,6 +17,9 @@ const MAPS: [&[u8]; 3] = [b"/proc/self/uid_map\0", b"/proc/self/gid_map\0", b"/p
 pub(crate) struct Identity {
     /// The real, effective and saved user, then the same for the group.
     ids: [[u32; 3]; 2],
+    /// Whether it keeps its capabilities when it leaves root, as `setpriv` asks for, and whether it has done so.
+    pub keeps: bool,
+    kept: bool,
     /// Whether it is in a user namespace.
     nested: bool,
     /// Whether it has made a user namespace and may still write [`MAPS`]; the descriptor of each, plus one.
@@ -29,6 +32,8 @@ pub(crate) struct Identity {
 impl Identity {
     pub const ROOT: Identity = Identity {
         ids: [[0; 3]; 2],
+        keeps: false,
+        kept: false,
         nested: false,
         mapping: false,
         maps: [0; 3],
@@ -44,8 +49,13 @@ impl Identity {
         self.ids[0][1] == 0
     }
 
+    /// Whether it may change its users and groups at will.
+    fn is_capable(&self) -> bool {
+        self.is_root() || self.kept
+    }
+
     pub fn executed(&mut self) {
-        self.mapping = false;
+        (self.mapping, self.keeps, self.kept) = (false, false, false);
         self.ids = self.ids.map(|[real, effective, _]| [real, effective, effective]);
     }
 
@@ -53,12 +63,13 @@ impl Identity {
     fn set(&mut self, kind: usize, new: [u32; 3]) -> i64 {
         let old = self.ids[kind];
         if new.iter().any(|id| *id != KEEP && !old.contains(id)) {
-            match (self.nested, self.is_root()) {
+            match (self.nested, self.is_capable()) {
                 (true, _) => return errno::EINVAL,
                 (false, false) => return errno::EPERM,
                 (false, true) => {}
             }
         }
+        self.kept |= self.keeps && self.is_root();
         self.ids[kind] = [0, 1, 2].map(|at| if new[at] == KEEP { old[at] } else { new[at] });
         0
     }
@@ -68,6 +79,11 @@ impl Kernel {
     /// The running process's effective user and group.
     pub fn user(&self) -> [u32; 2] {
         self.processes[self.process()].identity.ids.map(|ids| ids[1])
+    }
+
+    /// Makes a process that has not begun yet this user and group.
+    pub fn set_user(&mut self, process: usize, ids: [u32; 2]) {
+        self.processes[process].identity.ids = ids.map(|id| [id; 3]);
     }
 
     /// The real and effective user and group of a process, in the order of the auxiliary vector.
@@ -93,7 +109,7 @@ impl Kernel {
                 0
             }
             nr::SETUID | nr::SETGID if a as u32 == KEEP => errno::EINVAL,
-            nr::SETUID | nr::SETGID if me.is_root() => me.set(kind, [a as u32; 3]),
+            nr::SETUID | nr::SETGID if me.is_capable() => me.set(kind, [a as u32; 3]),
             nr::SETUID | nr::SETGID => me.set(kind, [KEEP, a as u32, KEEP]),
             nr::SETREUID | nr::SETREGID => {
                 let new = if b as u32 == KEEP { effective } else { b as u32 };
@@ -109,7 +125,7 @@ impl Kernel {
                     me.group_count.into()
                 }
             },
-            nr::SETGROUPS if !me.is_root() || me.nested => errno::EPERM,
+            nr::SETGROUPS if !me.is_capable() || me.nested => errno::EPERM,
             nr::SETGROUPS if a as u32 as usize > GROUPS => {
                 self.unsupported(nr::SETGROUPS, "more than 32 groups")
             }
@@ -120,7 +136,7 @@ impl Kernel {
                 me.group_count = a as u32;
                 0
             }
-            nr::CAPGET => capabilities(a, b, me.is_root(), program),
+            nr::CAPGET => capabilities(a, b, me.is_capable(), program),
             nr::UNSHARE => self.unshare(a),
             _ => return None,
         })

@@ -26,8 +26,12 @@ impl Kernel {
                 program.put_u64(value, &[0; 2]);
                 program.write(value, self.me().name.bytes());
             }
-            // PR_GET_KEEPCAPS, PR_GET_SECCOMP, PR_GET_SECUREBITS and PR_GET_THP_DISABLE.
-            7 | 21 | 27 | 42 => {}
+            // PR_GET_KEEPCAPS and PR_SET_KEEPCAPS.
+            7 => return self.mine().identity.keeps.into(),
+            8 if value > 1 => return errno::EINVAL,
+            8 => self.mine().identity.keeps = value == 1,
+            // PR_GET_SECCOMP, PR_GET_SECUREBITS and PR_GET_THP_DISABLE.
+            21 | 27 | 42 => {}
             // PR_CAPBSET_READ.
             23 => return if value <= 40 { 1 } else { errno::EINVAL },
             // PR_GET_TIMERSLACK.
@@ -38,7 +42,7 @@ impl Kernel {
             // PR_SET_NO_NEW_PRIVS and PR_GET_NO_NEW_PRIVS: it is always set.
             38 => {}
             39 => return 1,
-            8 | 24 | 28 | 29 | 41 | 47 | 0x5961_6d61 => {
+            24 | 28 | 29 | 41 | 47 | 0x5961_6d61 => {
                 return self.harmless(nr::PRCTL, "capabilities, timer slack, huge pages, tracer");
             }
             _ => return self.harmless(nr::PRCTL, "other options"),

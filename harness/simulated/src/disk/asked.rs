@@ -17,6 +17,8 @@ pub(crate) struct Question {
 pub(crate) enum Ask {
     /// Gives all hosts their names. The question's node does not matter.
     Hosts(crate::root::Hosts),
+    /// Put the data directory of a container into its first state.
+    ResetVolumes,
     /// Watch this folder from now on: nothing of it is at risk yet. The seed decides which calls are harmed where a share is.
     Watch {
         folder: PathBuf,

@@ -113,7 +113,7 @@ fn provision(spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
     let disks = harmed.then_some(spec.seed);
     let nodes = (0..spec.nodes)
         .map(|index| {
-            SimulatedNode::new(names[index].name.clone(), index, &spec.dir, processes.clone(), disks)
+            SimulatedNode::new(&names[index], index, &spec.dir, processes.clone(), disks)
                 .map(Arc::new)
         })
         .collect::<Result<Vec<_>, Error>>()?;

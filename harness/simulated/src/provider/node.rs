@@ -12,6 +12,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use squall_cluster::container::Container;
 use squall_cluster::interception::Interceptor;
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Node, Output, Program, ProgramState, empty_folder,
@@ -35,6 +36,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(super) struct SimulatedNode {
     name: String,
+    container: Option<Container>,
     index: usize,
     host: u8,
     data: PathBuf,
@@ -90,23 +92,28 @@ impl Running {
 /// Gives every host its name and those of the others, and shows them these files of the machine in their private folders.
 pub(super) fn introduce(names: &[squall_cluster::NodeName], visible: &[PathBuf]) -> Result<(), Error> {
     let hosts = Hosts { names: names.to_vec(), visible: visible.to_vec() };
-    match within::ask_disk(&Question { node: 0, ask: Ask::Hosts(hosts) }) {
+    tell_harness(0, Ask::Hosts(hosts), "naming the simulated hosts")
+}
+
+fn tell_harness(node: usize, ask: Ask, what: &str) -> Result<(), Error> {
+    match within::ask_disk(&Question { node, ask }) {
         Ok(Answer::Refused(why)) => Err(Error::Broken(why)),
         Ok(_) => Ok(()),
-        Err(e) => Err(Error::io("naming the simulated hosts", e)),
+        Err(e) => Err(Error::io(what, e)),
     }
 }
 
 impl SimulatedNode {
     /// Its disk can be harmed if there is a seed for it.
     pub fn new(
-        name: String,
+        name: &squall_cluster::NodeName,
         index: usize,
         dir: &Path,
         processes: Arc<Processes>,
         disk: Option<u64>,
     ) -> Result<Self, Error> {
-        let mut node = SimulatedNode::named(name, index, index as u8, dir, processes)?;
+        let mut node = SimulatedNode::named(name.name.clone(), index, index as u8, dir, processes)?;
+        node.container.clone_from(&name.container);
         node.clock = Some(Arc::new(SimulatedClock::new(index)));
         node.disk =
             disk.map(|seed| SimulatedDisk::new(index, node.data.clone(), seed).map(Arc::new)).transpose()?;
@@ -130,8 +137,8 @@ impl SimulatedNode {
         std::fs::create_dir_all(&data)
             .map_err(|e| Error::io(format!("creating the folders of {name}"), e))?;
         let exits = broadcast::channel(1024).0;
-        let (state, clock, disk) = (Mutex::default(), None, None);
-        Ok(SimulatedNode { name, index, host, data, logs, processes, state, exits, clock, disk })
+        let (container, state, clock, disk) = Default::default();
+        Ok(SimulatedNode { name, container, index, host, data, logs, processes, state, exits, clock, disk })
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -158,12 +165,14 @@ impl SimulatedNode {
             ("HOME".into(), self.data.clone().into()),
             ("LANG".into(), "C.UTF-8".into()),
         ]);
-        env.extend(program.env.iter().map(|(name, value)| (name.into(), value.into())));
+        let of_container = self.container.iter().flat_map(|container| &container.env);
+        let usual_folder = self.container.as_ref().map_or(&self.data, |container| &container.working_dir);
+        env.extend(of_container.chain(&program.env).map(|(name, value)| (name.into(), value.into())));
         let start = Start {
             host: self.host,
             argv: program.argv.clone(),
             env,
-            folder: program.cwd.clone().unwrap_or_else(|| self.data.clone()),
+            folder: program.cwd.clone().unwrap_or_else(|| usual_folder.clone()),
             output,
             errors,
             pipes,
@@ -299,7 +308,8 @@ impl Node for SimulatedNode {
             running.clone()
         };
         if !grace.is_zero() {
-            running.signal(Signal::SIGTERM);
+            let own = self.container.as_ref().and_then(|container| container.stop_signal.try_into().ok());
+            running.signal(own.unwrap_or(Signal::SIGTERM));
             if let Ok(exit) = tokio::time::timeout(grace, running.ended()).await {
                 return exit;
             }
@@ -359,6 +369,9 @@ impl Node for SimulatedNode {
     async fn wipe(&self) -> Result<(), Error> {
         // Nothing of it comes back after a power loss.
         self.disk.as_ref().map_or(Ok(()), |disk| disk.settle())?;
+        if self.container.is_some() {
+            return tell_harness(self.index, Ask::ResetVolumes, "resetting volumes");
+        }
         empty_folder(&self.data).map_err(|e| Error::io(format!("emptying the data of {}", self.name), e))
     }
 

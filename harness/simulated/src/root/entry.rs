@@ -59,6 +59,15 @@ pub(super) struct Entry {
     /// The file in the base.
     pub base: Option<Stored>,
     pub generated: Option<Generated>,
+    pub mounted: Option<Mounted>,
+}
+
+/// The mount of a container that an entry lies in.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Mounted {
+    pub number: usize,
+    pub is_top: bool,
+    pub read_only: bool,
 }
 
 impl Entry {
@@ -90,12 +99,19 @@ impl Entry {
     }
 
     pub fn mount(&self) -> Mount {
-        Mount::of(&self.path)
+        self.mounted.map_or_else(|| Mount::of(&self.path), |mounted| Mount::Container(mounted.number))
+    }
+
+    pub fn is_read_only(&self) -> bool {
+        self.mounted.is_some_and(|mounted| mounted.read_only)
     }
 
     /// Whether it is the top of a file system, which cannot be removed or renamed.
     pub fn is_mount_point(&self) -> bool {
-        self.path.parent().is_none_or(|parent| Mount::of(parent) != self.mount())
+        match self.mounted {
+            Some(mounted) => mounted.is_top,
+            None => self.path.parent().is_none_or(|parent| Mount::of(parent) != self.mount()),
+        }
     }
 }
 
@@ -108,6 +124,8 @@ pub(super) enum Mount {
     Run,
     /// A node's data directory.
     Data,
+    /// A mount of a container, by its number.
+    Container(usize),
 }
 
 impl Mount {

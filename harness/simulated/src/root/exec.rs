@@ -22,6 +22,8 @@ use crate::Start;
 
 /// The link to this executable, among the hosts' layers.
 pub(super) const SQUALL: &str = "squall";
+/// The end of the name of the link to a host's image, which is beside its layer.
+pub(super) const IMAGE: &str = "image";
 /// The run's folder as Linux shows it to a simulated program.
 const RUN: &str = "/proc/self/fd/733";
 const _: () = assert!(*squall_simulated_kernel::RESERVED.start() + 3 == 733);
@@ -111,10 +113,9 @@ impl View<'_> {
             let walk = self.walk(libc::AT_FDCWD, &folder.join(&path), true);
             match walk.and_then(|walk| self.executable(walk, &path, NESTING)) {
                 Ok(found) if found.is_plain_text => {
-                    return Ok(Executable {
-                        words: vec![SHELL.into(), path.into()],
-                        ..Executable::at(SHELL.into())
-                    });
+                    let walk = self.walk(libc::AT_FDCWD, Path::new(SHELL), true)?;
+                    let shell = self.executable(walk, Path::new(SHELL), 0)?;
+                    return Ok(Executable { words: vec![SHELL.into(), path.into()], ..shell });
                 }
                 Err(e) if e.raw_os_error() == Some(libc::EACCES) => error = libc::EACCES,
                 Err(e) if matches!(e.raw_os_error(), Some(libc::ENOENT | libc::ENOTDIR)) => {}
@@ -131,6 +132,9 @@ impl View<'_> {
             return refuse(libc::EACCES);
         };
         access(&file.real, AccessFlags::X_OK)?;
+        if let Some(copy) = self.copy_with_loader(&entry)? {
+            return Ok(Executable::at(self.stable_path(&copy)));
+        }
         // Linux names a process after the path, so the program's own is kept if it means the same on the machine.
         let is_same = name.is_absolute() && name.canonicalize().is_ok_and(|real| real == file.real);
         let path =
@@ -154,9 +158,12 @@ impl View<'_> {
         Ok(found)
     }
 
-    fn stable_path(&self, real: &Path) -> PathBuf {
+    pub(super) fn stable_path(&self, real: &Path) -> PathBuf {
         if real == self.machine.squall {
             return Path::new(RUN).join(ROOTS).join(SQUALL);
+        }
+        if let Some(rest) = self.root.container.as_ref().and_then(|_| real.strip_prefix(&self.root.base).ok()) {
+            return self.stable_path(&self.root.own.with_extension(IMAGE)).join(rest);
         }
         let target = self.machine.target.as_ref().filter(|_| !real.starts_with(&self.machine.run));
         if let Some(rest) = target.and_then(|folder| real.strip_prefix(folder).ok()) {

@@ -58,7 +58,7 @@ impl View<'_> {
             for entry in fs::read_dir(&base.real)? {
                 let entry = entry?;
                 let path = folder.path.join(entry.file_name());
-                if self.shows(&path) && (!is_private_top || self.machine.shows(&path)) {
+                if self.shows(&path) && (!is_private_top || self.root.container.is_some() || self.machine.shows(&path)) {
                     names.insert(entry.file_name(), Some(entry.file_type()?));
                 }
             }
@@ -67,6 +67,9 @@ impl View<'_> {
             for entry in fs::read_dir(&own.real)? {
                 names.insert(entry?.file_name(), None);
             }
+        }
+        if let Some(container) = &self.root.container {
+            names.extend(container.mount_points(&folder.path).map(|name| (name.to_owned(), None)));
         }
         if folder.path.as_os_str() == "/" {
             names.extend(TOP.map(|path| (path[1..].into(), None)));

@@ -3,7 +3,7 @@
 //! The simulated kernel sends every path here, and gets back the path on the machine. That needs no namespaces.
 //!
 //! ```text
-//! /                      an overlay: the host's own layer above a base, which is the machine's root
+//! /                      an overlay: the host's own layer above a base: the machine's root, or an image
 //! ├─ tmp, run, dev/shm   the host's own; of the base only what the target names
 //! ├─ proc, sys, dev      generated
 //! └─ squall              the run's folder, the target's folder and squall itself, at fixed paths
@@ -13,12 +13,14 @@
 //! names that it has seen to be folders, never a path that a program gave.
 
 mod changes;
+mod container;
 mod entry;
 mod exec;
 mod generated;
 mod inotify;
 mod kept;
 mod listing;
+mod loader;
 mod overlay;
 mod requests;
 mod target;
@@ -41,11 +43,14 @@ use squall_simulated_kernel::files::Op;
 
 use crate::Start;
 use crate::disk::{Answer, Ask, Disks, Question};
+use container::Contained;
+pub use container::show_containers;
 use listing::Positions;
+pub(crate) use loader::COPIES;
 pub use target::{TARGET_FOLDER, show_target_folder};
 
 /// The folder of the run that holds the hosts' own layers while it lasts.
-const ROOTS: &str = ".roots";
+pub(crate) const ROOTS: &str = ".roots";
 
 /// The hosts of a cluster.
 #[derive(Debug, Serialize, Deserialize)]
@@ -73,6 +78,8 @@ struct Machine {
     squall: PathBuf,
     /// The folder that programs see as [`TARGET_FOLDER`].
     target: Option<PathBuf>,
+    /// The containers of the first hosts.
+    containers: Vec<Option<Contained>>,
     /// `None` until there is a cluster.
     hosts: Option<Hosts>,
     /// What [`Hosts::visible`] needs in private folders.
@@ -89,6 +96,9 @@ struct Root {
     name: String,
     /// The tree that the host starts with.
     base: PathBuf,
+    container: Option<Contained>,
+    /// The programs of the base that were copied for their loader.
+    copied: BTreeSet<PathBuf>,
     /// The folder with what it has written.
     own: PathBuf,
     /// Paths at and below which the base is hidden, because the host has removed or replaced them.
@@ -105,7 +115,8 @@ struct View<'a> {
     kernel: &'a mut Kernel,
     /// The program's place. `None` for one that is about to be started.
     process: Option<usize>,
-    /// Whether it finds all files of the base in private folders, as the engine and a program without a cluster do.
+    /// Whether it finds all files of the base in private folders, as the engine, a container and a program without a
+    /// cluster do.
     sees_all: bool,
 }
 
@@ -120,7 +131,8 @@ impl Files {
         let disks = Disks::new(run.clone());
         let (shown, seen, positions) = Default::default();
         let target = target::take(&run)?;
-        let machine = Machine { run, squall, target, hosts: None, shown, seen, positions };
+        let containers = container::take(&run)?;
+        let machine = Machine { run, squall, target, containers, hosts: None, shown, seen, positions };
         Ok(Files { machine, roots: BTreeMap::new(), disks })
     }
 
@@ -139,6 +151,12 @@ impl Files {
 
     /// Answers the engine.
     pub fn answer(&mut self, question: Question, kernel: &mut Kernel) -> Answer {
+        if let (Ask::ResetVolumes, Some(Contained { root, data })) =
+            (&question.ask, self.machine.container(question.node))
+        {
+            let reset = root.reset_data(data);
+            return reset.map_or_else(|e| Answer::Refused(format!("resetting volumes: {e}")), |()| Answer::Done);
+        }
         let Ask::Hosts(hosts) = question.ask else { return self.disks.answer(&question, kernel) };
         (self.machine.hosts, self.machine.shown) = (Some(hosts), OnceCell::new());
         let named = self.roots.values_mut().try_for_each(|root| root.write_names(&self.machine, kernel));
@@ -148,6 +166,11 @@ impl Files {
     /// The command that starts a program on a host.
     pub fn command(&mut self, start: &Start, host: u8, kernel: &mut Kernel) -> io::Result<Command> {
         self.view(host, None, kernel)?.command(start)
+    }
+
+    /// The user and the group that programs on a host start as.
+    pub fn user(&self, host: u8) -> [u32; 2] {
+        self.machine.container(host.into()).map_or([0; 2], |container| container.root.user)
     }
 
     fn view<'a>(
@@ -161,7 +184,7 @@ impl Files {
             Occupied(root) => root.into_mut(),
             Vacant(place) => place.insert(Root::new(host, &self.machine, kernel)?),
         };
-        let sees_all = self.machine.hosts.is_none() || (process.is_some() && kernel.is_engine());
+        let sees_all = self.machine.hosts.is_none() || root.container.is_some() || (process.is_some() && kernel.is_engine());
         Ok(View { machine: &mut self.machine, root, disks: &mut self.disks, kernel, process, sees_all })
     }
 }
@@ -170,13 +193,18 @@ impl Drop for Files {
     fn drop(&mut self) {
         // What cannot be tidied up stays in the run's folder.
         for root in self.roots.values() {
-            let _ = kept::keep(&root.own, &self.machine.run.join("nodes").join(&root.name));
+            let folder = self.machine.run.join("nodes").join(&root.name);
+            let _ = root.remove_texts().and_then(|()| kept::keep(&root.own, &folder));
         }
         let _ = kept::remove(&self.machine.run.join(ROOTS));
     }
 }
 
 impl Machine {
+    fn container(&self, host: usize) -> Option<&Contained> {
+        self.containers.get(host)?.as_ref()
+    }
+
     /// Whether a path in a private folder is, contains or lies in something that the target needs.
     fn shows(&self, path: &Path) -> bool {
         let shown = self.shown.get_or_init(|| {
@@ -196,9 +224,15 @@ impl Root {
             fs::create_dir_all(&path)?;
             fs::set_permissions(&path, Permissions::from_mode(mode))?;
         }
-        let (name, removed, inotify) = Default::default();
-        let mut root = Root { host, name, base: "/".into(), own, removed, boot_id: None, inotify };
+        let (name, copied, removed, inotify) = Default::default();
+        let container = machine.container(host.into()).cloned();
+        let base = container.as_ref().map_or_else(|| "/".into(), |container| container.root.image.clone());
+        if container.is_some() {
+            std::os::unix::fs::symlink(&base, own.with_extension(exec::IMAGE))?;
+        }
+        let mut root = Root { host, name, base, container, copied, own, removed, boot_id: None, inotify };
         root.write_names(machine, kernel)?;
+        root.prepare_container()?;
         Ok(root)
     }
 
@@ -211,16 +245,19 @@ impl Root {
             (_, Some(node)) => node.name.clone(),
             (host, None) => format!("n{}", host + 1),
         };
-        kernel.set_host_name(self.host, self.name.as_bytes());
+        let container = self.container.as_ref().map(|container| &container.root);
+        let hostname = container.and_then(|root| root.hostname.as_ref()).unwrap_or(&self.name);
+        kernel.set_host_name(self.host, hostname.as_bytes());
         let nodes =
             names.iter().enumerate().map(|(place, name)| name.hosts_line(address::node(place).into()));
         let hosts = format!(
-            "127.0.0.1 localhost\n::1 localhost\n{}{} {CLIENTS}\n",
+            "127.0.0.1 localhost\n::1 localhost\n{}{} {CLIENTS}\n{}",
             nodes.collect::<String>(),
-            address::clients()
+            address::clients(),
+            container.map_or("", |root| &root.hosts)
         );
         // No name server answers. One on the host itself refuses at once, where the machine's would time out.
-        let contents = [hosts, format!("{}\n", self.name), "nameserver 127.0.0.1\n".to_owned()];
+        let contents = [hosts, format!("{hostname}\n"), "nameserver 127.0.0.1\n".to_owned()];
         let etc = self.own.join("etc");
         if !etc.symlink_metadata()?.is_dir() {
             return Err(io::Error::other("/etc is not a folder"));

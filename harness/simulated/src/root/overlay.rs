@@ -42,6 +42,9 @@ impl View<'_> {
         if walk.entry.generated.is_some() || walk.entry.mount() == Mount::Generated {
             return refuse(libc::EPERM);
         }
+        if walk.entry.is_read_only() {
+            return refuse(libc::EROFS);
+        }
         if walk.entry.own.is_none() {
             self.copy_folders(walk)?;
             self.copy(&mut walk.entry)?;
@@ -56,6 +59,12 @@ impl View<'_> {
         };
         if walk.entry.mount() == Mount::Generated || walk.entry.generated.is_some() {
             return refuse(libc::EACCES);
+        }
+        if walk.entry.mounted.is_some_and(|mounted| mounted.is_top) {
+            return refuse(libc::EBUSY);
+        }
+        if folder.is_read_only() {
+            return refuse(libc::EROFS);
         }
         self.permit(folder, 0o200)?;
         let name = name.to_owned();

@@ -101,6 +101,7 @@ impl View<'_> {
         let entry = self.lookup()?.existing()?.entry;
         self.permit(&entry, (mode << 6) as u16)?;
         match (&entry.generated, entry.stored()) {
+            _ if mode & libc::W_OK != 0 && entry.is_read_only() => refuse(libc::EROFS),
             (Some(Generated::Text(_)), _) if mode & libc::X_OK != 0 => refuse(libc::EACCES),
             (Some(Generated::Text(_) | Generated::Folder(_)), _) if mode & libc::W_OK != 0 => {
                 if is_writable(&entry.path) { Ok(()) } else { refuse(libc::EACCES) }

@@ -1,5 +1,6 @@
 //! Path resolution, as in path_resolution(7).
 
+use std::borrow::Cow;
 use std::ffi::OsStr;
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
@@ -10,7 +11,7 @@ use squall_simulated_kernel::numbers;
 
 use super::entry::{Entry, Mount, Stored, key};
 use super::generated::{Generated, SQUALL};
-use super::{ROOTS, TARGET_FOLDER, View, below, refuse};
+use super::{COPIES, ROOTS, TARGET_FOLDER, View, below, refuse};
 use crate::FOLDER;
 use crate::disk::ASIDE;
 
@@ -128,13 +129,16 @@ impl View<'_> {
     fn top(&mut self) -> io::Result<Entry> {
         // Neither folder is ever replaced, so the cache of the base serves for both.
         let (own, base) = (self.of_base(self.root.own.clone())?, self.of_base(self.root.base.clone())?);
-        Ok(Entry { path: "/".into(), own, base, generated: None })
+        Ok(Entry { path: "/".into(), own, base, ..Entry::default() })
     }
 
     /// What a folder has under a name.
     pub fn child(&mut self, folder: &Entry, name: &OsStr) -> io::Result<Entry> {
         if folder.path.as_os_str().is_empty() {
             return refuse(libc::ENOENT);
+        }
+        if let Some(entry) = self.mounted_child(folder, name)? {
+            return Ok(entry);
         }
         let mut entry = Entry { path: folder.path.join(name), ..Entry::default() };
         let mount = entry.mount();
@@ -154,7 +158,7 @@ impl View<'_> {
                 entry.own = Stored::at(below(&self.root.own, path))?;
                 entry.base = self.machine.target.clone().map_or(Ok(None), |real| self.of_base(real))?;
             }
-            Mount::Overlay | Mount::Private(_) => {
+            Mount::Overlay | Mount::Private(_) | Mount::Container(_) => {
                 entry.own = in_folder(&folder.own, name).map_or(Ok(None), Stored::at)?;
                 let base = in_folder(&folder.base, name).map_or(Ok(None), |real| self.of_base(real))?;
                 entry.base = base.filter(|_| self.shows(path));
@@ -221,15 +225,19 @@ impl View<'_> {
 
     /// The path under which programs see a file of the machine.
     pub fn seen_as(&self, real: &Path) -> PathBuf {
-        let folders = [(&self.root.own, "/"), (&self.machine.run, FOLDER), (&self.machine.squall, SQUALL)];
-        let moved =
-            |(folder, seen): (&PathBuf, &str)| Some(below(Path::new(seen), real.strip_prefix(folder).ok()?));
-        folders
-            .into_iter()
-            .chain(self.machine.target.iter().map(|folder| (folder, TARGET_FOLDER)))
-            .chain([(&self.root.base, "/")])
-            .find_map(moved)
-            .unwrap_or_else(|| real.to_owned())
+        let (root, machine) = (&*self.root, &*self.machine);
+        let of_container = root.container.iter().flat_map(|container| {
+            container.sources().chain([(root.own.with_extension(COPIES), Path::new("/"))])
+        });
+        let of_container = of_container.map(|(folder, seen)| (Cow::Owned(folder), seen));
+        let folders = [(&root.own, "/"), (&machine.run, FOLDER), (&machine.squall, SQUALL), (&root.base, "/")];
+        let folders = folders.into_iter().chain(machine.target.iter().map(|folder| (folder, TARGET_FOLDER)));
+        // The innermost folder decides.
+        of_container
+            .chain(folders.map(|(folder, seen)| (Cow::Borrowed(folder), Path::new(seen))))
+            .filter_map(|(folder, seen)| Some((seen, real.strip_prefix(&*folder).ok()?)))
+            .min_by_key(|(_, rest)| rest.as_os_str().len())
+            .map_or_else(|| real.to_owned(), |(seen, rest)| below(seen, rest))
     }
 
     /// Fails unless the caller has these of the owner's permissions.
@@ -242,6 +250,6 @@ impl View<'_> {
 }
 
 /// The real path of a name in one layer of a folder, if that layer has the folder.
-fn in_folder(folder: &Option<Stored>, name: &OsStr) -> Option<PathBuf> {
+pub(super) fn in_folder(folder: &Option<Stored>, name: &OsStr) -> Option<PathBuf> {
     folder.as_ref().filter(|folder| folder.metadata.is_dir()).map(|folder| folder.real.join(name))
 }

@@ -10,6 +10,8 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
+use crate::root::{COPIES, ROOTS};
+
 /// The file's name in a run's folder.
 const FILE: &str = "inputs.json";
 /// This executable, even if it has been replaced on disk.
@@ -102,9 +104,14 @@ impl Recorder {
     /// Records the file called `path`, which can be opened as `through`.
     fn add(&mut self, path: &Path, through: &Path) {
         let simulated = ["/proc", "/sys", "/dev"].iter().any(|folder| path.starts_with(folder));
-        if simulated || path.starts_with(&self.dir) {
+        // A program of an image runs from a copy in the run's folder, and is recorded by its path in the image.
+        let copies = path.ancestors().filter(|folder| folder.parent() == Some(&self.dir.join(ROOTS)));
+        let copies = copies.last().filter(|folder| folder.extension() == Some(COPIES.as_ref()));
+        let in_image = copies.and_then(|folder| path.strip_prefix(folder).ok());
+        if simulated || in_image.is_none() && path.starts_with(&self.dir) {
             return;
         }
+        let path = in_image.map_or_else(|| path.to_owned(), |rest| Path::new("/").join(rest));
         // Files without a name are memory that the simulation has made up.
         let Some(about) = std::fs::metadata(through).ok().filter(|it| it.is_file() && it.nlink() > 0) else {
             return;

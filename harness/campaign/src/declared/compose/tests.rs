@@ -1,0 +1,73 @@
+use serde_json::json;
+use squall_targets::declared::{CommandOf, RoleDefinition};
+
+use super::*;
+
+fn loaded(text: &str, options: &Json) -> Result<Vec<RoleDefinition>, String> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("compose.yaml");
+    std::fs::write(&path, text).unwrap();
+    load(path.to_str().unwrap(), options).map(|description| description.roles).map_err(|e| e.0)
+}
+
+fn command(role: &RoleDefinition, values: &[(&str, &str)]) -> Vec<String> {
+    let values = values.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+    CommandOf::argv(&role.definition.programs[0].command, &values)
+}
+
+#[test]
+fn services_become_roles_and_those_that_finish_come_last() {
+    let text = "services:
+  Set.Up: {image: a, depends_on: [db]}
+  db: {image: b, container_name: the_db}
+  first:
+    image: c
+    scale: 2
+    ports: ['80:8000']
+    depends_on: {Set.Up: {condition: service_completed_successfully}, db: {condition: service_healthy}}
+";
+    let roles = loaded(text, &Json::Null).unwrap();
+    let outline: Vec<_> = roles.iter().map(|role| (&*role.name, role.count, role.once)).collect();
+    assert_eq!(outline, [("service-first", 2, false), ("db", 1, false), ("set-up", 1, true)]);
+    assert_eq!(roles[0].definition.ports["client"], 8000);
+    assert_eq!((&roles[0].depends_on, &roles[2].after), (&vec!["set-up".into(), "db".into()], &vec!["db".into()]));
+    assert_eq!([&roles[0].aliases[..], &roles[1].aliases, &roles[2].aliases], [["first"], ["the_db"], ["Set.Up"]]);
+}
+
+#[test]
+fn texts_stay_as_they_are_except_for_fixed_addresses() {
+    let text = "services:
+  a:
+    image: a
+    command: [run, '{name} {{id}} {nope}', '${WORD:-none}', '10.0.0.2:80,10.0.0.20,110.0.0.2']
+    networks: {net: {ipv4_address: 10.0.0.2}}
+networks: {net: {}}
+";
+    let roles = loaded(text, &json!({"WORD": 7})).unwrap();
+    let argv = command(&roles[0], &[("a.address", "A"), ("name", "wrong")]);
+    assert_eq!(argv, ["run", "{name} {{id}} {nope}", "7", "A:80,10.0.0.20,110.0.0.2"]);
+}
+
+#[test]
+fn errors_in_x_squall_point_into_the_compose_file() {
+    let error = |own: &str| loaded(&format!("services:\n  a:\n    image: a\n    x-squall: {own}\n"), &Json::Null).unwrap_err();
+    let misspelled = error("{raedy: {port: 1}}");
+    assert!(misspelled.contains("compose.yaml:4:16: ") && misspelled.contains("`ready`"), "{misspelled}");
+    assert!(error("{count: 2}").contains("cannot have `count`; use Compose's `deploy.replicas`"));
+}
+
+#[test]
+fn the_environment_is_copied_into_the_campaign_without_secrets() {
+    // Cargo sets both for tests.
+    let (plain, secret) = ("CARGO_PKG_NAME", "CARGO_PKG_VERSION");
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("compose.yaml");
+    let text = format!(
+        "services: {{a: {{image: a, command: ['${plain}'], secrets: [s]}}}}\nsecrets: {{s: {{environment: {secret}}}}}"
+    );
+    std::fs::write(&path, text).unwrap();
+    let target = &mut Choice::named(path.to_str().unwrap());
+    read_compose_variables(target).unwrap();
+    assert_eq!(target.options, json!({plain: env!("CARGO_PKG_NAME"), secret: null}));
+    assert_eq!(hidden_variables(target, "x").unwrap()[0], format!("{secret}={}", env!("CARGO_PKG_VERSION")));
+}

@@ -1,0 +1,82 @@
+//! The variables of a Compose file are options of its target.
+//!
+//! They are copied from the environment into the campaign once, so that a stored run means the same in any shell. A
+//! variable that looks like a secret gets the option `null` instead, which stands for its value in the environment.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::OnceLock;
+
+use serde_json::Value as Json;
+use squall_compose::Options;
+
+use super::is_compose;
+use crate::Refused;
+use crate::campaign::Choice;
+
+/// The option with the files that are merged into the first. All other options are variables.
+pub(super) const OVERRIDES: &str = "overrides";
+const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
+
+/// The variables of a simulated engine, which has no environment.
+static GIVEN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
+
+/// If the target is a Compose file, copies the variables that it uses from the environment into the target's options.
+/// Returns the warnings about the file.
+pub fn read_compose_variables(target: &mut Choice) -> Result<Vec<String>, Refused> {
+    if !is_compose(Path::new(&target.name)) {
+        return Ok(Vec::new());
+    }
+    let options = Options { process_env: None, ..options(&target.name, &target.options)? };
+    let project = squall_compose::load(Path::new(&target.name), &options).map_err(|e| Refused(e.to_string()))?;
+    for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
+        if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {
+            target.options[&variable.name] = (!variable.is_sensitive()).then(|| value.clone()).into();
+        }
+    }
+    Ok(project.warnings.iter().map(ToString::to_string).collect())
+}
+
+/// How to read the Compose file `path` for a target with these options.
+pub(super) fn options(path: &str, given: &Json) -> Result<Options, Refused> {
+    let mut options = Options { process_env: Some(GIVEN.get().cloned().unwrap_or_default()), ..Options::default() };
+    let folder = Path::new(path).parent().unwrap_or(Path::new(""));
+    let plain = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    for (name, value) in given.as_object().into_iter().flatten() {
+        match value {
+            Json::Array(files) if name == OVERRIDES => {
+                options.overrides = files.iter().map(|file| folder.join(plain(file))).collect();
+            }
+            _ if name == OVERRIDES => options.overrides = vec![folder.join(plain(value))],
+            Json::Array(_) | Json::Object(_) => {
+                return Err(Refused(format!("the variable `{name}` of {path} must be a single value, not {value}")));
+            }
+            Json::Null => drop(options.env.insert(name.clone(), secret(path, name)?)),
+            _ => drop(options.env.insert(name.clone(), plain(value))),
+        }
+    }
+    Ok(options)
+}
+
+fn secret(path: &str, name: &str) -> Result<String, Refused> {
+    let given = GIVEN.get().and_then(|given| given.get(name).cloned());
+    given.or_else(|| std::env::var(name).ok()).ok_or_else(|| {
+        Refused(format!("{path} needs the variable `{name}`, whose value is not stored with runs; set it in the environment"))
+    })
+}
+
+/// What a simulated engine needs beside the target's options: its secrets, and its name, which may be that of its folder.
+pub(crate) fn hidden_variables(target: &Choice, name: &str) -> Result<Vec<String>, Refused> {
+    if !is_compose(Path::new(&target.name)) {
+        return Ok(Vec::new());
+    }
+    let secrets = target.options.as_object().into_iter().flatten().filter(|(_, value)| value.is_null());
+    let secrets = secrets.map(|(variable, _)| Ok(format!("{variable}={}", secret(&target.name, variable)?)));
+    secrets.chain([Ok(format!("{PROJECT_NAME}={name}"))]).collect()
+}
+
+/// Gives a simulated engine the results of [`hidden_variables`].
+pub(crate) fn use_variables<'a>(variables: impl Iterator<Item = &'a str>) {
+    let pairs = variables.filter_map(|variable| variable.split_once('='));
+    GIVEN.get_or_init(|| pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
+}

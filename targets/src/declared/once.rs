@@ -1,0 +1,54 @@
+//! Roles with `once`, which run to their end while the cluster starts.
+
+use std::time::{Duration, Instant};
+
+use squall_cluster::{Exit, Node, ProgramState};
+use squall_engine::described::Restart;
+use squall_engine::protocol::{Layout, NodeLayout, Target as _};
+use squall_engine::{Deployment, Error, failed_start};
+
+use super::start::STEP_LIMIT;
+use super::target::Declared;
+
+const ASK_EVERY: Duration = Duration::from_millis(20);
+const RESTART_AFTER: Duration = Duration::from_millis(500);
+
+impl Declared {
+    /// Runs the role's program on its job host until it has succeeded.
+    pub(super) async fn run_once(&self, restart: Restart, on: &Deployment) -> Result<(), Error> {
+        let layout_of = |host: &std::sync::Arc<dyn Node>| NodeLayout {
+            name: host.name().to_owned(),
+            address: host.address(),
+            data_dir: host.data_dir().to_owned(),
+        };
+        let nodes = on.layout.nodes.iter().cloned().chain(on.job_hosts.iter().map(layout_of));
+        let node = self.group(0).start;
+        let host = &on.job_hosts[node - on.nodes.len()];
+        let (begun, limit) = (Instant::now(), on.ready_limit.max(STEP_LIMIT));
+        on.set_awaited(Some(format!("{} to finish", host.name())));
+        for program in self.programs(node, &Layout { nodes: nodes.collect() }) {
+            let failed = |how: String| {
+                let logs = failed_start::end_of_log(&**host, &program.name);
+                Error::Target(format!("`{}`, which runs once, {how}{logs}", host.name()))
+            };
+            host.start(&program).await?;
+            loop {
+                let is_late = begun.elapsed() > limit;
+                match host.state(&program.name) {
+                    _ if on.stop.is_stopped() => return Err(Error::Interrupted),
+                    ProgramState::Exited(Exit::Code(0)) => break,
+                    ProgramState::Exited(exit) if is_late || restart == Restart::Never => {
+                        return Err(failed(format!("ended with {exit}")));
+                    }
+                    ProgramState::Exited(_) => {
+                        tokio::time::sleep(RESTART_AFTER).await;
+                        host.start(&program).await?;
+                    }
+                    _ if is_late => return Err(failed(format!("did not end within {} s", limit.as_secs()))),
+                    _ => tokio::time::sleep(ASK_EVERY).await,
+                }
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,82 @@
+//! The images of all roles of a description: obtaining them, and passing them into a simulation.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
+
+use squall_cluster::container::Container;
+use squall_engine::Error;
+
+use super::image::{ImageOf, Obtained};
+use super::roles::RoleDefinition;
+use super::target::Declared;
+
+/// The file in a simulated run's folder.
+const FILE: &str = "images.json";
+
+fn images(roles: &[RoleDefinition]) -> impl Iterator<Item = (&String, &Arc<ImageOf>)> {
+    roles.iter().filter_map(|role| Some((&role.name, role.image.as_ref()?)))
+}
+
+/// Obtains those that are not here yet. `whole` is the description.
+pub(super) async fn obtain(roles: &[RoleDefinition], whole: &Declared) -> Result<(), Error> {
+    for (role, image) in images(roles).filter(|(_, image)| image.obtained.get().is_none()) {
+        let (role, image, values, dir) = (role.clone(), image.clone(), whole.common(), whole.definition.dir.clone());
+        let obtained = tokio::task::spawn_blocking(move || image.obtain(&role, &values, &dir)).await;
+        obtained.map_err(|e| Error::Broken(format!("obtaining an image: {e}")))??;
+    }
+    Ok(())
+}
+
+/// Each image's name and digest, once.
+pub(super) fn versions(roles: &[RoleDefinition]) -> Vec<String> {
+    let mut versions = Vec::new();
+    for obtained in images(roles).filter_map(|(_, image)| image.obtained.get()) {
+        let version = format!("{} {}", obtained.name, obtained.digest);
+        if !versions.contains(&version) {
+            versions.push(version);
+        }
+    }
+    versions
+}
+
+/// The container of a role's node, once its image is here.
+pub(super) fn container(role: &RoleDefinition, node: &str) -> Option<Container> {
+    let mut container = role.image.as_ref()?.obtained.get()?.container.clone();
+    let hostname = container.root.hostname.as_deref().unwrap_or(node).to_owned();
+    container.env.entry("HOSTNAME".to_owned()).or_insert(hostname);
+    Some(container)
+}
+
+/// Refuses an upgrade to options that name another image, because a node keeps its root directory.
+pub(super) fn check_unchanged(roles: &[RoleDefinition], old: &Declared, new: &Declared) -> Result<(), Error> {
+    let [old, new] = [old, new].map(Declared::common);
+    match images(roles).find(|(_, image)| image.name.render(&old) != image.name.render(&new)) {
+        Some((role, _)) => Err(Error::Config(format!("an upgrade cannot change the image of `{role}`"))),
+        None => Ok(()),
+    }
+}
+
+pub(super) fn export(roles: &[RoleDefinition], dir: &Path) -> Result<(), Error> {
+    let portable = |(role, image): (&String, &Arc<ImageOf>)| Some((role.clone(), image.obtained.get()?.portable()));
+    let all: BTreeMap<String, Obtained> = images(roles).filter_map(portable).collect();
+    if all.is_empty() {
+        return Ok(());
+    }
+    let text = serde_json::to_string_pretty(&all).map_err(|e| Error::Broken(e.to_string()))?;
+    std::fs::write(dir.join(FILE), text + "\n").map_err(|e| Error::io(format!("writing {FILE}"), e))
+}
+
+pub(super) fn import(roles: &[RoleDefinition], dir: &Path) -> Result<(), Error> {
+    if images(roles).next().is_none() {
+        return Ok(());
+    }
+    let bytes = std::fs::read(dir.join(FILE)).map_err(|e| Error::io(format!("reading {FILE}"), e))?;
+    let mut all: BTreeMap<String, Obtained> =
+        serde_json::from_slice(&bytes).map_err(|e| Error::Broken(format!("reading {FILE}: {e}")))?;
+    for (role, image) in images(roles) {
+        let obtained = all.remove(role).ok_or_else(|| Error::Broken(format!("{FILE} lacks `{role}`")))?;
+        image.obtained.get_or_init(|| obtained);
+    }
+    Ok(())
+}

@@ -1,0 +1,289 @@
+//! The table of all keys of the Compose specification, with what squall does about each.
+//!
+//! `docs/compose.md` has the same table, and a test keeps it current. A key with rows below it is a map, or a list of
+//! maps, whose keys are checked. The content of any other key is not examined here.
+
+use Class::{Conditional, Honoured, NoEffect, Refused};
+
+use crate::yaml::Node;
+
+/// What squall does about a key. The reason of a refusal gives the cause, then `; ` and what to do.
+#[derive(Clone, Copy)]
+pub(crate) enum Class {
+    Honoured,
+    NoEffect(&'static str),
+    /// Refused unless it is empty or false.
+    Refused(&'static str),
+    /// Refused unless the function accepts the value, which then has no effect.
+    Conditional {
+        accepts: fn(&Node) -> bool,
+        note: &'static str,
+        refusal: &'static str,
+    },
+    /// Honoured, but the decoder refuses some values, which the text describes for the manual.
+    Partly(#[cfg_attr(not(test), expect(dead_code))] &'static str),
+}
+
+/// Keys, separated by spaces, and their class. `*` stands for a name that the user chooses.
+pub(crate) type Row = (&'static str, Class);
+
+const LIMITS: Class = NoEffect("squall sets no limits or reservations for a node");
+const LABELS: Class = NoEffect("only Docker and its tools read it");
+const SWARM: Class = NoEffect("it is for the scheduler of a swarm");
+const ONE_USER: Class = NoEffect("a node has one user id and one group id");
+const ONE_NETWORK: Class = NoEffect(ONE_NETWORK_REASON);
+pub(crate) const ONE_NETWORK_REASON: &str =
+    "all nodes share one network with IPv4 addresses that squall chooses";
+const DEVICES: Class =
+    Refused("a node has no access to the machine's devices; use a mode of the program that needs none");
+const MODELS: &str = "squall has no model runner; run the model's server as a service";
+
+pub(crate) const SERVICE: &[Row] = &[
+    (
+        "image pull_policy entrypoint command user working_dir init stop_signal restart profiles extends",
+        Honoured,
+    ),
+    ("build build.context build.dockerfile build.dockerfile_inline build.args build.target", Honoured),
+    ("environment env_file env_file.path env_file.required env_file.format", Honoured),
+    ("scale deploy deploy.replicas deploy.resources deploy.resources.reservations", Honoured),
+    ("deploy.restart_policy deploy.restart_policy.condition deploy.restart_policy.max_attempts", Honoured),
+    ("depends_on depends_on.* depends_on.*.condition depends_on.*.required links", Honoured),
+    ("healthcheck healthcheck.test healthcheck.timeout healthcheck.disable", Honoured),
+    ("expose ports ports.target ports.protocol", Honoured),
+    ("hostname container_name networks networks.* networks.*.aliases networks.*.ipv4_address", Honoured),
+    ("tmpfs volumes.type volumes.source volumes.target volumes.read_only", Honoured),
+    ("volumes.bind volumes.bind.create_host_path volumes.volume volumes.tmpfs", Honoured),
+    ("secrets.source secrets.target secrets.mode configs.source configs.target configs.mode", Honoured),
+    (
+        "volumes",
+        Class::Partly(
+            "a volume that several nodes mount, unless all only read it; a bind mount of a socket, a device, \
+             `/`, `/run`, `/dev`, `/proc` or `/sys`; the types `image`, `npipe` and `cluster`",
+        ),
+    ),
+    ("secrets configs", Class::Partly("one whose file or variable is missing")),
+    ("extra_hosts", Class::Partly("the address `host-gateway`")),
+    ("dns", Class::Partly("the fixed address of a service; other servers have no effect")),
+    ("ports.published ports.host_ip ports.mode ports.name ports.app_protocol", NoEffect(PORTS_REASON)),
+    (
+        "healthcheck.interval healthcheck.retries healthcheck.start_period healthcheck.start_interval",
+        NoEffect("squall repeats a health check at its own pace, until its own deadline"),
+    ),
+    (
+        "stop_grace_period deploy.restart_policy.delay deploy.restart_policy.window depends_on.*.restart",
+        NoEffect("squall times stops and restarts itself"),
+    ),
+    (
+        "cpus cpuset cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares mem_limit \
+         mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit blkio_config \
+         shm_size storage_opt ulimits cgroup cgroup_parent deploy.resources.limits \
+         deploy.resources.reservations.cpus deploy.resources.reservations.memory volumes.tmpfs.size",
+        LIMITS,
+    ),
+    ("labels label_file annotations deploy.labels volumes.volume.labels", LABELS),
+    ("logging attach", NoEffect("squall keeps the output of every node with the run")),
+    ("develop", NoEffect("it is for `docker compose watch`")),
+    ("deploy.mode deploy.endpoint_mode deploy.placement deploy.update_config deploy.rollback_config", SWARM),
+    ("group_add userns_mode secrets.uid secrets.gid configs.uid configs.gid volumes.tmpfs.mode", ONE_USER),
+    (
+        "cap_drop security_opt read_only isolation",
+        NoEffect("squall isolates nodes in its own way, so a program may be allowed more than under Docker"),
+    ),
+    (
+        "tty stdin_open",
+        NoEffect("a node has no terminal and no input, so a program that waits for input may end"),
+    ),
+    (
+        "mac_address networks.*.mac_address networks.*.interface_name networks.*.ipv6_address \
+         networks.*.link_local_ips networks.*.driver_opts networks.*.priority networks.*.gw_priority",
+        ONE_NETWORK,
+    ),
+    ("dns_opt dns_search domainname", NoEffect(DNS_REASON)),
+    (
+        "volumes.consistency volumes.bind.propagation volumes.bind.recursive volumes.bind.selinux",
+        NoEffect("a bind mount is a private copy"),
+    ),
+    ("pull_refresh_after", NoEffect(REFRESH_REASON)),
+    (
+        "build.cache_from build.cache_to build.no_cache build.no_cache_filter build.pull build.labels build.tags \
+         build.provenance build.sbom build.isolation build.shm_size build.ulimits build.network build.extra_hosts",
+        NoEffect("the image is built with the builder's defaults"),
+    ),
+    (
+        "cap_add",
+        Conditional {
+            accepts: |value| all(value, |name| !acts_on_machine(name)),
+            note: "no capability is added, so a call that needs one may fail with a permission error",
+            refusal: "a node has no capabilities on the machine, which ALL, SYS_ADMIN, SYS_MODULE, SYS_RAWIO, SYS_BOOT, \
+                      SYS_TIME, SYSLOG, MAC_ADMIN, MAC_OVERRIDE, BPF and PERFMON are for; use a mode of the program \
+                      that needs none",
+        },
+    ),
+    (
+        "sysctls",
+        Conditional {
+            accepts: |value| {
+                value.entries().iter().all(|(key, _)| HARMLESS_SYSCTLS.contains(&key.name.as_str()))
+            },
+            note: "the backlog of connections and the lowest unprivileged port stay as squall sets them",
+            refusal: "squall sets no kernel parameters for a node; set the option in the program, if it has one",
+        },
+    ),
+    (
+        "network_mode",
+        Conditional {
+            accepts: |value| all(value, |mode| matches!(mode, "bridge" | "default")),
+            note: ONE_NETWORK_REASON,
+            refusal: "every node has an address of its own on squall's network, so it cannot use the network of the \
+                      host or of another container, or none; reach other services by their names",
+        },
+    ),
+    (
+        "ipc",
+        Conditional {
+            accepts: |value| all(value, |mode| matches!(mode, "private" | "shareable" | "none")),
+            note: "nodes share no memory",
+            refusal: "nodes share no memory with each other or the machine; run programs that do in one service",
+        },
+    ),
+    (
+        "platform build.platforms",
+        Conditional {
+            accepts: |value| value.one_or_more().iter().filter_map(Node::as_str).any(is_x86_linux),
+            note: "nodes are always linux/amd64",
+            refusal: "squall runs only programs for linux/amd64; use an image for that platform",
+        },
+    ),
+    (
+        "runtime",
+        Conditional {
+            accepts: |value| all(value, |name| matches!(name, "runc" | "crun" | "io.containerd.runc.v2")),
+            note: "squall starts programs itself, as runc or crun would",
+            refusal: "squall starts Linux programs itself and uses no other runtime; use an image that runs under runc",
+        },
+    ),
+    (
+        "privileged",
+        Refused("a node has no privileges on the machine; use a mode of the program that needs none"),
+    ),
+    (
+        "devices device_cgroup_rules gpus deploy.resources.reservations.devices \
+         deploy.resources.reservations.generic_resources",
+        DEVICES,
+    ),
+    (
+        "pid uts",
+        Refused(
+            "a node shares no namespace with another node or the machine; run programs that do in one service",
+        ),
+    ),
+    ("volumes_from", Refused("a volume is private to each node; exchange the data over the network")),
+    (
+        "volumes.volume.subpath volumes.image",
+        Refused("squall mounts only whole volumes and paths; give the folder a volume of its own"),
+    ),
+    (
+        "volumes.volume.nocopy",
+        Refused(
+            "squall has no way to start a volume without the image's files; mount it where the image has none",
+        ),
+    ),
+    ("external_links", Refused("nodes reach no container outside the project; add it as a service")),
+    (
+        "use_api_socket provider",
+        Refused("a node cannot use Docker or its plugins; add what they would start as services"),
+    ),
+    ("models", Refused(MODELS)),
+    ("credential_spec", Refused("it is for Windows containers; use an image for Linux")),
+    (
+        "pre_start post_start pre_stop",
+        Refused(
+            "squall runs no lifecycle hooks; move the command into the entrypoint or a service that runs once",
+        ),
+    ),
+    (
+        "build.additional_contexts build.secrets build.ssh build.entitlements build.privileged",
+        Refused("squall does not pass it to the builder; build the image yourself and name it under `image`"),
+    ),
+];
+
+/// The keys outside of services. What is refused here is refused for the services that use it.
+pub(crate) const TOP: &[Row] = &[
+    ("name include services networks networks.* volumes volumes.* volumes.*.name", Honoured),
+    ("secrets secrets.* secrets.*.file secrets.*.environment", Honoured),
+    ("configs configs.* configs.*.file configs.*.environment configs.*.content", Honoured),
+    ("version", NoEffect("it is obsolete")),
+    ("models", NoEffect("it matters only to services with `models`, which is refused")),
+    (
+        "networks.*.name networks.*.driver networks.*.driver_opts networks.*.ipam networks.*.external \
+         networks.*.internal networks.*.attachable networks.*.enable_ipv4 networks.*.enable_ipv6",
+        ONE_NETWORK,
+    ),
+    (
+        "networks.*.labels volumes.*.labels secrets.*.labels secrets.*.name configs.*.labels configs.*.name",
+        LABELS,
+    ),
+    (
+        "volumes.*.driver",
+        Conditional {
+            accepts: |value| all(value, |driver| driver == "local"),
+            note: "a volume is a folder on the node's disk",
+            refusal: VOLUME_DRIVER,
+        },
+    ),
+    ("volumes.*.driver_opts", Refused(VOLUME_DRIVER)),
+    (
+        "volumes.*.external",
+        Refused("squall cannot read Docker's volumes; use a bind mount for existing data"),
+    ),
+    (
+        "secrets.*.external secrets.*.driver secrets.*.driver_opts secrets.*.template_driver configs.*.external \
+         configs.*.template_driver",
+        Refused(
+            "squall cannot ask Docker or its drivers for the content; give it with `file` or `environment`",
+        ),
+    ),
+];
+
+pub(crate) const PORTS_REASON: &str = "no port is opened on this machine";
+pub(crate) const DNS_REASON: &str = "the names of services and their aliases resolve, and no others";
+pub(crate) const REFRESH_REASON: &str = "an image that is on the machine is not refreshed by age";
+const VOLUME_DRIVER: &str =
+    "a volume is a folder on the node's disk, without a driver; use a bind mount for existing data";
+const HARMLESS_SYSCTLS: [&str; 4] = [
+    "net.core.somaxconn",
+    "net.ipv4.tcp_max_syn_backlog",
+    "net.ipv4.tcp_syncookies",
+    "net.ipv4.ip_unprivileged_port_start",
+];
+
+fn all(value: &Node, accepts: fn(&str) -> bool) -> bool {
+    value.one_or_more().iter().all(|item| item.as_str().is_some_and(accepts))
+}
+
+fn acts_on_machine(capability: &str) -> bool {
+    let names =
+        "ALL SYS_ADMIN SYS_MODULE SYS_RAWIO SYS_BOOT SYS_TIME SYSLOG MAC_ADMIN MAC_OVERRIDE BPF PERFMON";
+    names.split(' ').any(|name| name == capability.to_uppercase().trim_start_matches("CAP_"))
+}
+
+fn is_x86_linux(platform: &str) -> bool {
+    let platform = platform.to_lowercase();
+    let architecture = platform.strip_prefix("linux/").unwrap_or(&platform).split('/').next();
+    matches!(architecture, Some("linux" | "amd64" | "x86_64" | "x86-64"))
+}
+
+fn keys(table: &'static [Row]) -> impl Iterator<Item = (&'static str, Class)> {
+    table.iter().flat_map(|(keys, class)| keys.split_whitespace().map(|key| (key, *class)))
+}
+
+/// The keys directly below `parent`, which is empty or ends with a dot.
+pub(crate) fn below(table: &'static [Row], parent: &str) -> Vec<(&'static str, Class)> {
+    let names = keys(table).filter_map(|(key, class)| Some((key.strip_prefix(parent)?, class)));
+    names.filter(|(name, _)| !name.contains('.')).collect()
+}
+
+/// The keys that `x-squall.ignore` may name.
+pub(crate) fn refusable() -> impl Iterator<Item = &'static str> {
+    keys(SERVICE).filter(|(_, class)| !matches!(class, Honoured | NoEffect(_))).map(|(key, _)| key)
+}

@@ -1,0 +1,133 @@
+//! The ports, names and networks of a service.
+
+use std::collections::HashSet;
+use std::net::IpAddr;
+use std::ops::RangeInclusive;
+
+use super::{Decoder, is_name};
+use crate::error::Problem;
+use crate::keys::PORTS_REASON;
+use crate::project::Network;
+use crate::yaml::{Node, Tree};
+
+impl Decoder<'_> {
+    pub(super) fn ports(&mut self) -> Result<Vec<u16>, Problem> {
+        let published = self.node.list_at("ports")?;
+        if let Some(first) = published.first() {
+            self.findings.note(Some(self.entry), "ports", &first.at, PORTS_REASON);
+        }
+        let (mut ports, mut seen) = (Vec::new(), HashSet::new());
+        for item in published.iter().chain(self.node.list_at("expose")?) {
+            let (text, protocol) = match &item.tree {
+                Tree::Map(_) => (item.required("target")?.text()?, item.text_at("protocol")?),
+                _ => match item.text()?.split_once('/') {
+                    Some((text, protocol)) => (text.to_owned(), Some(protocol.to_owned())),
+                    None => (item.text()?, None),
+                },
+            };
+            let range = container_ports(&text).ok_or_else(|| {
+                item.complain(format!(
+                    "`{text}` must be [[ADDRESS:]PORT:]PORT, with ports or ranges from 1 to 65535"
+                ))
+            })?;
+            match protocol.unwrap_or_default().to_lowercase().as_str() {
+                "" | "tcp" => ports.extend(range.filter(|port| seen.insert(*port))),
+                "udp" | "sctp" => {}
+                other => {
+                    return Err(item.complain(format!("the protocol `{other}` must be tcp, udp or sctp")));
+                }
+            }
+        }
+        Ok(ports)
+    }
+
+    pub(super) fn aliases(&self) -> Result<Vec<String>, Problem> {
+        let own = &self.entry.key.name;
+        let mut named: Vec<(String, &Node)> = Vec::new();
+        let of_networks =
+            self.node.entries_at("networks").iter().map(|(_, network)| network.list_at("aliases"));
+        let of_networks = of_networks.collect::<Result<Vec<_>, _>>()?.into_iter().flatten();
+        for node in
+            ["container_name", "hostname"].iter().filter_map(|key| self.node.get(key)).chain(of_networks)
+        {
+            named.push((node.text()?, node));
+        }
+        for other in &self.selection.active {
+            for link in other.node.list_at("links")? {
+                if let Some((_, alias)) = link.text()?.split_once(':').filter(|(service, _)| service == own) {
+                    named.push((alias.to_owned(), link));
+                }
+            }
+        }
+        let mut aliases = Vec::new();
+        for (alias, node) in named.into_iter().filter(|(alias, _)| !alias.is_empty() && alias != own) {
+            if !aliases.contains(&alias) {
+                aliases.push(host_name(alias, node)?);
+            }
+        }
+        Ok(aliases)
+    }
+
+    pub(super) fn extra_hosts(&mut self) -> Result<Vec<(String, IpAddr)>, Problem> {
+        let mut hosts = Vec::new();
+        for item in self.node.list_at("extra_hosts")? {
+            let text = item.text()?;
+            let parts = text.split_once('=').or_else(|| text.split_once(':'));
+            let (host, addresses) = parts.ok_or_else(|| item.expected("HOST=ADDRESS"))?;
+            for address in addresses.split(',') {
+                if address == "host-gateway" {
+                    let reason =
+                        "a node cannot reach the machine as `host-gateway`; add what runs there as a service";
+                    self.findings.refuse(self.entry, "extra_hosts", &item.at, reason);
+                    continue;
+                }
+                let address = address.trim_matches(['[', ']']).parse();
+                let address = address.map_err(|_| item.expected("a host with an IP address"))?;
+                let host = (host_name(host.to_owned(), item)?, address);
+                if !hosts.contains(&host) {
+                    hosts.push(host);
+                }
+            }
+        }
+        Ok(hosts)
+    }
+
+    pub(super) fn networks(&self) -> Result<Vec<Network>, Problem> {
+        let mut networks = Vec::new();
+        for (key, node) in self.node.entries_at("networks") {
+            if key.name != "default" {
+                self.definition("networks", key)?;
+            }
+            let address = node.get("ipv4_address").filter(|address| !address.is_empty());
+            let address = address.map(|a| a.text()?.parse().map_err(|_| a.expected("an IPv4 address")));
+            networks.push(Network { name: key.name.clone(), ipv4_address: address.transpose()? });
+        }
+        if networks.is_empty() {
+            networks.push(Network { name: "default".into(), ipv4_address: None });
+        }
+        Ok(networks)
+    }
+}
+
+fn host_name(name: String, node: &Node) -> Result<String, Problem> {
+    match is_name(&name) {
+        true => Ok(name),
+        false => Err(node
+            .complain(format!("the host name `{name}` must consist of letters, digits, `.`, `_` and `-`"))),
+    }
+}
+
+/// The container's side of `[[ADDRESS:]PORTS:]PORTS`.
+fn container_ports(text: &str) -> Option<RangeInclusive<u16>> {
+    let range = |text: &str| {
+        let (first, last) = text.split_once('-').unwrap_or((text, text));
+        Some(first.parse::<u16>().ok()?..=last.parse().ok()?).filter(|range| !range.is_empty())
+    };
+    let mut parts = text.rsplitn(3, ':');
+    let container = range(parts.next()?).filter(|range| *range.start() > 0)?;
+    let published_is_valid = parts.next().is_none_or(|ports| ports.is_empty() || range(ports).is_some());
+    let address = parts.next().filter(|address| !address.is_empty());
+    let address_is_valid =
+        address.is_none_or(|address| address.trim_matches(['[', ']']).parse::<IpAddr>().is_ok());
+    (published_is_valid && address_is_valid).then_some(container)
+}

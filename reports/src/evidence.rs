@@ -11,13 +11,15 @@ use crate::text::{count, counted, cut, inert, seconds};
 
 /// Maximum length of a phrase in characters; a command's output may be long.
 const PHRASE: usize = 200;
+/// The key that describes a fault which its nodes alone do not, such as one on a link or a program. It is no measurement.
+pub(crate) const AIM: &str = "aim";
 
 /// One phrase per measurement on these nodes, followed by the observer.
 pub fn phrases(evidence: &BTreeMap<String, Json>, nodes: &[String]) -> Vec<String> {
     let gone = evidence.get("gone") == Some(&Json::Bool(true)) && evidence.contains_key("programs_ended");
     let told = evidence
         .iter()
-        .filter(|(key, _)| *key != "seen_by")
+        .filter(|(key, _)| *key != "seen_by" && *key != AIM)
         // Omit `gone: true`; `programs_ended` implies it.
         .filter(|(key, _)| !(gone && *key == "gone"))
         .filter_map(|(key, value)| match (nodes, value) {

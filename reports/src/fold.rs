@@ -9,7 +9,7 @@ use squall_checkers::{Anomaly, Valid, Verdict};
 use squall_history::{History, SCHEMA_VERSION, Skipped};
 
 use crate::context::add_nearby_faults;
-use crate::text::{count, shorten};
+use crate::text::{count, gist, shorten};
 use crate::{
     CheckResult, Document, Expected, FaultResult, Figures, Liveness, LogLine, Message, Operations, Results,
     RunOutcome, RunResult,
@@ -225,10 +225,10 @@ fn reason(
     let mut parts = Vec::new();
     for v in safety.iter().filter(|v| v.valid == Valid::No) {
         let simplest = simplest_first(v.anomalies.iter().map(|a| ((), a))).first().map(|(_, a)| *a);
-        let first = simplest.and_then(|a| a.explanation.lines().next()).unwrap_or_default();
+        let first = simplest.map(|a| gist(&a.explanation)).unwrap_or_default();
         let more = v.anomalies.iter().map(Anomaly::occurrences).sum::<u64>().saturating_sub(1);
         let more = if more > 0 { format!(" (and {more} more)") } else { String::new() };
-        parts.push(format!("{}: {}{more}", v.check, shorten(first, SENTENCE)));
+        parts.push(format!("{}: {}{more}", v.check, shorten(&first, SENTENCE)));
     }
     parts.extend(facts.error.iter().map(|e| format!("the run broke: {e}")));
     if recovery_failed {

@@ -53,6 +53,17 @@ pub fn cut(text: &str, limit: usize) -> String {
     }
 }
 
+/// The first line of an explanation. If that introduces the end of a log, the log's last line follows it.
+#[doc(hidden)]
+pub fn gist(explanation: &str) -> String {
+    let mut lines = explanation.lines();
+    let first = lines.next().unwrap_or_default();
+    match lines.next_back().filter(|_| first.ends_with(" ends:")) {
+        Some(last) => format!("{first} {}", last.trim()),
+        None => first.to_owned(),
+    }
+}
+
 /// A sentence of at most `limit` characters, which ends with a whole word and a mark where something was cut.
 pub fn shorten(sentence: &str, limit: usize) -> String {
     let Some((at, _)) = sentence.char_indices().nth(limit) else { return sentence.to_owned() };

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value as Json, json};
 use squall_history::{History, Outcome};
 
-use super::windows::{Window, windows};
+use super::windows::{Window, seconds, windows};
 use crate::{Budget, Check, Verdict};
 
 /// The check `vacuity`: `unknown`, with the reasons, if
@@ -75,7 +75,13 @@ impl Check for Vacuity {
         verdict.warnings = warnings;
         for w in windows.iter().filter(|w| w.effective() == Some(false)) {
             let Window { begin, .. } = w;
-            verdict.warnings.push(format!("fault {} (`{}`) had no effect", begin.id, begin.kind));
+            let (kind, at) = (&begin.kind, seconds(w.from()));
+            let what = if begin.description.is_empty() {
+                String::new()
+            } else {
+                format!(" ({})", begin.description)
+            };
+            verdict.warnings.push(format!("`{kind}` at {at:.1} s{what} had no effect"));
         }
         let effective = kinds.into_iter().map(|(kind, (all, effective))| {
             (kind.to_owned(), json!({"injections": all, "effective": effective}))
@@ -221,6 +227,7 @@ mod tests {
         );
         let both = judged(&v, dud().fault(30, 2, "partition", &["n2"]).heal(40, 2, Some(true)));
         assert_eq!((both.valid, both.warnings.len()), (Valid::Yes, 1));
+        assert!(both.warnings[0].starts_with("`partition` at 0.0 s"), "{:?}", both.warnings);
         let unproven = dud().fault(30, 2, "partition", &["n2"]).heal(40, 2, None);
         assert_eq!(judged(&v, unproven).valid, Valid::Unknown, "what was not measured is not assumed");
         assert!(judged(&v, script()).reason.unwrap().contains("`partition` was never injected"));

@@ -48,6 +48,10 @@ def _send_error() -> None:
     _send({"type": "error", "error": text})
 
 
+def _indexes(ops: list[Op]) -> list[int]:
+    return [op.message["index"] for op in ops if "index" in op.message][:20]
+
+
 def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -> None:
     if not isinstance(name, str):
         raise TypeError(f"{kind}() takes a name and then a condition, not {name!r}")
@@ -55,9 +59,8 @@ def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -
         raise RuntimeError(f"{kind}() works only in a client, after squall.main()")
     count = _sent[kind, name, holds] = _sent.get((kind, name, holds), 0) + 1
     if count <= (_FAILURES_MAX if kind == "always" and not holds else 1):
-        indexes = [op.message["index"] for op in ops if "index" in op.message]
         message = {"type": "assert", "kind": kind, "name": name, "holds": holds}
-        _send({**message, "details": str(details)[:1000], "operations": indexes[:20]})
+        _send({**message, "details": str(details)[:1000], "operations": _indexes(ops)})
 
 
 def always(
@@ -171,11 +174,25 @@ class _Process:
             raise TypeError(
                 f"`{name}` returned {result!r}; a final check asserts with always()"
             )
-        if name in registry.eventually and not isinstance(result, (bool, str)):
-            raise TypeError(
-                f"`{name}` returned {result!r}, not True, False or a string"
-            )
-        return result[:1000] if isinstance(result, str) else result
+        return (
+            _answer_of_eventually(name, result) if name in registry.eventually else None
+        )
+
+
+def _answer_of_eventually(name: str, result: object) -> object:
+    if isinstance(result, bool):
+        return result
+    if isinstance(result, str):
+        return result[:1000]
+    if isinstance(result, tuple) and len(result) == 2:
+        details, ops = result
+        ops = list(ops) if isinstance(ops, Iterable) else [None]
+        if isinstance(details, str) and all(isinstance(op, Op) for op in ops):
+            return {"details": details[:1000], "operations": _indexes(ops)}
+    raise TypeError(
+        f"`{name}` returned {result!r}, not True, False, a string, "
+        "or a string and a list of operations"
+    )
 
 
 def _hello(request: Message) -> Message:

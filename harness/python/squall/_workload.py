@@ -220,7 +220,8 @@ def operation(
 def eventually(name: str) -> Callable[[C], C]:
     """`function(connection, history)` must return `True` some time after the faults.
 
-    Until then it returns `False`, or a string that says what is wrong.
+    Until then it returns `False`, a string that says what is wrong, or such a string and
+    the operations of the history that it concerns.
     """
 
     def register(function: C) -> C:

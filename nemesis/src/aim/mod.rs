@@ -13,11 +13,13 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::Capability;
+use squall_cluster::connections::LOST_REPLY;
 use squall_engine::described::{client_nodes, role_of, roles};
 use squall_engine::protocol::{Fault, Injected, Target};
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error, Injection};
 
+use crate::held::held;
 use crate::process::end_program;
 use crate::victims::{EXACT, INSTEAD, Victims, draw, field, resolve, seconds};
 pub(crate) use links::{AimedLinks, PORT};
@@ -210,6 +212,23 @@ impl Fault for Aimed {
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
+        let injected = self.inject(plan, on).await?;
+        let aim = &self.aim;
+        if !aim.names_links() && aim.port.is_none() && aim.program.is_none() && self.name() != LOST_REPLY {
+            return Ok(injected);
+        }
+        // Results have only a fault's nodes and evidence, and the nodes do not show such an aim.
+        let description = injected.description();
+        Ok(held(injected.nodes(), description.clone(), move |_, on| async move {
+            let mut evidence = injected.end(&on).await?;
+            evidence.measured.insert("aim".into(), description.into());
+            Ok(evidence)
+        }))
+    }
+}
+
+impl Aimed {
+    async fn inject(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let (deployment, mut plan) = (&on.deployment, plan.clone());
         self.find_leader(&mut plan, deployment).await?;
         if let Some(program) = &self.aim.program {

@@ -10,7 +10,7 @@ use super::run::Run;
 use super::{linked, prose};
 use crate::context::file_systems;
 use crate::plain::found;
-use crate::text::{count, counted, date, duration, inert, percent, seconds, shorten};
+use crate::text::{count, counted, date, duration, gist, inert, percent, seconds, shorten};
 use crate::{Expected, RunOutcome};
 
 /// Characters of the explanation that stands beside the verdict; the whole one is below.
@@ -27,7 +27,7 @@ pub fn header(run: &Run<'_>) -> Markup {
             div.verdict.(run.tone()) {
                 h1 { b { (run.mark()) " " (run.word()) ":" } " " (rest(run)) }
                 @if let Some((_, first)) = run.anomalies().first() {
-                    div.why { (linked(&shorten(first.explanation.lines().next().unwrap_or_default(), WHY))) }
+                    div.why { (linked(&shorten(&gist(&first.explanation), WHY))) }
                     @if r.outcome == RunOutcome::Error || r.reason.contains(DID_NOT_RECOVER) { p.why { (prose(&r.reason, true)) } }
                 } @else if r.valid != Valid::Yes || r.outcome != RunOutcome::Pass || is_map(run) { div.why { (linked(&r.reason)) } }
                 @if let Some(said) = expectation(run) { p.why { (said) } }

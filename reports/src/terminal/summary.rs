@@ -6,7 +6,7 @@ use std::fmt::Write;
 use squall_checkers::Valid;
 
 use crate::context::{file_systems, nearby_faults};
-use crate::evidence::phrases;
+use crate::evidence::{AIM, phrases};
 use crate::fold::simplest_first;
 use crate::plain::found;
 use crate::text::{count, counted, cut, inert, inert_lines, seconds};
@@ -26,7 +26,9 @@ pub fn summary(run: &RunResult) -> String {
     let mut out = String::new();
     let version =
         if run.target_version.is_empty() { String::new() } else { format!(" {}", run.target_version) };
-    let what = inert(&format!("{}: {}{version}, {}, seed {}", run.name, run.target, run.workload, run.seed));
+    let (name, scheduled) = (&run.name, scheduled(run));
+    let what =
+        inert(&format!("{name}: {}{version}, {}{scheduled}, seed {}", run.target, run.workload, run.seed));
     line(&mut out, &headline(run));
     if run.outcome == RunOutcome::Error {
         // An error may span several lines, such as the tail of a node's log.
@@ -81,6 +83,15 @@ pub fn summary(run: &RunResult) -> String {
         line(&mut out, &format!("  report: {}", inert(report)));
     }
     out
+}
+
+/// The kinds of faults in a run whose name says `none`, because they all come from a schedule.
+fn scheduled(run: &RunResult) -> String {
+    let kinds: BTreeSet<&str> = run.faults.iter().map(|fault| &*fault.kind).collect();
+    if kinds.is_empty() || !run.name.split('-').any(|part| part == "none") {
+        return String::new();
+    }
+    format!(", scheduled {}", Vec::from_iter(kinds).join("+"))
 }
 
 /// The verdict in a line.
@@ -152,8 +163,11 @@ fn faults(out: &mut String, faults: &[FaultResult]) {
         let end = fault.end_seconds.map_or("end".to_owned(), |s| format!("{s:.1}"));
         let mut nodes = fault.nodes.clone();
         nodes.sort();
-        let mut text =
-            format!("{:>7.1}–{end} s  {} on {}{effect}", fault.start_seconds, fault.kind, nodes.join(", "));
+        let what = match fault.evidence.get(AIM).and_then(|aim| aim.as_str()) {
+            Some(aim) => format!("{} ({aim})", fault.kind),
+            None => format!("{} on {}", fault.kind, nodes.join(", ")),
+        };
+        let mut text = format!("{:>7.1}–{end} s  {what}{effect}", fault.start_seconds);
         let evidence = phrases(&fault.evidence, &fault.nodes).join(", ");
         if !evidence.is_empty() {
             let _ = write!(text, ": {}", cut(&evidence, EVIDENCE));
@@ -209,6 +223,30 @@ mod tests {
         ] {
             assert!(text.contains(part), "{part} is missing in\n{text}");
         }
+    }
+
+    #[test]
+    fn scheduled_and_aimed_faults_are_spelled_out() {
+        let mut run = RunResult { name: "db-register-none".into(), ..invalid("") };
+        run.faults.push(FaultResult {
+            kind: "partition".into(),
+            nodes: vec!["app".into(), "db".into()],
+            start_seconds: 3.0,
+            end_seconds: Some(4.0),
+            effective: Some(true),
+            evidence: serde_json::from_value(json!({"aim": "cut the links from app to db", "links_cut": 1}))
+                .unwrap(),
+        });
+        let text = summary(&run);
+        assert!(text.contains(", scheduled partition, seed 0\n"), "{text}");
+        assert!(text.contains(" s  partition (cut the links from app to db): 1 link cut\n"), "{text}");
+    }
+
+    #[test]
+    fn a_headline_does_not_end_with_the_introduction_of_a_log() {
+        let mut run = invalid("`db` ended. Its log ends:\nstarting\nbad checksum");
+        run.liveness.recovered = Some(false);
+        assert_eq!(headline(&run), "INVALID: linearizable: `db` ended. Its log ends: bad checksum");
     }
 
     #[test]

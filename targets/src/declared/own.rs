@@ -37,6 +37,25 @@ struct Drawn {
     read_only: bool,
 }
 
+/// The answer to `evaluate` of an `eventually` that is false and names operations.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct NotYet {
+    #[serde(default)]
+    details: String,
+    operations: Vec<usize>,
+}
+
+impl NotYet {
+    /// Any other answer is taken as the details.
+    fn of(answer: &Value) -> NotYet {
+        NotYet::deserialize(json!(answer)).unwrap_or_else(|_| NotYet {
+            details: answer.as_str().map_or_else(|| answer.to_string(), str::to_owned),
+            operations: Vec::new(),
+        })
+    }
+}
+
 /// The answer of a request, or why there is none.
 async fn answer(reply: impl Future<Output = Reply>, limit: Duration) -> Result<Value, String> {
     match tokio::time::timeout(limit, reply).await {
@@ -183,15 +202,14 @@ impl OwnWorkload for Declared {
             Evaluator { target: self, on, history: properties.history(), client: None, connections: 0 };
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));
-            let (holds, details) = match evaluator
-                .until(name, limit, |value| *value == Value::Bool(true))
-                .await
-            {
-                Ok(Value::Bool(holds)) => (Some(holds), String::new()),
-                Ok(other) => (Some(false), other.as_str().map_or_else(|| other.to_string(), str::to_owned)),
-                Err(why) => (None, why),
-            };
-            properties.record("eventually", name, holds, &details, &[]);
+            match evaluator.until(name, limit, |value| *value == Value::Bool(true)).await {
+                Ok(Value::Bool(holds)) => properties.record("eventually", name, Some(holds), "", &[]),
+                Ok(other) => {
+                    let NotYet { details, operations } = NotYet::of(&other);
+                    properties.record("eventually", name, Some(false), &details, &operations);
+                }
+                Err(why) => properties.record("eventually", name, None, &why, &[]),
+            }
         }
         for name in &declared.r#final {
             on.set_awaited(Some(format!("the final check `{name}`")));

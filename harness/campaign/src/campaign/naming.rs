@@ -1,5 +1,7 @@
 //! Derives names and seeds of runs from their settings, so that both are stable across executions.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value as Json;
 
 use super::Choice;
@@ -8,12 +10,22 @@ use crate::declared;
 
 /// The name of a combination: safe as a folder, and different for different options.
 /// Such as `etcd-append.consistency=serializable-partition+kill`.
-pub(crate) fn combination(target: &Choice, workload: &Choice, faults: &[Choice]) -> String {
-    let faults = match faults {
-        [] => NONE.to_owned(),
-        _ if is_everything(faults) => ALL.to_owned(),
-        _ => faults.iter().map(part).collect::<Vec<_>>().join("+"),
+///
+/// The kinds of the `scheduled` faults follow the random ones. All runs of a campaign share them, so their options are
+/// left out.
+pub(crate) fn combination(
+    target: &Choice,
+    workload: &Choice,
+    faults: &[Choice],
+    scheduled: &[&Choice],
+) -> String {
+    let mut parts = match faults {
+        [_, ..] if is_everything(faults) => vec![ALL.to_owned()],
+        _ => faults.iter().map(fault_part).collect(),
     };
+    let mut seen = BTreeSet::new();
+    parts.extend(scheduled.iter().map(|fault| safe(&fault.name)).filter(|name| seen.insert(name.clone())));
+    let faults = if parts.is_empty() { NONE.to_owned() } else { parts.join("+") };
     let name = format!("{}-{}-{faults}", part(target), part(workload));
     if name.len() <= LONGEST {
         return name;
@@ -26,6 +38,36 @@ pub(crate) fn combination(target: &Choice, workload: &Choice, faults: &[Choice])
 const LONGEST: usize = 120;
 /// Longer options are written as their hash.
 const LONGEST_OPTIONS: usize = 40;
+
+/// Whether a built-in fault has options that aim it.
+pub(super) fn is_aimed(fault: &Choice) -> bool {
+    let keys = ["on", "between", "from", "to", "groups", "program", "port"];
+    // The `to` of `upgrade` is a map of options.
+    keys.iter().any(|key| fault.options.get(key).is_some_and(|value| !value.is_object()))
+        && squall_nemesis::faults().iter().any(|kind| kind.name == fault.name)
+}
+
+/// Like [`part`], with the nodes or links of an aim in words: `kill.db`, `partition.app-and-db`, `delay.app-to-db`.
+fn fault_part(fault: &Choice) -> String {
+    let Some(mut others) = fault.options.as_object().filter(|_| is_aimed(fault)).cloned() else {
+        return part(fault);
+    };
+    let items = |value: &Json| value.as_array().cloned().unwrap_or_else(|| vec![value.clone()]);
+    let names = |side: &Json| items(side).iter().map(|name| safe(&plain(name))).collect::<Vec<_>>().join(",");
+    let mut take = |key: &str| {
+        others.get(key).filter(|value| !value.is_object()).cloned().inspect(|_| drop(others.remove(key)))
+    };
+    let aim = match (take("on"), take("between").or_else(|| take("groups")), take("from"), take("to")) {
+        (Some(on), ..) => names(&on),
+        (_, Some(sides), ..) => items(&sides).iter().map(names).collect::<Vec<_>>().join("-and-"),
+        (.., Some(from), Some(to)) => format!("{}-to-{}", names(&from), names(&to)),
+        (.., Some(from), None) => format!("from-{}", names(&from)),
+        (.., None, Some(to)) => format!("to-{}", names(&to)),
+        _ => return part(fault),
+    };
+    let rest = part(&Choice { options: others.into(), ..fault.clone() });
+    rest.replacen(&fault.name, &format!("{}.{aim}", fault.name), 1)
+}
 
 fn part(choice: &Choice) -> String {
     let described = declared::is_path(&choice.name).then(|| declared::label(&choice.name));
@@ -107,15 +149,62 @@ mod tests {
         let target = choice("etcd", json!({"version": "3.5/..", "count": 100}));
         let other = choice("etcd", json!({"version": "3.5_..", "count": 100}));
         let workload = Choice::named("register");
-        let a = combination(&target, &workload, &[]);
-        let b = combination(&other, &workload, &[]);
+        let a = combination(&target, &workload, &[], &[]);
+        let b = combination(&other, &workload, &[], &[]);
         assert_ne!(a, b);
         assert!(a.starts_with("etcd.count=100,version=3.5_..~"), "{a}");
         let long = choice("x", json!({"list": "y".repeat(500)}));
         let many: Vec<Choice> = (0..40).map(|i| choice("fault", json!({ "i": i }))).collect();
-        let name = combination(&long, &workload, &many);
+        let name = combination(&long, &workload, &many, &[]);
         assert!(name.len() <= LONGEST, "{name}");
-        assert_ne!(name, combination(&long, &workload, &many[..39]));
+        assert_ne!(name, combination(&long, &workload, &many[..39], &[]));
+    }
+
+    #[test]
+    fn aims_are_written_in_words() {
+        for (fault, options, expected) in [
+            ("kill", json!({"on": ["db", "app"]}), "kill.db,app"),
+            ("kill", json!({"on": "db", "program": "a"}), "kill.db.program=a"),
+            ("partition", json!({"between": [["a", "b"], "db"]}), "partition.a,b-and-db"),
+            (
+                "lost-reply",
+                json!({"from": "app", "to": "db", "contains": "COMMIT"}),
+                "lost-reply.app-to-db.contains=COMMIT",
+            ),
+            ("delay", json!({"to": "db"}), "delay.to-db"),
+            ("own-fault", json!({"on": "db"}), "own-fault.on=db"),
+        ] {
+            assert_eq!(fault_part(&choice(fault, options)), expected);
+        }
+        let upgrade = choice("upgrade", json!({"to": {"version": "2"}}));
+        assert_eq!(fault_part(&upgrade), part(&upgrade));
+    }
+
+    #[test]
+    fn only_runs_that_no_release_could_make_are_named_by_description_and_schedule() {
+        let dir = tempfile::tempdir().unwrap();
+        let node = "ports: {client: 1}, programs: {name: a, command: a}, ready: {port: client}";
+        let write = |folder: &str, keys: &str| {
+            let file = dir.path().join(folder).join("target.yaml");
+            std::fs::create_dir(file.parent().unwrap()).unwrap();
+            let text =
+                format!("{{name: jobs, supports: [read, write, cas], client: {{command: a}}, {keys}}}");
+            std::fs::write(&file, text).unwrap();
+            format!("{file:?}")
+        };
+        let roles = format!("roles: {{app: {{{node}}}}}");
+        let (plain, one, two) = (write("old", node), write("one", &roles), write("two", &roles));
+        let names = |targets: &str, fault: &str| {
+            let steps = format!("[{{at: 1s, for: 1s, fault: {fault}}}, {{at: 3s, for: 1s, fault: kill}}]");
+            let campaign =
+                crate::campaign::Campaign::parse("c", &format!("targets: [{targets}]\nschedule: {steps}"));
+            let plans = campaign.unwrap().resolve(&crate::Registry::default()).unwrap();
+            plans.into_iter().map(|plan| plan.name).collect::<Vec<_>>()
+        };
+        assert_eq!(names(&plain, "kill"), ["old-register-none"]);
+        assert_eq!(names(&plain, "{pause: {on: n1}}"), ["jobs-register-pause+kill"]);
+        assert_eq!(names(&one, "kill"), ["jobs-register-kill"]);
+        assert_eq!(names(&format!("{one}, {two}"), "kill"), ["one-register-kill", "two-register-kill"]);
     }
 
     #[test]

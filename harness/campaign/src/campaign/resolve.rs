@@ -2,12 +2,12 @@
 //! anything starts.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_engine::Error;
-use squall_engine::described::{client_nodes, nodes_of_roles};
+use squall_engine::described::{OWN, client_nodes, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
 
 use super::all_faults::DESTROY_DATA;
@@ -110,7 +110,7 @@ impl Campaign {
         let (faults, warnings) = self.supported_faults(registry, &of.faults, &*target)?;
         let made = make("workload", registry.workloads(), &workload)?;
         let consistency = consistency.unwrap_or_else(|| made.consistency(target.promises()));
-        let combination = naming::combination(of.target, of.workload, &faults);
+        let combination = self.name_of(registry, of, &*target, &faults);
         let mut plan = RunPlan {
             name: combination.clone(),
             combination,
@@ -132,6 +132,37 @@ impl Campaign {
         checked.map_err(|e| Complaint::new(format!("{e:#}"), error_position))?;
         plan.feasibility(registry, &*target).map_err(|why| self.locate(why))?;
         Ok(plan)
+    }
+
+    /// The name of a combination with these `faults`. Names of runs without roles, aimed faults or a workload of the
+    /// description are released, so they ignore the schedule and the description's `name`.
+    fn name_of(
+        &self,
+        registry: &Registry,
+        of: &Combination<'_>,
+        made: &dyn Target,
+        faults: &[Choice],
+    ) -> String {
+        let scheduled: Vec<&Choice> = self.schedule.iter().flat_map(|step| &step.faults).collect();
+        let is_released = nodes_of_roles(made).is_none()
+            && of.workload.name != OWN
+            && !faults.iter().chain(scheduled.iter().copied()).any(naming::is_aimed);
+        if is_released {
+            return naming::combination(of.target, of.workload, faults, &[]);
+        }
+        let is_namesake = |other: &Choice| {
+            other.name != of.target.name
+                && (declared::label(&other.name) == made.name()
+                    || target(registry, other).is_ok_and(|other| other.name() == made.name()))
+        };
+        let mut named = of.target.clone();
+        // A file with a name of its own keeps that, and folders tell copies of a description apart.
+        if Path::new(&named.name).file_stem().is_some_and(|stem| stem == "target")
+            && !self.targets.iter().any(is_namesake)
+        {
+            named.name = made.name().to_owned();
+        }
+        naming::combination(&named, of.workload, faults, &scheduled)
     }
 
     /// Returns the faults that the target supports, and a warning for each dropped one. Fails on an unsupported fault

@@ -1,6 +1,7 @@
 //! `squall doctor TARGET`: starts a target, runs a short workload without faults and reports problems.
 
 use std::fmt::Write as _;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
@@ -175,6 +176,7 @@ pub(crate) fn trial_on(
     let gaps = Gaps::of(&run_dir);
     if let Ok((history, _)) = read_log_file(&run_dir.join(LOG_FILE)) {
         look(&history, &needed, &mut document);
+        keep_only_logs(&run_dir);
         document.logs = Some(dir.keep().join("run").to_string_lossy().into_owned());
     }
     if !document.problems.is_empty() {
@@ -190,6 +192,27 @@ pub(crate) fn trial_on(
         Format::Human => print(&text(&document))?,
     }
     Ok(if document.ready { Exit::Valid } else { Exit::Invalid })
+}
+
+/// Removes the nodes' data and all other folders. A failure only leaves more files, so errors are ignored.
+fn keep_only_logs(run: &Path) {
+    let entries = |dir: &Path| -> Vec<PathBuf> {
+        std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
+    };
+    let nodes = run.join("nodes");
+    let of_nodes: Vec<PathBuf> = entries(&nodes).iter().flat_map(|node| entries(node)).collect();
+    // The files that a description lists under `logs` are links into the data.
+    for link in &of_nodes {
+        let Ok(to) = std::fs::read_link(link) else { continue };
+        let file =
+            to.strip_prefix(squall_simulated::FOLDER).map_or_else(|_| to.clone(), |rest| run.join(rest));
+        if file.canonicalize().is_ok_and(|file| run.canonicalize().is_ok_and(|run| file.starts_with(run))) {
+            std::fs::rename(file, link).ok();
+        }
+    }
+    for folder in of_nodes.into_iter().chain(entries(run)).filter(|path| path.is_dir() && *path != nodes) {
+        std::fs::remove_dir_all(folder).ok();
+    }
 }
 
 /// The trial as a run of a campaign, because the simulated engine reads its plan from a file.

@@ -6,7 +6,7 @@ use squall_campaign::campaign::{Campaign, Choice};
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, Shrinking, annotations, commands, job_summary};
-use squall_reports::text::{counted, seconds, shorten};
+use squall_reports::text::{counted, gist, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
 use super::conclude::report_to_github;
@@ -112,7 +112,7 @@ pub(super) fn print_finding(finding: &Finding, folder: &Path) {
         return;
     }
     say(&format!("NEW finding {} {when}", finding.signature));
-    note(&format!("  {}", shorten(finding.explanation.lines().next().unwrap_or_default(), 300)));
+    note(&format!("  {}", shorten(&gist(&finding.explanation), 300)));
     commands(finding, &folder.to_string_lossy()).iter().for_each(|command| note(&format!("  {command}")));
 }
 

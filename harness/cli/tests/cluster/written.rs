@@ -116,7 +116,7 @@ pub fn stored_runs_work_from_any_folder() {
 pub fn the_doctor_takes_nodes_and_keeps_its_logs() {
     let programs = "programs: [{name: a, command: [sleep, '900']}, \
                     {name: b, on: [n4], command: 'echo up; until [ -e asked ]; do sleep 0.1; done; echo bye; exit 7'}]\n\
-                    healed: {command: 'touch asked; false'}";
+                    healed: {command: 'touch asked; false'}\nsetup: {files: {own.txt: hello}}\nlogs: own.txt";
     let dir = project(programs, "");
     let refused = command(dir.path(), &["doctor", "ids.yaml"]);
     assert!(refused.code == Some(254) && refused.stderr.contains("--nodes 4"), "{}", refused.stderr);
@@ -130,6 +130,8 @@ pub fn the_doctor_takes_nodes_and_keeps_its_logs() {
     );
     let logs = Path::new(done.json["logs"].as_str().expect("a folder"));
     assert_eq!(std::fs::read_to_string(logs.join("nodes/n4/b.log")).expect("a log"), "up\nbye\n");
+    assert_eq!(std::fs::read_to_string(logs.join("nodes/n4/own.log")).expect("a log"), "hello");
+    assert!(!logs.join("nodes/n4/data").exists());
 }
 
 pub fn an_interrupted_shrink_draws_no_conclusion() {

@@ -168,6 +168,9 @@ impl<'a> Hunt<'a> {
         let (mut record, groups) = self.open(options, known.clone(), from)?;
         record.report.provider = self.provider.name().to_owned();
         observer.hunt_started(&record.dir, record.report.runs() as usize, self.space.dropped());
+        if let Some(added) = self.space.additions() {
+            observer.hunt_noted(&added);
+        }
         if !options.from.is_empty() {
             let (hunts, findings) = (from.len() as u64, record.report.findings.len() as u64);
             observer.hunt_noted(&format!(

@@ -12,6 +12,7 @@ fn simulated(mode: &str) -> Run {
 
 pub fn properties_decide() {
     simulated("stuck").assert(1, "`it settles` did not become true: still stuck after True");
+    simulated("stuck-jobs").assert(1, "`it settles` did not become true: two are stuck (#1, #2)");
     simulated("unreached").assert(2, "`reached` was never true");
     let run = simulated("audit");
     run.assert(1, "`the first is blamed` was violated: on purpose (#0)");

@@ -56,6 +56,8 @@ def work(node, op):
 
 @squall.eventually("it settles")
 def settles(node, history):
+    if mode() == "stuck-jobs":
+        return "two are stuck", history[1:3]
     return mode() != "stuck" or f"still stuck after {len(history) > 0}"
 
 

@@ -81,9 +81,7 @@ impl Faults<'_> {
     pub fn sharpen(&self, plan: &mut RunPlan, threads: bool, dice: &mut Dice<'_>) {
         for fault in &mut plan.faults {
             let form = FAILPOINTS.iter().find(|(plain, sharp, _)| *plain == fault.name && self.has(sharp));
-            // The failpoint faults share only the option `targets` with their plain forms.
-            let mut options = fault.options.as_object().into_iter().flatten();
-            if let Some((plain, sharp, share)) = form.filter(|_| options.all(|(name, _)| name == "targets"))
+            if let Some((plain, sharp, share)) = form.filter(|_| has_failpoint_form(fault))
                 && dice.chance(&format!("fault.{plain}.at_failpoints"), *share)
             {
                 *fault = Choice { options: fault.options.clone(), ..Choice::named(sharp) };
@@ -165,6 +163,12 @@ impl Faults<'_> {
             plan.schedule.push(step("clock", options, share(whole, 0.1), share(whole, 0.9)));
         }
     }
+}
+
+/// Whether the fault can strike at a system call. Failpoint faults share only the option `targets` with their plain forms.
+pub(super) fn has_failpoint_form(fault: &Choice) -> bool {
+    let mut options = fault.options.as_object().into_iter().flatten();
+    FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name) && options.all(|(name, _)| name == "targets")
 }
 
 fn step(fault: &str, options: Json, at: Duration, lasts: Duration) -> StepPlan {

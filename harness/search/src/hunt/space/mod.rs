@@ -108,6 +108,21 @@ impl<'a> Space<'a> {
         &self.dropped
     }
 
+    /// A sentence on the faults that are added to those that were named or drawn, if there are any.
+    pub fn additions(&self) -> Option<String> {
+        let supports =
+            |prefix: &str| self.wishes.failpoints && self.targets.iter().any(|t| t.has_fault(prefix));
+        let has_plain_form =
+            |(_, plan): &(usize, RunPlan)| plan.faults.iter().any(faults::has_failpoint_form);
+        let may_sharpen = self.wishes.open.has("faults") || self.bases.iter().any(has_plain_form);
+        let threads =
+            (self.wishes.threads && supports("threads")).then_some("stall and preempt threads (`threads`)");
+        let failpoints = (may_sharpen && supports("failpoint-"))
+            .then_some("let faults strike at system calls (`failpoint-…`)");
+        let added: Vec<&str> = threads.into_iter().chain(failpoints).collect();
+        (!added.is_empty()).then(|| format!("some runs also {}", added.join(", and ")))
+    }
+
     /// The run for `seed`. Consecutive seeds cycle through the targets, workloads and faults that the user named.
     pub fn draw(&self, seed: u64) -> Draw {
         self.draw_with(seed, &Choices::new())

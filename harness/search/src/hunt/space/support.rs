@@ -71,6 +71,11 @@ impl Support {
         Ok(())
     }
 
+    /// Whether a supported fault has a name that begins with `prefix`.
+    pub fn has_fault(&self, prefix: &str) -> bool {
+        self.faults.iter().any(|supported| supported.kind.name.starts_with(prefix))
+    }
+
     /// `campaign` for this target alone. What is open gets values that suit the target, so that only the user's can be refused.
     pub fn filled(&self, campaign: &Campaign, open: &Open) -> Result<Campaign, Refused> {
         let mut campaign = Campaign { targets: vec![self.target.clone()], ..campaign.clone() };

@@ -163,3 +163,20 @@ fn failpoints_and_thread_schedules_need_a_simulation() {
         );
     }
 }
+
+#[tokio::test]
+async fn added_faults_are_announced() {
+    let registry = Registry::default();
+    for (faults, threads, failpoints) in
+        [("kill", true, true), ("partition", true, false), ("none", false, false)]
+    {
+        let campaign = Campaign::parse("c", &format!("provider: simulated\nfaults: [{faults}]")).unwrap();
+        let fixed = Fixed::of(&campaign);
+        let said = Space::prepare(&registry, campaign, &fixed).await.unwrap().additions().unwrap_or_default();
+        assert_eq!(
+            (said.contains("`threads`"), said.contains("`failpoint-")),
+            (threads, failpoints),
+            "{said}"
+        );
+    }
+}

@@ -129,7 +129,8 @@ mod tests {
         let (image, data) = (dir.path().join("image"), dir.path().join("data"));
         fs::create_dir_all(image.join("var/db/sub")).unwrap();
         fs::write(image.join("var/db/sub/first"), "seed").unwrap();
-        let mount = Mount { at: "/var/db".into(), source: MountSource::Volume("db".into()), read_only: false };
+        let mount =
+            Mount { at: "/var/db".into(), source: MountSource::Volume("db".into()), read_only: false };
         let root = ContainerRoot { image, mounts: vec![mount], ..ContainerRoot::default() };
         root.reset_data(&data).unwrap();
         let open = fs::File::open(data.join("db")).unwrap();

@@ -51,7 +51,12 @@ pub struct NodeName {
 impl NodeName {
     /// A node with this name.
     pub fn new(name: &str, role: Option<&str>) -> Self {
-        NodeName { name: name.to_owned(), role: role.map(str::to_owned), aliases: Vec::new(), container: None }
+        NodeName {
+            name: name.to_owned(),
+            role: role.map(str::to_owned),
+            aliases: Vec::new(),
+            container: None,
+        }
     }
 
     /// The default names: `n1`, `n2` and so on.

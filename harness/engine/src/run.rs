@@ -169,7 +169,14 @@ pub async fn run(
     };
     let job_hosts = cluster.nodes.split_off(cluster.nodes.len() - (wanted.nodes - spec.nodes));
     let nodes = spec.dir.join("nodes");
-    let live = ActiveRun::start(spec, (&cluster, job_hosts), (version, found.is_some()), stop, progress.clone(), watcher);
+    let live = ActiveRun::start(
+        spec,
+        (&cluster, job_hosts),
+        (version, found.is_some()),
+        stop,
+        progress.clone(),
+        watcher,
+    );
     let result = match live {
         Ok(live) => live.finish().await,
         Err(e) => Err(e),

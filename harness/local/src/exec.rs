@@ -152,7 +152,8 @@ impl Command {
                 .map_err(Failed::at(format!("executing {path}{hint}")));
         }
         let Command { argv, env, user, .. } = &self;
-        let launch = Supervised { page: clock, user: *user, report: Some(report), path: &self.path, argv, env };
+        let launch =
+            Supervised { page: clock, user: *user, report: Some(report), path: &self.path, argv, env };
         Err(match exec_supervised(&launch) {
             LaunchError::Execute { path, source } => {
                 surroundings::failed(format!("executing {path}{hint}"))(source)

@@ -26,9 +26,9 @@ pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
             let told = protocol::send(harness, &FromNode::Ready { view }, &[wire.as_fd()]);
             // The fabric alone may hold the wire: a TUN device lasts as long as its last descriptor.
             drop(wire);
-            match told
-                .and_then(|()| Init { harness, node, children, programs: HashMap::new(), memory: None }.serve())
-            {
+            match told.and_then(|()| {
+                Init { harness, node, children, programs: HashMap::new(), memory: None }.serve()
+            }) {
                 Ok(()) => 0,
                 Err(error) => {
                     eprintln!("squall: init of {}: {error}", node.name);

@@ -129,7 +129,9 @@ impl Provider for LocalProvider {
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
         check(spec)?;
         if names.iter().any(|name| name.container.is_some()) {
-            crate::clock::supported().map_err(|e| Error::Unavailable(format!("images cannot run here, for the same reason that {e}")))?;
+            crate::clock::supported().map_err(|e| {
+                Error::Unavailable(format!("images cannot run here, for the same reason that {e}"))
+            })?;
         }
         let folders = Folders::make(&spec.dir, names)?;
         let (cluster, nodes, view) = self.make(spec.clone(), folders).await?;
@@ -199,7 +201,10 @@ impl Folders {
         for host in &folders.hosts {
             let data = folders.data(&host.name);
             std::fs::create_dir_all(&data).map_err(failed)?;
-            host.container.iter().try_for_each(|container| container.root.reset_data(&data)).map_err(failed)?;
+            host.container
+                .iter()
+                .try_for_each(|container| container.root.reset_data(&data))
+                .map_err(failed)?;
         }
         Ok(folders)
     }

@@ -16,8 +16,8 @@ use squall_engine::described::Restart;
 
 use super::forms::{
     Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, NodeCount, Nodes, OneOrMore,
-    Options, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems, Signal, Text, Timeout, Volume,
-    Vary, Word,
+    Options, Port, Ports, RefusedFaults, RoleName, RoleOrSystem, Root, Separator, SharedItems, Signal, Text,
+    Timeout, Vary, Volume, Word,
 };
 use super::keys::section;
 use super::template::Template;

@@ -80,7 +80,9 @@ pub fn signal_number(text: &str) -> Result<i32, String> {
     let name = text.to_ascii_uppercase();
     let by_name = Signal::from_str(&name).or_else(|_| Signal::from_str(&format!("SIG{name}"))).ok();
     let signal = by_name.or_else(|| Signal::try_from(text.parse::<i32>().ok()?).ok());
-    signal.map(|signal| signal as i32).ok_or_else(|| format!("`{text}` is not a signal such as SIGTERM or 15"))
+    signal
+        .map(|signal| signal as i32)
+        .ok_or_else(|| format!("`{text}` is not a signal such as SIGTERM or 15"))
 }
 
 /// The arguments of a health check in Docker's form. `None` if it is switched off.
@@ -94,7 +96,12 @@ fn health_command(test: &[String]) -> Option<Vec<String>> {
 
 impl ImageOf {
     /// Brings the image to this machine, which blocks. `values` are the description's placeholders.
-    pub(super) fn obtain(&self, role: &str, values: &BTreeMap<String, String>, dir: &Path) -> Result<(), Error> {
+    pub(super) fn obtain(
+        &self,
+        role: &str,
+        values: &BTreeMap<String, String>,
+        dir: &Path,
+    ) -> Result<(), Error> {
         if self.obtained.get().is_some() {
             return Ok(());
         }
@@ -104,7 +111,10 @@ impl ImageOf {
         let config = image.config();
         let health = config.healthcheck.as_ref().filter(|_| !self.no_health_check);
         let health_check = health.and_then(|check| {
-            Some((health_command(&check.test)?, self.health_timeout.or(check.timeout).unwrap_or(HEALTH_TIMEOUT)))
+            Some((
+                health_command(&check.test)?,
+                self.health_timeout.or(check.timeout).unwrap_or(HEALTH_TIMEOUT),
+            ))
         });
         let container = self.container(&image, dir).map_err(|why| Error::Config(about(why)))?;
         let (digest, entrypoint, command) =
@@ -138,10 +148,8 @@ impl ImageOf {
         let config = image.config();
         let user = self.user.as_deref().or(config.user.as_deref()).unwrap_or("0");
         let user = image.user(user).map_err(|e| e.to_string())?;
-        let mut env = BTreeMap::from([
-            ("PATH".to_owned(), PATH.to_owned()),
-            ("HOME".to_owned(), user.home.clone()),
-        ]);
+        let mut env =
+            BTreeMap::from([("PATH".to_owned(), PATH.to_owned()), ("HOME".to_owned(), user.home.clone())]);
         env.extend(config.env.iter().filter(|(name, _)| !self.unset.contains(name)).cloned());
         let working_dir = self.working_dir.clone().or(config.working_dir.as_ref().map(PathBuf::from));
         let working_dir = Path::new("/").join(working_dir.unwrap_or_default());
@@ -196,7 +204,9 @@ impl ImageOf {
         let Some(obtained) = self.obtained.get().filter(|_| self.has_entrypoint) else { return arguments };
         match &self.entrypoint {
             Some(own) => own.iter().map(|word| word.render(values)).chain(arguments).collect(),
-            None if arguments.is_empty() && !self.drops_command => [&obtained.entrypoint[..], &obtained.command].concat(),
+            None if arguments.is_empty() && !self.drops_command => {
+                [&obtained.entrypoint[..], &obtained.command].concat()
+            }
             None => [obtained.entrypoint.clone(), arguments].concat(),
         }
     }
@@ -216,14 +226,16 @@ impl ImageOf {
 impl Obtained {
     /// Without what depends on this machine or may be secret. An engine inside a simulation needs no more.
     pub(super) fn portable(&self) -> Obtained {
-        let root = ContainerRoot { hostname: self.container.root.hostname.clone(), ..ContainerRoot::default() };
+        let root =
+            ContainerRoot { hostname: self.container.root.hostname.clone(), ..ContainerRoot::default() };
         Obtained { container: Container { root, ..self.container.clone() }, ..self.clone() }
     }
 }
 
 /// Where an absolute path leads within an image. Its last names need not exist.
 fn without_links(root: &Path, path: &Path) -> Result<PathBuf, String> {
-    let names = |path: &Path| -> Vec<PathBuf> { path.components().rev().map(|it| it.as_os_str().into()).collect() };
+    let names =
+        |path: &Path| -> Vec<PathBuf> { path.components().rev().map(|it| it.as_os_str().into()).collect() };
     let (mut rest, mut found, mut links) = (names(path), PathBuf::new(), 0);
     while let Some(name) = rest.pop() {
         match name.components().next() {

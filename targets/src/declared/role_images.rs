@@ -21,7 +21,8 @@ fn images(roles: &[RoleDefinition]) -> impl Iterator<Item = (&String, &Arc<Image
 /// Obtains those that are not here yet. `whole` is the description.
 pub(super) async fn obtain(roles: &[RoleDefinition], whole: &Declared) -> Result<(), Error> {
     for (role, image) in images(roles).filter(|(_, image)| image.obtained.get().is_none()) {
-        let (role, image, values, dir) = (role.clone(), image.clone(), whole.common(), whole.definition.dir.clone());
+        let (role, image, values, dir) =
+            (role.clone(), image.clone(), whole.common(), whole.definition.dir.clone());
         let obtained = tokio::task::spawn_blocking(move || image.obtain(&role, &values, &dir)).await;
         obtained.map_err(|e| Error::Broken(format!("obtaining an image: {e}")))??;
     }
@@ -58,7 +59,8 @@ pub(super) fn check_unchanged(roles: &[RoleDefinition], old: &Declared, new: &De
 }
 
 pub(super) fn export(roles: &[RoleDefinition], dir: &Path) -> Result<(), Error> {
-    let portable = |(role, image): (&String, &Arc<ImageOf>)| Some((role.clone(), image.obtained.get()?.portable()));
+    let portable =
+        |(role, image): (&String, &Arc<ImageOf>)| Some((role.clone(), image.obtained.get()?.portable()));
     let all: BTreeMap<String, Obtained> = images(roles).filter_map(portable).collect();
     if all.is_empty() {
         return Ok(());

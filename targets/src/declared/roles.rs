@@ -136,7 +136,9 @@ impl WithRoles {
             let is_started = |name: &String| started.iter().any(|at| self.roles[*at].name == *name);
             let can_start = |at: &usize| {
                 let role = &self.definitions[*at];
-                !started.contains(at) && role.depends_on.iter().all(is_done) && role.after.iter().all(is_started)
+                !started.contains(at)
+                    && role.depends_on.iter().all(is_done)
+                    && role.after.iter().all(is_started)
             };
             if let Some(at) = all.clone().find(can_start) {
                 started.push(at);

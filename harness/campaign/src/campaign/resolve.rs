@@ -245,8 +245,7 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
         return make("target", registry.targets(), choice);
     }
     let build = declared::make(&choice.name, &choice.options).map_err(|e| Complaint::new(e.0, choice.at))?;
-    build()
-        .map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))
+    build().map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))
 }
 
 /// Builds the chosen kind. Errors point at the name or at the offending option.

@@ -16,7 +16,9 @@ pub(super) const KEYS: [&str; 5] = ["entrypoint", "user", "working_dir", "stop_s
 pub(super) fn decode(node: &Node, of: &mut RoleOf) -> Result<Option<ImageOf>, Complaint> {
     let Some(name) = of.image.clone() else {
         return match KEYS.into_iter().find_map(|key| Some((key, node.child(key)?))) {
-            Some((key, value)) => Err(value.complain(format!("`{key}` is about an image; add `image`, or remove it"))),
+            Some((key, value)) => {
+                Err(value.complain(format!("`{key}` is about an image; add `image`, or remove it")))
+            }
             None => Ok(None),
         };
     };
@@ -24,13 +26,16 @@ pub(super) fn decode(node: &Node, of: &mut RoleOf) -> Result<Option<ImageOf>, Co
         return Err(value.complain("a role with an `image` cannot be `unprivileged`; use `user`"));
     }
     if let Some(value) = node.child("entrypoint").filter(|_| !of.programs.is_empty()) {
-        return Err(value.complain("`programs` run without an entrypoint; use `command`, or remove `entrypoint`"));
+        return Err(
+            value.complain("`programs` run without an entrypoint; use `command`, or remove `entrypoint`")
+        );
     }
     if of.programs.is_empty() {
         of.command.get_or_insert_with(CommandOf::default);
     }
     let mut image = ImageOf::default();
-    (image.name, image.has_entrypoint, image.entrypoint) = (name, of.programs.is_empty(), of.entrypoint.take());
+    (image.name, image.has_entrypoint, image.entrypoint) =
+        (name, of.programs.is_empty(), of.entrypoint.take());
     (image.user, image.working_dir) = (of.user.take(), of.working_dir.take().map(PathBuf::from));
     (image.stop_signal, image.mounts) = (of.stop_signal, std::mem::take(&mut of.volumes));
     (image.env, image.shows_dir) = (of.env.clone(), names_dir(node));

@@ -12,7 +12,8 @@ pub fn check_nodes(target: &Choice, nodes: usize) -> Result<(), Refused> {
     if !is_path(&target.name) {
         return Ok(());
     }
-    check(&load_whole(&target.name, &target.options)?.definition, nodes).map_err(|why| Refused(format!("{}: {why}", target.name)))
+    check(&load_whole(&target.name, &target.options)?.definition, nodes)
+        .map_err(|why| Refused(format!("{}: {why}", target.name)))
 }
 
 fn check(definition: &Definition, nodes: usize) -> Result<(), String> {

@@ -191,8 +191,11 @@ fn role(
 /// A role with `once` has one command and nothing that is about a running node.
 fn check_once(node: &Node, of: &RoleOf) -> Result<(), Complaint> {
     let keys = if of.once { entries(node)? } else { &[] };
-    match keys.iter().find(|(key, _)| !WITH_ONCE.contains(&&*key.name) && !image::KEYS.contains(&&*key.name)) {
-        Some((key, _)) => Err(at(key, format!("a role with `once` cannot have `{}`; remove one of them", key.name))),
+    match keys.iter().find(|(key, _)| !WITH_ONCE.contains(&&*key.name) && !image::KEYS.contains(&&*key.name))
+    {
+        Some((key, _)) => {
+            Err(at(key, format!("a role with `once` cannot have `{}`; remove one of them", key.name)))
+        }
         None => Ok(()),
     }
 }
@@ -237,7 +240,10 @@ fn own_definition(key: &Key, node: &Node, of: RoleOf, whole: &Definition) -> Res
         (Some(command), true) => vec![ProgramOf { name: key.name.clone(), command, ..ProgramOf::default() }],
         (None, false) => of.programs,
         _ => {
-            return Err(at(key, "a role needs exactly one of `command`, `programs` and `system`, or an `image`".to_owned()));
+            return Err(at(
+                key,
+                "a role needs exactly one of `command`, `programs` and `system`, or an `image`".to_owned(),
+            ));
         }
     };
     for program in &mut programs {

@@ -68,7 +68,8 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     };
     engine
         .extend(systems::cache().filter(is_used).into_iter().flat_map(|cache| [CACHE.into(), cache.into()]));
-    let variables = declared::hidden_variables(&plan.target, spec.target.name()).map_err(|e| Error::Config(e.0))?;
+    let variables =
+        declared::hidden_variables(&plan.target, spec.target.name()).map_err(|e| Error::Config(e.0))?;
     engine.extend(variables.into_iter().flat_map(|variable| [VARIABLE.into(), variable.into()]));
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
@@ -126,7 +127,9 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     if let Some(cache) = args.iter().skip_while(|arg| *arg != CACHE).nth(1) {
         systems::use_cache(cache.into());
     }
-    declared::use_variables(args.windows(2).filter(|pair| pair[0] == VARIABLE).filter_map(|pair| pair[1].to_str()));
+    declared::use_variables(
+        args.windows(2).filter(|pair| pair[0] == VARIABLE).filter_map(|pair| pair[1].to_str()),
+    );
     let plan = read_plan(&dir.join(ENGINE_PLAN))?;
     let mut spec = plan.spec(registry, dir.to_owned())?;
     spec.target.described().map_or(Ok(()), |described| described.import_images(dir))?;

@@ -42,7 +42,8 @@ pub(super) fn start(launch: &Supervised<'_>) -> Result<Infallible, LaunchError> 
         libc::prctl(libc::PR_SET_DUMPABLE, 1, 0, 0, 0);
         libc::prctl(libc::PR_SET_PTRACER, libc::PR_SET_PTRACER_ANY, 0, 0, 0);
     }
-    let listener = seccomp::listen_to_execs(launch.user.is_some()).map_err(failed("installing a seccomp filter"))?;
+    let listener =
+        seccomp::listen_to_execs(launch.user.is_some()).map_err(failed("installing a seccomp filter"))?;
     descriptors::send(ours.as_fd(), listener.as_fd()).map_err(failed("reaching the clock's supervisor"))?;
     drop(listener);
     launch.user.map_or(Ok(()), users::ask_for).map_err(failed("changing its user"))?;
@@ -118,7 +119,9 @@ fn supervise(launch: &Supervised<'_>, socket: OwnedFd) -> io::Result<()> {
     }
     let page = launch.page.map(|page| page.try_clone_to_owned()).transpose()?;
     let report = launch.report.map(|report| report.try_clone_to_owned()).transpose()?;
-    close_all_but(&[Some(&socket), page.as_ref(), report.as_ref()].map(|fd| fd.map_or(-1, AsRawFd::as_raw_fd)));
+    close_all_but(
+        &[Some(&socket), page.as_ref(), report.as_ref()].map(|fd| fd.map_or(-1, AsRawFd::as_raw_fd)),
+    );
     let page = page.map(MappedPage::of).transpose()?;
     let listener = descriptors::receive(socket.as_fd())?;
     drop(socket);

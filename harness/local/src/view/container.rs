@@ -41,7 +41,9 @@ pub(super) fn enter(plan: &Plan, node: &NodePlan, container: &ContainerRoot) -> 
     fs::create_dir(place.join("layers")).map_err(failed("making a node's root"))?;
     let mut layers = Layers::new(place.join("layers"), own, plan.overlays);
     if layers.keeping == Keeping::Nowhere {
-        return Err(Failed::at("mounting an image, which needs overlays (see `squall doctor`)")(Errno::EPERM));
+        return Err(Failed::at("mounting an image, which needs overlays (see `squall doctor`)")(
+            Errno::EPERM,
+        ));
     }
     let above = layers.above(Path::new("/"));
     fill_above(&above, plan, node, container).map_err(failed("making a node's root"))?;
@@ -83,7 +85,8 @@ pub(crate) fn mount_all(container: &ContainerRoot, data: &Path) -> Result<(), Fa
     }
     // Only now, because a mount point may have had to be created within another mount.
     for mount in container.mounts.iter().filter(|mount| mount.read_only) {
-        sys::set_read_only(&mount.at, false).map_err(Failed::at(format!("mounting {}", mount.at.display())))?;
+        sys::set_read_only(&mount.at, false)
+            .map_err(Failed::at(format!("mounting {}", mount.at.display())))?;
     }
     Ok(())
 }

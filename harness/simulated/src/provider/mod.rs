@@ -113,8 +113,7 @@ fn provision(spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
     let disks = harmed.then_some(spec.seed);
     let nodes = (0..spec.nodes)
         .map(|index| {
-            SimulatedNode::new(&names[index], index, &spec.dir, processes.clone(), disks)
-                .map(Arc::new)
+            SimulatedNode::new(&names[index], index, &spec.dir, processes.clone(), disks).map(Arc::new)
         })
         .collect::<Result<Vec<_>, Error>>()?;
     node::introduce(&names[..spec.nodes], &spec.visible)?;

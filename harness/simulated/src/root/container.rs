@@ -101,7 +101,10 @@ impl Root {
         let texts = mounts.filter(|mount| matches!(mount.source, MountSource::Text(_)));
         // A program may have replaced a folder on the way with a link.
         let is_in_place = |file: &PathBuf| file.canonicalize().is_ok_and(|real| real == *file);
-        texts.map(|mount| below(&self.own, &mount.at)).filter(is_in_place).try_for_each(|file| kept::remove(&file))
+        texts
+            .map(|mount| below(&self.own, &mount.at))
+            .filter(is_in_place)
+            .try_for_each(|file| kept::remove(&file))
     }
 }
 

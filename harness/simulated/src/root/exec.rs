@@ -162,7 +162,8 @@ impl View<'_> {
         if real == self.machine.squall {
             return Path::new(RUN).join(ROOTS).join(SQUALL);
         }
-        if let Some(rest) = self.root.container.as_ref().and_then(|_| real.strip_prefix(&self.root.base).ok()) {
+        if let Some(rest) = self.root.container.as_ref().and_then(|_| real.strip_prefix(&self.root.base).ok())
+        {
             return self.stable_path(&self.root.own.with_extension(IMAGE)).join(rest);
         }
         let target = self.machine.target.as_ref().filter(|_| !real.starts_with(&self.machine.run));

@@ -58,7 +58,9 @@ impl View<'_> {
             for entry in fs::read_dir(&base.real)? {
                 let entry = entry?;
                 let path = folder.path.join(entry.file_name());
-                if self.shows(&path) && (!is_private_top || self.root.container.is_some() || self.machine.shows(&path)) {
+                if self.shows(&path)
+                    && (!is_private_top || self.root.container.is_some() || self.machine.shows(&path))
+                {
                     names.insert(entry.file_name(), Some(entry.file_type()?));
                 }
             }

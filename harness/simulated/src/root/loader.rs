@@ -34,7 +34,9 @@ struct Loader {
 impl View<'_> {
     /// The file to execute instead of a program of a container, if it needs a loader.
     pub(super) fn copy_with_loader(&mut self, program: &Entry) -> io::Result<Option<PathBuf>> {
-        let Some(file) = program.stored().filter(|_| self.root.container.is_some() && program.path.is_absolute()) else {
+        let Some(file) =
+            program.stored().filter(|_| self.root.container.is_some() && program.path.is_absolute())
+        else {
             return Ok(None);
         };
         let copy = below(&self.root.own.with_extension(COPIES), &program.path);

@@ -155,7 +155,8 @@ impl Files {
             (&question.ask, self.machine.container(question.node))
         {
             let reset = root.reset_data(data);
-            return reset.map_or_else(|e| Answer::Refused(format!("resetting volumes: {e}")), |()| Answer::Done);
+            return reset
+                .map_or_else(|e| Answer::Refused(format!("resetting volumes: {e}")), |()| Answer::Done);
         }
         let Ask::Hosts(hosts) = question.ask else { return self.disks.answer(&question, kernel) };
         (self.machine.hosts, self.machine.shown) = (Some(hosts), OnceCell::new());
@@ -184,7 +185,9 @@ impl Files {
             Occupied(root) => root.into_mut(),
             Vacant(place) => place.insert(Root::new(host, &self.machine, kernel)?),
         };
-        let sees_all = self.machine.hosts.is_none() || root.container.is_some() || (process.is_some() && kernel.is_engine());
+        let sees_all = self.machine.hosts.is_none()
+            || root.container.is_some()
+            || (process.is_some() && kernel.is_engine());
         Ok(View { machine: &mut self.machine, root, disks: &mut self.disks, kernel, process, sees_all })
     }
 }

@@ -230,7 +230,8 @@ impl View<'_> {
             container.sources().chain([(root.own.with_extension(COPIES), Path::new("/"))])
         });
         let of_container = of_container.map(|(folder, seen)| (Cow::Owned(folder), seen));
-        let folders = [(&root.own, "/"), (&machine.run, FOLDER), (&machine.squall, SQUALL), (&root.base, "/")];
+        let folders =
+            [(&root.own, "/"), (&machine.run, FOLDER), (&machine.squall, SQUALL), (&root.base, "/")];
         let folders = folders.into_iter().chain(machine.target.iter().map(|folder| (folder, TARGET_FOLDER)));
         // The innermost folder decides.
         of_container

@@ -37,7 +37,8 @@ pub(super) fn load(path: &str, options: &Json) -> Result<Description, Refused> {
 }
 
 fn read(path: &str, options: &Json) -> Result<Project, Refused> {
-    squall_compose::load(Path::new(path), &variables::options(path, options)?).map_err(|e| Refused(e.to_string()))
+    squall_compose::load(Path::new(path), &variables::options(path, options)?)
+        .map_err(|e| Refused(e.to_string()))
 }
 
 /// What squall makes of a target's Compose file, for people. `None` for any other target.
@@ -49,7 +50,8 @@ pub fn compose_summary(target: &Choice) -> Result<Option<String>, Refused> {
 /// The name of a service's role, which is also a host name and a folder.
 fn role_name(service: &str) -> String {
     let name = service.to_ascii_lowercase().replace('.', "-");
-    let fits = name.starts_with(|c: char| c.is_ascii_lowercase()) && !super::roles::RESERVED.contains(&&*name);
+    let fits =
+        name.starts_with(|c: char| c.is_ascii_lowercase()) && !super::roles::RESERVED.contains(&&*name);
     if fits { name } else { format!("service-{name}") }
 }
 

@@ -42,7 +42,8 @@ impl Outline {
             let role = self.role(service, project)?;
             roles.push((Key { at: role.at, name: role_name(&service.name) }, role));
         }
-        let variables = project.variables.iter().map(|it| (&*it.name, it.value.as_deref().unwrap_or_default()));
+        let variables =
+            project.variables.iter().map(|it| (&*it.name, it.value.as_deref().unwrap_or_default()));
         let options = variables.chain([(OVERRIDES, "")]).map(|(name, value)| entry(at, name, text(value)));
         top.extend([
             entry(at, "name", text(&project.name)),
@@ -55,7 +56,9 @@ impl Outline {
     /// An error of the decoder, at its place in the Compose files.
     pub fn locate(&self, complaint: &Complaint) -> Refused {
         let place = complaint.at().and_then(|at| self.0.get(at.line - 1));
-        Refused(place.map_or_else(|| complaint.text().to_owned(), |at| at.complain(complaint.text()).to_string()))
+        Refused(
+            place.map_or_else(|| complaint.text().to_owned(), |at| at.complain(complaint.text()).to_string()),
+        )
     }
 
     fn role(&mut self, service: &Service, project: &Project) -> Result<Node, Problem> {
@@ -75,7 +78,9 @@ impl Outline {
         // The reference comes later, like every text of Compose's.
         keys.extend([entry(at, "image", text("-")), entry(at, "restart", text(restart))]);
         keys.extend(once.then(|| entry(at, "once", Tree::Bool(true))));
-        keys.extend((service.replicas > 1).then(|| entry(at, "count", Tree::Number(service.replicas.into()))));
+        keys.extend(
+            (service.replicas > 1).then(|| entry(at, "count", Tree::Number(service.replicas.into()))),
+        );
         let ports = port.map(|port| vec![entry(at, "client", Tree::Number((*port).into()))]);
         keys.extend(ports.map(|ports| entry(at, "ports", Tree::Map(ports))));
         Ok(node(at, Tree::Map(keys)))
@@ -90,7 +95,9 @@ impl Outline {
         };
         for (key, _) in entries {
             if let Some((name, instead)) = itself.iter().find(|(name, _)| *name == key.name) {
-                return Err(key.at.complain(format!("`x-squall` cannot have `{name}`; use Compose's {instead}")));
+                return Err(key
+                    .at
+                    .complain(format!("`x-squall` cannot have `{name}`; use Compose's {instead}")));
             }
         }
         Ok(self.entries(entries))

@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_cluster::container::{Mount, MountSource};
-use squall_compose::{self as compose, Condition, Content, HealthTest, Healthcheck, Project, PullPolicy, Service};
+use squall_compose::{
+    self as compose, Condition, Content, HealthTest, Healthcheck, Project, PullPolicy, Service,
+};
 use squall_image::{Build, Pull, Source};
 use squall_targets::declared::{CommandOf, ImageOf, ProbeOf, RoleDefinition, Template, signal_number};
 
@@ -17,7 +19,11 @@ use super::role_name;
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Completes the service's role among `roles`, which were decoded from the outline.
-pub(super) fn complete(service: &Service, project: &Project, roles: &mut [RoleDefinition]) -> Result<(), String> {
+pub(super) fn complete(
+    service: &Service,
+    project: &Project,
+    roles: &mut [RoleDefinition],
+) -> Result<(), String> {
     let name = role_name(&service.name);
     let role = roles.iter_mut().find(|role| role.name == name).ok_or("its role is missing")?;
     let text = |text: &String| template(text, project);
@@ -42,7 +48,8 @@ pub(super) fn complete(service: &Service, project: &Project, roles: &mut [RoleDe
     }
 
     for dependency in &service.depends_on {
-        let list = if dependency.condition == Condition::Started { &mut role.after } else { &mut role.depends_on };
+        let list =
+            if dependency.condition == Condition::Started { &mut role.after } else { &mut role.depends_on };
         list.push(role_name(&dependency.service));
     }
     let others = project.services.iter().flat_map(|other| &other.extra_hosts);
@@ -67,14 +74,16 @@ fn template(text: &str, project: &Project) -> Template {
     let mut template = Template::literal(text);
     for service in &project.services {
         for address in service.networks.iter().filter_map(|network| network.ipv4_address) {
-            template = template.with_placeholder(&address.to_string(), &format!("{}.address", role_name(&service.name)));
+            template = template
+                .with_placeholder(&address.to_string(), &format!("{}.address", role_name(&service.name)));
         }
     }
     template
 }
 
 fn image(service: &Service, project: &Project) -> Result<ImageOf, String> {
-    let name = service.image.clone().unwrap_or_else(|| format!("{}-{}", project.name, service.name).to_lowercase());
+    let name =
+        service.image.clone().unwrap_or_else(|| format!("{}-{}", project.name, service.name).to_lowercase());
     Source::parse(&name, &project.dir).map_err(|e| e.to_string())?;
     let mut image = ImageOf::default();
     image.name = Template::literal(&name);
@@ -92,7 +101,8 @@ fn image(service: &Service, project: &Project) -> Result<ImageOf, String> {
         Some(PullPolicy::Missing) | None => Pull::Missing,
     };
     image.has_entrypoint = true;
-    image.entrypoint = service.entrypoint.as_ref().map(|all| all.iter().map(|word| template(word, project)).collect());
+    image.entrypoint =
+        service.entrypoint.as_ref().map(|all| all.iter().map(|word| template(word, project)).collect());
     image.drops_command = service.command.as_ref().is_some_and(Vec::is_empty);
     image.user.clone_from(&service.user);
     image.working_dir = service.working_dir.clone().map(PathBuf::from);
@@ -124,7 +134,9 @@ fn mount(mount: &compose::Mount) -> Mount {
 fn file(file: &compose::File) -> Mount {
     let source = match &file.content {
         Content::HostFile(path) => MountSource::Machine(path.clone()),
-        Content::Text(text) | Content::Variable { value: text, .. } => MountSource::Text(text.clone().into_bytes()),
+        Content::Text(text) | Content::Variable { value: text, .. } => {
+            MountSource::Text(text.clone().into_bytes())
+        }
     };
     Mount { at: file.target.clone().into(), source, read_only: true }
 }

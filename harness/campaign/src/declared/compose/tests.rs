@@ -30,8 +30,14 @@ fn services_become_roles_and_those_that_finish_come_last() {
     let outline: Vec<_> = roles.iter().map(|role| (&*role.name, role.count, role.once)).collect();
     assert_eq!(outline, [("service-first", 2, false), ("db", 1, false), ("set-up", 1, true)]);
     assert_eq!(roles[0].definition.ports["client"], 8000);
-    assert_eq!((&roles[0].depends_on, &roles[2].after), (&vec!["set-up".into(), "db".into()], &vec!["db".into()]));
-    assert_eq!([&roles[0].aliases[..], &roles[1].aliases, &roles[2].aliases], [["first"], ["the_db"], ["Set.Up"]]);
+    assert_eq!(
+        (&roles[0].depends_on, &roles[2].after),
+        (&vec!["set-up".into(), "db".into()], &vec!["db".into()])
+    );
+    assert_eq!(
+        [&roles[0].aliases[..], &roles[1].aliases, &roles[2].aliases],
+        [["first"], ["the_db"], ["Set.Up"]]
+    );
 }
 
 #[test]
@@ -50,7 +56,9 @@ networks: {net: {}}
 
 #[test]
 fn errors_in_x_squall_point_into_the_compose_file() {
-    let error = |own: &str| loaded(&format!("services:\n  a:\n    image: a\n    x-squall: {own}\n"), &Json::Null).unwrap_err();
+    let error = |own: &str| {
+        loaded(&format!("services:\n  a:\n    image: a\n    x-squall: {own}\n"), &Json::Null).unwrap_err()
+    };
     let misspelled = error("{raedy: {port: 1}}");
     assert!(misspelled.contains("compose.yaml:4:16: ") && misspelled.contains("`ready`"), "{misspelled}");
     assert!(error("{count: 2}").contains("cannot have `count`; use Compose's `deploy.replicas`"));

@@ -28,7 +28,8 @@ pub fn read_compose_variables(target: &mut Choice) -> Result<Vec<String>, Refuse
         return Ok(Vec::new());
     }
     let options = Options { process_env: None, ..options(&target.name, &target.options)? };
-    let project = squall_compose::load(Path::new(&target.name), &options).map_err(|e| Refused(e.to_string()))?;
+    let project =
+        squall_compose::load(Path::new(&target.name), &options).map_err(|e| Refused(e.to_string()))?;
     for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
         if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {
             target.options[&variable.name] = (!variable.is_sensitive()).then(|| value.clone()).into();
@@ -39,7 +40,8 @@ pub fn read_compose_variables(target: &mut Choice) -> Result<Vec<String>, Refuse
 
 /// How to read the Compose file `path` for a target with these options.
 pub(super) fn options(path: &str, given: &Json) -> Result<Options, Refused> {
-    let mut options = Options { process_env: Some(GIVEN.get().cloned().unwrap_or_default()), ..Options::default() };
+    let mut options =
+        Options { process_env: Some(GIVEN.get().cloned().unwrap_or_default()), ..Options::default() };
     let folder = Path::new(path).parent().unwrap_or(Path::new(""));
     let plain = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     for (name, value) in given.as_object().into_iter().flatten() {
@@ -49,7 +51,9 @@ pub(super) fn options(path: &str, given: &Json) -> Result<Options, Refused> {
             }
             _ if name == OVERRIDES => options.overrides = vec![folder.join(plain(value))],
             Json::Array(_) | Json::Object(_) => {
-                return Err(Refused(format!("the variable `{name}` of {path} must be a single value, not {value}")));
+                return Err(Refused(format!(
+                    "the variable `{name}` of {path} must be a single value, not {value}"
+                )));
             }
             Json::Null => drop(options.env.insert(name.clone(), secret(path, name)?)),
             _ => drop(options.env.insert(name.clone(), plain(value))),

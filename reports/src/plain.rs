@@ -54,7 +54,10 @@ const WORDS: &[(&str, &str)] = &[
 /// Describes an anomaly in a few words, falling back to its kind.
 pub fn plainly(anomaly: &Anomaly) -> String {
     // The name of a user's property says what should be true, so alone it would read as the opposite.
-    if anomaly.signature.starts_with("properties/") {
+    if anomaly.details.get("kind").is_some_and(|kind| kind == "unreachable") {
+        return format!("the unreachable “{}” was reached", inert(&anomaly.kind));
+    }
+    if ["properties/", "assertions/"].iter().any(|check| anomaly.signature.starts_with(check)) {
         return format!("a violation of “{}”", inert(&anomaly.kind));
     }
     let told = [

@@ -12,6 +12,7 @@
 //! Deliberately absent: any idea of a model. A history without phases, faults or notes is judged as far as
 //! it goes and never convicted for what its log does not say.
 
+mod assertions;
 mod availability;
 mod cluster;
 mod coverage;
@@ -30,6 +31,8 @@ mod windows;
 #[cfg(test)]
 mod testing;
 
+#[doc(hidden)]
+pub use assertions::{Asserted, AssertedState, Assertions};
 pub use availability::Availability;
 pub use cluster::{COMPLAINT, Exits, LogScan};
 pub use coverage::Coverage;

@@ -28,6 +28,8 @@ pub mod private_folders;
 mod program;
 mod provider;
 mod random;
+#[doc(hidden)]
+pub mod sdk;
 mod shell_word;
 #[cfg(feature = "ssh")]
 pub mod ssh;

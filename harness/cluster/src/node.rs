@@ -154,6 +154,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// What its programs report through the Antithesis SDKs, if the provider collects that.
+    #[doc(hidden)]
+    fn sdk_output(&self) -> Option<Arc<crate::sdk::SdkOutput>> {
+        None
+    }
+
     /// Limits on what it may use of the machine, if there can be any.
     fn limits(&self) -> Option<Arc<dyn Limits>> {
         None

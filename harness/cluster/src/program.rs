@@ -18,7 +18,7 @@ pub struct Program {
     pub name: String,
     /// The executable (looked up in the node's PATH unless it has a slash) and its arguments.
     pub argv: Vec<OsString>,
-    /// Environment beside `PATH`, `HOME` and `LANG`, which the provider sets.
+    /// Environment beside `PATH`, `HOME`, `LANG` and the variables of the Antithesis SDKs, which the provider sets.
     pub env: BTreeMap<String, String>,
     /// Where it runs; the node's data directory if not said.
     pub cwd: Option<PathBuf>,

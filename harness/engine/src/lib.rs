@@ -15,6 +15,8 @@ pub mod protocol;
 pub mod recorder;
 pub mod run;
 pub mod scheduler;
+#[doc(hidden)]
+pub mod sdk;
 pub mod seed;
 pub mod units;
 pub mod vary;

@@ -28,6 +28,7 @@ use crate::protocol::{Layout, Nemesis, NodeLayout, Setting, Target, Workload};
 use crate::recorder::{Recorder, RunClock, Watcher, Writing};
 use crate::room::Room;
 use crate::scheduler::{Driven, Stage, Worker, close, drive_while, drive_with_failover};
+use crate::sdk::Collector;
 use crate::seed::Seed;
 use crate::stop::Stop;
 use crate::{Error, exits, monitor, opening, ready, sparse};
@@ -211,6 +212,7 @@ struct ActiveRun {
     served: Arc<AtomicBool>,
     room: Room,
     logs: LongLogs,
+    sdk: Collector,
 }
 
 impl ActiveRun {
@@ -248,6 +250,7 @@ impl ActiveRun {
         Ok(ActiveRun {
             spec,
             version,
+            sdk: Collector::new(&deployment),
             deployment,
             writing,
             progress,
@@ -276,6 +279,7 @@ impl ActiveRun {
                 self.note("warning", format!("cannot collect the logs of {}: {e}", node.name()));
             }
         }
+        self.sdk.finish(&self.spec.dir);
         if let Err(e) = &lived {
             self.note("warning", format!("the run broke: {e}"));
             // An attached cluster outlives the run, so its faults must be removed.
@@ -320,6 +324,7 @@ impl ActiveRun {
         watched.watch(&mut self.background);
         self.background.spawn(self.room.clone().watch(self.deployment.stop.clone()));
         self.background.spawn(self.logs.clone().watch());
+        self.sdk.watch(&self.deployment, &mut self.background);
         if self.found {
             self.spec.target.take_up(&self.deployment).await?;
         } else {

@@ -51,6 +51,7 @@ mod provider;
 mod queue;
 mod remedies;
 mod replies;
+mod sdk;
 mod sightings;
 mod sockets;
 mod surroundings;

@@ -14,6 +14,7 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::unistd::pipe2;
+use squall_cluster::sdk::SdkOutput;
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Limits, Node, Output, Program, ProgramState,
     empty_folder,
@@ -50,6 +51,7 @@ pub(crate) struct LocalNode {
     clock: Option<Arc<ClockPage>>,
     disk: OnceLock<Arc<FaultFs>>,
     limits: Arc<LocalLimits>,
+    sdk: OnceLock<Arc<SdkOutput>>,
 }
 
 /// What is known of a node's processes. The cluster's thread writes it, the node's methods read it.
@@ -181,6 +183,7 @@ impl LocalNode {
             book,
             clock,
             disk: OnceLock::new(),
+            sdk: OnceLock::new(),
         }
     }
 
@@ -231,6 +234,18 @@ impl LocalNode {
         Ok(())
     }
 
+    /// Lets the node's programs report through the Antithesis SDKs, and seeds the random numbers of these.
+    pub(crate) async fn give_sdk_output(&self, seed: u64) -> Result<(), Error> {
+        let what = "preparing for assertions";
+        let (result, mut fds) = self.channel.ask(what, Request::SdkFolder, &[]).await?;
+        result.map_err(|failed| self.channel.failed(what, &failed))?;
+        let folder =
+            fds.pop().ok_or_else(|| Error::Broken(format!("{} sent no folder for the SDKs", self.name)))?;
+        // Given once, by the provider.
+        self.sdk.set(SdkOutput::inside(folder, seed)).ok();
+        Ok(())
+    }
+
     /// A descriptor whose output is appended to the program's log.
     fn log(&self, program: &Program) -> Result<OwnedFd, Error> {
         if program.name.is_empty() || program.name.contains('/') {
@@ -255,6 +270,8 @@ impl LocalNode {
         stdout: OwnedFd,
         stderr: OwnedFd,
     ) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
+        let with_sdk = self.sdk.get().filter(|_| listed).map(|sdk| sdk.for_program(program)).transpose()?;
+        let program = with_sdk.as_ref().unwrap_or(program);
         let (exit, ends) = watch::channel(None);
         let token = self.enter(program, listed, exit)?;
         let spawn = Spawn {
@@ -495,6 +512,8 @@ impl Node for LocalNode {
 
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
         let failed = |error| Error::io(format!("making a pipe for {}", program.name), error);
+        let with_sdk = self.sdk.get().map(|sdk| sdk.for_command(program)).transpose()?;
+        let program = with_sdk.as_ref().map_or(program, |(program, _turn)| program);
         let (stdout, to_stdout) = output::pipe().map_err(failed)?;
         let (stderr, to_stderr) = output::pipe().map_err(failed)?;
         let (token, mut ends) = self.launch(program, false, None, to_stdout, to_stderr).await?;
@@ -547,6 +566,10 @@ impl Node for LocalNode {
 
     fn limits(&self) -> Option<Arc<dyn Limits>> {
         Some(Arc::clone(&self.limits) as Arc<dyn Limits>)
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        self.sdk.get().cloned()
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

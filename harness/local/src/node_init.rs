@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 
 use crate::protocol::{self, Answer, Failed, FromNode, NodePlan, Plan, Request, ToNode};
 use crate::view::{self, View};
-use crate::{exec, faultfs, surroundings, sys, usage, wire};
+use crate::{exec, faultfs, sdk, surroundings, sys, usage, wire};
 
 /// Runs as a node's init; never returns.
 pub(crate) fn run(plan: &Plan, node: &NodePlan, harness: BorrowedFd<'_>) -> ! {
@@ -139,6 +139,10 @@ impl Init<'_> {
                     give.push(made.map_err(Failed::at("making a socket"))?);
                 }
                 Ok(Answer::Sockets)
+            }
+            Request::SdkFolder => {
+                give.push(sdk::open_folder().map_err(surroundings::failed("creating the SDKs' folder"))?);
+                Ok(Answer::Done)
             }
             Request::MountDisk { on } => {
                 // Nothing here may look at the mount: nobody serves it before the descriptor is sent.

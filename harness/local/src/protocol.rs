@@ -118,6 +118,8 @@ pub(crate) enum Request {
         /// Whether for IPv6.
         v6: bool,
     },
+    /// Create the folder that the Antithesis SDKs write to; its descriptor comes back.
+    SdkFolder,
     /// Mount a file system of the harness's on a folder; its descriptor comes back, to be served.
     MountDisk {
         /// Where.

@@ -133,8 +133,11 @@ impl Provider for LocalProvider {
         if let Some(warning) = view.warning(&spec.dir) {
             tracing::warn!("{warning}");
         }
+        for (node, number) in nodes.iter().zip(1_u64..) {
+            node.give_sdk_output(spec.seed ^ number << 32).await?;
+        }
         if spec.needs.contains(&Capability::Disk) || spec.needs.contains(&Capability::Damage) {
-            for (index, node) in nodes.iter().enumerate() {
+            for (index, node) in nodes.iter().enumerate().take(spec.nodes) {
                 node.give_disk(spec.seed.wrapping_add(index as u64)).await?;
             }
         }
@@ -142,7 +145,7 @@ impl Provider for LocalProvider {
     }
 }
 
-/// The cluster, its nodes as their concrete type, and their view of the machine's files.
+/// The cluster, its nodes and the clients' host as their concrete type, and their view of the machine's files.
 type Made = (Cluster, Vec<Arc<LocalNode>>, View);
 
 fn check(spec: &ClusterSpec) -> Result<(), Error> {
@@ -405,7 +408,8 @@ fn assemble(
     let host =
         heard.last().map(|(channel, _)| Arc::clone(channel)).expect("the clients' host is always planned");
     let listener = channel::listen(heard).map_err(failed("listening to nodes"))?;
-    let client_host = locals.pop().map(|host| host as Arc<dyn Node>);
+    let mut nodes: Vec<_> = locals.iter().map(|node| Arc::clone(node) as Arc<dyn Node>).collect();
+    let client_host = nodes.pop();
     let net = Arc::new(LocalNet::new(map, host));
     let teardown = LocalTeardown {
         cluster: Some(raised.cluster),
@@ -415,7 +419,6 @@ fn assemble(
         net: Arc::clone(&net),
         folders: folders.own(),
     };
-    let nodes = locals.iter().map(|node| Arc::clone(node) as Arc<dyn Node>).collect();
     let cluster = Cluster {
         nodes,
         net,

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use squall_cluster::sdk::SdkOutput;
 use squall_cluster::{
     Clock, Cluster, ClusterSpec, Disk, Error, Exit, ExitEvent, Node, Output, Probe, Program, ProgramState,
     Provider, Teardown,
@@ -180,6 +181,10 @@ impl Node for HostedNode {
 
     async fn wipe(&self) -> Result<(), Error> {
         self.host.wipe().await
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        self.host.sdk_output()
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

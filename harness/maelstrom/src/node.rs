@@ -13,6 +13,7 @@ use async_trait::async_trait;
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
+use squall_cluster::sdk::{self, SdkOutput};
 use squall_cluster::{Clock, Error, Exit, ExitEvent, Node, Output, Program, ProgramState};
 use squall_local::clock::{ClockPage, with_clock};
 use tokio::sync::{broadcast, watch};
@@ -53,6 +54,7 @@ pub struct ProcessNode {
     network: Network,
     guard: Arc<Guard>,
     clock: Option<Arc<ClockPage>>,
+    sdk: Arc<SdkOutput>,
     process: Mutex<Option<Process>>,
     exits: broadcast::Sender<ExitEvent>,
 }
@@ -119,6 +121,7 @@ impl ProcessNode {
             name: name.to_owned(),
             index,
             data_dir: log_dir.join("data"),
+            sdk: SdkOutput::at(log_dir.join(sdk::STORED), None),
             log_dir,
             network,
             guard,
@@ -200,6 +203,7 @@ impl Node for ProcessNode {
         if self.running().is_some() {
             return Err(Error::Invalid(format!("`{}` is already running on {}", program.name, self.name)));
         }
+        let program = &self.sdk.for_program(program)?;
         let clocked = self.clock.as_ref().map(|clock| with_clock(clock, program));
         let mut command = clocked.as_ref().unwrap_or(program).command(&self.data_dir)?;
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -279,6 +283,7 @@ impl Node for ProcessNode {
     }
 
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
+        let (program, _turn) = &self.sdk.for_command(program)?;
         let mut command = tokio::process::Command::from(program.command(&self.data_dir)?);
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
         let output = tokio::time::timeout(limit, output).await.map_err(|_| {
@@ -293,6 +298,10 @@ impl Node for ProcessNode {
     async fn wipe(&self) -> Result<(), Error> {
         squall_cluster::empty_folder(&self.data_dir)
             .map_err(|e| Error::io(format!("emptying {}", self.data_dir.display()), e))
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        Some(self.sdk.clone())
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

@@ -5,6 +5,7 @@
 //! the page itself forbids any request.
 
 mod anomalies;
+mod assertions;
 mod checks;
 mod cluster;
 mod cycle;
@@ -71,6 +72,7 @@ pub fn report(history: &History, verdicts: &[Verdict], result: &RunResult, facts
                 nav aria-label="Sections" { div {
                     b { (run.word()) }
                     @if anomalies::shown(&run) { a href="#why" { "Why" } }
+                    @if assertions::shown(&run) { a href="#assertions" { "Assertions" } }
                     @if map::shown(&run) { a href="#models" { "Models" } }
                     @if !run.windows.is_empty() { a href="#faults" { "Faults" } }
                     a href="#time" { "Over time" }
@@ -83,6 +85,7 @@ pub fn report(history: &History, verdicts: &[Verdict], result: &RunResult, facts
                 } }
                 main id="main" {
                     (anomalies::section(&run))
+                    (assertions::section(&run))
                     (map::section(&run))
                     (faults::section(&run))
                     (figures::section(&run))

@@ -517,7 +517,8 @@ impl Lines {
                 let (from, to) = (self.at, self.scanned + end);
                 self.at = to + 1;
                 self.scanned = self.at;
-                if self.buffer[from..to].iter().all(u8::is_ascii_whitespace) {
+                let line = &self.buffer[from..to];
+                if line.iter().all(u8::is_ascii_whitespace) || squall_cluster::sdk::is_notice(line) {
                     continue;
                 }
                 return Ok(&self.buffer[from..to]);

@@ -6,8 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use squall_checkers::run::{
-    Availability, Coverage, Errors, Exits, Failover, Latency, LogScan, Properties, Recovery, Stats, Terms,
-    Vacuity,
+    Assertions, Availability, Coverage, Errors, Exits, Failover, Latency, LogScan, Properties, Recovery,
+    Stats, Terms, Vacuity,
 };
 use squall_checkers::{Budget, Check, Verdict};
 use squall_engine::Error;
@@ -40,6 +40,9 @@ pub(crate) fn judge(
     let properties = Properties::default();
     if Properties::fits(history) && checks.iter().all(|check| check.name() != properties.name()) {
         checks.push(Box::new(properties));
+    }
+    if Assertions::fits(history) {
+        checks.push(Box::new(Assertions::default()));
     }
     let own = Properties::declared(history, "operations").into_iter().map(|f| (f, 1));
     let floors = workload.floors().into_iter().chain(own).map(|(f, n)| (f.to_owned(), n)).collect();

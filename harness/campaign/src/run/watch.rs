@@ -1,14 +1,14 @@
 //! Stops a run at the first anomaly. Operations are checked on a separate thread as they arrive, so that the recorder
-//! never waits for the checker. Unexpected exits and two leaders in one term are checked inline.
+//! never waits for the checker. Unexpected exits, two leaders in one term and assertions are checked inline.
 
 use std::sync::mpsc::{Receiver, channel};
 
-use squall_checkers::run::{Exits, Terms};
+use squall_checkers::run::{Assertions, Exits, Terms};
 use squall_checkers::{Budget, Check, IncrementalCheck, Valid};
 use squall_engine::Stop;
 use squall_engine::recorder::{Flushed, Watcher};
 use squall_history::runlog::Merger;
-use squall_history::{Entry, Event, History};
+use squall_history::{Entry, Event, History, Note};
 
 /// The stop reason when a live check finds an anomaly.
 pub(super) const FOUND: &str = "an anomaly was found and `stop_on_anomaly` is set";
@@ -52,7 +52,7 @@ struct ClusterNotes {
 impl ClusterNotes {
     fn push(&mut self, entry: &Entry) {
         match entry {
-            Entry::Note(note) if matches!(note.kind.as_str(), "exit" | "term") => {
+            Entry::Note(note) if matches!(note.kind.as_str(), "exit" | "term") || is_false(note) => {
                 self.news = true;
                 self.history.notes.push((**note).clone());
             }
@@ -66,9 +66,14 @@ impl ClusterNotes {
             return false;
         }
         self.history.notes.sort_by_key(|note| note.time);
-        let checks: [&dyn Check; 2] = [&Exits, &Terms];
+        let checks: [&dyn Check; 3] = [&Exits, &Terms, &Assertions::default()];
         checks.iter().any(|check| check.check(&self.history, &Budget::default()).valid == Valid::No)
     }
+}
+
+/// Whether the note is about an assertion that was false.
+fn is_false(note: &Note) -> bool {
+    note.kind == Assertions::RESULT && note.data.get("holds").is_some_and(|holds| holds == false)
 }
 
 fn judge(mut live: Box<dyn IncrementalCheck>, batches: &Receiver<Vec<Event>>, stop: &Stop) {

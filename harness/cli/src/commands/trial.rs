@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::Value as Json;
 use squall_campaign::declared::check_nodes;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
-use squall_checkers::run::Properties;
+use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check};
 use squall_engine::described::{client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
@@ -249,7 +249,8 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         let own = Properties::declared(history, "operations");
         document.problems.extend(needed.iter().chain(&own).filter_map(|f| never_ok(history, f)));
     }
-    let violated = Properties::default().check(history, &Budget::default()).anomalies;
+    let mut violated = Properties::default().check(history, &Budget::default()).anomalies;
+    violated.extend(Assertions::default().check(history, &Budget::default()).anomalies);
     document
         .problems
         .extend(violated.into_iter().map(|anomaly| format!("without any fault, {}", anomaly.explanation)));

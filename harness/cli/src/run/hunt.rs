@@ -122,11 +122,28 @@ pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
         let what = if problem.outcome == RunOutcome::Error { "broke" } else { "had no verdict" };
         note(&format!("{} {what}: {}", counted(problem.runs, "run"), shorten(&problem.reason, 300)));
     }
+    print_unreached(summary);
     match summary.kept_going {
         true => print_findings(summary, status),
         false => print_first(summary, status),
     }
     note(&format!("hunt: {}", summary.page));
+}
+
+/// Lists the assertions that no run reached or made true.
+fn print_unreached(summary: &HuntSummary) {
+    const LISTED: usize = 10;
+    let (count, all) = (summary.report.unreached().count(), summary.report.assertions.len() as u64);
+    if all > 0 {
+        note(&format!("{}, {count} that no run reached", counted(all, "assertion")));
+    }
+    for assertion in summary.report.unreached().take(LISTED) {
+        let line = format!("{} `{}` {}", assertion.kind, assertion.name, assertion.location);
+        note(&format!("  {}: {}", assertion.state(), squall_reports::text::inert(line.trim_end())));
+    }
+    if count > LISTED {
+        note(&format!("  … and {} more on the hunt's page", count - LISTED));
+    }
 }
 
 fn print_findings(summary: &HuntSummary, status: &str) {

@@ -24,6 +24,7 @@ pub fn tests() -> Vec<Test> {
         tests.extend(real.by_ref().take(stride));
     }
     tests.extend(real);
+    tests.extend(crate::assertions::tests());
     tests
 }
 

@@ -1,6 +1,7 @@
 //! The binary on real clusters: what it finds, what it leaves behind, what it decides by its seed.
 
 mod applications;
+mod assertions;
 mod attached;
 mod bad;
 mod blameless;

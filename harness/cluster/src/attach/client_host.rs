@@ -6,7 +6,7 @@ use std::fs::OpenOptions;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -14,6 +14,7 @@ use tokio::process::{Child, Command};
 use tokio::sync::{broadcast, watch};
 
 use super::command::{Group, exit};
+use crate::sdk::{self, SdkOutput};
 use crate::{Conversation, Error, Exit, ExitEvent, Node, Output, Program, ProgramState};
 
 /// How long a program may take to exit after SIGKILL. A process in uninterruptible sleep may never do so.
@@ -28,6 +29,7 @@ pub(crate) struct ClientHost {
     running: Mutex<BTreeMap<String, Started>>,
     exits: broadcast::Sender<ExitEvent>,
     kill_limit: Duration,
+    sdk: Arc<SdkOutput>,
 }
 
 /// A program that was started.
@@ -47,6 +49,7 @@ impl ClientHost {
             .map_err(|e| Error::io(format!("making {}", data_dir.display()), e))?;
         Ok(ClientHost {
             index,
+            sdk: SdkOutput::at(log_dir.join(sdk::STORED), None),
             log_dir,
             data_dir,
             running: Mutex::default(),
@@ -136,7 +139,7 @@ impl Node for ClientHost {
     }
 
     async fn start(&self, program: &Program) -> Result<(), Error> {
-        let mut command = self.command(program)?;
+        let mut command = self.command(&self.sdk.for_program(program)?)?;
         command.stdin(Stdio::null()).stdout(Stdio::null());
         let child = self.spawn(program, command)?;
         self.watch(program, child);
@@ -144,7 +147,7 @@ impl Node for ClientHost {
     }
 
     async fn converse(&self, program: &Program) -> Result<Conversation, Error> {
-        let mut command = self.command(program)?;
+        let mut command = self.command(&self.sdk.for_program(program)?)?;
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let mut child = self.spawn(program, command)?;
         let broken = |e| Error::io(format!("taking the pipes of `{}`", program.name), e);
@@ -197,6 +200,7 @@ impl Node for ClientHost {
     }
 
     async fn run(&self, program: &Program, limit: Duration) -> Result<Output, Error> {
+        let (program, _turn) = &self.sdk.for_command(program)?;
         let mut command = self.command(program)?;
         let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let child =
@@ -211,6 +215,10 @@ impl Node for ClientHost {
 
     async fn wipe(&self) -> Result<(), Error> {
         Err(Error::Unavailable("the client host cannot be wiped".into()))
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        Some(self.sdk.clone())
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

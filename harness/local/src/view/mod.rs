@@ -72,7 +72,9 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
         fs::create_dir(folder).map_err(failed(step()))?;
     }
     memory(&root, "mode=0755").map_err(Failed::at(step()))?;
-    let mut tree = Tree::new(root.clone(), inherited, Layers::new(layers, own, plan.overlays));
+    let layers = Layers::new(layers, own, plan.overlays);
+    crate::sdk::add_library(&layers.above(Path::new("/"))).map_err(failed("writing libvoidstar.so"))?;
+    let mut tree = Tree::new(root.clone(), inherited, layers);
     tree.grow().map_err(failed("mounting the machine's files"))?;
     devices::make(&root)?;
     kernel(&root)?;

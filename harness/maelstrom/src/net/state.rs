@@ -267,6 +267,7 @@ impl State {
         {
             let envelope = match Envelope::read(line) {
                 Ok((_, envelope)) => envelope,
+                Err(_) if squall_cluster::sdk::is_notice(line) => continue,
                 Err(why) => {
                     self.complain(node, &format!("printed an invalid message: {why}"), line);
                     continue;

@@ -10,6 +10,7 @@ use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, Stop};
+use squall_reports::hunt::AssertionRuns;
 use squall_reports::{RunOutcome, RunResult};
 use squall_simulated::{SiteCount, Summary};
 
@@ -57,6 +58,7 @@ pub(super) struct Attempt {
 #[derive(Default)]
 pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
+    pub assertions: Vec<AssertionRuns>,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
     /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
@@ -198,6 +200,7 @@ impl Shared<'_> {
 
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
+    observed.assertions = super::assertions::of_run(dir, run);
     if with_features {
         observed.features = Features::of(dir);
         observed.sites = SiteCount::of(dir).into_iter().map(|site| (site.site, site.hits)).collect();

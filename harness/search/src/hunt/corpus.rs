@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use squall_engine::seed::Rng;
 
-use super::features::{Features, Moment};
+use super::features::{Features, Moment, Score, mix};
 use super::recipe::Recipe;
 
 const ENTRIES_MAX: usize = 128;
@@ -35,6 +35,8 @@ pub(super) struct Corpus {
     entries: Vec<Entry>,
     runs: u64,
     total_cost: f64,
+    /// The best score of each guidance.
+    best: BTreeMap<u64, f64>,
 }
 
 impl Corpus {
@@ -49,7 +51,10 @@ impl Corpus {
     }
 
     /// Counts a run's features and returns how many are new. With a recipe, the run may become an entry.
-    pub fn add(&mut self, features: Features, cost: f64, recipe: Option<&Recipe>) -> u64 {
+    pub fn add(&mut self, mut features: Features, cost: f64, recipe: Option<&Recipe>) -> u64 {
+        for Score { name, score, at } in std::mem::take(&mut features.scores) {
+            features.seen.extend(self.record(name, score).map(|feature| (feature, Some(at))));
+        }
         let before = self.features();
         (self.runs, self.total_cost) = (self.runs + 1, self.total_cost + cost);
         let mut rare = Vec::new();
@@ -94,6 +99,9 @@ impl Corpus {
                 *own = count.max(*own);
             }
         }
+        for (name, score) in other.best {
+            self.record(name, score);
+        }
         if other.runs > self.runs {
             (self.runs, self.total_cost) = (other.runs, other.total_cost);
         }
@@ -103,6 +111,20 @@ impl Corpus {
             }
         }
         self.trim();
+    }
+
+    /// The feature of a score that is at least the best so far. The feature of a beaten score stops being rare.
+    fn record(&mut self, name: u64, score: f64) -> Option<u64> {
+        let feature = |score: f64| mix(name, &score.to_le_bytes());
+        if self.best.len() >= COUNTED_MAX && !self.best.contains_key(&name) {
+            return None;
+        }
+        let best = self.best.entry(name).or_insert(score);
+        if score > *best {
+            self.counts.entry(feature(*best)).and_modify(|count| *count = u32::MAX);
+            *best = score;
+        }
+        (score >= *best).then(|| feature(score))
     }
 
     fn rarity(&self, feature: u64) -> f64 {
@@ -143,7 +165,7 @@ mod tests {
 
     fn add(corpus: &mut Corpus, seed: u64, features: &[u64], cost: f64) -> u64 {
         let seen = features.iter().map(|feature| (*feature, Some(Moment::At(*feature)))).collect();
-        corpus.add(Features { seen, main_millis: 0 }, cost, Some(&Recipe::fresh(seed)))
+        corpus.add(Features { seen, ..Features::default() }, cost, Some(&Recipe::fresh(seed)))
     }
 
     /// How many of 1000 first picks fall on the entry with this seed.
@@ -161,6 +183,17 @@ mod tests {
         assert!(picks(&corpus, 1) > 850);
         add(&mut corpus, 12, &[1, 4], 10.0);
         assert!(picks(&corpus, 1) > 3 * picks(&corpus, 12) && picks(&corpus, 12) > 0);
+    }
+
+    #[test]
+    fn the_run_with_the_best_score_is_preferred() {
+        let mut corpus = Corpus::default();
+        for (seed, score, new) in [(1, 3.0, 1), (2, 1.0, 0), (3, 7.0, 1), (4, 5.0, 0)] {
+            let features =
+                Features { scores: vec![Score { name: 9, score, at: Moment::At(5) }], ..Features::default() };
+            assert_eq!(corpus.add(features, 1.0, Some(&Recipe::fresh(seed))), new);
+        }
+        assert_eq!(picks(&corpus, 3), 1000);
     }
 
     #[test]

@@ -180,6 +180,7 @@ fn add_totals(report: &mut HuntReport, other: &HuntReport) {
     report.failed += other.failed;
     report.unknown += other.unknown;
     report.broke += other.broke;
+    super::assertions::count(report, &other.assertions);
     for (name, got) in &other.strategies {
         let own = report.strategies.entry(name.clone()).or_default();
         (own.runs, own.failed) = (own.runs + got.runs, own.failed + got.failed);

@@ -1,7 +1,7 @@
 //! Describes what happened in a run as a set of features, whose rarity ranks the corpus.
 //!
 //! Features are the templates of the nodes' log lines, the states of the cluster (active faults, and the role of the
-//! nodes that they hit), and the outcomes of operations.
+//! nodes that they hit), the outcomes of operations, and what the Antithesis SDKs report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -39,22 +39,38 @@ pub(super) struct Features {
     pub seen: BTreeMap<u64, Option<Moment>>,
     /// When the main phase began, in milliseconds after the run began.
     pub main_millis: u64,
+    /// The best score of each guidance. The corpus makes a feature of one that no other run has beaten.
+    pub scores: Vec<Score>,
+}
+
+/// How far a run got in the direction that a program's guidance asks for.
+#[derive(Debug)]
+pub(super) struct Score {
+    /// The hash of the guidance's name.
+    pub name: u64,
+    pub score: f64,
+    pub at: Moment,
 }
 
 impl Features {
     /// Reads the run in `dir`. Unreadable files add no features.
     pub fn of(dir: &Path) -> Features {
         let mut features = Features::default();
-        if let Ok((history, _)) = read_log_file(&dir.join(LOG_FILE)) {
+        let history = read_log_file(&dir.join(LOG_FILE)).ok().map(|(history, _)| history);
+        if let Some(history) = &history {
             features.main_millis = history.main_phase().0 / 1_000_000;
-            features.add_states(&history);
-            features.add_outcomes(&history);
+            features.add_states(history);
+            features.add_outcomes(history);
         }
         for log in entries(&dir.join("nodes")).iter().flat_map(|node| logs(node)) {
             let mut text = Vec::new();
             if File::open(log).and_then(|file| file.take(LOG_BYTES_MAX).read_to_end(&mut text)).is_ok() {
                 features.add_log(&String::from_utf8_lossy(&text));
             }
+        }
+        // These come last, so that thousands of edges do not use up the limit of the others.
+        if let Some(history) = &history {
+            super::assertions::add_features(&mut features, history, dir);
         }
         features
     }

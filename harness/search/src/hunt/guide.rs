@@ -207,7 +207,11 @@ mod tests {
         for seed in 0..WARM_UP_RUNS {
             let moments = [Moment::At(3000), Moment::Log("installed a snapshot".into())];
             let seen = (2 * seed..).zip(moments.map(Some)).collect();
-            state.corpus.add(Features { seen, main_millis: 1000 }, 1.0, Some(&Recipe::fresh(seed)));
+            state.corpus.add(
+                Features { seen, main_millis: 1000, scores: Vec::new() },
+                1.0,
+                Some(&Recipe::fresh(seed)),
+            );
         }
         let mut guide = Guide::new(&registry, &space, &state, (guided, true), 100, Vec::new());
         (0..200).map(|_| guide.next(&mut state)).collect()

@@ -6,6 +6,7 @@
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
+mod assertions;
 mod attempt;
 mod balance;
 mod corpus;

@@ -6,6 +6,7 @@
 use std::path::Path;
 
 use serde_json::Value as Json;
+use squall_checkers::run::Assertions;
 use squall_checkers::{Anomaly, Valid};
 use squall_reports::{RunOutcome, RunResult};
 
@@ -53,6 +54,11 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
         // The workload `mix` prefixes a check with the name of its part.
         let name = check.rsplit('.').next().unwrap_or(check).replace(char::is_whitespace, "-");
         match &*anomaly.kind {
+            // The user's message may look like any other kind.
+            message if check == Assertions::NAME => {
+                let message = message.replace(|c: char| c.is_whitespace() || c == '#' || c == '*', "-");
+                others.push(symptom(format!("{name}/{message}")));
+            }
             "panic" => {
                 let folder = dir.join("nodes").join(node(anomaly).unwrap_or_default());
                 crashes.push(symptom(format!("crash/{}", masked(&panic_message(&folder, anomaly)))));
@@ -98,6 +104,9 @@ pub(super) fn family(anomaly: &Anomaly) -> String {
 /// How directly an anomaly shows its cause, the lowest first. Wrong data causes cycles, and one cycle causes more with
 /// real-time order, so only the most direct anomalies of a check are symptoms.
 fn indirectness(anomaly: &Anomaly) -> usize {
+    if anomaly.signature.starts_with(Assertions::NAME) {
+        return 0;
+    }
     let family = family(anomaly);
     [CYCLE, ORDER_CYCLE].iter().position(|cycle| *cycle == family).map_or(0, |place| place + 1)
 }
@@ -218,6 +227,7 @@ mod tests {
         assert_ne!(of("append", "G-single"), of("append", "G-single-realtime"));
         assert_eq!(of("append", "G0-process fractured-read G-single"), ["kv/append/cycle"]);
         assert_eq!(of("append", "G0 incompatible-order"), ["kv/append/incompatible-order"]);
+        assert_eq!(of("assertions", "G0#1 panic"), ["kv/assertions/G0-1", "kv/assertions/panic"]);
         assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
     }
 }

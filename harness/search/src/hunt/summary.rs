@@ -4,7 +4,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{Finding, HuntReport, Problem};
+use squall_reports::hunt::{AssertionRuns, Finding, HuntReport, Problem};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -45,6 +45,9 @@ pub struct HuntSummary {
     pub findings: Vec<Finding>,
     /// Why runs broke or had no verdict.
     pub problems: Vec<Problem>,
+    /// The assertions of the Antithesis SDKs that no run reached or made true.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    unreached: Vec<AssertionRuns>,
     /// The path of the folder of `run`.
     #[serde(skip)]
     pub folder: Option<String>,
@@ -96,6 +99,7 @@ impl HuntSummary {
             page: path(&PAGE.to_owned()),
             findings,
             problems,
+            unreached: report.unreached().cloned().collect(),
             kept_going,
             report,
         }

@@ -13,6 +13,7 @@ use async_trait::async_trait;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use squall_cluster::interception::Interceptor;
+use squall_cluster::sdk::{self, SdkOutput};
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Node, Output, Program, ProgramState, empty_folder,
 };
@@ -44,6 +45,7 @@ pub(super) struct SimulatedNode {
     exits: broadcast::Sender<ExitEvent>,
     clock: Option<Arc<SimulatedClock>>,
     disk: Option<Arc<SimulatedDisk>>,
+    sdk: Arc<SdkOutput>,
 }
 
 #[derive(Debug, Default)]
@@ -131,7 +133,8 @@ impl SimulatedNode {
             .map_err(|e| Error::io(format!("creating the folders of {name}"), e))?;
         let exits = broadcast::channel(1024).0;
         let (state, clock, disk) = (Mutex::default(), None, None);
-        Ok(SimulatedNode { name, index, host, data, logs, processes, state, exits, clock, disk })
+        let sdk = SdkOutput::at(logs.join(sdk::STORED), Some(sdk::FOLDER));
+        Ok(SimulatedNode { name, index, host, data, logs, processes, state, exits, clock, disk, sdk })
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -187,7 +190,7 @@ impl SimulatedNode {
             return Err(Error::Invalid(format!("{} is already running on {}", program.name, self.name)));
         }
         let log = self.logs.join(format!("{}.log", program.name));
-        let running = self.spawn(program, [log.clone(), log], pipes)?;
+        let running = self.spawn(&self.sdk.for_program(program)?, [log.clone(), log], pipes)?;
         self.lock().programs.insert(program.name.clone(), running.clone());
         self.watch(program.name.clone(), running);
         Ok(())
@@ -331,6 +334,7 @@ impl Node for SimulatedNode {
         };
         let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
         let (output, errors) = (file("out"), file("err"));
+        let (program, _turn) = &self.sdk.for_command(program)?;
         let mut running = self.spawn(program, [output.clone(), errors.clone()], None)?;
         let ended = tokio::time::timeout(limit, running.ended()).await;
         let take = |path: &Path| {
@@ -376,6 +380,10 @@ impl Node for SimulatedNode {
 
     fn interceptor(&self) -> Option<Arc<dyn Interceptor>> {
         (self.host != address::HARNESS).then(|| Arc::new(SimulatedInterceptor(self.index)) as _)
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        Some(self.sdk.clone())
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

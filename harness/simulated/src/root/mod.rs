@@ -21,6 +21,7 @@ mod kept;
 mod listing;
 mod overlay;
 mod requests;
+mod sdk;
 mod target;
 mod walk;
 

@@ -165,6 +165,7 @@ impl View<'_> {
                 {
                     (entry.base, entry.generated) = (None, Some(Generated::Link(to.into())));
                 }
+                self.add_sdk(&mut entry)?;
             }
         }
         Ok(entry)

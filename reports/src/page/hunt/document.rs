@@ -44,6 +44,9 @@ pub struct HuntReport {
     pub strategies: BTreeMap<String, Yield>,
     /// Progress over time, thinned out as the hunt gets longer.
     pub progress: Vec<Sample>,
+    /// The assertions that programs reported through the Antithesis SDKs, in order of names.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub assertions: Vec<AssertionRuns>,
 }
 
 impl HuntReport {
@@ -57,9 +60,49 @@ impl HuntReport {
         self.findings.iter().filter(|finding| finding.is_new())
     }
 
+    /// The assertions that some run should reach or make true, and none has.
+    pub fn unreached(&self) -> impl Iterator<Item = &AssertionRuns> {
+        self.assertions.iter().filter(|assertion| assertion.is_unreached())
+    }
+
     /// Whether too few runs had a verdict for the lack of findings to mean anything.
     pub fn is_inconclusive(&self) -> bool {
         self.runs() == 0 || self.passed + self.failed < self.unknown + self.broke
+    }
+}
+
+/// What the runs of a hunt showed about one assertion.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AssertionRuns {
+    /// The user's message.
+    pub name: String,
+    /// `always`, `always-or-unreachable`, `sometimes`, `reachable` or `unreachable`.
+    pub kind: String,
+    /// The place in the source; may be empty.
+    pub location: String,
+    /// The runs that evaluated it.
+    pub reached: u64,
+    /// The runs in which it held. For a `sometimes`, those in which it was true at least once.
+    pub held: u64,
+    /// The runs that violated it.
+    pub violated: u64,
+}
+
+impl AssertionRuns {
+    /// Whether some run should reach it or make it true, and none has.
+    pub fn is_unreached(&self) -> bool {
+        self.held + self.violated == 0 && self.kind != "always-or-unreachable"
+    }
+
+    /// Its state over all runs, in words.
+    pub fn state(&self) -> &'static str {
+        match self {
+            AssertionRuns { violated: 1.., .. } => "violated",
+            AssertionRuns { held: 1.., .. } => "held",
+            AssertionRuns { reached: 1.., .. } => "never true",
+            _ => "never reached",
+        }
     }
 }
 

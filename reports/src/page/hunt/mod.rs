@@ -1,5 +1,6 @@
 //! The report of a hunt: `findings.json`, `index.html` and `junit.xml`.
 
+mod assertions;
 mod chart;
 mod document;
 mod github;
@@ -14,7 +15,7 @@ use crate::RunOutcome;
 use crate::text::{count, counted, cut, inert, inert_lines, percent, seconds, shorten};
 use chart::chart;
 
-pub use document::{Finding, HuntReport, Problem, Sample, Shrinking, Yield};
+pub use document::{AssertionRuns, Finding, HuntReport, Problem, Sample, Shrinking, Yield};
 pub use github::{annotations, job_summary};
 pub use junit::junit;
 
@@ -50,6 +51,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                     @for (finding, number) in numbered().filter(|(finding, _)| finding.runs > 0) {
                         (details(finding, number, folder))
                     }
+                    @if !report.assertions.is_empty() { (assertions::section(report)) }
                     (progress(report))
                     @if !report.problems.is_empty() { (problems(report)) }
                 }

@@ -8,9 +8,9 @@ use squall_reports::RunOutcome;
 use super::{Found, Search};
 use crate::hunt::attempt::Attempt;
 use crate::hunt::features::last_failpoints;
-use crate::hunt::ledger;
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::steering::settings;
+use crate::hunt::{assertions, ledger};
 
 /// A run counts as wasted if each of its findings has been seen this often.
 const SEEN_ENOUGH: u64 = 2;
@@ -55,6 +55,7 @@ impl Search<'_> {
         }
         let wasted = line.outcome != RunOutcome::Pass && repeats_only;
         state.steering.add(settings(&pick.plan, &pick.recipe.choices), wasted);
+        assertions::count(report, &observed.assertions);
         state.sites.add(observed.sites);
         // About 100,000 system calls are simulated in a second.
         let cost = observed.calls.map_or(took.as_secs_f64(), |calls| calls as f64 / 1e5);

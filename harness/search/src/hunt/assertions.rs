@@ -1,0 +1,67 @@
+//! What a hunt learns from the Antithesis SDKs: which assertions its runs reach, and features that guide it.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+use squall_checkers::run::{AssertedState, Assertions};
+use squall_engine::run::LOG_FILE;
+use squall_engine::sdk::{COVERAGE_FILE, GUIDANCE};
+use squall_history::History;
+use squall_history::runlog::read_log_file;
+use squall_reports::RunResult;
+use squall_reports::hunt::{AssertionRuns, HuntReport};
+
+use super::features::{Features, Moment, Score, mix};
+
+/// The number of assertions that a hunt lists.
+const LISTED_MAX: usize = 10_000;
+/// The number of edges used from each run.
+const EDGES_MAX: usize = 60_000;
+
+/// The assertions of the run in `dir`, each counted as one run.
+pub(super) fn of_run(dir: &Path, run: &RunResult) -> Vec<AssertionRuns> {
+    let log = run.checks.contains_key(Assertions::NAME).then(|| read_log_file(&dir.join(LOG_FILE)));
+    let Some(Ok((history, _))) = log else { return Vec::new() };
+    let counted = Assertions::all(&history).into_iter().map(|property| AssertionRuns {
+        name: property.name.to_owned(),
+        kind: property.kind.to_owned(),
+        location: property.location.to_owned(),
+        reached: u64::from(property.time.is_some()),
+        held: u64::from(property.state == AssertedState::Held),
+        violated: u64::from(property.state == AssertedState::Violated),
+    });
+    counted.collect()
+}
+
+/// Adds the counts of a run, or of another hunt. The list stays in order of names.
+pub(super) fn count(report: &mut HuntReport, counts: &[AssertionRuns]) {
+    let all = &mut report.assertions;
+    for new in counts {
+        match all.binary_search_by_key(&(&new.name, &new.kind), |known| (&known.name, &known.kind)) {
+            Ok(place) => {
+                all[place].reached += new.reached;
+                all[place].held += new.held;
+                all[place].violated += new.violated;
+            }
+            Err(place) if all.len() < LISTED_MAX => all.insert(place, new.clone()),
+            Err(_) => {}
+        }
+    }
+}
+
+/// Adds the results of assertions, the guidance and the coverage of the run in `dir`.
+pub(super) fn add_features(features: &mut Features, history: &History, dir: &Path) {
+    let moment = |nanos: u64| Moment::At(nanos / 1_000_000);
+    for note in &history.notes {
+        let field = |key: &str| note.data.get(key).unwrap_or(&Json::Null);
+        let at = moment(field("at").as_u64().unwrap_or(note.time));
+        if let Some(score) = field("score").as_f64().filter(|_| note.kind == GUIDANCE) {
+            let name = mix(5, field("name").as_str().unwrap_or_default().as_bytes());
+            features.scores.push(Score { name, score, at });
+        } else if note.kind == GUIDANCE || note.kind == Assertions::RESULT && field("holds").is_boolean() {
+            features.seen.entry(mix(4, note.text.as_bytes())).or_insert(Some(at));
+        }
+    }
+    let edges = std::fs::read(dir.join(COVERAGE_FILE)).unwrap_or_default();
+    features.seen.extend(edges.chunks_exact(4).take(EDGES_MAX).map(|edge| (mix(6, edge), None)));
+}

@@ -1,0 +1,91 @@
+//! The assertions and events that programs reported through the Antithesis SDKs.
+
+use maud::{Markup, html};
+use serde_json::Value as Json;
+use squall_checkers::run::{Asserted, AssertedState, Assertions};
+use squall_history::Note;
+
+use super::run::Run;
+use crate::text::{at, count, counted, cut, inert};
+
+/// Properties that are listed; `results.json` has all.
+const LISTED: usize = 1000;
+/// Characters of the details of a property that was not violated.
+const DETAILS: usize = 200;
+const STATES: [(AssertedState, &str, &str); 4] = [
+    (AssertedState::Violated, "violated", "no"),
+    (AssertedState::NeverTrue, "never true", "maybe"),
+    (AssertedState::NeverReached, "never reached", "maybe"),
+    (AssertedState::Held, "held", "yes"),
+];
+
+pub fn shown(run: &Run<'_>) -> bool {
+    Assertions::fits(run.history)
+}
+
+/// The section, or nothing if no program used an SDK.
+pub fn section(run: &Run<'_>) -> Markup {
+    if !shown(run) {
+        return html! {};
+    }
+    let all = Assertions::all(run.history);
+    let notes = |kind: &'static str| run.history.notes.iter().filter(move |note| note.kind == kind);
+    let total =
+        |key: &str| notes(Assertions::TOTALS).find_map(|note| note.data.get(key)?.as_u64()).unwrap_or(0);
+    let with = |state| all.iter().filter(|property| property.state == state).count() as u64;
+    let counts = STATES.iter().filter(|(state, ..)| with(*state) > 0);
+    let counts: Vec<_> = counts.map(|(state, word, _)| format!("{} {word}", count(with(*state)))).collect();
+    let sdks: Vec<_> = notes(Assertions::SDK).map(|note| inert(&note.text)).collect();
+    html! {
+        section id="assertions" {
+            h2 { "Assertions" }
+            p {
+                @if all.is_empty() { "No assertion was declared or reached." } @else { (counts.join(", ")) "." }
+                @if !sdks.is_empty() { " SDK: " (sdks.join(", ")) "." }
+                @if total("edges") > 0 { " Instrumented code reached " (counted(total("edges"), "edge")) "." }
+            }
+            p.soft { "Only a violation makes a run invalid. An assertion that was not reached is listed only if its program declares it." }
+            @if !all.is_empty() {
+                div.scroll { table {
+                    thead { tr { @for title in ["State", "Assertion", "Kind", "Source", "First seen", "Details"] { th scope="col" { (title) } } } }
+                    tbody { @for property in all.iter().take(LISTED) { (row(property)) } }
+                } }
+            }
+            @if all.len() > LISTED { p.soft { "… and " (count((all.len() - LISTED) as u64)) " that only results.json lists." } }
+            (events(&notes(Assertions::EVENT).collect::<Vec<_>>(), total("events_omitted")))
+        }
+    }
+}
+
+fn row(property: &Asserted<'_>) -> Markup {
+    let details = inert(property.details);
+    html! { tr {
+        td { @for (_, word, class) in STATES.iter().filter(|(state, ..)| *state == property.state) { span.chip.(class) { (word) } } }
+        td.name { (inert(property.name)) }
+        td.tight { (inert(property.kind)) }
+        td.what { code { (inert(property.location)) } }
+        td.tight { @match property.time {
+            Some(time) => { (inert(property.node.unwrap_or_default())) " at " (at(time)) }
+            None => span.soft { "not reached" },
+        } }
+        td.what { code { @if property.state == AssertedState::Violated { (details) } @else { (cut(&details, DETAILS)) } } }
+    } }
+}
+
+fn events(events: &[&Note], omitted: u64) -> Markup {
+    html! { @if !events.is_empty() {
+        details {
+            summary { "Events (" (count(events.len() as u64)) ")" }
+            div.scroll { table {
+                thead { tr { th.right scope="col" { "At" } @for title in ["Node", "Event", "Details"] { th scope="col" { (title) } } } }
+                tbody { @for event in events { tr {
+                    td.num.right.tight { (at(event.time)) }
+                    td.tight { (inert(event.node.as_deref().unwrap_or_default())) }
+                    td.what { (inert(&event.text)) }
+                    td { code { (inert(event.data.get("details").and_then(Json::as_str).unwrap_or_default())) } }
+                } } }
+            } }
+            @if omitted > 0 { p.soft { "Not recorded: " (counted(omitted, "more event")) "." } }
+        }
+    } }
+}

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use squall_cluster::container::{ContainerRoot, Mount, MountSource};
+use squall_cluster::sdk;
 
 use super::layers::{Layers, relative};
 use super::mounts::{bind, by_descriptor, memory, refer, show_read_only};
@@ -46,7 +47,8 @@ pub(super) fn enter(plan: &Plan, node: &NodePlan, container: &ContainerRoot) -> 
         ));
     }
     let above = layers.above(Path::new("/"));
-    fill_above(&above, plan, node, container).map_err(failed("making a node's root"))?;
+    let reachable = ContainerRoot { image: by_descriptor(&image), ..container.clone() };
+    fill_above(&above, plan, node, &reachable).map_err(failed("making a node's root"))?;
     fs::create_dir(&root)
         .and_then(|()| layers.overlay(&[&above, &by_descriptor(&image)], Path::new("/image"), &root))
         .map_err(failed(format!("mounting the image {}", container.image.display())))?;
@@ -102,7 +104,9 @@ fn all_mounts(container: &ContainerRoot) -> Vec<Mount> {
         source: MountSource::Machine(path.clone()),
         read_only: false,
     };
-    container.shown.iter().map(shown).chain(container.mounts.iter().cloned()).collect()
+    // The SDKs' files are not to be kept with what the node has written.
+    let sdk = Mount { at: sdk::FOLDER.into(), source: MountSource::Empty, read_only: false };
+    container.shown.iter().map(shown).chain(container.mounts.iter().cloned()).chain([sdk]).collect()
 }
 
 /// Fills the layer above the image. Its folders hide whatever else the image has under their names.
@@ -111,6 +115,11 @@ fn fill_above(above: &Path, plan: &Plan, node: &NodePlan, container: &ContainerR
         fs::create_dir_all(above.join(folder))?;
     }
     fs::set_permissions(above.join("tmp"), Permissions::from_mode(0o1777))?;
+    let is_folder =
+        |path: &str| container.in_image(Path::new(path)).symlink_metadata().is_ok_and(|it| it.is_dir());
+    if is_folder("/usr") && is_folder("/usr/lib") {
+        crate::sdk::add_library(above)?;
+    }
     fs::write(above.join("etc/hosts"), format!("{}{}", plan.hosts, container.hosts))?;
     fs::write(above.join("etc/hostname"), format!("{}\n", node.hostname()))?;
     // A name server on the node itself refuses at once, where one that cannot be reached would time out.

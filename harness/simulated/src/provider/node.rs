@@ -14,6 +14,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use squall_cluster::container::Container;
 use squall_cluster::interception::Interceptor;
+use squall_cluster::sdk::{self, SdkOutput};
 use squall_cluster::{
     Clock, Conversation, Disk, Error, Exit, ExitEvent, Node, Output, Program, ProgramState, empty_folder,
 };
@@ -46,6 +47,7 @@ pub(super) struct SimulatedNode {
     exits: broadcast::Sender<ExitEvent>,
     clock: Option<Arc<SimulatedClock>>,
     disk: Option<Arc<SimulatedDisk>>,
+    sdk: Arc<SdkOutput>,
 }
 
 #[derive(Debug, Default)]
@@ -138,7 +140,21 @@ impl SimulatedNode {
             .map_err(|e| Error::io(format!("creating the folders of {name}"), e))?;
         let exits = broadcast::channel(1024).0;
         let (container, state, clock, disk) = Default::default();
-        Ok(SimulatedNode { name, container, index, host, data, logs, processes, state, exits, clock, disk })
+        let sdk = SdkOutput::at(logs.join(sdk::STORED), Some(sdk::FOLDER));
+        Ok(SimulatedNode {
+            name,
+            container,
+            index,
+            host,
+            data,
+            logs,
+            processes,
+            state,
+            exits,
+            clock,
+            disk,
+            sdk,
+        })
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -196,7 +212,7 @@ impl SimulatedNode {
             return Err(Error::Invalid(format!("{} is already running on {}", program.name, self.name)));
         }
         let log = self.logs.join(format!("{}.log", program.name));
-        let running = self.spawn(program, [log.clone(), log], pipes)?;
+        let running = self.spawn(&self.sdk.for_program(program)?, [log.clone(), log], pipes)?;
         self.lock().programs.insert(program.name.clone(), running.clone());
         self.watch(program.name.clone(), running);
         Ok(())
@@ -341,6 +357,7 @@ impl Node for SimulatedNode {
         };
         let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
         let (output, errors) = (file("out"), file("err"));
+        let (program, _turn) = &self.sdk.for_command(program)?;
         let mut running = self.spawn(program, [output.clone(), errors.clone()], None)?;
         let ended = tokio::time::timeout(limit, running.ended()).await;
         let take = |path: &Path| {
@@ -389,6 +406,10 @@ impl Node for SimulatedNode {
 
     fn interceptor(&self) -> Option<Arc<dyn Interceptor>> {
         (self.host != address::HARNESS).then(|| Arc::new(SimulatedInterceptor(self.index)) as _)
+    }
+
+    fn sdk_output(&self) -> Option<Arc<SdkOutput>> {
+        Some(self.sdk.clone())
     }
 
     fn exits(&self) -> broadcast::Receiver<ExitEvent> {

@@ -135,6 +135,8 @@ impl View<'_> {
         };
         let own = own.map_or(Ok(None), Stored::at)?;
         let base = base.map_or(Ok(None), |real| self.of_base(real))?;
-        Ok(Some(Entry { path, own, base, generated: None, mounted: Some(mounted) }))
+        let mut entry = Entry { path, own, base, generated: None, mounted: Some(mounted) };
+        self.add_sdk(&mut entry)?;
+        Ok(Some(entry))
     }
 }

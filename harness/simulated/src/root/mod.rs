@@ -23,6 +23,7 @@ mod listing;
 mod loader;
 mod overlay;
 mod requests;
+mod sdk;
 mod target;
 mod walk;
 

@@ -89,7 +89,7 @@ pub trait Described: Send + Sync {
         Vec::new()
     }
 
-    /// Obtains its images, and leaves in the run's folder what an engine inside a simulation needs to know of them.
+    /// Obtains its images, and records them in the run's folder, with all that an engine inside a simulation needs.
     async fn export_images(&self, _dir: &Path) -> Result<(), Error> {
         Ok(())
     }

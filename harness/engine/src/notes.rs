@@ -99,7 +99,8 @@ pub(crate) fn keep_messages(deployment: &Deployment, dir: &Path) -> io::Result<(
     let clock = deployment.recorder.clock();
     if !messages.is_empty() {
         let names = deployment.layout.names();
-        let seen = messages.into_iter().map(|m| SeenMessage {
+        // Job hosts come after the nodes, and reports leave them out.
+        let seen = messages.into_iter().filter(|m| m.from.max(m.to) < names.len()).map(|m| SeenMessage {
             sent: clock.at(m.sent),
             took: m.arrived.map(|at| at.duration_since(m.sent).as_micros() as u64),
             from: names[m.from].clone(),

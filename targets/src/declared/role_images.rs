@@ -11,7 +11,7 @@ use super::image::{ImageOf, Obtained};
 use super::roles::RoleDefinition;
 use super::target::Declared;
 
-/// The file in a simulated run's folder.
+/// The file in a run's folder.
 const FILE: &str = "images.json";
 
 fn images(roles: &[RoleDefinition]) -> impl Iterator<Item = (&String, &Arc<ImageOf>)> {
@@ -29,11 +29,11 @@ pub(super) async fn obtain(roles: &[RoleDefinition], whole: &Declared) -> Result
     Ok(())
 }
 
-/// Each image's name and digest, once.
+/// Each image's name and the start of its digest, as Docker shows it, once.
 pub(super) fn versions(roles: &[RoleDefinition]) -> Vec<String> {
     let mut versions = Vec::new();
     for obtained in images(roles).filter_map(|(_, image)| image.obtained.get()) {
-        let version = format!("{} {}", obtained.name, obtained.digest);
+        let version = format!("{} ({:.12})", obtained.name, obtained.digest.trim_start_matches("sha256:"));
         if !versions.contains(&version) {
             versions.push(version);
         }

@@ -46,7 +46,13 @@ pub(crate) async fn run(
     let _warnings = crate::warnings::RunWarnings::of(&dir);
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
     store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
-    let ended = if provider.runs_in_simulator() {
+    let exported = match target.described().filter(|_| provider.found().is_none()) {
+        Some(described) => described.export_images(&dir).await,
+        None => Ok(()),
+    };
+    let ended = if exported.is_err() {
+        exported
+    } else if provider.runs_in_simulator() {
         simulation::run(spec, options.stop_on_anomaly, stop).await
     } else {
         let watcher =

@@ -52,7 +52,6 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
     // Validate outside the simulator, where the error keeps its type.
     squall_engine::run::check(&spec)?;
     if let Some(described) = spec.target.described() {
-        described.export_images(&spec.dir).await?;
         show_containers(&spec.dir, &described.hosts()).map_err(|e| Error::io("preparing the images", e))?;
     }
     let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];

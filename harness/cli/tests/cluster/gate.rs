@@ -15,6 +15,7 @@ pub fn tests() -> Vec<Test> {
     let (mut real, mut simulated) = (real_time(), simulated_time());
     real.splice(2..2, crate::applications::real_time());
     simulated.splice(..0, crate::applications::simulated());
+    real.splice(4..4, crate::images::tests());
     simulated.extend(lies::tests());
     simulated.extend(crate::planted::gate());
     let stride = real.len() / simulated.len();

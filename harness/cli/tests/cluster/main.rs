@@ -16,6 +16,7 @@ mod examples;
 mod faults;
 mod gate;
 mod hunts;
+mod images;
 mod leaks;
 mod lies;
 mod machine;

@@ -1,0 +1,16 @@
+/* Built twice: with a loader that only the image has, and as a static program that watches its clock. */
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+int main(void) {
+#ifdef LOADER
+  char path[256] = {0};
+  return readlink("/proc/self/exe", path, sizeof path - 1) < 0 || printf("loaded %s\n", path) < 0;
+#else
+  for (time_t begun = time(0); time(0) - begun < 3000;) usleep(50000);
+  puts("the clock jumped");
+  fflush(stdout);
+  for (;;) pause();
+#endif
+}

@@ -104,7 +104,7 @@ impl Cache {
     }
 
     /// The kernel releases the lock when the file is closed, however the process ends.
-    fn lock(&self, name: &str, before_waiting: impl FnOnce()) -> Result<File> {
+    pub(crate) fn lock(&self, name: &str, before_waiting: impl FnOnce()) -> Result<File> {
         let path = self.dir.join(LOCKS).join(name);
         let failed = || format!("cannot lock {}", path.display());
         let file = File::create(&path).context(failed)?;
@@ -126,11 +126,17 @@ impl Cache {
         }
     }
 
-    /// Copies a stream into a file without a name, which an interruption cannot leave behind.
+    /// A file without a name, which an interruption cannot leave behind. `/tmp` may be too small for an image.
+    pub(crate) fn scratch_file(&self) -> Result<File> {
+        tempfile::tempfile_in(self.dir.join(NOTES))
+            .context(|| format!("cannot write to {}", self.dir.display()))
+    }
+
+    /// Copies a stream into a scratch file.
     pub(crate) fn spool(&self, reader: impl Read) -> Result<File> {
         let limits = Limits::from_env()?;
         let failed = || format!("cannot copy it into {}", self.dir.display());
-        let mut file = tempfile::tempfile_in(self.dir.join(NOTES)).context(failed)?;
+        let mut file = self.scratch_file()?;
         limits.check_bytes(
             io::copy(&mut reader.take(limits.bytes.saturating_add(1)), &mut file).context(failed)?,
         )?;

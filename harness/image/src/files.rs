@@ -11,6 +11,8 @@ use crate::store::{Content, Listed, Store};
 use crate::{Cache, Image, Progress};
 
 pub(crate) const SEARCH_PATH: &str = "SQUALL_IMAGES";
+const NO_IMAGE: &str = "it has no index.json or manifest.json that lists an image; write images with `docker save` \
+                        (not `docker export`) or `skopeo copy`";
 const ARCHIVE_ENDINGS: [&str; 5] = [".tar", ".tar.gz", ".tgz", ".tar.zst", ".tzst"];
 
 /// The image called `name` at `path`, or the only one there.
@@ -35,8 +37,8 @@ pub(crate) fn obtain(
     };
     let Some(first) = candidates.first() else {
         match name {
-            Some(name) => bail!("there is no image {name:?} in it; {}", choices()),
-            None => bail!("there is no image in it"),
+            Some(name) if !images.is_empty() => bail!("there is no image {name:?} in it; {}", choices()),
+            _ => bail!("{NO_IMAGE}"),
         }
     };
     let is_variant = |other: &&Listed| other.names == first.names && other.platform.is_some();
@@ -53,6 +55,10 @@ pub(crate) fn search(cache: &Cache, reference: &Reference, progress: Progress) -
         for path in stores_in(&entry).context(|| format!("{} in {SEARCH_PATH}", entry.display()))? {
             let place = || format!("{} in {SEARCH_PATH}", path.display());
             let catalog = Catalog::read(cache, &path, progress).context(place)?;
+            // A folder may hold other archives too, but one that is named by itself must have images.
+            if catalog.listed.is_empty() && path == entry {
+                bail!("{}: {NO_IMAGE}", place());
+            }
             let candidates = matching(&catalog.listed, reference);
             if !candidates.is_empty() {
                 return catalog.unpack(&candidates, &reference.familiar()).map(Some).context(place);

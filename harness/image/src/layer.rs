@@ -30,7 +30,7 @@ pub(crate) fn apply(tree: &mut Tree, reader: impl Read, blob: &Blob, diff_id: &D
     if applied.is_ok() || !tree.is_over_limit() {
         match reader.finish() {
             Ok(actual) => digest.verify(&actual)?,
-            Err(error) => return applied.and(Err(error).context(|| "cannot read it")),
+            Err(error) => return Err(error).context(|| "cannot read it"),
         }
     }
     applied
@@ -46,7 +46,9 @@ fn apply_plain(tree: &mut Tree, reader: impl Read, diff_id: &Digest) -> Result<(
     let mut buffer = vec![0; BUFFER_BYTES];
     let damaged = || "it is damaged or not a tar archive";
     for entry in archive.entries().context(damaged)? {
-        let mut entry = entry.context(damaged)?;
+        // The library's message may quote any bytes of the header.
+        let mut entry =
+            entry.map_err(|error| error.to_string().replace(char::is_control, "?")).context(damaged)?;
         let name = PathBuf::from(OsStr::from_bytes(&entry.path_bytes()));
         allowance.set(entry.size().saturating_add(MAX_HEADER_BYTES));
         add(tree, &name, &mut entry, &mut buffer).context(|| format!("entry {name:?}"))?;

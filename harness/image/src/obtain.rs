@@ -1,7 +1,9 @@
 //! The order in which places are asked for an image.
 
+use crate::engine::Engine;
 use crate::error::{Context, Result, bail};
 use crate::reference::Reference;
+use crate::registry::Repository;
 use crate::source::Kind;
 use crate::{Cache, Image, Progress, Source, files};
 
@@ -32,10 +34,32 @@ impl Cache {
         .context(|| format!("image {source}"))
     }
 
-    fn obtain_named(&self, reference: &Reference, _pull: Pull, progress: Progress) -> Result<Image> {
+    fn obtain_named(&self, reference: &Reference, pull: Pull, progress: Progress) -> Result<Image> {
         if let Some(image) = files::search(self, reference, progress)? {
             return Ok(image);
         }
-        bail!("it is not in {}", files::SEARCH_PATH)
+        let subject = format!("pulled {reference}");
+        if pull != Pull::Always {
+            let name = reference.familiar();
+            for engine in Engine::allowed()? {
+                if let Some(image) = engine.take(self, &name, progress)? {
+                    return Ok(image);
+                }
+            }
+            if let Some(image) = self.recall(&subject)? {
+                return Ok(image);
+            }
+        }
+        if pull == Pull::Never {
+            bail!(
+                "it is not in {0}, a local Docker, Podman or Buildah, or the cache, and pulling is turned off; write \
+                 it to a file with `docker save` and name that file in {0}",
+                files::SEARCH_PATH
+            );
+        }
+        progress(&format!("pulling {reference}"));
+        let (repository, manifest) = Repository::connect(reference, progress)?;
+        let parts = manifest.into_parts(&repository)?;
+        self.remember(&subject, self.admit(&repository, &parts, &reference.familiar(), progress)?)
     }
 }

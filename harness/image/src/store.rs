@@ -74,12 +74,6 @@ impl Store {
     /// Docker 25 and later write both indexes. `manifest.json` comes first, as it names the platform that was saved.
     pub fn list(&self) -> Result<Vec<Listed>> {
         let (docker, oci) = (self.document(DOCKER_INDEX)?, self.document(OCI_INDEX)?);
-        if docker.is_none() && oci.is_none() {
-            bail!(
-                "it has neither {OCI_INDEX} nor {DOCKER_INDEX}; write images with `docker save` (not `docker export`) \
-                 or `skopeo copy`"
-            );
-        }
         let mut listed = Vec::new();
         if let Some(bytes) = &docker {
             let saved: Vec<Saved> =

@@ -11,6 +11,8 @@ use crate::{Anomaly, Budget, Check, Verdict};
 
 /// How many later violations of a property, and how many faults, an explanation names at most.
 const MORE_MAX: usize = 3;
+/// The characters of details that an explanation quotes. Details often contain a stack trace.
+const QUOTED_CHARS: usize = 240;
 /// A fault is named if it ended at most this many nanoseconds before a violation.
 const RECENT: u64 = 10_000_000_000;
 
@@ -121,8 +123,11 @@ fn circumstances(note: &Note) -> String {
     let part =
         |before: &str, text: &str| if text.is_empty() { String::new() } else { format!("{before}{text}") };
     let source = part(", in ", text(note, "location")) + &part(", function ", text(note, "function"));
+    let details = text(note, "details");
+    let end = details.char_indices().nth(QUOTED_CHARS);
+    let details = end.map_or_else(|| details.to_owned(), |(end, _)| format!("{} …", &details[..end]));
     let node = part("on ", note.node.as_deref().unwrap_or_default());
-    format!("{node} at {:.2} s{source}{}", seconds(note.time), part(": ", text(note, "details")))
+    format!("{node} at {:.2} s{source}{}", seconds(note.time), part(": ", &details))
 }
 
 /// The latest faults that were active at `time` or had ended shortly before.

@@ -16,12 +16,14 @@ pub(crate) fn open_folder() -> io::Result<OwnedFd> {
     Ok(File::open(FOLDER)?.into())
 }
 
-/// Writes the library into a layer that lies above the node's files.
-pub(crate) fn add_library(layer: &Path) -> io::Result<()> {
-    if LIBRARY.is_empty() {
+/// Writes the library into `layer`, which lies above `base` in the node's overlay.
+pub(crate) fn add_library(layer: &Path, base: &Path) -> io::Result<()> {
+    let path = Path::new(PATH.trim_start_matches('/'));
+    // A folder in the layer would hide a link in the base, and with it all other libraries.
+    let has_link = path.ancestors().skip(1).any(|folder| base.join(folder).is_symlink());
+    if LIBRARY.is_empty() || has_link {
         return Ok(());
     }
-    let path = layer.join(PATH.trim_start_matches('/'));
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, LIBRARY)
+    layer.join(path).parent().map_or(Ok(()), fs::create_dir_all)?;
+    fs::write(layer.join(path), LIBRARY)
 }

@@ -6,12 +6,12 @@ use squall_checkers::run::{Asserted, AssertedState, Assertions};
 use squall_history::Note;
 
 use super::run::Run;
-use crate::text::{at, count, counted, cut, inert};
+use crate::text::{at, count, counted, inert};
 
 /// Properties that are listed; `results.json` has all.
 const LISTED: usize = 1000;
-/// Characters of the details of a property that was not violated.
-const DETAILS: usize = 200;
+/// Longer details are folded.
+const UNFOLDED_CHARS: usize = 160;
 const STATES: [(AssertedState, &str, &str); 4] = [
     (AssertedState::Violated, "violated", "no"),
     (AssertedState::NeverTrue, "never true", "maybe"),
@@ -47,7 +47,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             p.soft { "Only a violation makes a run invalid. An assertion that was not reached is listed only if its program declares it." }
             @if !all.is_empty() {
                 div.scroll { table {
-                    thead { tr { @for title in ["State", "Assertion", "Kind", "Source", "First seen", "Details"] { th scope="col" { (title) } } } }
+                    thead { tr { @for title in ["State", "Assertion", "Kind", "Source", "First seen"] { th scope="col" { (title) } } } }
                     tbody { @for property in all.iter().take(LISTED) { (row(property)) } }
                 } }
             }
@@ -58,18 +58,26 @@ pub fn section(run: &Run<'_>) -> Markup {
 }
 
 fn row(property: &Asserted<'_>) -> Markup {
-    let details = inert(property.details);
     html! { tr {
         td { @for (_, word, class) in STATES.iter().filter(|(state, ..)| *state == property.state) { span.chip.(class) { (word) } } }
-        td.name { (inert(property.name)) }
+        td.name { (inert(property.name)) (details(property.details)) }
         td.tight { (inert(property.kind)) }
         td.what { code { (inert(property.location)) } }
         td.tight { @match property.time {
             Some(time) => { (inert(property.node.unwrap_or_default())) " at " (at(time)) }
             None => span.soft { "not reached" },
         } }
-        td.what { code { @if property.state == AssertedState::Violated { (details) } @else { (cut(&details, DETAILS)) } } }
     } }
+}
+
+fn details(json: &str) -> Markup {
+    html! {
+        @if json.chars().count() > UNFOLDED_CHARS {
+            details { summary.soft { "Details" } pre tabindex="0" { (inert(json)) } }
+        } @else if !json.is_empty() {
+            div.soft { code { (inert(json)) } }
+        }
+    }
 }
 
 fn events(events: &[&Note], omitted: u64) -> Markup {
@@ -82,7 +90,7 @@ fn events(events: &[&Note], omitted: u64) -> Markup {
                     td.num.right.tight { (at(event.time)) }
                     td.tight { (inert(event.node.as_deref().unwrap_or_default())) }
                     td.what { (inert(&event.text)) }
-                    td { code { (inert(event.data.get("details").and_then(Json::as_str).unwrap_or_default())) } }
+                    td { (details(event.data.get("details").and_then(Json::as_str).unwrap_or_default())) }
                 } } }
             } }
             @if omitted > 0 { p.soft { "Not recorded: " (counted(omitted, "more event")) "." } }

@@ -165,7 +165,8 @@ fn assertion(body: &mut Json) -> Option<Assertion> {
         _ => return None,
     };
     let holds = if body["hit"].as_bool()? { Some(holds?) } else { None };
-    let place = &body["location"];
+    // Without its instrumentor, the Java SDK fills the location with placeholders.
+    let place = if body["location"]["file"] == "file" { &Json::Null } else { &body["location"] };
     let location = match (text(&place["file"]), place["begin_line"].as_u64()) {
         (file, Some(line @ 1..)) if !file.is_empty() => format!("{file}:{line}"),
         (file, _) => file.to_owned(),

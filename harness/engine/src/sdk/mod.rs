@@ -60,15 +60,17 @@ impl Collector {
 
     async fn poll(self) {
         let mut speaking = vec![false; self.0.hosts.len()];
-        let (mut is_behind, mut silent_due) = (false, tokio::time::Instant::now());
+        // SDKs announce themselves when programs start, so the pauses are shorter at first.
+        let (mut is_behind, mut silent, mut silent_due) = (false, SPEAKING, tokio::time::Instant::now());
         loop {
             if !std::mem::take(&mut is_behind) {
-                tokio::time::sleep(if speaking.contains(&true) { SPEAKING } else { SILENT }).await;
+                tokio::time::sleep(if speaking.contains(&true) { SPEAKING } else { silent }).await;
             }
             let now = tokio::time::Instant::now();
             let asks_all = now >= silent_due;
             if asks_all {
-                silent_due = now + SILENT;
+                silent = (silent * 3 / 2).min(SILENT);
+                silent_due = now + silent;
             }
             for (host, speaks) in speaking.iter_mut().enumerate().filter(|(_, speaks)| asks_all || **speaks) {
                 if let Some(more) = self.catch_up(host).await {

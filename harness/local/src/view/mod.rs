@@ -73,7 +73,8 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     }
     memory(&root, "mode=0755").map_err(Failed::at(step()))?;
     let layers = Layers::new(layers, own, plan.overlays);
-    crate::sdk::add_library(&layers.above(Path::new("/"))).map_err(failed("writing libvoidstar.so"))?;
+    let base = Path::new("/");
+    crate::sdk::add_library(&layers.above(base), base).map_err(failed("writing libvoidstar.so"))?;
     let mut tree = Tree::new(root.clone(), inherited, layers);
     tree.grow().map_err(failed("mounting the machine's files"))?;
     devices::make(&root)?;

@@ -103,6 +103,8 @@ fn survives(provider: &str, fault: &str) {
         assert_eq!(states(&alone), expected);
         let page = read(alone.join("report.html"));
         assert!(page.contains("1 violated, 1 never true, 1 never reached, 3 held") && !page.contains("<b>7"));
+        let sites = std::fs::read_to_string(stored.join("sites.json")).unwrap_or_default();
+        assert!(!sites.contains("jsonl"), "no failpoint may lose an assertion: {sites}");
         assert!(!stored.join("nodes/n1/sdk").exists() && !stored.join("nodes/n1/written").exists());
     }
 }

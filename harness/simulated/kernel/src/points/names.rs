@@ -48,12 +48,13 @@ impl Names {
     }
 }
 
-/// The last part of a path. Devices and the files of `/proc` and `/sys` have no name.
+/// The last part of a path. Devices and the files of `/proc` and `/sys` have no name. Nor has the output of the
+/// Antithesis SDKs, because a failpoint there would lose an assertion.
 pub(super) fn of_path<P: Program>(path: u64, program: &mut P) -> Entry {
     if path == 0 {
         return Entry::NONE;
     }
-    let mut start = [0; 8];
+    let mut start = [0; 16];
     let (mut last, mut len, mut complete) = ([0; 256], 0, false);
     for (offset, at) in (path..).take(PATH_MAX).enumerate() {
         // Byte by byte, because the memory after the terminating zero may not be mapped.
@@ -76,7 +77,7 @@ pub(super) fn of_path<P: Program>(path: u64, program: &mut P) -> Entry {
             }
         }
     }
-    let special: [&[u8]; 3] = [b"/dev/", b"/proc/", b"/sys/"];
+    let special: [&[u8]; 4] = [b"/dev/", b"/proc/", b"/sys/", b"/run/antithesis/"];
     if special.iter().any(|folder| start.starts_with(folder)) {
         return Entry::NONE;
     }

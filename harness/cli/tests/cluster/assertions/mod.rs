@@ -72,7 +72,7 @@ fn states(run: &Path) -> Json {
     let results: Json = serde_json::from_str(&read(run.join("results.json"))).expect("JSON");
     let verdict =
         results["verdicts"].as_array().and_then(|all| all.iter().find(|v| v["check"] == "assertions"));
-    let listed = verdict.and_then(|verdict| verdict["details"]["assertions"].as_array()).expect("a list");
+    let listed = verdict.and_then(|verdict| verdict["assertions"].as_array()).expect("a list");
     listed.iter().map(|one| json!([one["name"], one["state"], one["node"]])).collect()
 }
 

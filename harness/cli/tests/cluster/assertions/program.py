@@ -28,7 +28,13 @@ def write(text):
 
 
 def line(name, kind, condition, hit=True, must_hit=True):
-    body = {"id": name, "message": name, "assert_type": kind, "condition": condition, "hit": hit}
+    body = {
+        "id": name,
+        "message": name,
+        "assert_type": kind,
+        "condition": condition,
+        "hit": hit,
+    }
     body |= {"must_hit": must_hit, "location": {"file": "ledger.go", "begin_line": 42}}
     return json.dumps({"antithesis_assert": body | {"details": {"sum": "<b>7</b>"}}})
 
@@ -38,9 +44,18 @@ def client():
     for number, text in enumerate(sys.stdin):
         request = json.loads(text)
         answer = {key: request[key] for key in ("process", "id") if key in request}
-        answer |= {"type": "hello", "protocol": 1} if request["type"] == "hello" else {"type": "ok"}
+        answer |= (
+            {"type": "hello", "protocol": 1}
+            if request["type"] == "hello"
+            else {"type": "ok"}
+        )
         if request["type"] != "close":
-            print(json.dumps(answer | ({"value": number} if request["type"] == "invoke" else {})), flush=True)
+            print(
+                json.dumps(
+                    answer | ({"value": number} if request["type"] == "invoke" else {})
+                ),
+                flush=True,
+            )
 
 
 def report(is_first_life):
@@ -49,15 +64,31 @@ def report(is_first_life):
     write(line("the log is corrupt", "reachability", False, hit=False, must_hit=False))
     write(line("the queue is full", "sometimes", False))
     write(line("the server restarts", "sometimes", not is_first_life))
-    balanced = line("the ledger is balanced", "always", not (is_first_life and part in ("first-life", "torn")))
+    balanced = line(
+        "the ledger is balanced",
+        "always",
+        not (is_first_life and part in ("first-life", "torn")),
+    )
     write(balanced[:-9] if part == "torn" else balanced)
     if part == "restart" and not is_first_life:
         write(line("the ledger is lost", "reachability", False, must_hit=False))
     if way == "library":
         drawn = library.fuzz_get_random()
         write(json.dumps({"drawn": drawn}))
-        guidance = {"id": "depth", "guidance_type": "numeric", "maximize": True, "hit": True}
-        write(json.dumps({"antithesis_guidance": guidance | {"guidance_data": {"left": drawn % 99, "right": 0}}}))
+        guidance = {
+            "id": "depth",
+            "guidance_type": "numeric",
+            "maximize": True,
+            "hit": True,
+        }
+        write(
+            json.dumps(
+                {
+                    "antithesis_guidance": guidance
+                    | {"guidance_data": {"left": drawn % 99, "right": 0}}
+                }
+            )
+        )
         first = library.init_coverage_module(5000, b"ledger.sym")
         for edge in range(5000 if is_first_life else 10):
             library.notify_coverage(first + edge)
@@ -67,7 +98,9 @@ def report_with_sdk(is_first_life):
     from antithesis import assertions, lifecycle
 
     lifecycle.setup_complete({})
-    assertions.always(not is_first_life, "the ledger is balanced", {"sum": float("nan")})
+    assertions.always(
+        not is_first_life, "the ledger is balanced", {"sum": float("nan")}
+    )
 
 
 def server():

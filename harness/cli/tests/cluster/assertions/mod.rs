@@ -72,7 +72,7 @@ fn states(run: &Path) -> Json {
     let results: Json = serde_json::from_str(&read(run.join("results.json"))).expect("JSON");
     let verdict =
         results["verdicts"].as_array().and_then(|all| all.iter().find(|v| v["check"] == "assertions"));
-    let listed = verdict.and_then(|verdict| verdict["details"]["assertions"].as_array()).expect("a list");
+    let listed = verdict.and_then(|verdict| verdict["assertions"].as_array()).expect("a list");
     listed.iter().map(|one| json!([one["name"], one["state"], one["node"]])).collect()
 }
 
@@ -103,6 +103,8 @@ fn survives(provider: &str, fault: &str) {
         assert_eq!(states(&alone), expected);
         let page = read(alone.join("report.html"));
         assert!(page.contains("1 violated, 1 never true, 1 never reached, 3 held") && !page.contains("<b>7"));
+        let sites = std::fs::read_to_string(stored.join("sites.json")).unwrap_or_default();
+        assert!(!sites.contains("jsonl"), "no failpoint may lose an assertion: {sites}");
         assert!(!stored.join("nodes/n1/sdk").exists() && !stored.join("nodes/n1/written").exists());
     }
 }

@@ -48,6 +48,7 @@ pub(crate) async fn perform(
     let lasts = Duration::from_nanos(planned.end.saturating_sub(planned.begin));
     let on = Injection { id: planned.id, deployment: deployment.clone(), lasts };
     deployment.measure().await?;
+    deployment.announce_harm();
     let injected = fault.begin(&planned.plan, &on).await.map_err(|e| cannot(fault, "begin", e))?;
     record_begin(&on, fault, &*injected, planned);
     let seen = tokio::time::sleep(lasts.min(SEEN_MIN));

@@ -44,6 +44,9 @@ pub struct Facts {
 
 /// Characters of an explanation that a reason repeats.
 const SENTENCE: usize = 600;
+/// What a run without a client and without test commands shows.
+const ONLY_HEALTH: &str =
+    "checked only that no program crashes and that every node becomes ready again; no operation was tested";
 /// The name of the check that is about liveness.
 const RECOVERY: &str = "recovery";
 /// The anomaly that the recovery check reports.
@@ -248,6 +251,9 @@ fn reason(
         let told: Vec<&str> = mapped.filter_map(|v| v.reason.as_deref()).collect();
         let n = count(history.len() as u64);
         parts.push(match told.is_empty() {
+            true if history.run.as_ref().is_some_and(|run| run.workload == "health") => {
+                ONLY_HEALTH.to_owned()
+            }
             true => format!("not violated in {n} operations"),
             false => format!("in {n} operations, {}", told.join("; ")),
         });

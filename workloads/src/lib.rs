@@ -27,9 +27,12 @@ mod set;
 mod unique_ids;
 mod variations;
 mod watch;
+mod without_client;
 mod wr;
 mod write_skew;
 
 #[doc(hidden)]
 pub use own::own;
 pub use registry::{workloads, workloads_with_help};
+#[doc(hidden)]
+pub use without_client::without_client;

@@ -32,7 +32,8 @@ struct Seen<'a> {
 }
 
 impl Properties {
-    /// The kind of a note with one result: `kind`, `name`, `holds` (null if it could not be evaluated) and `details`.
+    /// The kind of a note with one result: `kind`, `name`, `holds` (null if it could not be evaluated), `details`, and for
+    /// a failed command `output`.
     pub const RESULT: &'static str = "property";
     /// The kind of the note with the program's workload: `operations`, `eventually`, `final` and `model`.
     pub const WORKLOAD: &'static str = "own-workload";
@@ -56,6 +57,11 @@ impl Properties {
 
 fn workload(history: &History) -> Option<&Note> {
     history.notes.iter().find(|note| note.kind == Properties::WORKLOAD)
+}
+
+/// Whether a property of this kind says that a test command exits with 0.
+fn is_command(kind: &str) -> bool {
+    kind.ends_with("command")
 }
 
 fn text<'a>(note: &'a Note, key: &str) -> &'a str {
@@ -99,7 +105,11 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
     };
     let involved = history.ops().filter(|op| is_named(op.process, op.start) || violated(op.index));
     let operations: Vec<u32> = involved.map(|op| op.index).take(OPERATIONS_MAX).collect();
-    let how = if text(first, "kind") == "eventually" { "did not become true" } else { "was violated" };
+    let how = match text(first, "kind") {
+        "eventually" => "did not become true",
+        kind if is_command(kind) => "failed",
+        _ => "was violated",
+    };
     let mut explanation = format!("`{name}` {how}");
     if !text(first, "details").is_empty() {
         explanation += &format!(": {}", text(first, "details").trim_end_matches('.'));
@@ -111,10 +121,14 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
     for more in &seen.more {
         explanation += &format!(".\nAlso: {}", more.trim_end_matches('.'));
     }
+    explanation += ".";
+    if !text(first, "output").is_empty() {
+        let gap = if seen.more.is_empty() { " Its" } else { "\nThe first" };
+        explanation += &format!("{gap} output ends:\n{}", text(first, "output"));
+    }
     let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
     let signature = format!("{NAME}/{name}");
-    let mut anomaly =
-        Anomaly { kind: name.to_owned(), signature, explanation: explanation + ".", operations, details };
+    let mut anomaly = Anomaly { kind: name.to_owned(), signature, explanation, operations, details };
     anomaly.omit(seen.failures - 1);
     anomaly
 }
@@ -140,7 +154,9 @@ impl Check for Properties {
                 }
                 None => {
                     let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
-                    open.push(format!("`{name}` could not be evaluated{why}"));
+                    let state = if is_command(kind) { "never passed" } else { "could not be evaluated" };
+                    let after = if kind == "repeated-command" { " after the faults" } else { "" };
+                    open.push(format!("`{name}` {state}{after}{why}"));
                     "not evaluated"
                 }
             };
@@ -196,7 +212,7 @@ mod tests {
     #[test]
     fn every_short_sequence_of_results_gets_the_verdict_of_the_definition() {
         let mut single = Vec::new();
-        for kind in ["always", "sometimes", "eventually"] {
+        for kind in ["always", "sometimes", "eventually", "command"] {
             for name in ["a", "b"] {
                 single.extend([Some(true), Some(false), None].map(|holds| vec![(kind, name, holds)]));
             }

@@ -15,6 +15,8 @@ use crate::{Budget, Check, Verdict};
 /// - of some kind of fault that was asked for no injection is proven to have taken effect, or none of any kind is.
 ///
 /// A single injection without effect is a warning, and so is a kind that was drawn, not asked for, and proven by nothing.
+/// Without a client (the workloads `commands` and `health`) nothing ensures traffic, so one effective kind is enough, and a
+/// command need only run during or after a fault.
 /// Figures: `ok` (by function, in the main phase),
 /// `invoked_during_faults`, `effective` (by kind: `injections`, `effective`).
 #[derive(Clone, Debug, Default)]
@@ -48,13 +50,15 @@ impl Check for Vacuity {
         // A run on a full disk proves nothing, whatever filled the disk.
         reasons.extend(history.notes.iter().filter(|n| n.kind == "no-room").map(|n| n.text.clone()));
         let during = invoked_during(history, &windows);
-        if !kinds.is_empty() && during == 0 {
+        let has_clients =
+            history.run.as_ref().is_none_or(|run| !["commands", "health"].contains(&&*run.workload));
+        if !kinds.is_empty() && during == 0 && (has_clients || commands_missed_faults(history, &windows)) {
             reasons.push("no operation was invoked while a fault was active".into());
         }
         let any = kinds.values().any(|(_, effective)| *effective > 0) || windows.iter().any(cut_idle_links);
         let mut warnings = Vec::new();
         for (kind, (all, effective)) in &kinds {
-            let asked = self.faults.iter().any(|f| f == kind);
+            let asked = has_clients && self.faults.iter().any(|f| f == kind);
             match (all, effective) {
                 (0, _) => reasons.push(format!("`{kind}` was never injected")),
                 (_, 0) if windows.iter().any(|w| w.begin.kind == *kind && cut_idle_links(w)) => {
@@ -89,6 +93,12 @@ impl Check for Vacuity {
         let effective: Map<String, Json> = effective.collect();
         verdict.with("ok", json!(ok)).with("invoked_during_faults", during).with("effective", effective)
     }
+}
+
+/// Whether test commands ran, but all had ended before the first fault. None can run while its own node is down.
+fn commands_missed_faults(history: &History, windows: &[Window<'_>]) -> bool {
+    let first_fault = windows.iter().map(Window::from).min().unwrap_or(0);
+    !history.is_empty() && history.ops().all(|op| op.end < first_fault)
 }
 
 /// Whether the fault cut links that carried no messages. Correct Maelstrom nodes may never talk, so this is only a warning.
@@ -214,6 +224,26 @@ mod tests {
         let busy = script().fault(10, 1, "kill", &["n1"]).heal(60, 1, Some(true));
         let busy = judged(&v, busy);
         assert_eq!((busy.valid, &busy.details["invoked_during_faults"]), (Valid::Yes, &json!(1)));
+    }
+
+    #[test]
+    fn without_a_client_one_effective_kind_and_a_later_command_are_enough() {
+        let v = Vacuity { floors: vec![], faults: vec!["kill".into(), "partition".into()] };
+        let judged = |workload: &str, script: Script, kills: bool| {
+            let script = script.fault(10, 1, "kill", &["n1"]).heal(20, 1, Some(kills));
+            let script = script.fault(30, 2, "partition", &["n1"]).heal(40, 2, Some(false));
+            let mut history = script.phase(50, "heal").history();
+            history.run =
+                Some(Box::new(squall_history::RunHeader { workload: workload.into(), ..Default::default() }));
+            v.check(&history, &Budget::default()).valid
+        };
+        let op = |start, end| Script::new().op(0, "test", Ok, start, end);
+        assert_eq!(judged("health", Script::new(), true), Valid::Yes);
+        assert_eq!(judged("health", Script::new(), false), Valid::Unknown);
+        assert_eq!(judged("commands", op(60, 70), true), Valid::Yes);
+        assert_eq!(judged("commands", op(1, 15), true), Valid::Yes);
+        assert_eq!(judged("commands", op(1, 5), true), Valid::Unknown);
+        assert_eq!(judged("register", op(11, 15), true), Valid::Unknown);
     }
 
     #[test]

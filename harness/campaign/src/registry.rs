@@ -32,9 +32,8 @@ impl Default for Registry {
         for (kind, help) in squall_targets::targets_with_help() {
             registry = registry.target_with_help(kind, help);
         }
-        for (kind, help) in
-            squall_workloads::workloads_with_help().into_iter().chain([squall_workloads::own()])
-        {
+        let of_descriptions = [squall_workloads::own()].into_iter().chain(squall_workloads::without_client());
+        for (kind, help) in squall_workloads::workloads_with_help().into_iter().chain(of_descriptions) {
             registry = registry.workload_with_help(kind, help);
         }
         for (kind, help) in squall_nemesis::faults_with_help() {

@@ -5,7 +5,7 @@
 //! the last fault that holds it down releases it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -59,6 +59,8 @@ pub struct Deployment {
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
     harmed: AtomicBool,
+    // How often faults have killed all processes of each node.
+    kills: Vec<AtomicU64>,
     awaited: Mutex<Option<String>>,
     // Undo actions that failed when their fault ended; healing retries them.
     owed: Mutex<Vec<Arc<dyn Undo>>>,
@@ -106,6 +108,7 @@ impl Deployment {
         Deployment {
             holds: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
+            kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
             excuses: Excuses::default(),
             roll: Standings::new(nodes.len()),
             instead: Mutex::default(),
@@ -263,9 +266,21 @@ impl Deployment {
     /// can hold ports and locks that the next start needs.
     async fn end_leftovers(&self, node: usize) -> Result<(), Error> {
         if self.running(node) == 0 {
-            self.nodes[node].kill().await?;
+            self.kill(node).await?;
         }
         Ok(())
+    }
+
+    /// Kills all processes of a node, and returns how many programs ran.
+    pub(crate) async fn kill(&self, node: usize) -> Result<usize, Error> {
+        self.kills[node].fetch_add(1, Ordering::Relaxed);
+        Ok(self.nodes[node].kill().await?)
+    }
+
+    /// A number that changes before all processes of the node are killed.
+    #[doc(hidden)]
+    pub fn kills(&self, node: usize) -> u64 {
+        self.kills[node].load(Ordering::Relaxed)
     }
 
     /// Restarts programs that exited, unless a fault keeps the node down or paused. Returns whether any were
@@ -285,7 +300,7 @@ impl Deployment {
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
-        Ok(self.nodes[node].kill().await?)
+        self.kill(node).await
     }
 
     /// Asks a node's programs to end (SIGTERM), kills those that have not after `grace`, and keeps them down
@@ -504,8 +519,15 @@ impl Deployment {
         self.active.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Whether any fault has been active in this run.
-    pub(crate) fn was_harmed(&self) -> bool {
+    /// Says that a fault is about to begin. Its effects can show before it is marked as active.
+    #[doc(hidden)]
+    pub fn announce_harm(&self) {
+        self.harmed.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether any fault has begun in this run.
+    #[doc(hidden)]
+    pub fn was_harmed(&self) -> bool {
         self.harmed.load(Ordering::Relaxed)
     }
 

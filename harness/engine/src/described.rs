@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -14,10 +15,15 @@ use squall_cluster::{Exit, NodeName};
 use squall_history::Event;
 
 use crate::protocol::{Target, Via};
-use crate::{Deployment, Error, Operation};
+use crate::seed::Seed;
+use crate::{Deployment, Error, Operation, Stop};
 
 /// The workload whose operations the client program defines, and the entry of `supports` that it needs.
 pub const OWN: &str = "own";
+/// The workload of a description that has test commands and no client.
+pub const COMMANDS: &str = "commands";
+/// The workload of a description that has neither.
+pub const HEALTH: &str = "health";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
 pub const TO_GENERATE: &str = "to-generate";
 
@@ -66,7 +72,7 @@ impl Restart {
     }
 }
 
-/// A target that is described in YAML and has a client program.
+/// A target that is described in YAML.
 #[async_trait]
 pub trait Described: Send + Sync {
     /// Its roles, in the order of their nodes; empty if it has none.
@@ -83,6 +89,39 @@ pub trait Described: Send + Sync {
 
     /// The workload of its client program.
     fn own_workload(&self) -> &dyn OwnWorkload;
+
+    /// Chooses its test commands, if it has any, and runs those that come before the faults. The cluster is ready.
+    async fn test_commands<'a>(
+        &'a self,
+        deployment: &Arc<Deployment>,
+        seed: Seed,
+    ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error>;
+
+    /// The nodes that only host test commands. Faults on nodes choose them only if they are named.
+    fn spared(&self) -> Range<usize> {
+        0..0
+    }
+}
+
+/// The test commands of one run. They record their own operations and results; an error ends the run.
+#[async_trait]
+pub trait TestCommands: Send + Sync {
+    /// Starts commands until `over` is raised, and returns when the last one has ended. `midway` is the time until the
+    /// middle of the main phase.
+    async fn drive(&self, over: &Stop, midway: Duration) -> Result<(), Error>;
+
+    /// Runs the checks of the recovered cluster. Those that may be repeated get `limit` to pass.
+    async fn conclude(&self, limit: Duration) -> Result<(), Error>;
+}
+
+/// Whether a workload is that of a description without a client.
+pub fn needs_no_client(workload: &str) -> bool {
+    workload == COMMANDS || workload == HEALTH
+}
+
+/// Whether a description defines the workload, and the names of its violations.
+pub fn is_of_description(workload: &str) -> bool {
+    workload == OWN || needs_no_client(workload)
 }
 
 /// The operations and properties that a client program defines.

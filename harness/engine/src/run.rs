@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 
 use crate::calm::Calm;
 use crate::deployment::Deployment;
-use crate::described::{self, OWN, Restart, client_nodes};
+use crate::described::{self, OWN, Restart, TestCommands, client_nodes, needs_no_client};
 use crate::final_phase::{FinalPhase, Limits};
 use crate::floors::Floors;
 use crate::generator::{Context, Generator, Rate};
@@ -125,6 +125,12 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
     if spec.workload.name() == OWN && spec.target.described().is_none() {
         return Err(Error::Config(format!(
             "the workload `{OWN}` needs a client program, and `{name}` has none"
+        )));
+    }
+    if needs_no_client(spec.workload.name()) && spec.target.described().is_none() {
+        let workload = spec.workload.name();
+        return Err(Error::Config(format!(
+            "the workload `{workload}` needs a description, and `{name}` is none"
         )));
     }
     spec.workload.checks(&spec.consistency)?;
@@ -335,17 +341,58 @@ impl ActiveRun {
             async move { while tasks.join_next().await.is_some() {} }
         });
         let workers = self.set_up_workload().await?;
-        let (workers, driven) = self.drive_main(workers).await?;
-        self.phase("heal");
-        let healed = Instant::now();
-        self.deployment.heal().await?;
-        let recovery_seconds = self.wait_until_recovered(healed).await;
+        let target = self.spec.target.clone();
+        let commands = match target.described() {
+            Some(described) => described.test_commands(&self.deployment, Seed(self.spec.seed)).await?,
+            None => None,
+        };
+        let (workers, driven, recovery_seconds) =
+            self.drive_and_recover(workers, commands.as_deref()).await?;
         let workers = self.final_phase(workers, recovery_seconds.is_some()).await?;
+        if let Some(commands) = commands.filter(|_| recovery_seconds.is_some()) {
+            commands.conclude(self.spec.recovery_limit.max(FINAL_LIMIT_MIN)).await?;
+        }
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
         // The final reads may also have hit a fatal error.
         self.trouble()?;
         Ok((driven, recovery_seconds))
+    }
+
+    /// The phases from the warm-up to the recovery. Test commands run beside them, and may end after the recovery.
+    async fn drive_and_recover(
+        &mut self,
+        workers: Vec<Worker>,
+        commands: Option<&(dyn TestCommands + '_)>,
+    ) -> Result<(Vec<Worker>, Driven, Option<f64>), Error> {
+        let (stop, midway) = (self.deployment.stop.clone(), self.spec.warm_up + self.spec.time_limit / 2);
+        let (over, hopeless) = (Stop::default(), Stop::default());
+        let phases = async {
+            let (workers, driven) = self.drive_main(workers).await?;
+            over.stop("the main phase has ended");
+            self.phase("heal");
+            let healed = Instant::now();
+            self.deployment.heal().await?;
+            Ok((workers, driven, self.wait_until_recovered(healed).await))
+        };
+        let Some(commands) = commands else { return phases.await };
+        let phases = async {
+            let result = phases.await;
+            if !matches!(result, Ok((_, _, Some(_)))) {
+                hopeless.stop("the cluster has not recovered");
+            }
+            result
+        };
+        let commanded = async {
+            tokio::select! {
+                biased;
+                result = commands.drive(&over, midway) => result.inspect_err(|e| stop.stop(&e.to_string())),
+                () = hopeless.stopped() => Ok(()),
+                () = stop.stopped() => Ok(()),
+            }
+        };
+        let (result, commanded) = tokio::join!(phases, commanded);
+        commanded.and(result)
     }
 
     /// Returns an error that voids the run regardless of its history.
@@ -374,6 +421,9 @@ impl ActiveRun {
     }
 
     async fn set_up_workload(&self) -> Result<Vec<Worker>, Error> {
+        if needs_no_client(self.spec.workload.name()) {
+            return Ok(Vec::new());
+        }
         self.deployment.set_awaited(Some("the first client".into()));
         let mut client = opening::first_connection(&self.deployment, 0).await?;
         tokio::time::timeout(self.spec.ready_limit, client.setup())
@@ -396,7 +446,7 @@ impl ActiveRun {
         }
         let nemesis = std::mem::replace(&mut self.spec.nemesis, Box::new(Calm));
         let deployment = self.deployment.clone();
-        let over = Stop::default();
+        let (over, has_clients) = (Stop::default(), !workers.is_empty());
         let faults = async {
             let stop = deployment.stop.clone();
             tokio::select! {
@@ -408,6 +458,10 @@ impl ActiveRun {
             let harmed = nemesis.run(deployment.clone(), until).await;
             if harmed.is_ok() && deployment.was_harmed() {
                 floors.reach(until).await;
+            }
+            if harmed.is_ok() && !has_clients {
+                // No worker keeps the phase going.
+                tokio::time::timeout_at(clock.instant(until).into(), stop.stopped()).await.ok();
             }
             over.stop("every fault has ended");
             if let Err(e) = &harmed {
@@ -421,11 +475,13 @@ impl ActiveRun {
         harmed?;
         let (workers, _, driven) = driven?;
         self.trouble()?;
-        self.note_data(
-            "offered",
-            format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
-            [("offered", driven.offered.into()), ("started", driven.started.into())],
-        );
+        if has_clients {
+            self.note_data(
+                "offered",
+                format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
+                [("offered", driven.offered.into()), ("started", driven.started.into())],
+            );
+        }
         if self.deployment.recorder.has_failed() {
             return Err(Error::Broken("the run log can no longer be written (is the disk full?)".into()));
         }
@@ -565,7 +621,7 @@ impl ActiveRun {
                 format!("restarting {name}, which does not serve after a fault of its disk or memory"),
             );
             // If this fails, the node does not recover, and the run says so.
-            if deployment.nodes[node].kill().await.is_ok() {
+            if deployment.kill(node).await.is_ok() {
                 deployment.start(node).await.ok();
             }
         }

@@ -69,7 +69,11 @@ impl Aimed {
             // A step hits every node that it names, unless it says how to choose among them.
             let whole = on.is_some() && given.is_some() && !self.chooses && !is_given("targets");
             let victims = if whole { Victims::All } else { field(&drawn, "targets")? };
-            if let Some(among) = on.or_else(|| within_a_role(victims, rng, nodes, target)) {
+            let exposed = self.exposed(nodes, target);
+            let unless_all = || Some(exposed.clone()).filter(|exposed| exposed.len() < nodes);
+            if let Some(among) =
+                on.or_else(|| within_a_role(victims, rng, &exposed, target)).or_else(unless_all)
+            {
                 drawn.remove(INSTEAD);
                 drawn.extend(draw(rng, among.len(), &[victims]));
                 renumber(&mut drawn, &among)?;
@@ -79,6 +83,14 @@ impl Aimed {
             return Err(Error::Config(format!("`on` cannot aim `{name}`, which chooses its nodes itself")));
         }
         Ok(drawn)
+    }
+
+    /// The nodes that the fault may choose by itself. The links of a spared node are affected like those of any client.
+    fn exposed(&self, nodes: usize, target: &dyn Target) -> Vec<usize> {
+        let is_on_links =
+            self.needs().iter().any(|need| matches!(need, Capability::Links | Capability::LinkQuality));
+        let spared = target.described().filter(|_| !is_on_links).map_or(0..0, |described| described.spared());
+        (0..nodes).filter(|node| !spared.contains(node)).collect()
     }
 
     fn aim_partition(
@@ -142,7 +154,12 @@ impl Aimed {
 }
 
 /// The nodes of the role within which a minority, a majority or a leader is meant; `None` for the whole cluster.
-fn within_a_role(victims: Victims, rng: &mut Rng, nodes: usize, target: &dyn Target) -> Option<Vec<usize>> {
+fn within_a_role(
+    victims: Victims,
+    rng: &mut Rng,
+    among: &[usize],
+    target: &dyn Target,
+) -> Option<Vec<usize>> {
     let with_leader: Vec<_> = roles(target).iter().filter(|role| role.has_leader).collect();
     let role = match victims {
         Victims::One | Victims::All => return None,
@@ -150,7 +167,7 @@ fn within_a_role(victims: Victims, rng: &mut Rng, nodes: usize, target: &dyn Tar
         Victims::Leader | Victims::Follower if !with_leader.is_empty() => {
             with_leader[rng.index(with_leader.len())]
         }
-        _ => role_of(target, rng.index(nodes))?,
+        _ => role_of(target, among[rng.index(among.len())])?,
     };
     Some(role.nodes.clone().collect())
 }

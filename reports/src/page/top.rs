@@ -84,6 +84,8 @@ fn facts(run: &Run<'_>) -> Markup {
     let consistency = match r.workload.as_str() {
         // This workload ignores what the target promises.
         "own" => "the properties that the client program defines",
+        "commands" => "the exit codes of the test commands",
+        "health" => "only crashes and readiness",
         _ => header.map_or("", |h| h.consistency.as_str()),
     };
     html! {

@@ -77,8 +77,8 @@ section! {
         pub trouble: Vec<String> => optional OneOrMore<Text>,
         /// Faults that the system does not support, with the reason.
         pub refuses: BTreeMap<String, String> => optional RefusedFaults,
-        /// The client program.
-        pub client: ClientOf => required ClientOf,
+        /// The client program. Without one, `test` has the workload, or only crashes and readiness are checked.
+        pub client: ClientOf => optional ClientOf,
     }
     /// What `squall hunt` may vary, and what it must leave out.
     and vary => Vary,
@@ -86,6 +86,8 @@ section! {
     and roles => Map<RoleOrSystem>,
     /// Commands that install the system; shown if something is missing.
     and install => Text,
+    /// Commands or Antithesis test templates as the workload, or as final checks.
+    and test => super::TestOf,
 }
 
 section! {
@@ -146,6 +148,12 @@ impl Definition {
     pub(super) fn on_node(&self, command: &CommandOf, values: &BTreeMap<String, String>) -> Vec<String> {
         let before = if self.unprivileged { &AS_NOBODY[..] } else { &[] };
         before.iter().map(|word| (*word).to_owned()).chain(command.argv(values)).collect()
+    }
+
+    /// Whether the description has a `client`.
+    #[doc(hidden)]
+    pub fn has_client(&self) -> bool {
+        self.client.command != CommandOf::default()
     }
 
     /// What runs on nodes and as clients.

@@ -22,6 +22,30 @@ pub(super) fn all_lines(output: &Output) -> String {
     }
 }
 
+/// The last few lines of each stream.
+pub(super) fn end_of(streams: &[&[u8]]) -> String {
+    const END_LINES: usize = 12;
+    const END_CHARS: usize = 800;
+    let end = |stream: &&[u8]| {
+        let lines = lines(stream);
+        let end = lines[lines.len().saturating_sub(END_LINES)..].join("\n");
+        Some(tail(&end, END_CHARS)).filter(|end| !end.is_empty())
+    };
+    streams.iter().filter_map(end).collect::<Vec<_>>().join("\n")
+}
+
+/// The end of a text as one line of at most `limit` characters.
+pub(super) fn last_chars(text: &str, limit: usize) -> String {
+    tail(&text.split_whitespace().collect::<Vec<_>>().join(" "), limit)
+}
+
+fn tail(text: &str, limit: usize) -> String {
+    match text.char_indices().nth_back(limit - 1) {
+        Some((at, _)) if at > 0 => format!("…{}", &text[at..]),
+        _ => text.to_owned(),
+    }
+}
+
 /// The lines of one stream. Of the middle of a long one, only the first line that mentions an error is kept.
 fn lines(stream: &[u8]) -> Vec<String> {
     let text = String::from_utf8_lossy(stream);

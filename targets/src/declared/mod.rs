@@ -7,6 +7,7 @@
 //! on this machine, but for the one that asks for the version.
 
 mod clients;
+mod commands;
 mod definition;
 mod excerpt;
 #[doc(hidden)]
@@ -24,6 +25,8 @@ mod start;
 mod target;
 mod template;
 
+#[doc(hidden)]
+pub use commands::{Commands, ExitCodes, TestOf, Violations};
 pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,
     Promises, SharedOf, Start, StepOf,

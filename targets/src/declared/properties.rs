@@ -15,7 +15,7 @@ const WORKLOAD: &str = "own-workload";
 /// More names than this mean that a name contains a value.
 const NAMES_MAX: usize = 1000;
 /// How many failures of one property are recorded.
-const FAILURES_MAX: u32 = 10;
+pub(super) const FAILURES_MAX: u32 = 10;
 const DETAILS_CHARS_MAX: usize = 1000;
 /// How many operations one result can name.
 const OPERATIONS_MAX: usize = 20;
@@ -81,6 +81,27 @@ impl Properties {
         let data =
             json!({"kind": kind, "name": name, "holds": holds, "details": details, "operations": operations});
         self.note(RESULT, format!("{kind} `{name}` {state}"), data);
+    }
+
+    /// Records that a test command has failed, with the end of its output and its operation.
+    pub fn record_failed_command(
+        &self,
+        kind: &str,
+        name: &str,
+        details: &str,
+        output: &str,
+        invoked: Option<&Event>,
+    ) {
+        let operations: Vec<Json> =
+            invoked.iter().map(|invoked| json!([invoked.process, invoked.time])).collect();
+        let data = json!({
+            "kind": kind, "name": name, "holds": false, "details": details, "output": output, "operations": operations,
+        });
+        self.note(RESULT, format!("{kind} `{name}` failed"), data);
+    }
+
+    pub fn warn(&self, text: String) {
+        self.note("warning", text, Json::Null);
     }
 
     fn note(&self, kind: &str, text: String, data: Json) {

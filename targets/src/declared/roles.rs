@@ -8,8 +8,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::Program;
-use squall_engine::described::{Described, OwnWorkload, Restart, Role};
+use squall_engine::described::{Described, OwnWorkload, Restart, Role, TestCommands};
 use squall_engine::protocol::{Client, Layout, LogPattern, NodeStatus, Status, Target, Via, merged};
+use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error};
 
 use super::definition::{Definition, StepOf};
@@ -109,6 +110,12 @@ impl WithRoles {
 
     fn all(&self) -> impl Iterator<Item = &Declared> {
         std::iter::once(&self.front).chain(&self.parts)
+    }
+
+    /// The place of the role that runs the test commands.
+    fn role_of_test(&self) -> Option<usize> {
+        let on = self.front.test.as_ref()?.on.as_ref()?;
+        self.roles.iter().position(|role| role.name == *on)
     }
 
     /// The role whose leader is the leader of the run: the first that has one.
@@ -270,6 +277,19 @@ impl Described for WithRoles {
 
     fn own_workload(&self) -> &dyn OwnWorkload {
         &self.front
+    }
+
+    async fn test_commands<'a>(
+        &'a self,
+        on: &Arc<Deployment>,
+        seed: Seed,
+    ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error> {
+        self.front.commands_on(&self.parts[self.role_of_test().unwrap_or(0)], on, seed).await
+    }
+
+    fn spared(&self) -> std::ops::Range<usize> {
+        let is_spared = |at: &usize| self.roles.len() > 1 && self.front.spares(&self.parts[*at]);
+        self.role_of_test().filter(is_spared).map_or(0..0, |at| self.roles[at].nodes.clone())
     }
 }
 

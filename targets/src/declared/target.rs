@@ -10,8 +10,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{Node, Program, ProgramState};
-use squall_engine::described::{Described, OwnWorkload, Role};
+use squall_engine::described::{Described, OwnWorkload, Role, TestCommands};
 use squall_engine::protocol::{Client, Layout, LogPattern, NodeStatus, Status, Target, Via, merged};
+use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error};
 
 use super::clients::{Clients, Launch};
@@ -48,6 +49,7 @@ pub struct Declared {
     install: Option<Template>,
     /// The client's own workload, once it has declared one.
     pub(super) workload: OnceLock<external::OwnWorkload>,
+    pub(super) test: Option<super::TestOf>,
 }
 
 /// Synthetic terms, because few systems report theirs. A new term starts whenever a node becomes leader.
@@ -108,6 +110,7 @@ impl Declared {
             outer: BTreeMap::new(),
             install: None,
             workload: OnceLock::new(),
+            test: None,
         })
     }
 
@@ -333,6 +336,7 @@ impl Declared {
         let mut texts: Vec<String> = d.commands().flat_map(|c| c.argv(&common)).collect();
         let envs = d.programs.iter().map(|p| &p.env).chain([&d.client.env]);
         texts.extend(envs.flat_map(|env| env.values().map(|value| value.render(&common))));
+        texts.extend(self.test.iter().flat_map(|test| test.texts(&common)));
         texts.iter().flat_map(|text| temporary_paths(text)).map(str::to_owned).collect()
     }
 
@@ -488,7 +492,8 @@ impl Target for Declared {
     }
 
     fn supports(&self, f: &str) -> bool {
-        self.definition.supports.iter().any(|s| s == f)
+        self.workload_without_client()
+            .map_or_else(|| self.definition.supports.iter().any(|s| s == f), |only| only == f)
     }
 
     fn promises(&self) -> &str {
@@ -550,6 +555,14 @@ impl Described for Declared {
 
     fn own_workload(&self) -> &dyn OwnWorkload {
         self
+    }
+
+    async fn test_commands<'a>(
+        &'a self,
+        on: &Arc<Deployment>,
+        seed: Seed,
+    ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error> {
+        self.commands_on(self, on, seed).await
     }
 }
 

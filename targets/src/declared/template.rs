@@ -66,6 +66,12 @@ impl Template {
         Ok(Template { parts })
     }
 
+    /// A text without placeholders, whatever braces it has.
+    #[doc(hidden)]
+    pub fn literal(text: &str) -> Self {
+        Template { parts: vec![Part::Text(text.to_owned())] }
+    }
+
     /// With its placeholders filled in. What is not in `values` stays empty: reading the text has refused it.
     pub fn render(&self, values: &BTreeMap<String, String>) -> String {
         let part = |p: &Part| match p {

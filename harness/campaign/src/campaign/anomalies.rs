@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use squall_checkers::consistency::{MODELS, generalize};
-use squall_engine::described::OWN;
+use squall_engine::described::is_of_description;
 
 use super::{Campaign, Complaint, Expect, RunPlan};
 use crate::suggest::nearest;
@@ -39,7 +39,7 @@ fn named(expect: &Expect) -> Vec<&String> {
 impl Campaign {
     /// Rejects near misses of known anomalies. Other names may belong to a custom check, and a client names its own.
     pub(super) fn check_expectations(&self) -> Result<(), Complaint> {
-        if self.workloads.iter().any(|workload| workload.name == OWN) {
+        if self.workloads.iter().any(|workload| is_of_description(&workload.name)) {
             return Ok(());
         }
         let own = self.overrides.iter().filter_map(|o| Some(("overrides", o.set.expect.as_ref()?)));
@@ -61,6 +61,6 @@ pub(super) fn warnings(plan: &RunPlan) -> Vec<String> {
     let known = known();
     let unknown = named(&plan.expect)
         .into_iter()
-        .filter(move |name| !known.contains(*name) && plan.workload.name != OWN);
+        .filter(move |name| !known.contains(*name) && !is_of_description(&plan.workload.name));
     unknown.map(|name| format!("no check of squall finds an anomaly named `{name}`")).collect()
 }

@@ -1,6 +1,7 @@
 //! Fills in what a campaign leaves to its targets: where shipped systems are, and a workload that they support.
 
 use serde_json::Value as Json;
+use squall_engine::described::needs_no_client;
 
 use super::{Campaign, Choice};
 use crate::registry::suits;
@@ -25,6 +26,16 @@ impl Campaign {
         let names = registry.workloads().iter().map(|kind| kind.name);
         if let Some(name) = self.workloads.iter().map(|default| &*default.name).chain(names).find(fits) {
             self.workloads = vec![Choice::named(name)];
+        }
+    }
+
+    /// Replaces the faults of the built-in campaign if no client makes traffic: partitions and clocks alone would show
+    /// little.
+    #[doc(hidden)]
+    pub fn choose_faults(&mut self) {
+        let is_built_in = self.faults_may_drop && self.faults == Campaign::built_in().faults;
+        if is_built_in && self.workloads.iter().all(|workload| needs_no_client(&workload.name)) {
+            self.faults = vec![["kill", "pause", "partition"].map(Choice::named).into()];
         }
     }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_engine::Error;
-use squall_engine::described::{OWN, client_nodes, nodes_of_roles};
+use squall_engine::described::{client_nodes, is_of_description, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
 
 use super::all_faults::DESTROY_DATA;
@@ -145,7 +145,7 @@ impl Campaign {
     ) -> String {
         let scheduled: Vec<&Choice> = self.schedule.iter().flat_map(|step| &step.faults).collect();
         let is_released = nodes_of_roles(made).is_none()
-            && of.workload.name != OWN
+            && !is_of_description(&of.workload.name)
             && !faults.iter().chain(scheduled.iter().copied()).any(naming::is_aimed);
         if is_released {
             return naming::combination(of.target, of.workload, faults, &[]);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use squall_engine::described::OWN;
 use squall_engine::vary::TargetVariations;
 use squall_targets::declared::keys::{Key, Section, Visit};
-use squall_targets::declared::{Definition, FIXED, RoleDefinition, Template};
+use squall_targets::declared::{Definition, FIXED, RoleDefinition, Template, TestOf};
 
 use super::roles;
 use crate::yaml::{Complaint, Fields, Node};
@@ -18,6 +18,7 @@ pub(super) struct Description {
     /// The role of the clients comes first.
     pub roles: Vec<RoleDefinition>,
     pub install: Option<Template>,
+    pub test: Option<TestOf>,
 }
 
 /// The context for decoding a key, including the placeholders and ports that earlier keys defined.
@@ -28,6 +29,8 @@ pub(super) struct Scope {
     pub placeholders: BTreeSet<String>,
     pub ports: BTreeMap<String, u16>,
     pub roles: Vec<String>,
+    /// The role that runs the test commands. It needs no program.
+    pub test_host: Option<String>,
     /// Whether this is within a role that has a `system`.
     pub beside_system: bool,
 }
@@ -49,6 +52,7 @@ pub(super) fn definition(node: &Node, dir: &Path) -> Result<Description, Complai
         placeholders,
         ports: BTreeMap::new(),
         roles: Vec::new(),
+        test_host: super::test::host(node),
         beside_system: false,
     };
     let fields = Fields::of(node, "a target: a map with keys such as `programs` and `client`")?;
@@ -61,13 +65,18 @@ pub(super) fn definition(node: &Node, dir: &Path) -> Result<Description, Complai
     let mut definition =
         Definition { dir: dir.to_owned(), supports: vec![OWN.to_owned()], ..Definition::default() };
     definition.visit_keys(&mut reader)?;
-    let [_, vary, install] =
-        ["roles", "vary", "install"].map(|key| reader.fields.get(key).and(node.child(key)));
+    let [_, _, vary, install] =
+        ["roles", "test", "vary", "install"].map(|key| reader.fields.get(key).and(node.child(key)));
     reader.finish(node)?;
+    if let Some(supports) = node.child("supports").filter(|_| !definition.has_client()) {
+        return Err(supports
+            .complain("`client` is missing: `supports` lists its operations; add it, or remove `supports`"));
+    }
     let install = install.map(|node| Template::decode(node, &mut scope)).transpose()?;
     let roles = roles.map(|roles| roles::decode(roles, &definition, install.as_ref(), &scope)).transpose()?;
     let variations = vary.map(|node| super::vary::decode(node, &definition)).transpose()?;
     Ok(Description {
+        test: super::test::decode(node, &definition, roles.as_deref().unwrap_or_default(), &scope)?,
         definition,
         variations: variations.unwrap_or_default(),
         roles: roles.unwrap_or_default(),

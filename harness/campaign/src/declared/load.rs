@@ -37,9 +37,9 @@ pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
 
 /// Loads a description. The function that it returns builds its target with options.
 pub(crate) fn make(path: &str) -> Result<impl FnOnce(&Json) -> Result<Arc<dyn Target>, Error>, Refused> {
-    let Description { definition, roles, install, .. } = load_whole(path)?;
+    let Description { definition, roles, install, test, .. } = load_whole(path)?;
     Ok(move |options: &Json| {
-        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install);
+        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install).tested_by(test);
         Ok(match roles.is_empty() {
             true => Arc::new(declared) as Arc<dyn Target>,
             false => Arc::new(WithRoles::new(declared, roles)?),

@@ -8,6 +8,7 @@ mod load;
 mod nodes;
 mod roles;
 mod sections;
+mod test;
 mod values;
 mod vary;
 

@@ -125,7 +125,10 @@ pub(super) fn decode(
         return Err(node.complain(format!("the roles must have 1 to {MAX_NODES} nodes in all, not {nodes}")));
     }
     check_cycles(node, &roles)?;
-    let first = role_of_clients(&roles, chosen).map_err(|text| node.complain(text))?;
+    let first = match role_of_clients(&roles, chosen) {
+        Err(text) if whole.has_client() => return Err(node.complain(text)),
+        first => first.unwrap_or(0),
+    };
     roles[..=first].rotate_right(1);
     Ok(roles)
 }
@@ -170,7 +173,7 @@ fn role(
             let (client, maintenance) = (ClientOf::default(), BTreeMap::new());
             Definition { client, healed, members: None, maintenance, ..description.definition }
         }
-        None => own_definition(key, node, of, whole)?,
+        None => own_definition(key, node, of, whole, &scope)?,
     };
     let names = (1..=role.count).map(|number| format!("{}{number}", role.name));
     check_named(&definition, names.collect()).map_err(|text| at(key, text))?;
@@ -208,7 +211,13 @@ fn check_system(
     }
 }
 
-fn own_definition(key: &Key, node: &Node, of: RoleOf, whole: &Definition) -> Result<Definition, Complaint> {
+fn own_definition(
+    key: &Key,
+    node: &Node,
+    of: RoleOf,
+    whole: &Definition,
+    scope: &Scope,
+) -> Result<Definition, Complaint> {
     if let Some(options) = node.child("options") {
         return Err(
             options.complain("`options` of a role are for its `system`; put your own at the top of the file")
@@ -217,6 +226,7 @@ fn own_definition(key: &Key, node: &Node, of: RoleOf, whole: &Definition) -> Res
     let mut programs = match (of.command, of.programs.is_empty()) {
         (Some(command), true) => vec![ProgramOf { name: key.name.clone(), command, ..ProgramOf::default() }],
         (None, false) => of.programs,
+        (None, true) if scope.test_host.as_ref() == Some(&key.name) => Vec::new(),
         _ => {
             return Err(at(key, "a role needs exactly one of `command`, `programs` and `system`".to_owned()));
         }

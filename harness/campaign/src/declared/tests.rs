@@ -135,3 +135,29 @@ fn a_mistake_in_an_aim_has_a_place_and_a_suggestion() {
         assert!(told.contains(&format!("c:3:{column}")) && told.contains(said), "{keys}: {told}");
     }
 }
+
+#[test]
+fn a_test_is_checked_against_the_rest_of_its_description() {
+    let roles = "name: t\nroles: {db: {command: db, ports: {sql: 1}}, tests: {env: {A: b}}}\n";
+    let plain = GOOD.replace("supports: [read, write]\n", "");
+    let no_client = plain.replace("client: {command", "#");
+    for (text, test, says) in [
+        (roles, "{on: tests, workload: 'check {db.port.sql}'}", "accepted"),
+        (roles, "{on: tests}", "accepted"),
+        (roles, "{on: db}", "needs exactly one of `command`"),
+        (roles, "{on: tests, workload: 'check {port.sql}'}", "no placeholder is named `{port.sql}`"),
+        (roles, "{on: tests, finally: a, template: b}", "templates cannot be combined"),
+        (roles, "{on: tests, violations: [0]}", "exit codes from 1 to 125"),
+        (roles, "{on: tests, workload: {}}", "the map is empty"),
+        ("name: t\nroles: {db: redis}\n", "{on: bd}", "did you mean `db`?"),
+        (&no_client, "{on: first, workload: {a: [check, '{peers}']}}", "accepted"),
+        (&no_client, "{on: n2}", "must be `first` or `all`"),
+        (&no_client, "{spare: true}", "one of several roles"),
+        (&plain, "{finally: check}", "accepted"),
+        (&plain, "{workload: check}", "beside a `client`"),
+        (&GOOD.replace("client: {command", "#"), "{finally: check}", "`client` is missing"),
+    ] {
+        let refusal = refusal(&format!("{text}test: {test}\n"));
+        assert!(refusal.contains(says), "{test}: {refusal}");
+    }
+}

@@ -43,6 +43,7 @@ pub(crate) fn load_for(
     if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
         campaign.choose_workload(registry);
     }
+    campaign.choose_faults();
     Ok(campaign)
 }
 

@@ -87,8 +87,10 @@ fn a_test_in_a_store_is_judged_by_the_consistency_that_it_asked_for() {
 
 #[test]
 fn every_workload_names_a_check() {
-    for workload in
-        Registry::default().workloads().iter().filter(|workload| !["idle", "own"].contains(&workload.name))
+    for workload in Registry::default()
+        .workloads()
+        .iter()
+        .filter(|workload| !["idle", "own", "commands", "health"].contains(&workload.name))
     {
         assert!(super::By::workload(workload.name).is_ok(), "{}", workload.name);
     }

@@ -10,8 +10,8 @@ use serde_json::Value as Json;
 use squall_campaign::declared::check_nodes;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::Properties;
-use squall_checkers::{Budget, Check};
-use squall_engine::described::{client_nodes, nodes_of_roles};
+use squall_checkers::{Budget, Check, Valid};
+use squall_engine::described::{COMMANDS, HEALTH, client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -264,7 +264,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         error = error.or(said.map(|e| format!("{} of process {}: {e}", op.f, op.process)));
     }
     let all = counts.ok + counts.fail + counts.info;
-    if document.problems.is_empty() && counts.ok == 0 {
+    if document.problems.is_empty() && counts.ok == 0 && document.workload != HEALTH {
         let first = error.map_or_else(String::new, |e| format!("; the first error: {e}"));
         document.problems.push(format!("none of {all} operations was ok{first}"));
     }
@@ -272,7 +272,11 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         let own = Properties::declared(history, "operations");
         document.problems.extend(needed.iter().chain(&own).filter_map(|f| never_ok(history, f)));
     }
-    let violated = Properties::default().check(history, &Budget::default()).anomalies;
+    let properties = Properties::default().check(history, &Budget::default());
+    if document.problems.is_empty() && document.workload == COMMANDS && properties.valid == Valid::Unknown {
+        document.problems.extend(properties.reason);
+    }
+    let violated = properties.anomalies;
     document
         .problems
         .extend(violated.into_iter().map(|anomaly| format!("without any fault, {}", anomaly.explanation)));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use squall_campaign::campaign::{Campaign, RunPlan};
+use squall_engine::described::{COMMANDS, HEALTH};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
@@ -48,15 +49,21 @@ pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) ->
     let _ = writeln!(out, "{}: {runs}, about {}, seed {}", campaign.name, about(time), campaign.seed);
     for plan in plans {
         let rate = plan.rate.0.map_or("an unlimited rate".to_owned(), |rate| format!("{rate}/s"));
+        let (load, checked) = match &*plan.workload.name {
+            COMMANDS => ("test commands".to_owned(), "by their exit codes".to_owned()),
+            HEALTH => ("no clients".to_owned(), "only for crashes and readiness".to_owned()),
+            _ => (
+                format!("{} at {rate}", counted(plan.workers.into(), "client")),
+                format!("as {}", plan.consistency),
+            ),
+        };
         let _ = writeln!(out, "  {}", plan.name);
         let _ = writeln!(
             out,
-            "    {}, {} at {rate}, {} after {} of warm-up, checked as {}, seed {}",
+            "    {}, {load}, {} after {} of warm-up, checked {checked}, seed {}",
             counted(plan.nodes.into(), "node"),
-            counted(plan.workers.into(), "client"),
             about(plan.time_limit),
             about(plan.warm_up),
-            plan.consistency,
             plan.seed
         );
         for warning in &plan.warnings {

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use squall_cluster::interception::Interceptor;
 use squall_cluster::{
@@ -84,6 +84,18 @@ impl Running {
     fn signal(&self, signal: Signal) {
         // It may be gone.
         let _ = kill(Pid::from_raw(self.id), signal);
+    }
+}
+
+/// Kills a command and its process group if the caller stops waiting for it.
+struct KillOnDrop(Running);
+
+impl Drop for KillOnDrop {
+    fn drop(&mut self) {
+        if self.0.exit().is_none() {
+            // It may be gone.
+            let _ = killpg(Pid::from_raw(self.0.id), Signal::SIGKILL);
+        }
     }
 }
 
@@ -332,7 +344,9 @@ impl Node for SimulatedNode {
         let file = |kind: &str| self.logs.join(format!(".{}-{number}.{kind}", program.name));
         let (output, errors) = (file("out"), file("err"));
         let mut running = self.spawn(program, [output.clone(), errors.clone()], None)?;
+        let awaited = KillOnDrop(running.clone());
         let ended = tokio::time::timeout(limit, running.ended()).await;
+        drop(awaited);
         let take = |path: &Path| {
             let mut bytes = std::fs::read(path).unwrap_or_default();
             // Left-overs harm nobody.
@@ -340,9 +354,6 @@ impl Node for SimulatedNode {
             bytes.truncate(OUTPUT_LIMIT);
             bytes
         };
-        if ended.is_err() {
-            running.signal(Signal::SIGKILL);
-        }
         let (stdout, stderr) = (take(&output), take(&errors));
         match ended {
             Ok(exit) => Ok(Output { exit: exit?, stdout, stderr }),

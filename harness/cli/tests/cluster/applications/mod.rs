@@ -1,6 +1,7 @@
 //! Applications: roles, aimed faults, and workloads that a client defines.
 
 mod aimed;
+mod commands;
 mod own;
 pub mod shipped;
 
@@ -30,6 +31,15 @@ pub fn simulated() -> Vec<Test> {
         Test::new("properties_decide_the_verdict_under_their_own_names", own::properties_decide),
         Test::new("a_model_of_the_client_checks_linearizability", own::a_model_checks_linearizability),
         Test::new("an_error_in_test_code_is_no_verdict", own::errors_in_test_code_are_no_verdicts),
+        Test::new("without_test_code_crashes_and_readiness_are_checked", commands::health_is_checked),
+        Test::new("a_simulated_command_may_fail_during_faults", || {
+            commands::faults_excuse_failures("simulated")
+        }),
+        Test::new("failed_commands_are_violations_under_their_names", commands::failures_are_violations),
+        Test::new("commands_that_prove_nothing_give_no_verdict", commands::no_verdict_without_proof),
+        Test::new("simulated_templates_run_by_their_rules", || {
+            commands::templates_follow_their_rules("simulated", 4)
+        }),
         Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),
     ];
     shipped::gate().into_iter().chain(own.map(|test| test.needs_program(PYTHON, "python3"))).collect()
@@ -37,6 +47,8 @@ pub fn simulated() -> Vec<Test> {
 
 pub fn real_time() -> Vec<Test> {
     let tests = [
+        clusters("a_local_command_may_fail_during_faults", || commands::faults_excuse_failures("local")),
+        clusters("local_templates_run_by_their_rules", || commands::templates_follow_their_rules("local", 1)),
         clusters("local_faults_hit_only_what_they_are_aimed_at", || aimed::hit_only_their_aim("local")),
         clusters("a_local_reply_is_lost_after_its_request_arrived", || aimed::replies_are_lost("local")),
     ];

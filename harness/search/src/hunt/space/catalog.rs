@@ -10,7 +10,7 @@ use squall_campaign::Registry;
 use squall_campaign::campaign::Choice;
 use squall_cluster::connections::LOST_REPLY;
 use squall_cluster::{Capability, Provider, interception};
-use squall_engine::described::{OWN, roles};
+use squall_engine::described::{COMMANDS, HEALTH, OWN, roles};
 use squall_engine::protocol::Target;
 
 /// A kind of fault.
@@ -98,10 +98,16 @@ pub(super) fn supported(
         let made = registry.make_fault(&choice.name, &choice.options);
         made.is_ok_and(|fault| fault.needs().is_disjoint(missing) && fault.fits(target).is_ok())
     };
+    // Faults that wait for a request or a system call would leave many runs of an idle system without a verdict.
+    let has_no_load = target.described().is_some() && target.supports(HEALTH);
     let is_refused = |kind: &Kind| {
         let mut names = kind.includes.iter().chain([&kind.name]);
         // Only applications repeat requests. To a store, whose clients never do, a lost reply is one more reset.
-        kind.name == LOST_REPLY && roles(target).is_empty() && !target.supports(OWN)
+        kind.name == LOST_REPLY
+            && roles(target).is_empty()
+            && !target.supports(OWN)
+            && !target.supports(COMMANDS)
+            || has_no_load && (kind.name == LOST_REPLY || kind.name.starts_with("failpoint-"))
             || interception::refusal(provider, kind.name).is_some()
             || names.any(|name| target.refuses(name).is_some())
     };

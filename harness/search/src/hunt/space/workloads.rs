@@ -51,7 +51,7 @@ impl Workloads<'_> {
         let built_in = Registry::default();
         let is_maelstrom = |c: &Candidate| {
             !c.mixes
-                && c.name != squall_engine::described::OWN
+                && !squall_engine::described::is_of_description(c.name)
                 && built_in.workloads().iter().any(|k| k.name == c.name)
         };
         let (maelstrom, others): (Vec<_>, Vec<_>) = all.partition(|(candidate, _)| is_maelstrom(candidate));

@@ -1,0 +1,261 @@
+//! Decides when each test command runs.
+
+use std::future::pending;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use futures_util::future::try_join_all;
+use squall_engine::described::TestCommands;
+use squall_engine::{Error, Stop};
+use tokio::sync::RwLock;
+
+use super::discover::files_of_templates;
+use super::execute::{Ended, Execution, Executor};
+use super::judge::{AGAIN, EVENTUALLY, FINALLY, Judge};
+use super::plan::{self, Kind, TestCommand};
+
+const TEMPLATES: &str = "/opt/antithesis/test/v1";
+/// The properties that some driver of a template has passed, and that one of its final commands could run.
+const ANY_DRIVER: (&str, &str) = ("template-command", "any driver");
+const ANY_FINAL: (&str, &str) = ("template-command", "any eventually_ or finally_");
+const DRIVERS: [Kind; 3] = [Kind::Parallel, Kind::Serial, Kind::Singleton];
+const NOT_RUN: &str = "it was not run";
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// The pause between two tries of a check is a tenth of the time so far, within these bounds.
+const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
+
+/// The test commands of one run.
+pub(super) struct Driver<'a> {
+    executor: Executor<'a>,
+    judge: Judge,
+    commands: Vec<TestCommand>,
+    /// Parallel drivers share this lock, and a serial one has it alone.
+    turn: RwLock<()>,
+}
+
+impl<'a> Driver<'a> {
+    /// Chooses the commands, and runs those that come before the faults.
+    pub async fn prepare(executor: Executor<'a>) -> Result<Self, Error> {
+        let test = executor.test;
+        let commands = if test.has_templates() {
+            let dir =
+                test.templates.as_ref().map_or_else(|| TEMPLATES.to_owned(), |dir| executor.render(dir));
+            let wanted =
+                test.template.as_ref().map(|name| executor.render(name)).filter(|name| !name.is_empty());
+            let files = files_of_templates(&executor, &dir).await?;
+            plan::of_template(&dir, files, wanted.as_deref(), &mut executor.seed.key(u64::MAX, 0))?
+        } else {
+            plan::listed(test)
+        };
+        let judge = Judge::new(test, executor.on.recorder.clone());
+        let driver = Driver { executor, judge, commands, turn: RwLock::new(()) };
+        if test.has_templates() {
+            driver.begin_template().await?
+        } else {
+            driver.begin_listed().await?
+        }
+        Ok(driver)
+    }
+
+    fn of(&self, kinds: &[Kind]) -> Vec<&TestCommand> {
+        self.commands.iter().filter(|command| kinds.contains(&command.kind)).collect()
+    }
+
+    /// Runs a command while nothing else runs. `None` if the run is stopped first.
+    async fn alone(&self, command: &TestCommand) -> Result<Option<Execution>, Error> {
+        let on = &self.executor.on;
+        on.set_awaited(Some(format!("the test command `{}`", command.name)));
+        tokio::select! {
+            biased;
+            () = on.stop.stopped() => Ok(None),
+            execution = self.executor.execute(0, command, &on.stop, pending()) => execution,
+        }
+    }
+
+    async fn begin_template(&self) -> Result<(), Error> {
+        self.judge.expect(ANY_DRIVER.0, ANY_DRIVER.1, "none ran to its end with exit code 0");
+        if !self.of(&[Kind::Eventually, Kind::Finally]).is_empty() {
+            self.judge.expect(ANY_FINAL.0, ANY_FINAL.1, "none was run");
+        }
+        for first in self.of(&[Kind::First]) {
+            let Execution { ended, how, output, .. } = self.alone(first).await?.ok_or(Error::Interrupted)?;
+            if ended != Ended::Passed {
+                let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
+                return Err(Error::Target(format!(
+                    "the test's set-up `{}` failed: {how}{output}",
+                    first.name
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Runs each workload command once, which shows whether it can pass at all.
+    async fn begin_listed(&self) -> Result<(), Error> {
+        for TestCommand { name, kind, .. } in &self.commands {
+            match kind {
+                Kind::Eventually => self.judge.expect(EVENTUALLY, name, NOT_RUN),
+                Kind::Finally => self.judge.expect(FINALLY, name, NOT_RUN),
+                _ => self.judge.expect_driver(name),
+            }
+        }
+        for command in self.of(&[Kind::Parallel]) {
+            self.judge_driver(command, &self.alone(command).await?.ok_or(Error::Interrupted)?);
+        }
+        Ok(())
+    }
+
+    fn judge_driver(&self, command: &TestCommand, execution: &Execution) {
+        if execution.ended == Ended::Passed && !self.judge.has_passed(&command.name) {
+            if !self.executor.test.has_templates() {
+                self.judge.expect(AGAIN, &command.name, "it was not run after the faults");
+            } else if command.kind != Kind::Anytime || self.of(&DRIVERS).is_empty() {
+                self.judge.satisfy(ANY_DRIVER.0, ANY_DRIVER.1);
+            }
+        }
+        self.judge.driver(&command.name, execution, !self.executor.on.was_harmed());
+    }
+
+    /// Runs a command that may meet faults.
+    async fn run_driver(&self, slot: usize, command: &TestCommand, over: &Stop) -> Result<(), Error> {
+        let ends_with_eventually = self.executor.test.has_templates()
+            && self
+                .of(&[Kind::Eventually, Kind::Finally])
+                .first()
+                .is_some_and(|last| last.kind == Kind::Eventually);
+        let cancel = async {
+            over.stopped().await;
+            // A command that has yet to pass may finish, so that the run can have a verdict.
+            if !ends_with_eventually || !self.judge.has_passed(&command.name) {
+                pending::<()>().await;
+            }
+        };
+        if let Some(execution) = self.executor.execute(slot, command, over, cancel).await? {
+            self.judge_driver(command, &execution);
+        }
+        Ok(())
+    }
+
+    /// Runs commands of these kinds in a slot until `over`. Each round has each of them once, in a random order.
+    async fn repeat(&self, slot: usize, kinds: &[Kind], over: &Stop) -> Result<(), Error> {
+        let mut commands = self.of(kinds);
+        if commands.is_empty() {
+            return Ok(());
+        }
+        for round in 0.. {
+            let mut rng = self.executor.seed.key(slot as u64, round);
+            rng.shuffle(&mut commands);
+            for command in &commands {
+                // A simulated command can take no time, so the pause is never zero.
+                let pause = self.executor.test.pause().mul_f64(0.1 + 1.8 * rng.unit());
+                let turn = async {
+                    tokio::time::sleep(pause).await;
+                    match command.kind {
+                        Kind::Serial => (None, Some(self.turn.write().await)),
+                        Kind::Parallel => (Some(self.turn.read().await), None),
+                        _ => (None, None),
+                    }
+                };
+                let _turn = tokio::select! {
+                    biased;
+                    () = over.stopped() => return Ok(()),
+                    turn = turn => turn,
+                };
+                self.run_driver(slot, command, over).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts the singleton with the first fault, because a short one would otherwise meet none.
+    async fn singleton(&self, over: &Stop, at_latest: Duration) -> Result<(), Error> {
+        let begun = Instant::now();
+        for command in self.of(&[Kind::Singleton]) {
+            while self.executor.on.active().is_empty() && begun.elapsed() < at_latest {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            self.run_driver(0, command, over).await?;
+        }
+        Ok(())
+    }
+
+    /// Repeats a command until it passes, or fails although it began after `limit`.
+    async fn until_passed(&self, kind: &str, command: &TestCommand, limit: Duration) -> Result<(), Error> {
+        let begun = Instant::now();
+        loop {
+            let waited = begun.elapsed();
+            let Some(execution) = self.alone(command).await? else { return Ok(()) };
+            let when = match execution.ended {
+                Ended::Passed => Some(String::new()),
+                ended if kind == AGAIN && self.judge.is_always_violation(ended) => {
+                    Some(" after recovery".to_owned())
+                }
+                Ended::Failed(_) => {
+                    (waited >= limit).then(|| format!(", still {} s after recovery", waited.as_secs()))
+                }
+                Ended::TimedOut | Ended::Killed => (begun.elapsed() >= limit).then(String::new),
+            };
+            if let Some(when) = when {
+                self.judge.check(kind, &command.name, &execution, &when);
+                return Ok(());
+            }
+            tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
+        }
+    }
+
+    async fn once(&self, command: &TestCommand) -> Result<(), Error> {
+        if let Some(execution) = self.alone(command).await? {
+            self.judge.check(FINALLY, &command.name, &execution, " after recovery");
+        }
+        Ok(())
+    }
+
+    /// Runs one final command only, because such a command may destroy what it checks.
+    async fn conclude_template(&self) -> Result<(), Error> {
+        let all = self.of(&[Kind::Eventually, Kind::Finally]);
+        match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
+            Some(command) => {
+                self.judge.expect(FINALLY, &command.name, NOT_RUN);
+                self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
+                self.once(command).await?;
+            }
+            None if all.is_empty() => {}
+            None => self.judge.expect(
+                ANY_FINAL.0,
+                ANY_FINAL.1,
+                "a driver was killed, so no finally_ command may run",
+            ),
+        }
+        Ok(())
+    }
+
+    async fn conclude_listed(&self, limit: Duration) -> Result<(), Error> {
+        for command in &self.commands {
+            match command.kind {
+                Kind::Eventually => self.until_passed(EVENTUALLY, command, limit).await?,
+                Kind::Finally => self.once(command).await?,
+                _ if self.judge.has_passed(&command.name) => self.until_passed(AGAIN, command, limit).await?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+}
+
+#[async_trait]
+impl TestCommands for Driver<'_> {
+    async fn drive(&self, over: &Stop, midway: Duration) -> Result<(), Error> {
+        let slots = self.executor.test.concurrency();
+        let drivers = (0..slots).map(|slot| self.repeat(slot, &[Kind::Parallel, Kind::Serial], over));
+        let anytime = self.repeat(slots, &[Kind::Anytime], over);
+        tokio::try_join!(try_join_all(drivers), anytime, self.singleton(over, midway)).map(drop)
+    }
+
+    async fn conclude(&self, limit: Duration) -> Result<(), Error> {
+        self.judge.warn_of_tolerated();
+        match self.executor.test.has_templates() {
+            true => self.conclude_template().await,
+            false => self.conclude_listed(limit).await,
+        }
+    }
+}

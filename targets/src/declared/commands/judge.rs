@@ -1,0 +1,215 @@
+//! Decides what the end of a command proves, and records that as the result of a property with the command's name.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use squall_cluster::Exit;
+use squall_engine::recorder::Recorder;
+
+use super::execute::{Ended, Execution};
+use super::settings::{TestOf, Violations};
+use crate::declared::properties::{FAILURES_MAX, Properties};
+
+/// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
+const DRIVER: &str = "command";
+pub(super) const AGAIN: &str = "repeated-command";
+pub(super) const EVENTUALLY: &str = "eventual-command";
+pub(super) const FINALLY: &str = "final-command";
+
+/// The executions of a command that runs during faults.
+#[derive(Debug, Default)]
+struct Tally {
+    passed: u32,
+    violations: u32,
+    /// Failures and timeouts that prove nothing, and the last of them.
+    tolerated: u32,
+    last_tolerated: String,
+    /// Executions that were killed, also by their timeout.
+    killed: u32,
+}
+
+pub(super) struct Judge {
+    properties: Properties,
+    violations: Violations,
+    /// Whether a command that has passed must go on passing until the first fault.
+    is_workload: bool,
+    tallies: Mutex<BTreeMap<String, Tally>>,
+}
+
+impl Judge {
+    pub fn new(test: &TestOf, recorder: Recorder) -> Self {
+        let is_workload = !test.has_templates();
+        let default = if is_workload { Violations::Codes(Vec::new()) } else { Violations::Any };
+        let violations = test.violations.clone().unwrap_or(default);
+        Judge { properties: Properties::new(recorder), violations, is_workload, tallies: Mutex::default() }
+    }
+
+    fn tallies(&self) -> MutexGuard<'_, BTreeMap<String, Tally>> {
+        self.tallies.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn has_passed(&self, name: &str) -> bool {
+        self.tallies().get(name).is_some_and(|tally| tally.passed > 0)
+    }
+
+    /// Whether every driver that was started has ended by itself.
+    pub fn none_was_killed(&self) -> bool {
+        self.tallies().values().all(|tally| tally.killed == 0)
+    }
+
+    /// Makes the run `unknown` unless the property gets a result later.
+    pub fn expect(&self, kind: &str, name: &str, why: &str) {
+        self.properties.record(kind, name, None, why, &[]);
+    }
+
+    /// Expects a driver to pass.
+    pub fn expect_driver(&self, name: &str) {
+        self.expect(DRIVER, name, "it did not run to its end");
+    }
+
+    /// Records that a property which stands for a group of commands holds.
+    pub fn satisfy(&self, kind: &str, name: &str) {
+        self.properties.record(kind, name, Some(true), "", &[]);
+    }
+
+    /// Whether the description says that this end is a violation at any time.
+    pub fn is_always_violation(&self, ended: Ended) -> bool {
+        match (ended, &self.violations) {
+            (Ended::Failed(_), Violations::Any) => true,
+            (Ended::Failed(Exit::Code(code)), Violations::Codes(codes)) => codes.contains(&code),
+            _ => false,
+        }
+    }
+
+    /// Judges an execution of a driver. `is_calm` says that no fault had begun when it ended.
+    pub fn driver(&self, name: &str, execution: &Execution, is_calm: bool) {
+        let mut tallies = self.tallies();
+        let tally = tallies.entry(name.to_owned()).or_default();
+        tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
+        let has_regressed = self.is_workload && is_calm && tally.passed > 0;
+        match execution.ended {
+            Ended::Passed => {
+                tally.passed += 1;
+                if tally.passed == 1 {
+                    self.satisfy(DRIVER, name);
+                }
+            }
+            Ended::Killed => {}
+            Ended::Failed(_) if has_regressed || self.is_always_violation(execution.ended) => {
+                tally.violations += 1;
+                let when = match (has_regressed, is_calm) {
+                    (true, _) => " before any fault, although it had passed",
+                    (_, true) => " before any fault",
+                    _ => "",
+                };
+                if tally.violations <= FAILURES_MAX {
+                    self.violated(DRIVER, name, execution, when);
+                }
+            }
+            Ended::Failed(_) | Ended::TimedOut => {
+                tally.tolerated += 1;
+                tally.last_tolerated = execution.summary();
+                if tally.passed == 0 && tally.tolerated <= FAILURES_MAX {
+                    self.expect(DRIVER, name, &tally.last_tolerated);
+                }
+            }
+        }
+    }
+
+    /// Judges the deciding execution of a check after the faults. `when` follows the exit code in a violation.
+    pub fn check(&self, kind: &str, name: &str, execution: &Execution, when: &str) {
+        match execution.ended {
+            Ended::Passed => self.satisfy(kind, name),
+            Ended::Failed(_) => self.violated(kind, name, execution, when),
+            Ended::TimedOut | Ended::Killed => self.expect(kind, name, &execution.summary()),
+        }
+    }
+
+    fn violated(&self, kind: &str, name: &str, execution: &Execution, when: &str) {
+        let details = format!("{}{when}", execution.how);
+        self.properties.record_failed_command(
+            kind,
+            name,
+            &details,
+            &execution.output,
+            execution.invoked.as_ref(),
+        );
+    }
+
+    /// Warns of failures that were no violations. A command that never passed has them in its result instead.
+    pub fn warn_of_tolerated(&self) {
+        for (name, tally) in
+            self.tallies().iter().filter(|(_, tally)| tally.tolerated > 0 && tally.passed > 0)
+        {
+            let (failed, all) = (tally.tolerated, tally.passed + tally.violations + tally.tolerated);
+            self.properties.warn(format!(
+                "`{name}` did not pass in {failed} of {all} executions, which is no violation; the last: {}",
+                tally.last_tolerated
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_engine::recorder::RunClock;
+    use squall_history::runlog::read_log_file;
+
+    use super::*;
+    use crate::declared::CommandOf;
+
+    const ENDS: [Ended; 5] = [
+        Ended::Passed,
+        Ended::Failed(Exit::Code(1)),
+        Ended::Failed(Exit::Code(3)),
+        Ended::TimedOut,
+        Ended::Killed,
+    ];
+
+    /// The twin by definition: whether these ends, of which the first `calm` precede all faults, show a violation.
+    fn is_violated(ends: &[Ended], calm: usize, codes: &[i32]) -> bool {
+        ends.iter().enumerate().any(|(at, ended)| match ended {
+            Ended::Failed(Exit::Code(code)) => {
+                codes.contains(code) || at < calm && ends[..at].contains(&Ended::Passed)
+            }
+            _ => false,
+        })
+    }
+
+    #[test]
+    fn every_short_sequence_of_executions_gets_the_results_of_the_definition() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = dir.path().join("log");
+        let (recorder, writing) = Recorder::start(RunClock::start(), 1, &log, None).unwrap();
+        let mut expected = BTreeMap::new();
+        let settings =
+            [(None, &[][..]), (Some(Violations::Codes(vec![3])), &[3]), (Some(Violations::Any), &[1, 3])];
+        for (violations, codes) in settings {
+            let test = TestOf {
+                workload: vec![(String::new(), CommandOf::default())],
+                violations,
+                ..TestOf::default()
+            };
+            let judge = Judge::new(&test, recorder.clone());
+            for (number, calm) in (0..125).flat_map(|number| (0..=3).map(move |calm| (number, calm))) {
+                let ends = [number % 5, number / 5 % 5, number / 25].map(|at| ENDS[at]);
+                let name = format!("{ends:?} {calm} {codes:?}");
+                for (at, ended) in ends.into_iter().enumerate() {
+                    let execution =
+                        Execution { ended, how: String::new(), output: String::new(), invoked: None };
+                    judge.driver(&name, &execution, at < calm);
+                }
+                expected.insert(name, (ends.contains(&Ended::Passed), is_violated(&ends, calm, codes)));
+            }
+        }
+        writing.finish().unwrap();
+        let mut found: BTreeMap<String, (bool, bool)> =
+            expected.keys().map(|name| (name.clone(), (false, false))).collect();
+        for note in read_log_file(&log).unwrap().0.notes {
+            let (held, violated) = found.get_mut(note.data["name"].as_str().unwrap()).unwrap();
+            *held |= note.data["holds"] == true;
+            *violated |= note.data["holds"] == false;
+        }
+        assert_eq!(found, expected);
+    }
+}

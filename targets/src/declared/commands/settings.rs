@@ -1,0 +1,124 @@
+//! The keys under `test`.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use schemars::JsonSchema;
+
+use crate::declared::forms::{Command, Map, NodeCount, OneOrMore, Text, Timeout};
+use crate::declared::keys::section;
+use crate::declared::{CommandOf, Template};
+
+section! {
+    /// Commands that test the system. Without `workload`, `eventually` and `finally`, they come from test templates.
+    #[derive(Clone, Debug, Default)]
+    #[non_exhaustive]
+    pub struct TestOf as "Test" {
+        /// The role on whose nodes the commands run; without roles `first` or `all`. By default they run beside the nodes, in the folder of this file.
+        pub on: Option<String> => optional Text,
+        /// Environment variables.
+        pub env: BTreeMap<String, Template> => optional Map<Template>,
+        /// Commands that are repeated during the faults, and must pass again after them.
+        pub workload: Vec<(String, CommandOf)> => optional Commands,
+        /// Commands that are repeated after the faults until they pass.
+        pub eventually: Vec<(String, CommandOf)> => optional Commands,
+        /// Commands that run once at the end, and must pass.
+        pub finally: Vec<(String, CommandOf)> => optional Commands,
+        /// The folder of Antithesis test templates; /opt/antithesis/test/v1 by default.
+        pub templates: Option<Template> => optional Template,
+        /// The name of the template to run; by default the seed chooses one.
+        pub template: Option<Template> => optional Template,
+        /// The exit codes that are violations even during faults. Default: `none`; for templates `any`.
+        pub violations: Option<Violations> => optional ExitCodes,
+        /// How many commands run at once. Default: 1; for templates 3.
+        pub concurrency: Option<usize> => optional NodeCount,
+        /// The mean pause between two commands; 500 ms by default.
+        pub pause: Option<Duration> => optional Timeout,
+        /// The time after which a command is killed; 2 minutes by default.
+        pub timeout: Option<Duration> => optional Timeout,
+        /// Whether random faults on nodes leave the role `on` alone; by default they do if it has no program or an idle one.
+        pub spare: Option<bool> => optional bool,
+    }
+}
+
+/// A command, or a map from names to commands.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum Commands {
+    One(Command),
+    Named(Map<Command>),
+}
+
+/// `any`, `none`, or exit codes.
+#[derive(Debug, JsonSchema)]
+#[schemars(untagged)]
+pub enum ExitCodes {
+    Word(#[schemars(extend("enum" = ["any", "none"]))] String),
+    Codes(OneOrMore<u8>),
+}
+
+/// The failures of a command that are violations even during faults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Violations {
+    /// Every exit code but 0, and every signal that no fault has sent.
+    Any,
+    /// These exit codes.
+    Codes(Vec<i32>),
+}
+
+impl TestOf {
+    /// Whether the commands come from test templates.
+    pub fn has_templates(&self) -> bool {
+        self.commands().next().is_none()
+    }
+
+    fn commands(&self) -> impl Iterator<Item = &CommandOf> {
+        self.workload.iter().chain(&self.eventually).chain(&self.finally).map(|(_, command)| command)
+    }
+
+    /// The rendered texts in which the user may name files.
+    pub(in crate::declared) fn texts(&self, values: &BTreeMap<String, String>) -> Vec<String> {
+        let others = self.env.values().chain(&self.templates).map(|text| text.render(values));
+        self.commands().flat_map(|command| command.argv(values)).chain(others).collect()
+    }
+
+    /// Whether random faults spare a role `on` whose programs have these commands.
+    pub(super) fn spares(&self, mut programs: impl Iterator<Item = Vec<String>>) -> bool {
+        self.spare.unwrap_or_else(|| programs.all(|argv| is_idle(&argv)))
+    }
+
+    pub(super) fn concurrency(&self) -> usize {
+        self.concurrency.unwrap_or(if self.has_templates() { 3 } else { 1 })
+    }
+
+    pub(super) fn pause(&self) -> Duration {
+        self.pause.unwrap_or(Duration::from_millis(500))
+    }
+
+    pub(super) fn timeout(&self) -> Duration {
+        self.timeout.unwrap_or(Duration::from_secs(120))
+    }
+}
+
+/// Whether a command only keeps its node alive.
+fn is_idle(argv: &[String]) -> bool {
+    let words: Vec<&str> = argv.iter().flat_map(|argument| argument.split_whitespace()).collect();
+    let names: Vec<&str> = words.iter().map(|word| word.rsplit('/').next().unwrap_or(word)).collect();
+    let command = match &names[..] {
+        ["sh" | "bash", "-c", "exec", rest @ ..] | ["sh" | "bash", "-c", rest @ ..] => rest,
+        all => all,
+    };
+    matches!(command, ["sleep", _] | ["tail", "-f" | "-F", "null"])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_commands_that_do_nothing_are_idle() {
+        let idle = |argv: &[&str]| is_idle(&argv.iter().map(|word| (*word).to_owned()).collect::<Vec<_>>());
+        assert!(idle(&["/bin/sleep", "infinity"]) && idle(&["/bin/sh", "-c", "exec tail -f /dev/null"]));
+        assert!(!idle(&["/bin/sh", "-c", "sleep 1; server"]) && !idle(&["server", "sleep", "1"]));
+    }
+}

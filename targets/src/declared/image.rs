@@ -11,6 +11,7 @@ use squall_cluster::container::{Container, ContainerRoot, Mount, MountSource};
 use squall_engine::Error;
 use squall_image::{Build, Cache, Image, Pull, Source};
 
+use super::commands::{Found, files_in_image};
 use super::definition::{CommandOf, ProbeOf};
 use super::template::Template;
 
@@ -71,6 +72,8 @@ pub(super) struct Obtained {
     entrypoint: Vec<String>,
     command: Vec<String>,
     health_check: Option<(Vec<String>, Duration)>,
+    /// Its test templates, if it has no shell to list them.
+    pub templates: Option<Vec<Found>>,
     pub container: Container,
 }
 
@@ -119,7 +122,16 @@ impl ImageOf {
         let container = self.container(&image, dir).map_err(|why| Error::Config(about(why)))?;
         let (digest, entrypoint, command) =
             (image.digest().to_owned(), config.entrypoint.clone(), config.cmd.clone());
-        self.obtained.get_or_init(|| Obtained { name, digest, entrypoint, command, health_check, container });
+        let templates = files_in_image(&image);
+        self.obtained.get_or_init(|| Obtained {
+            name,
+            digest,
+            entrypoint,
+            command,
+            health_check,
+            templates,
+            container,
+        });
         Ok(())
     }
 

@@ -13,7 +13,7 @@ use crate::yaml::{Complaint, Node, Tree, text};
 pub(super) const KEYS: [&str; 5] = ["entrypoint", "user", "working_dir", "stop_signal", "volumes"];
 
 /// The image of the role `of`. A role without a command gets an empty one, which stands for the image's.
-pub(super) fn decode(node: &Node, of: &mut RoleOf) -> Result<Option<ImageOf>, Complaint> {
+pub(super) fn decode(node: &Node, of: &mut RoleOf, runs_tests: bool) -> Result<Option<ImageOf>, Complaint> {
     let Some(name) = of.image.clone() else {
         return match KEYS.into_iter().find_map(|key| Some((key, node.child(key)?))) {
             Some((key, value)) => {
@@ -38,7 +38,7 @@ pub(super) fn decode(node: &Node, of: &mut RoleOf) -> Result<Option<ImageOf>, Co
         (name, of.programs.is_empty(), of.entrypoint.take());
     (image.user, image.working_dir) = (of.user.take(), of.working_dir.take().map(PathBuf::from));
     (image.stop_signal, image.mounts) = (of.stop_signal, std::mem::take(&mut of.volumes));
-    (image.env, image.shows_dir) = (of.env.clone(), names_dir(node));
+    (image.env, image.shows_dir) = (of.env.clone(), runs_tests || names_dir(node));
     Ok(Some(image))
 }
 

@@ -41,9 +41,9 @@ pub(crate) fn make<'a>(
     path: &str,
     options: &'a Json,
 ) -> Result<impl FnOnce() -> Result<Arc<dyn Target>, Error> + use<'a>, Refused> {
-    let Description { definition, roles, install, .. } = load_whole(path, options)?;
+    let Description { definition, roles, install, test, .. } = load_whole(path, options)?;
     Ok(move || {
-        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install);
+        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install).tested_by(test);
         Ok(match roles.is_empty() {
             true => Arc::new(declared) as Arc<dyn Target>,
             false => Arc::new(WithRoles::new(declared, roles)?),

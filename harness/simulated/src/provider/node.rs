@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use squall_cluster::container::Container;
 use squall_cluster::interception::Interceptor;
@@ -88,6 +88,18 @@ impl Running {
     fn signal(&self, signal: Signal) {
         // It may be gone.
         let _ = kill(Pid::from_raw(self.id), signal);
+    }
+}
+
+/// Kills a command and its process group if the caller stops waiting for it.
+struct KillOnDrop(Running);
+
+impl Drop for KillOnDrop {
+    fn drop(&mut self) {
+        if self.0.exit().is_none() {
+            // It may be gone.
+            let _ = killpg(Pid::from_raw(self.0.id), Signal::SIGKILL);
+        }
     }
 }
 
@@ -359,7 +371,9 @@ impl Node for SimulatedNode {
         let (output, errors) = (file("out"), file("err"));
         let (program, _turn) = &self.sdk.for_command(program)?;
         let mut running = self.spawn(program, [output.clone(), errors.clone()], None)?;
+        let awaited = KillOnDrop(running.clone());
         let ended = tokio::time::timeout(limit, running.ended()).await;
+        drop(awaited);
         let take = |path: &Path| {
             let mut bytes = std::fs::read(path).unwrap_or_default();
             // Left-overs harm nobody.
@@ -367,9 +381,6 @@ impl Node for SimulatedNode {
             bytes.truncate(OUTPUT_LIMIT);
             bytes
         };
-        if ended.is_err() {
-            running.signal(Signal::SIGKILL);
-        }
         let (stdout, stderr) = (take(&output), take(&errors));
         match ended {
             Ok(exit) => Ok(Output { exit: exit?, stdout, stderr }),

@@ -1,0 +1,72 @@
+//! Lists the files of test templates.
+
+use std::os::unix::fs::PermissionsExt as _;
+
+use serde::{Deserialize, Serialize};
+use squall_cluster::Exit;
+use squall_engine::Error;
+use squall_image::Image;
+
+use super::execute::Executor;
+use crate::declared::excerpt::one_line;
+
+/// Where Antithesis looks for templates.
+pub(super) const TEMPLATES: &str = "/opt/antithesis/test/v1";
+
+/// A file directly in a template's folder, or a link to one.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(in crate::declared) struct Found {
+    pub template: String,
+    pub file: String,
+    pub is_executable: bool,
+}
+
+/// The files of the templates in an image that has no shell to list them.
+pub(in crate::declared) fn files_in_image(image: &Image) -> Option<Vec<Found>> {
+    if image.resolve("/bin/sh").is_some_and(|shell| shell.is_file()) {
+        return None;
+    }
+    let names = |folder: &str| {
+        let entries = image.resolve(folder).and_then(|real| real.read_dir().ok()).into_iter().flatten();
+        entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok())
+    };
+    let mut all = Vec::new();
+    for template in names(TEMPLATES) {
+        for file in names(&format!("{TEMPLATES}/{template}")) {
+            let about =
+                image.resolve(format!("{TEMPLATES}/{template}/{file}")).and_then(|real| real.metadata().ok());
+            if about.as_ref().is_none_or(|about| !about.is_dir()) {
+                let is_executable = about.is_some_and(|about| about.permissions().mode() & 0o111 != 0);
+                all.push(Found { template: template.clone(), file, is_executable });
+            }
+        }
+    }
+    all.sort();
+    Some(all)
+}
+
+/// The files `dir/*/*` where the commands run.
+pub(super) async fn files_of_templates(executor: &Executor<'_>, dir: &str) -> Result<Vec<Found>, Error> {
+    const LIST: &str = r#"CDPATH= cd -- "$1" || exit
+        for f in */*; do
+            if [ -d "$f" ] || { [ ! -e "$f" ] && [ ! -h "$f" ]; }; then continue; fi
+            if [ -x "$f" ]; then printf 'x/%s\0' "$f"; else printf 'n/%s\0' "$f"; fi
+        done"#;
+    let in_image = executor.image().and_then(|image| image.obtained.get()?.templates.as_ref());
+    if let Some(files) = in_image.filter(|_| dir == TEMPLATES) {
+        return Ok(files.clone());
+    }
+    let output = executor.ask(&["/bin/sh", "-c", LIST, "sh", dir]).await?;
+    if output.exit != Exit::Code(0) {
+        return Err(Error::Target(format!(
+            "cannot list the test templates in {dir}: {}; set `templates` to their folder, or give `test` a `workload`",
+            one_line(&String::from_utf8_lossy(&output.stderr))
+        )));
+    }
+    let found = |entry: &str| {
+        let (mode, path) = entry.split_once('/')?;
+        let (template, file) = path.split_once('/')?;
+        Some(Found { template: template.to_owned(), file: file.to_owned(), is_executable: mode == "x" })
+    };
+    Ok(String::from_utf8_lossy(&output.stdout).split('\0').filter_map(found).collect())
+}

@@ -115,11 +115,7 @@ fn fill_above(above: &Path, plan: &Plan, node: &NodePlan, container: &ContainerR
         fs::create_dir_all(above.join(folder))?;
     }
     fs::set_permissions(above.join("tmp"), Permissions::from_mode(0o1777))?;
-    let is_folder =
-        |path: &str| container.in_image(Path::new(path)).symlink_metadata().is_ok_and(|it| it.is_dir());
-    if is_folder("/usr") && is_folder("/usr/lib") {
-        crate::sdk::add_library(above)?;
-    }
+    crate::sdk::add_library(above, &container.image)?;
     fs::write(above.join("etc/hosts"), format!("{}{}", plan.hosts, container.hosts))?;
     fs::write(above.join("etc/hostname"), format!("{}\n", node.hostname()))?;
     // A name server on the node itself refuses at once, where one that cannot be reached would time out.

@@ -17,6 +17,7 @@ use crate::tree::{Attributes, Tree};
 
 /// The most that the headers of one entry, or the padding after the last, may take. Headers are held in memory.
 const MAX_HEADER_BYTES: u64 = 4 << 20;
+const BLOCK_BYTES: usize = 512;
 
 /// The digests are known only at the end, so the caller must discard the tree after an error.
 pub(crate) fn apply(tree: &mut Tree, reader: impl Read, blob: &Blob, diff_id: &Digest) -> Result<()> {
@@ -39,8 +40,11 @@ pub(crate) fn apply(tree: &mut Tree, reader: impl Read, blob: &Blob, diff_id: &D
 fn apply_plain(tree: &mut Tree, reader: impl Read, diff_id: &Digest) -> Result<()> {
     let mut plain = Hashing::new(decompress(reader)?.1);
     let allowance = Cell::new(MAX_HEADER_BYTES);
+    let (mut counted, mut end) = ((&mut plain).take(u64::MAX), 0);
+    // `umoci insert` ends a layer right after the last file's content, without the padding.
+    let padded = (&mut counted).chain(&[0; 3 * BLOCK_BYTES][..]);
     let mut archive = tar::Archive::new(Rationed {
-        inner: BufReader::with_capacity(BUFFER_BYTES, &mut plain),
+        inner: BufReader::with_capacity(BUFFER_BYTES, padded),
         allowance: &allowance,
     });
     let mut buffer = vec![0; BUFFER_BYTES];
@@ -50,12 +54,16 @@ fn apply_plain(tree: &mut Tree, reader: impl Read, diff_id: &Digest) -> Result<(
         let mut entry =
             entry.map_err(|error| error.to_string().replace(char::is_control, "?")).context(damaged)?;
         let name = PathBuf::from(OsStr::from_bytes(&entry.path_bytes()));
+        end = entry.raw_file_position().saturating_add(entry.header().entry_size().unwrap_or_default());
         allowance.set(entry.size().saturating_add(MAX_HEADER_BYTES));
         add(tree, &name, &mut entry, &mut buffer).context(|| format!("entry {name:?}"))?;
         copy(&mut entry, &mut io::sink(), &mut buffer).context(damaged)?;
         allowance.set(MAX_HEADER_BYTES);
     }
     copy(&mut archive.into_inner(), &mut io::sink(), &mut buffer).context(damaged)?;
+    if end > u64::MAX - counted.limit() {
+        return Err("it ends within its last entry").context(damaged);
+    }
     diff_id.verify(&plain.finish().context(damaged)?)
 }
 

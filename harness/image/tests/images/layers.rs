@@ -20,6 +20,7 @@ pub fn all() -> Vec<Test> {
         links_are_followed_inside_the_root,
         no_entry_reaches_outside,
         faulty_entries_are_refused,
+        a_layer_may_lack_its_final_padding,
         configuration_and_users_are_read,
     ]);
     all.extend(tests![random_layers_unpack_as_with_umoci].map(|test| test.needs_program("umoci", "umoci")));
@@ -156,6 +157,7 @@ fn faulty_entries_are_refused() {
         (layer("V volume"), "the tar type 'V' is not supported"),
         (layer_of_file(&"n".repeat(5 << 20), b""), "larger than 4 MiB"),
         (layer_of_file("cut", &[1; 9000])[..5000].to_vec(), "damaged"),
+        (layer_of_file("cut", &[1; 9000])[..512 + 8999].to_vec(), "ends within its last entry"),
         (noise(2000), "not a tar archive"),
     ];
     for (bytes, expected) in faulty {
@@ -164,6 +166,12 @@ fn faulty_entries_are_refused() {
         assert!(!outcome.fails_with(expected).contains(char::is_control));
     }
     assert_eq!((home.cached("unpacked"), home.cached("partial")), (0, 0));
+}
+
+fn a_layer_may_lack_its_final_padding() {
+    let home = Home::new();
+    Layout::new(home.path("layout")).add("it", &[layer_of_file("last", b"whole")[..512 + 5].to_vec()]);
+    assert_eq!(listing(home.obtain("oci:layout").unwrap().root()), "last=whole");
 }
 
 fn configuration_and_users_are_read() {

@@ -4,6 +4,7 @@ mod checkers;
 mod client;
 mod engine;
 mod faults;
+mod images;
 mod maelstrom;
 mod porcupine;
 mod raftkv;
@@ -12,7 +13,7 @@ mod row;
 mod simulated;
 mod transactions;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -25,8 +26,18 @@ use row::OPERATIONS_MAX;
 pub use row::Row;
 
 /// All benchmarks, in the order in which they run.
-pub const NAMES: [&str; 9] =
-    ["engine", "client", "faults", "checkers", "transactions", "raftkv", "reports", "maelstrom", "simulated"];
+pub const NAMES: [&str; 10] = [
+    "engine",
+    "client",
+    "faults",
+    "checkers",
+    "transactions",
+    "raftkv",
+    "reports",
+    "maelstrom",
+    "simulated",
+    "images",
+];
 
 /// Receives each measured row.
 pub type Emit = fn(Row) -> anyhow::Result<()>;
@@ -53,6 +64,10 @@ pub fn run_child(names: &[String]) -> anyhow::Result<bool> {
         client::echo().context("answering")?;
         return Ok(true);
     }
+    if names == [images::UNPACK] {
+        images::unpack(Path::new(""))?;
+        return Ok(true);
+    }
     if let [name, count] = names
         && name == simulated::CALLS
     {
@@ -75,6 +90,7 @@ pub fn run(name: &str, mode: Mode, lister: Lister, emit: Emit) -> anyhow::Result
         ("engine", Mode::Standard) => runtime()?.block_on(engine::rows())?,
         ("client", Mode::Standard) => runtime()?.block_on(client::rows())?,
         ("reports", Mode::Standard) => reports::rows(lister)?,
+        ("images", Mode::Standard) => images::rows()?,
         ("maelstrom", Mode::Standard) => maelstrom::rows()?,
         ("simulated", Mode::Standard) => runtime()?.block_on(simulated::rows())?,
         ("raftkv", Mode::Soak(duration)) => runtime()?.block_on(raftkv::soak(duration))?,

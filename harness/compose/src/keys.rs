@@ -17,6 +17,9 @@ pub(crate) enum Class {
     /// Refused unless the function accepts the value, which then has no effect.
     Conditional {
         accepts: fn(&Node) -> bool,
+        /// The accepted values, for the manual.
+        #[cfg_attr(not(test), expect(dead_code))]
+        accepted: &'static str,
         note: &'static str,
         refusal: &'static str,
     },
@@ -36,7 +39,6 @@ pub(crate) const ONE_NETWORK_REASON: &str =
     "all nodes share one network with IPv4 addresses that squall chooses";
 const DEVICES: Class =
     Refused("a node has no access to the machine's devices; use a mode of the program that needs none");
-const MODELS: &str = "squall has no model runner; run the model's server as a service";
 
 pub(crate) const SERVICE: &[Row] = &[
     (
@@ -113,6 +115,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "cap_add",
         Conditional {
             accepts: |value| all(value, |name| !acts_on_machine(name)),
+            accepted: "capabilities that concern only the container, such as `NET_ADMIN`",
             note: "no capability is added, so a call that needs one may fail with a permission error",
             refusal: "a node has no capabilities on the machine, which ALL, SYS_ADMIN, SYS_MODULE, SYS_RAWIO, SYS_BOOT, \
                       SYS_TIME, SYSLOG, MAC_ADMIN, MAC_OVERRIDE, BPF and PERFMON are for; use a mode of the program \
@@ -125,6 +128,8 @@ pub(crate) const SERVICE: &[Row] = &[
             accepts: |value| {
                 value.entries().iter().all(|(key, _)| HARMLESS_SYSCTLS.contains(&key.name.as_str()))
             },
+            accepted: "`net.core.somaxconn` and, below `net.ipv4`, `tcp_max_syn_backlog`, \
+                       `tcp_syncookies` and `ip_unprivileged_port_start`",
             note: "the backlog of connections and the lowest unprivileged port stay as squall sets them",
             refusal: "squall sets no kernel parameters for a node; set the option in the program, if it has one",
         },
@@ -133,6 +138,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "network_mode",
         Conditional {
             accepts: |value| all(value, |mode| matches!(mode, "bridge" | "default")),
+            accepted: "`bridge` and `default`",
             note: ONE_NETWORK_REASON,
             refusal: "every node has an address of its own on squall's network, so it cannot use the network of the \
                       host or of another container, or none; reach other services by their names",
@@ -142,6 +148,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "ipc",
         Conditional {
             accepts: |value| all(value, |mode| matches!(mode, "private" | "shareable" | "none")),
+            accepted: "`private`, `shareable` and `none`",
             note: "nodes share no memory",
             refusal: "nodes share no memory with each other or the machine; run programs that do in one service",
         },
@@ -150,6 +157,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "platform build.platforms",
         Conditional {
             accepts: |value| value.one_or_more().iter().filter_map(Node::as_str).any(is_x86_linux),
+            accepted: "`linux/amd64`",
             note: "nodes are always linux/amd64",
             refusal: "squall runs only programs for linux/amd64; use an image for that platform",
         },
@@ -158,6 +166,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "runtime",
         Conditional {
             accepts: |value| all(value, |name| matches!(name, "runc" | "crun" | "io.containerd.runc.v2")),
+            accepted: "`runc` and `crun`",
             note: "squall starts programs itself, as runc or crun would",
             refusal: "squall starts Linux programs itself and uses no other runtime; use an image that runs under runc",
         },
@@ -193,7 +202,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "use_api_socket provider",
         Refused("a node cannot use Docker or its plugins; add what they would start as services"),
     ),
-    ("models", Refused(MODELS)),
+    ("models", Refused("squall has no model runner; run the model's server as a service")),
     ("credential_spec", Refused("it is for Windows containers; use an image for Linux")),
     (
         "pre_start post_start pre_stop",
@@ -227,6 +236,7 @@ pub(crate) const TOP: &[Row] = &[
         "volumes.*.driver",
         Conditional {
             accepts: |value| all(value, |driver| driver == "local"),
+            accepted: "`local`",
             note: "a volume is a folder on the node's disk",
             refusal: VOLUME_DRIVER,
         },
@@ -286,4 +296,58 @@ pub(crate) fn below(table: &'static [Row], parent: &str) -> Vec<(&'static str, C
 /// The keys that `x-squall.ignore` may name.
 pub(crate) fn refusable() -> impl Iterator<Item = &'static str> {
     keys(SERVICE).filter(|(_, class)| !matches!(class, Honoured | NoEffect(_))).map(|(key, _)| key)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_key_has_one_row_and_a_parent_that_is_examined() {
+        for table in [SERVICE, TOP] {
+            for (key, _) in keys(table) {
+                assert_eq!(keys(table).filter(|(other, _)| *other == key).count(), 1, "{key}");
+                let Some((parent, _)) = key.rsplit_once('.') else { continue };
+                let is_examined =
+                    |(other, class)| other == parent && matches!(class, Honoured | Class::Partly(_));
+                assert!(keys(table).any(is_examined), "{key}");
+            }
+        }
+    }
+
+    fn markdown(table: &[Row]) -> String {
+        let row = |(keys, class): &Row| {
+            let (treatment, text) = match class {
+                Honoured => ("honoured", String::new()),
+                Class::Partly(refused) => ("honoured", format!("refused: {refused}")),
+                NoEffect(reason) => ("no effect", (*reason).to_owned()),
+                Refused(reason) => ("refused", (*reason).to_owned()),
+                Conditional { accepted, note, refusal, .. } => {
+                    ("by value", format!("no effect for {accepted}: {note}. Otherwise refused: {refusal}"))
+                }
+            };
+            let keys: Vec<String> = keys.split_whitespace().map(|key| format!("`{key}`")).collect();
+            format!("| {} | {treatment} | {text} |\n", keys.join(", "))
+        };
+        format!(
+            "| keys | treatment | reason |\n| --- | --- | --- |\n{}",
+            String::from_iter(table.iter().map(row))
+        )
+    }
+
+    #[test]
+    fn the_manual_has_the_table() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/compose.md");
+        let page = std::fs::read_to_string(path).unwrap();
+        let mut expected = page.clone();
+        for (name, table) in [("service", SERVICE), ("top", TOP)] {
+            let (before, rest) = expected.split_once(&format!("<!-- keys: {name} -->\n")).unwrap();
+            let (_, after) = rest.split_once("<!-- end -->").unwrap();
+            expected = format!("{before}<!-- keys: {name} -->\n\n{}\n<!-- end -->{after}", markdown(table));
+        }
+        if std::env::var_os("SQUALL_BLESS").is_some() {
+            return std::fs::write(path, expected).unwrap();
+        }
+        assert!(page == expected, "run `SQUALL_BLESS=1 cargo test -p squall-compose --lib`");
+    }
 }

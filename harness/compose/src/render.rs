@@ -91,7 +91,9 @@ impl Project {
 
     /// Replaces the values of sensitive variables with their names, longest first.
     fn masked(&self, text: &str) -> String {
-        let sensitive = self.variables.iter().filter(|variable| variable.is_sensitive());
+        // A short value, as in `KEYS=10`, is hardly a password and would match all over the text.
+        let is_long = |variable: &Variable| variable.value.as_ref().is_some_and(|value| value.len() >= 4);
+        let sensitive = self.variables.iter().filter(|v| v.secret || (v.is_sensitive() && is_long(v)));
         let values: Vec<(&str, &str)> =
             sensitive.filter_map(|v| Some((v.value.as_deref()?, &*v.name))).collect();
         let (mut masked, mut rest) = (String::new(), text);

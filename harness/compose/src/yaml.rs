@@ -7,7 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use serde_json::Number;
-use serde_yaml::granit_parser::{Event, Marker, Parser, ScalarStyle, Tag};
+use serde_yaml::granit_parser::{ErrorKind, Event, Marker, Parser, ScalarStyle, Tag};
 
 use crate::error::{Place, Problem, Source};
 use crate::text_file::MAX_BYTES;
@@ -15,6 +15,8 @@ use crate::text_file::MAX_BYTES;
 /// With aliases expanded.
 const MAX_VALUES: usize = 250_000;
 pub(crate) const MAX_DEPTH: usize = 64;
+/// More spaces than any key of a Compose file is indented by.
+const PADDING: usize = 64;
 
 /// A YAML value and its position. Aliases and merge keys are resolved.
 #[derive(Clone, Debug, PartialEq)]
@@ -84,12 +86,29 @@ struct Open {
 
 /// Parses all documents of a file.
 pub(crate) fn parse(source: &Arc<Source>) -> Result<Vec<Node>, Problem> {
-    let place = |at: &Marker| Place { source: source.clone(), line: at.line().max(1), column: at.col() + 1 };
+    let (text, padded) =
+        with_quotes_indented(&source.text).unwrap_or_else(|| (source.text.clone(), Vec::new()));
+    let place = |at: &Marker| {
+        let padding = if padded.contains(&at.line()) { PADDING } else { 0 };
+        Place { source: source.clone(), line: at.line().max(1), column: at.col().saturating_sub(padding) + 1 }
+    };
+    // Text that was copied from a web page looks right, and the parser fails a line or two later.
+    let explain = |at: Place, text: String| match source
+        .text
+        .lines()
+        .take(at.line)
+        .position(|l| l.contains('\u{a0}'))
+    {
+        Some(line) => {
+            at.complain(format!("{text}; line {} has a no-break space, which YAML reads as text", line + 1))
+        }
+        None => at.complain(text),
+    };
     let (mut documents, mut open) = (Vec::new(), Vec::<Open>::new());
     let mut anchors = HashMap::<usize, Node>::new();
     let mut size = Size::default();
-    for event in Parser::new_from_str(&source.text) {
-        let (event, span) = event.map_err(|e| place(e.marker()).complain(e.info()))?;
+    for event in Parser::new_from_str(&text) {
+        let (event, span) = event.map_err(|e| explain(place(e.marker()), e.info()))?;
         let at = place(&span.start);
         let mut begin = |tree, anchor, tag: Option<&Tag>| {
             let node = Node { merge: merge_of(tag, &at)?, ..Node::new(&at, tree) };
@@ -131,6 +150,23 @@ pub(crate) fn parse(source: &Arc<Source>) -> Result<Vec<Node>, Problem> {
         open.last_mut().map_or(&mut documents, |parent| &mut parent.items).push(node);
     }
     Ok(documents)
+}
+
+/// Compose lets a quoted string continue on a line with any indentation, but YAML does not. Indenting such lines
+/// changes no value. Returns the new text and the numbers of these lines, or `None` if the text has another error.
+fn with_quotes_indented(text: &str) -> Option<(String, Vec<usize>)> {
+    let (mut text, mut padded) = (text.to_owned(), Vec::new());
+    while let Some(error) = Parser::new_from_str(&text).find_map(Result::err) {
+        let line = error.marker().line();
+        let is_repairable =
+            matches!(error.kind(), ErrorKind::InvalidQuotedScalarIndent) && !padded.contains(&line);
+        if !is_repairable || (padded.len() + 1) * text.len() > 4 * MAX_BYTES {
+            return None;
+        }
+        text.insert_str(text.split_inclusive('\n').take(line - 1).map(str::len).sum(), &" ".repeat(PADDING));
+        padded.push(line);
+    }
+    Some((text, padded))
 }
 
 impl Size {

@@ -199,6 +199,9 @@ impl Paths<'_> {
     fn resolve(&self, parent: &mut Node, key: &str) -> Result<(), Problem> {
         let Some(node) = live(parent, key) else { return Ok(()) };
         let mut path = node.text()?;
+        if path.get(1..3) == Some(":\\") {
+            return Err(node.complain(format!("`{path}` is a path of Windows; use a relative path")));
+        }
         if let Some(rest) = path.strip_prefix('~') {
             let home = self.variables.get("HOME");
             let home = home.ok_or_else(|| node.complain("`~` needs the variable HOME, which is not set"))?;

@@ -11,8 +11,8 @@ use crate::variables::Variables;
 use crate::yaml::{self, MAX_DEPTH, Node, Tree};
 use long_forms::is_remote;
 
-/// The top-level keys that hold named things. `include` takes over these and no others.
-pub(crate) const SECTIONS: [&str; 6] = ["services", "networks", "volumes", "secrets", "configs", "models"];
+/// The top-level keys that hold named things.
+const SECTIONS: [&str; 6] = ["services", "networks", "volumes", "secrets", "configs", "models"];
 
 /// Returns the name of the project and its merged tree.
 pub(crate) fn read_project(
@@ -95,7 +95,7 @@ impl Reader<'_> {
         for item in include.list()? {
             let mut project = self.included(item)?;
             if let Tree::Map(entries) = &mut project.tree {
-                entries.retain(|(key, _)| SECTIONS.contains(&key.name.as_str()));
+                entries.retain(|(key, _)| key.name != "name" && !key.name.starts_with("x-"));
             }
             merge::merge(&mut all, project, &[]);
         }

@@ -35,13 +35,22 @@ fn split(line: &str) -> Result<(Vec<String>, Option<char>), &'static str> {
     while let Some(c) = chars.next() {
         let kept = match (closing, c) {
             (Some('\''), '\\') => Some(c),
-            (_, '\\') => Some(chars.next().ok_or("it ends with a backslash")?),
+            (Some('`' | ')'), '\\') => {
+                word.get_or_insert_default().push(c);
+                chars.next()
+            }
+            (_, '\\') => match chars.next().ok_or("it ends with a backslash")? {
+                't' => Some('\t'),
+                'n' => Some('\n'),
+                other => Some(other),
+            },
             (Some(end), _) if c == end => {
                 closing = None;
                 matches!(c, '`' | ')').then_some(c)
             }
-            (Some('`'), '"' | '\'') => None,
-            (None, '(') if word.as_ref().is_some_and(|word| word.ends_with('$')) => {
+            (None, '(')
+                if word.as_ref().is_some_and(|word| word.ends_with('$') && !word.ends_with(r"\$")) =>
+            {
                 closing = Some(')');
                 Some(c)
             }
@@ -56,7 +65,7 @@ fn split(line: &str) -> Result<(Vec<String>, Option<char>), &'static str> {
             }
             (None, ';' | '&' | '|' | '<' | '>') => {
                 let is_descriptor =
-                    |word: &String| c == '>' && word.starts_with(|c: char| c.is_ascii_digit());
+                    |word: &String| c == '>' && word.chars().all(|c| c.is_ascii_digit()) && !word.is_empty();
                 words.extend(word.filter(|word| !is_descriptor(word)));
                 return Ok((words, Some(c)));
             }

@@ -5,9 +5,9 @@ use squall_testing::Test;
 
 use crate::needs::{asynchronous, can, clusters, etcd, measured, python, root};
 use crate::{
-    attached, bad, blameless, clients, crash, decisions, described, descriptions, documented, evidence,
-    examples, faults, hunts, leaks, lies, machines, measured, postgresql, runs, simulated, ssh, untouched,
-    workloads, written,
+    action, attached, bad, blameless, clients, crash, decisions, described, descriptions, documented,
+    evidence, examples, faults, hunts, leaks, lies, machines, measured, postgresql, runs, simulated, ssh,
+    untouched, workloads, written,
 };
 
 /// Simulations need processor time and real clusters mostly wait, so the two kinds alternate.
@@ -49,6 +49,9 @@ fn simulated_time() -> Vec<Test> {
         .needs(python),
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid),
         Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
+        Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
+        Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
+        Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),
         Test::new("hunts_merge_and_carry_over", hunts::shards_merge_and_the_next_night_knows_their_findings),
         Test::new(
             "hunts_of_the_first_format_resume",

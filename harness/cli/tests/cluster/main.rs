@@ -1,5 +1,6 @@
 //! The binary on real clusters: what it finds, what it leaves behind, what it decides by its seed.
 
+mod action;
 mod applications;
 mod attached;
 mod bad;

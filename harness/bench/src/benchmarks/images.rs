@@ -1,15 +1,18 @@
-//! Benchmarks unpacking a container image, beside `umoci unpack` if it is installed, and opening a cached one.
+//! Benchmarks unpacking a container image, beside `umoci unpack` if it is installed, and starting a node from a cached one.
 
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
+use squall_cluster::container::{Container, ContainerRoot};
+use squall_cluster::{ClusterSpec, Exit, NodeName, Program, Provider as _};
 use squall_image::{Cache, Image, Pull, Source};
+use squall_local::LocalProvider;
 
 use super::Row;
 
@@ -19,6 +22,7 @@ pub(super) const UNPACK: &str = "images-unpack";
 const LAYERS: usize = 3;
 const FILES_PER_LAYER: usize = 4_000;
 const ROUNDS: usize = 3;
+const STARTS: usize = 11;
 
 /// What one unpacking took.
 #[derive(Clone, Copy)]
@@ -74,7 +78,38 @@ pub(super) fn rows() -> anyhow::Result<Vec<Row>> {
         row("processor time", "s", |cost| cost.processor_seconds),
         row("memory", "MB", |cost| cost.megabytes).reach(100.0),
         cached,
+        squall_campaign::run::runtime()?.block_on(node_start(&image, dir))?,
     ])
+}
+
+/// The time until a program has run on a new node with the image, beside that of a node without one.
+async fn node_start(image: &Image, dir: &Path) -> anyhow::Result<Row> {
+    // The image has no programs, so the node also mounts the machine's.
+    let shown =
+        ["/usr", "/bin", "/lib", "/lib64"].map(PathBuf::from).into_iter().filter(|path| path.is_dir());
+    let root =
+        ContainerRoot { image: image.root().into(), shown: shown.collect(), ..ContainerRoot::default() };
+    let container = Container { root, working_dir: "/".into(), ..Container::default() };
+    let mut times = [Vec::new(), Vec::new()];
+    for round in 0..2 * STARTS {
+        let mut name = NodeName::new("n1", None);
+        name.container = (round % 2 == 0).then(|| container.clone());
+        let (dir, needs, visible) = (dir.join(format!("node-{round}")), Default::default(), Vec::new());
+        let spec = ClusterSpec { nodes: 1, clients: 0, seed: 1, dir, needs, pcap: false, visible };
+        let begun = Instant::now();
+        let cluster = LocalProvider::new().provision_named(&spec, &[name]).await?;
+        let output =
+            cluster.nodes[0].run(&Program::new("true", ["/bin/true"]), Duration::from_secs(10)).await;
+        times[round % 2].push(begun.elapsed().as_secs_f64() * 1e3);
+        cluster.shut_down().await?;
+        anyhow::ensure!(output?.exit == Exit::Code(0), "/bin/true failed on a node");
+    }
+    let [with, without] = times.map(|mut times| {
+        times.sort_by(f64::total_cmp);
+        times[STARTS / 2]
+    });
+    let note = Some(format!("median of {STARTS}; {without:.1} ms without an image"));
+    Ok(Row { note, ..Row::new("images/node start", with, "ms") }.reach(without + 100.0))
 }
 
 /// Runs a command that unpacks into `dir/unpacked`.

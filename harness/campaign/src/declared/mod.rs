@@ -14,7 +14,7 @@ mod test;
 mod values;
 mod vary;
 
-pub use compose::{compose_summary, is_compose, read_compose_variables};
+pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
 pub(crate) use compose::{hidden_variables, use_variables};
 pub use load::load;
 pub(crate) use load::{is_path, label, make};

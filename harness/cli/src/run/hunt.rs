@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use squall_campaign::campaign::{Campaign, Choice};
+use squall_campaign::declared::compose_file_in;
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, Shrinking, annotations, commands, job_summary};
@@ -73,7 +74,8 @@ fn options(args: &HuntArgs, more: &MoreHuntArgs) -> HuntOptions {
 fn with_target(registry: &Registry, args: RunArgs) -> anyhow::Result<RunArgs> {
     let Some(path) = &args.file else { return Ok(args) };
     let text = path.to_string_lossy();
-    let in_folder = Some(path.join("target.yaml")).filter(|file| file.is_file());
+    let in_folder =
+        Some(path.join("target.yaml")).filter(|file| file.is_file()).or_else(|| compose_file_in(path));
     let is_name = registry.targets().iter().any(|kind| kind.name == text);
     let is_system = squall_campaign::systems::find(&text).is_some() && !path.exists();
     let target = if is_name && !path.is_file() || is_system {

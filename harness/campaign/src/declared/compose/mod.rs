@@ -16,6 +16,7 @@ use super::decode::{Description, definition};
 use crate::Refused;
 use crate::campaign::Choice;
 use outline::Outline;
+pub use squall_compose::find_in as compose_file_in;
 pub use variables::read_compose_variables;
 pub(crate) use variables::{hidden_variables, use_variables};
 

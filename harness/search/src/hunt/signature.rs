@@ -37,7 +37,8 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     let failed = run.checks.iter().filter(|(_, check)| check.valid == Valid::No);
     let direct = failed.flat_map(|(name, check)| {
         let least = check.anomalies.iter().map(indirectness).min();
-        check.anomalies.iter().filter(move |a| Some(indirectness(a)) == least).map(move |a| (&**name, a))
+        let is_direct = move |a: &&Anomaly| name == Assertions::NAME || Some(indirectness(a)) == least;
+        check.anomalies.iter().filter(is_direct).map(move |a| (&**name, a))
     });
     let anomalies: Vec<(&str, &Anomaly)> = direct.collect();
     let node = |anomaly: &Anomaly| anomaly.details.get("node").and_then(Json::as_str).map(str::to_owned);
@@ -104,9 +105,6 @@ pub(super) fn family(anomaly: &Anomaly) -> String {
 /// How directly an anomaly shows its cause, the lowest first. Wrong data causes cycles, and one cycle causes more with
 /// real-time order, so only the most direct anomalies of a check are symptoms.
 fn indirectness(anomaly: &Anomaly) -> usize {
-    if anomaly.signature.starts_with(Assertions::NAME) {
-        return 0;
-    }
     let family = family(anomaly);
     [CYCLE, ORDER_CYCLE].iter().position(|cycle| *cycle == family).map_or(0, |place| place + 1)
 }

@@ -188,13 +188,23 @@ impl ImageOf {
             source: MountSource::Volume(String::new()),
             read_only: false,
         });
-        let mut mounts = BTreeMap::new();
+        let mut mounts: BTreeMap<PathBuf, Mount> = BTreeMap::new();
         for mount in of_image.chain(self.mounts.iter().cloned()) {
             let at = without_links(root, &mount.at)?;
             if ["/proc", "/sys", "/squall"].iter().any(|own| at.starts_with(own)) || at.parent().is_none() {
                 return Err(format!("nothing can be mounted at {}", at.display()));
             }
-            let anonymous = || MountSource::Volume(at.to_string_lossy()[1..].replace('/', "-"));
+            let anonymous = || {
+                let mut name = at.to_string_lossy()[1..].replace('/', "-");
+                let is_taken = |name: &String| {
+                    let mut others = self.mounts.iter().chain(mounts.values().filter(|it| it.at != at));
+                    others.any(|other| matches!(&other.source, MountSource::Volume(taken) if taken == name))
+                };
+                while is_taken(&name) {
+                    name.push('_');
+                }
+                MountSource::Volume(name)
+            };
             let source = match mount.source {
                 MountSource::Volume(name) if name.is_empty() => anonymous(),
                 MountSource::Machine(path) => match path.canonicalize() {
@@ -285,6 +295,21 @@ mod tests {
         assert_eq!(found("/var/www/x").unwrap(), Path::new("/srv/x"));
         assert_eq!(found("/var/../../new").unwrap(), Path::new("/new"));
         assert_eq!(found("/loop/x").unwrap_err(), "/loop/x has too many links");
+    }
+
+    #[test]
+    fn every_volume_has_a_folder_of_its_own() {
+        let volume = |at: &str, name: &str| Mount {
+            at: at.into(),
+            source: MountSource::Volume(name.into()),
+            read_only: false,
+        };
+        let image = ImageOf { mounts: vec![volume("/srv", "data")], ..ImageOf::default() };
+        let of_image = ["/data", "/a/b", "/a-b", "/srv"].map(str::to_owned);
+        assert_eq!(
+            image.all_mounts(tempfile::tempdir().unwrap().path(), &of_image).unwrap(),
+            [volume("/a/b", "a-b"), volume("/a-b", "a-b_"), volume("/data", "data_"), volume("/srv", "data")]
+        );
     }
 
     #[test]

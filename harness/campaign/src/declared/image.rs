@@ -75,6 +75,12 @@ impl Decode for Volume {
             let forms = "`/PATH`, `FILE:/PATH` or `FILE:/PATH:ro`, with an absolute path of the image";
             return Err(node.complain(format!("expected {forms}, found `{written}`")));
         }
+        if let MountSource::Machine(path) = &source
+            && !path.exists()
+        {
+            let text = format!("{} does not exist; for an empty volume, write only `{at}`", path.display());
+            return Err(node.complain(text));
+        }
         Ok(Mount { at: at.into(), source, read_only })
     }
 }

@@ -161,3 +161,23 @@ fn a_test_is_checked_against_the_rest_of_its_description() {
         assert!(refusal.contains(says), "{test}: {refusal}");
     }
 }
+
+#[test]
+fn the_keys_of_an_image_are_checked() {
+    for (role, says) in [
+        ("{image: a, volumes: [/data, './target.yaml:/etc/a:ro'], stop_signal: INT}", "accepted"),
+        (
+            "{image: a, volumes: ['./typo.sql:/a']}",
+            "typo.sql does not exist; for an empty volume, write only `/a`",
+        ),
+        ("{image: a, volumes: [data]}", "with an absolute path of the image, found `data`"),
+        ("{image: a, stop_signal: STOPP}", "`STOPP` is not a signal"),
+        ("{image: a, unprivileged: true}", "use `user`"),
+        ("{command: a, user: me}", "`user` is about an image"),
+        ("{image: a, once: true, count: 2}", "a role with `once` cannot have `count`"),
+        ("{image: a, once: true}", "every role has `once`"),
+    ] {
+        let refusal = refusal(&format!("name: t\nroles: {{a: {role}}}\n"));
+        assert!(refusal.contains(says), "{role}: {refusal}");
+    }
+}

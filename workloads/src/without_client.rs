@@ -38,7 +38,7 @@ pub fn without_client() -> [(WorkloadKind, Help); 2] {
         kind(
             COMMANDS,
             "the commands or test templates under `test` of a description",
-            "{targets: [examples/commands/target.yaml], workloads: [commands]}",
+            "{targets: [examples/commands/counter.yaml], workloads: [commands]}",
         ),
         kind(
             HEALTH,

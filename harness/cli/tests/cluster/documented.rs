@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use crate::support::{finish, squall, wait_until};
 
 /// Commands that are not run, by how they begin.
-const NOT_RUN: [(&str, &str); 19] = [
+const NOT_RUN: [(&str, &str); 20] = [
     ("pip install ", "`.ci/installed` installs the wheel"),
     ("squall new-target myshop", "the test of the tutorial runs it"),
     ("squall doctor myshop", "the test of the tutorial runs it"),
@@ -27,6 +27,7 @@ const NOT_RUN: [(&str, &str); 19] = [
     ("squall run examples/", "the tests of the examples run each of them, as long as it needs"),
     ("squall run --target '{etcd: {reads: serializable}}'", "it finds a stale read only given its time"),
     ("squall run sound.yaml", "it lies in the folder of an example, whose test runs it"),
+    ("squall run compose.yaml", "it needs an image, which the tests of `images` build"),
     ("squall hunt", "a test of `simulated` runs it"),
     ("squall replay", "a test of `simulated` repeats what it found"),
     ("squall shrink", "a test of `simulated` reduces what it found"),

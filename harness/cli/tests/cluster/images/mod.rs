@@ -28,6 +28,7 @@ pub fn tests() -> Vec<Test> {
             project.runs_as_in_docker("simulated", None);
             project.loses_what_it_has_not_flushed("simulated");
         }),
+        Test::new("a_compose_file_is_checked_without_its_images", is_checked_without_images),
         Test::new("a_simulated_image_repeats_wherever_its_cache_is", repeats_with_another_cache),
         clusters("a_compose_file_runs_on_local", || Project::new().runs_as_in_docker("local", None))
             .needs(can(Clock)),
@@ -147,6 +148,19 @@ impl Project {
 
 fn log(run: &Path, node: &str) -> String {
     fs::read_to_string(run.join(format!("nodes/{node}/{node}.log"))).expect("a log")
+}
+
+fn is_checked_without_images() {
+    let mut command = crate::support::squall();
+    command.arg("run").arg(fixture("compose.yaml")).arg("--check").env("DB_PASSWORD", PASSWORD);
+    let refused = finish(command.env_remove("WORD"));
+    assert!(refused.code == Some(254) && refused.stderr.contains("WORD"), "{}", refused.stderr);
+    let output = command.env("WORD", "word").output().expect("the binary can be started");
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        text.contains("2 nodes") && text.contains("prepare (completed)") && !text.contains(PASSWORD),
+        "{text}"
+    );
 }
 
 fn repeats_with_another_cache() {

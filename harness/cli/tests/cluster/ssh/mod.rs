@@ -95,7 +95,8 @@ fn roles(lab: &Lab) {
                 schedule: [{at: 0s, for: 3s, fault: {partition: {between: [front, back]}}}]\n";
     let done = block_on(lab.run("roles-store", &lab.file("roles.yaml", text), &[]));
     assert_eq!(done.code, Some(0), "{}", done.stderr);
-    assert!(done.stderr.contains("partition on back, front1, front2"), "{}", done.stderr);
+    let shown = ["(cut the links between front and back): ", "4 links cut"];
+    assert!(shown.iter().all(|text| done.stderr.contains(text)), "{}", done.stderr);
 }
 
 /// A campaign that cuts links for as long as it lasts.

@@ -34,8 +34,9 @@ impl Servers {
             env!("CARGO_BIN_EXE_squall")
         ));
         servers.write("start", &script);
-        // What has ended and was not reaped by anybody does not run.
-        servers.write("state", "grep -q \"^State:.[$2]\" /proc/$(cat \"$(dirname \"$0\")/$1.pid\")/status\n");
+        // A zombie does not run. Every thread counts: the first may be a zombie while another still holds the ports.
+        let threads = "/proc/$(cat \"$(dirname \"$0\")/$1.pid\")/task/*/status";
+        servers.write("state", &format!("grep -qs \"^State:.[$2]\" {threads}\n"));
         let nodes = |index| format!("  - {{name: {}, address: {}}}\n", NODES[index], address(index));
         servers.write(
             "cluster.yaml",

@@ -19,5 +19,6 @@ services:
     user: "7:8"
     working_dir: /new/folder
     entrypoint: [sh, -c, 'echo "app $$(id -u):$$(id -g) in $$PWD"; loader; exec clock']
+    healthcheck: {test: test -e /new/folder/watching}
     depends_on: {prepare: {condition: service_completed_successfully}}
 secrets: {password: {environment: DB_PASSWORD}}

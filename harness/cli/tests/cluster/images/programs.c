@@ -8,7 +8,10 @@ int main(void) {
   char path[256] = {0};
   return readlink("/proc/self/exe", path, sizeof path - 1) < 0 || printf("loaded %s\n", path) < 0;
 #else
-  for (time_t begun = time(0); time(0) - begun < 3000;) usleep(50000);
+  /* The health check waits for this file, so the clock cannot jump before it was first read. */
+  time_t begun = time(0);
+  if (!fopen("/new/folder/watching", "w")) return 1;
+  while (time(0) - begun < 3000) usleep(50000);
   puts("the clock jumped");
   fflush(stdout);
   for (;;) pause();

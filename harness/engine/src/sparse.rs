@@ -2,11 +2,13 @@
 //! megabytes of nothing; as holes they cost no room, and read as before.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Read as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
 use std::path::Path;
 
+use nix::errno::Errno;
 use nix::fcntl::{FallocateFlags, OFlag, fallocate};
+use nix::unistd::{Whence, lseek};
 
 /// Smaller files are left as they are.
 const FILE_MIN: u64 = 1 << 20;
@@ -35,7 +37,16 @@ pub(crate) fn dig(folder: &Path) {
 fn dig_file(mut file: &File) -> io::Result<()> {
     let holes = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
     let (mut piece, mut at, mut zeros_from) = (vec![0; PIECE], 0, None);
+    let length = file.metadata()?.len();
     loop {
+        // Space that was reserved and never written has no data, and reading it would fill the page cache with zeros.
+        let data =
+            lseek(file, at as i64, Whence::SeekData).map_or_else(|e| no_data(e, at, length), |to| to as u64);
+        if data > at {
+            zeros_from.get_or_insert(at);
+            at = data;
+        }
+        file.seek(SeekFrom::Start(at))?;
         let read = fill(&mut file, &mut piece)?;
         let empty = read > 0 && piece[..read] == ZEROS[..read];
         if empty {
@@ -48,6 +59,11 @@ fn dig_file(mut file: &File) -> io::Result<()> {
             return Ok(());
         }
     }
+}
+
+/// Where to go on if no data was found from `at` on.
+fn no_data(error: Errno, at: u64, length: u64) -> u64 {
+    if error == Errno::ENXIO { length } else { at }
 }
 
 /// Reads until the piece is full or the file ends.
@@ -82,5 +98,21 @@ mod tests {
         let meta = std::fs::metadata(&path).unwrap();
         assert_eq!(meta.len(), 8 << 20);
         assert!(meta.blocks() * 512 <= 4 * PIECE as u64, "{} blocks", meta.blocks());
+    }
+
+    #[test]
+    fn reserved_space_is_given_back_and_data_within_it_is_kept() {
+        use std::os::unix::fs::FileExt as _;
+        let dir = tempfile::tempdir().unwrap();
+        let (path, mut text) = (dir.path().join("wal"), vec![0; 8 << 20]);
+        let file = File::create(&path).unwrap();
+        fallocate(&file, FallocateFlags::empty(), 0, 8 << 20).unwrap();
+        for at in [10, (5 << 20) + 77] {
+            text[at] = 7;
+            file.write_all_at(&[7], at as u64).unwrap();
+        }
+        dig(dir.path());
+        assert!(file.metadata().unwrap().blocks() * 512 <= 4 * PIECE as u64);
+        assert!(std::fs::read(&path).unwrap() == text);
     }
 }

@@ -4,6 +4,7 @@
 
 mod append;
 mod bank;
+mod bursts;
 mod causal;
 mod causal_reverse;
 mod common;

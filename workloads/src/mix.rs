@@ -19,6 +19,8 @@ use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::protocol::{Setting, Workload, options};
 use squall_history::{Event, History, ProcessId};
 
+use crate::bursts::Bursts;
+
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Options {
@@ -27,6 +29,8 @@ pub(crate) struct Options {
     of: Vec<Json>,
     /// Number of clients for each, as a proportion; default: equal.
     shares: Vec<usize>,
+    /// If set, clients send only during short bursts, and the system is idle in between.
+    bursts: Option<Bursts>,
 }
 
 /// Shares must be small, because a run needs at least as many workers as their sum.
@@ -40,6 +44,7 @@ pub(crate) struct Mix {
     turns: Arc<[usize]>,
     // Set when the run begins, which is after the live checks are created.
     places: Arc<OnceLock<Places>>,
+    bursts: Option<Bursts>,
 }
 
 impl Mix {
@@ -56,7 +61,8 @@ impl Mix {
                 return Err(Error::Config(format!("`mix`: `{a}` and `{b}` use the same keys")));
             }
         }
-        Ok(Arc::new(Mix { turns: turns(&options.shares, parts.len())?, parts, places: Arc::default() }))
+        let (turns, bursts) = (turns(&options.shares, parts.len())?, options.bursts.map(Bursts::checked));
+        Ok(Arc::new(Mix { turns, parts, places: Arc::default(), bursts: bursts.transpose()? }))
     }
 }
 
@@ -148,7 +154,11 @@ impl Workload for Mix {
         let inner =
             self.settings(&places, setting).map(|(part, setting)| Some(part.generator(&setting))).collect();
         let _ = self.places.set(places.clone());
-        Box::new(Traffic { places, inner })
+        let traffic = Box::new(Traffic { places, inner });
+        match self.bursts {
+            Some(bursts) => bursts.of(traffic),
+            None => traffic,
+        }
     }
 
     fn finish(&self, setting: &Setting) -> Option<Box<dyn Generator>> {
@@ -289,7 +299,7 @@ mod tests {
     fn mix() -> Mix {
         let parts = [json!("register"), json!({ "lock": { "keys": 1 } })];
         let parts = parts.iter().map(|cell| part(cell).unwrap()).collect();
-        Mix { parts, turns: [0, 1].into(), places: Arc::default() }
+        Mix { parts, turns: [0, 1].into(), places: Arc::default(), bursts: None }
     }
 
     #[test]

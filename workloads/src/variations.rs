@@ -52,9 +52,9 @@ pub(crate) fn append() -> WorkloadVariations {
 
 pub(crate) fn lock() -> WorkloadVariations {
     let options = [
-        Varied::new("keys", 0.7, [2, 20, 20]),
+        Varied::new("keys", 0.8, [20, 20, 50]),
         Varied::new("ttl", 0.3, ["1s", "3s"]),
-        Varied::new("hold_max", 0.3, ["3s"]),
+        Varied::new("hold_max", 0.8, ["3s", "8s", "8s"]),
         Varied::new("sleepers", HALF, [0.0]),
     ];
     let mut variations = of_timeouts(WorkloadVariations::new(6, options));
@@ -78,13 +78,14 @@ pub(crate) fn log() -> WorkloadVariations {
 
 pub(crate) fn watch() -> WorkloadVariations {
     let options = [
-        Varied::new("keys", HALF, [2, 40]),
-        Varied::new("stay", 0.8, [2, 4, 1_000_000, 1_000_000]),
+        Varied::new("keys", HALF, [1, 2, 40]),
+        Varied::new("stay", 1.0, [2]),
+        Varied::new("stay_max", 0.85, [20, 200, 200, 1_000_000]),
         Varied::new("bookmarks", 0.15, [true]),
-        Varied::new("look_back", HALF, [0.0, 0.8]),
-        Varied::new("look_ahead", 0.3, [0.3, 0.7]),
+        Varied::new("look_back", HALF, [0.0, 0.8, 0.8]),
+        Varied::new("look_ahead", 0.4, [0.3, 0.7]),
         Varied::new("stall", 0.9, ["100ms", "300ms", "300ms", "2s"]),
-        Varied::new("deletes", 0.4, [0.5]),
+        Varied::new("deletes", HALF, [0.5]),
     ];
     of_history(WorkloadVariations::new(14, options))
 }

@@ -36,6 +36,8 @@ pub(crate) struct Options {
     wait: Duration,
     /// Watch requests on one node before the client moves to the next.
     stay: u64,
+    /// If set, each stay is drawn from `stay` to this number of requests, so that a run has short and long ones.
+    stay_max: Option<u64>,
     /// Request a bookmark at the start of each stream, and continue from it.
     bookmarks: bool,
     /// Share of moves after which the client starts from an earlier revision.
@@ -56,6 +58,7 @@ impl Default for Options {
             keys: 8,
             wait: Duration::from_millis(500),
             stay: 10,
+            stay_max: None,
             bookmarks: false,
             look_back: 0.2,
             look_ahead: 0.0,
@@ -87,6 +90,12 @@ impl Watch {
                 "`watch` needs keys >= 1, stay >= 1, wait > 0, and look_back between 0 and 1".into(),
             ));
         }
+        if let Some(most) = o.stay_max.filter(|most| *most < o.stay) {
+            let stay = o.stay;
+            return Err(Error::Config(format!(
+                "`stay_max` of `watch` must be at least `stay` ({stay}), not {most}"
+            )));
+        }
         for (name, share) in [("look_ahead", o.look_ahead), ("deletes", o.deletes)] {
             if !(0.0..=1.0).contains(&share) {
                 return Err(Error::Config(format!(
@@ -113,6 +122,7 @@ impl Workload for Watch {
             nodes: setting.nodes,
             next: Vec::new(),
             skipped_from: BTreeMap::new(),
+            stays: BTreeMap::new(),
             change: "change".into(),
             watch: "watch".into(),
         })
@@ -197,6 +207,8 @@ struct Traffic {
     next: Vec<i64>,
     /// Per worker that looks ahead: the revision that it returns to with its next move.
     skipped_from: BTreeMap<usize, i64>,
+    /// Per watcher: its node, and the index of the operation with which it moves on.
+    stays: BTreeMap<usize, (usize, u64)>,
     change: Arc<str>,
     watch: Arc<str>,
 }
@@ -212,11 +224,7 @@ impl Generator for Traffic {
         if !watches {
             return Next::Op(Operation::new(&self.change, Value::Nil, self.writes(ctx)).on(ON), ctx.due);
         }
-        let Options { stay, stall, .. } = self.options;
-        if ctx.index.is_multiple_of(stay) {
-            self.choose_start(ctx);
-        }
-        let node = (ctx.worker + (ctx.index / stay) as usize) % self.nodes;
+        let (node, stall) = (self.node(ctx), self.options.stall);
         let due = match stall.is_zero() {
             true => ctx.due,
             false => ctx.time.saturating_add(ctx.rng.below(stall.as_nanos() as u64)),
@@ -241,6 +249,20 @@ impl Generator for Traffic {
 }
 
 impl Traffic {
+    /// The node of a watcher's next request. It moves to the next one when its stay is over.
+    fn node(&mut self, ctx: &mut Context) -> usize {
+        let node = match self.stays.get(&ctx.worker) {
+            Some(&(node, until)) if ctx.index < until => return node,
+            Some(&(node, _)) => (node + 1) % self.nodes,
+            None => ctx.worker % self.nodes,
+        };
+        self.choose_start(ctx);
+        let Options { stay, stay_max, .. } = self.options;
+        let stay = stay_max.map_or(stay, |most| ctx.rng.log_uniform(stay as f64, most as f64 + 1.0) as u64);
+        self.stays.insert(ctx.worker, (node, ctx.index.saturating_add(stay)));
+        node
+    }
+
     /// Decides at which revision a watcher starts on its next node.
     fn choose_start(&mut self, ctx: &mut Context) {
         let next = &mut self.next[ctx.worker];

@@ -150,3 +150,17 @@ fn an_early_bookmark_does_not_make_previous_values_wrong() {
     assert!(kinds(&Told).contains(&"wrong-value-before".to_owned()), "{:?}", kinds(&Told));
     assert_eq!(kinds(&LateFirst), ["late"]);
 }
+
+#[test]
+fn stays_are_drawn_up_to_their_limit() {
+    let stays = |stay_max| -> BTreeSet<usize> {
+        let watch = Watch { options: Options { stay: 2, stay_max, ..Options::default() } };
+        let all = drawn(&watch, 2000);
+        let nodes: Vec<_> = all.iter().filter(|(worker, _)| *worker == 0).map(|(_, op)| op.node).collect();
+        // The end cuts the last one short.
+        nodes.chunk_by(|a, b| a == b).rev().skip(1).map(<[_]>::len).collect()
+    };
+    assert_eq!(stays(None), [2].into());
+    assert_eq!(stays(Some(9)), (2..=9).collect());
+    assert!(Watch::build(&serde_json::json!({ "stay": 3, "stay_max": 2 })).is_err());
+}

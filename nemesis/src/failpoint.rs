@@ -27,6 +27,7 @@ use crate::plan::Draft;
 use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, resolve, seconds};
 use hits::Settings;
+pub(crate) use hits::crash_once;
 
 /// The operations that a point can name.
 const VERBS: [&str; 8] = ["create", "truncate", "allocate", "write", "flush", "rename", "unlink", "send"];
@@ -42,6 +43,8 @@ const SITES_MAX: usize = 2000;
 pub(crate) enum Action {
     Kill,
     PowerLoss,
+    /// A graceful stop. Only `rotate` uses it.
+    Stop,
     Stall,
     Error,
 }
@@ -148,6 +151,15 @@ fn point_problem(point: &Point, action: Action) -> Option<(&'static str, String)
     nothing_fails.then(|| ("after", "needs `before`, the operation that fails".to_owned()))
 }
 
+/// What is wrong with the option `sites`, as the rest of a sentence about it.
+pub(crate) fn sites_problem(sites: &BTreeMap<String, f64>) -> Option<String> {
+    if sites.len() > SITES_MAX {
+        return Some(format!("must have at most {SITES_MAX} entries, not {}", sites.len()));
+    }
+    let (site, weight) = sites.iter().find(|(_, weight)| !(0.0..=WEIGHT_MAX).contains(*weight))?;
+    Some(format!("must have weights from 0 to {WEIGHT_MAX}, not {weight} for `{site}`"))
+}
+
 /// The point of a plan, in which an empty text stands for any operation.
 fn point_of(plan: &Map<String, Json>) -> Result<Point, Error> {
     let read = |key| field::<String>(plan, key).map(|text| Some(text).filter(|text| !text.is_empty()));
@@ -174,17 +186,8 @@ impl<K: Kind> Validate for Failpoints<K> {
         if self.times == Some(0) {
             return wrong("times", "must be at least 1, not 0".into());
         }
-        if self.sites.len() > SITES_MAX {
-            return wrong(
-                "sites",
-                format!("must have at most {SITES_MAX} entries, not {}", self.sites.len()),
-            );
-        }
-        if let Some((site, weight)) = self.sites.iter().find(|(_, w)| !(0.0..=WEIGHT_MAX).contains(*w)) {
-            return wrong(
-                "sites",
-                format!("must have weights from 0 to {WEIGHT_MAX}, not {weight} for `{site}`"),
-            );
+        if let Some(problem) = sites_problem(&self.sites) {
+            return wrong("sites", problem);
         }
         match point_problem(&Point { after: self.after.clone(), before: self.before.clone() }, K::ACTION) {
             Some((key, problem)) => wrong(key, problem),

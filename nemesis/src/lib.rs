@@ -29,6 +29,7 @@ mod quality;
 mod registry;
 mod restarts;
 mod restore;
+mod rotate;
 mod script;
 mod size;
 mod storm;

@@ -162,6 +162,18 @@ pub(crate) async fn end_program(
     }))
 }
 
+/// Pauses nodes, and returns how many are seen to be stopped.
+pub(crate) async fn pause_all(on: &Injection, nodes: &[usize]) -> Result<usize, Error> {
+    for &node in nodes {
+        match on.deployment.pause(on.id, node).await {
+            // On a busy machine a process can be slow to stop.
+            Ok(()) | Err(Error::Cluster(ClusterError::Timeout(_))) => {}
+            Err(e) => return Err(e),
+        }
+    }
+    stopped(&on.deployment, nodes).await
+}
+
 #[async_trait]
 impl Fault for Pause {
     fn name(&self) -> &str {
@@ -179,15 +191,8 @@ impl Fault for Pause {
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let deployment = &on.deployment;
         let nodes = resolve(plan, deployment)?;
-        for &node in &nodes {
-            match deployment.pause(on.id, node).await {
-                // On a busy machine a process can be slow to stop. Its state is checked again when the fault
-                // ends.
-                Ok(()) | Err(Error::Cluster(ClusterError::Timeout(_))) => {}
-                Err(e) => return Err(e),
-            }
-        }
-        let before = stopped(deployment, &nodes).await?;
+        // The state is checked again when the fault ends, for processes that were slow to stop.
+        let before = pause_all(on, &nodes).await?;
         let description = format!("paused {}", names(deployment, &nodes));
         Ok(held(nodes, description, move |nodes, on| async move {
             let stopped = before.max(stopped(&on.deployment, &nodes).await?);

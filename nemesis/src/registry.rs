@@ -24,6 +24,7 @@ use crate::process::{Kill, Pause, RestartAll};
 use crate::quality::OnLinks;
 use crate::restarts::{CrashLoop, GracefulStop, RollingRestart};
 use crate::restore::Restore;
+use crate::rotate::Rotate;
 use crate::threads::Threads;
 use crate::topple::Topple;
 use crate::upgrade::Upgrade;
@@ -138,6 +139,12 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
             "restarts all nodes, one after the other",
             "nodes",
             "faults: [{rolling-restart: {grace: 1s}}]",
+        ),
+        kind::<Rotate>(
+            "rotate",
+            "takes nodes out in turns, so that the cluster depends on the one that has just returned",
+            "what the faults under `by` need",
+            "faults: [{rotate: {by: [partition, kill], hold: 1s}}]",
         ),
         kind::<CrashLoop>(
             "crash-loop",

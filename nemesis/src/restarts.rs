@@ -19,7 +19,7 @@ use crate::validate::Validate;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, seconds};
 
 /// How long a program may take to end when it is asked to.
-const GRACE: Duration = Duration::from_secs(5);
+pub(crate) const GRACE: Duration = Duration::from_secs(5);
 /// How long to wait for a restarted node to become ready before moving on to the next.
 const READY_LIMIT: Duration = Duration::from_secs(10);
 /// Timeout for one readiness probe.

@@ -208,8 +208,11 @@ impl Turn {
                     clock.now() + delay.as_nanos() as u64
                 }
             };
-            // Skip repetitions that are overdue, as happens when a step outlasts its period.
-            let missed = step.when.comes_back() && turn > 0 && begin < clock.now();
+            // Skip repetitions that are overdue, as happens when a step outlasts its period. One that fits into its period
+            // may begin late, because ending the previous one takes a moment.
+            let fits = matches!(step.when, When::At(_, Some(every)) if step.lasts <= every);
+            let slack = if fits { step.lasts.as_nanos() as u64 / 2 } else { 0 };
+            let missed = step.when.comes_back() && turn > 0 && begin + slack < clock.now();
             if missed {
                 continue;
             }

@@ -12,9 +12,9 @@ use squall_engine::{Error, Injection, Stop};
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
-use super::{Action, interceptor, wording};
+use super::{Action, Kills, Kind as _, interceptor, wording};
 use crate::background::sleep;
-use crate::restarts::serves;
+use crate::restarts::{GRACE, serves};
 
 /// How often an armed failpoint is checked. The node or the thread stands still from the moment that it fires.
 const POLL: Duration = Duration::from_millis(5);
@@ -56,15 +56,7 @@ pub(super) async fn run(
 ) -> Result<Evidence, Error> {
     let mut victims = JoinSet::new();
     for node in nodes {
-        let victim = Victim {
-            interceptor: interceptor(&on.deployment, node)?,
-            rng: Seed(settings.seed).fault(node as u64),
-            settings: settings.clone(),
-            node,
-            on: on.clone(),
-            stop: stop.clone(),
-        };
-        victims.spawn(victim.run());
+        victims.spawn(Victim::new(settings.clone(), node, &on, &stop)?.run());
     }
     let mut hits = Vec::new();
     while let Some(ended) = victims.join_next().await {
@@ -81,6 +73,28 @@ pub(super) async fn run(
         }
     }
     Ok(Evidence { effective: !hits.is_empty(), description, measured })
+}
+
+/// Ends a node's programs at a random failpoint, and leaves them down. Returns false if `stop` comes first.
+///
+/// It first waits until the node sends to another one, because the many sites of a start would take most hits.
+pub(crate) async fn crash_once(
+    action: Action,
+    node: usize,
+    mean: Duration,
+    seed: u64,
+    on: &Injection,
+    stop: &Stop,
+) -> Result<bool, Error> {
+    let settings =
+        Settings { action, point: Point::default(), every: mean, stall: Kills::STALL, times: 1, seed };
+    let mut victim = Victim::new(settings, node, on, stop)?;
+    let point = Point { after: None, before: Some("send node".to_owned()) };
+    if victim.reach(&Failpoint { effect: Effect::Hold, point, mean }).await?.is_none() {
+        return Ok(false);
+    }
+    let hit = victim.next_hit(mean).await?.flatten();
+    Ok(hit.inspect(|hit| victim.record(hit)).is_some())
 }
 
 /// A failpoint that is disarmed when this is dropped, so that no error leaves a thread held.
@@ -103,6 +117,11 @@ struct Victim {
 }
 
 impl Victim {
+    fn new(settings: Settings, node: usize, on: &Injection, stop: &Stop) -> Result<Victim, Error> {
+        let (interceptor, rng) = (interceptor(&on.deployment, node)?, Seed(settings.seed).fault(node as u64));
+        Ok(Victim { settings, node, interceptor, rng, on: on.clone(), stop: stop.clone() })
+    }
+
     async fn run(mut self) -> Result<Vec<Hit>, Error> {
         let (deployment, id, node) = (self.on.deployment.clone(), self.on.id, self.node);
         let Settings { action, every, times, .. } = self.settings;
@@ -117,7 +136,7 @@ impl Victim {
                 hits.push(hit);
             }
             mean = match action {
-                Action::Kill | Action::PowerLoss => self.restart().await?,
+                Action::Kill | Action::PowerLoss | Action::Stop => self.restart().await?,
                 // A named point would otherwise fire at every call.
                 Action::Stall | Action::Error if self.settings.point != Point::default() => {
                     sleep(&self.stop, every).await;
@@ -134,19 +153,24 @@ impl Victim {
         Ok(hits)
     }
 
+    /// Arms a failpoint, and waits until it fires or the fault ends. Returns where it has fired, and how long ago.
+    async fn reach(&self, failpoint: &Failpoint) -> Result<Option<(Armed, Point, Duration)>, Error> {
+        let armed = Armed(self.interceptor.clone(), self.interceptor.arm(failpoint)?);
+        loop {
+            let goes_on = sleep(&self.stop, POLL).await;
+            match self.interceptor.fired(armed.1)? {
+                Some((point, age)) => return Ok(Some((armed, point, age))),
+                None if goes_on => {}
+                None => return Ok(None),
+            }
+        }
+    }
+
     /// Arms one failpoint and acts when it fires. `None` if the fault ends first; `Some(None)` if it had no effect.
     async fn next_hit(&mut self, mean: Duration) -> Result<Option<Option<Hit>>, Error> {
         let (effect, stall) = self.draw_effect();
         let failpoint = Failpoint { effect, point: self.settings.point.clone(), mean };
-        let armed = Armed(self.interceptor.clone(), self.interceptor.arm(&failpoint)?);
-        let (point, age) = loop {
-            let goes_on = sleep(&self.stop, POLL).await;
-            match self.interceptor.fired(armed.1)? {
-                Some(fired) => break fired,
-                None if goes_on => {}
-                None => return Ok(None),
-            }
-        };
+        let Some((armed, point, age)) = self.reach(&failpoint).await? else { return Ok(None) };
         if stall > age {
             sleep(&self.stop, stall - age).await;
         }
@@ -158,6 +182,12 @@ impl Victim {
         }
         drop(armed);
         let deployment = &self.on.deployment;
+        // A program can handle the signal only once its threads are released.
+        if self.settings.action == Action::Stop
+            && deployment.hold_down_gently(self.on.id, self.node, GRACE).await?.is_empty()
+        {
+            return Ok(Some(None));
+        }
         let text = wording::hit(self.settings.action, effect, &deployment.name(self.node), &point, stalled);
         data.insert("fault".into(), self.on.id.into());
         data.extend(point.after.map(|after| ("after".to_owned(), after.into())));
@@ -208,6 +238,8 @@ impl Victim {
         if self.settings.point == Point::default() && !self.stop.is_stopped() {
             // A node that is not ready by then gets the next failpoint all the same.
             serves(deployment, self.node, READY_LIMIT, &self.stop).await;
+            // The rare sites of a start would otherwise take every hit, and no ordinary work would be interrupted.
+            sleep(&self.stop, every.mul_f64(self.rng.unit())).await;
         }
         Ok(every)
     }

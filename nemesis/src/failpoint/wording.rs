@@ -14,6 +14,7 @@ pub(super) fn intent(action: Action) -> &'static str {
     match action {
         Action::Kill => "kills",
         Action::PowerLoss => "cuts the power of",
+        Action::Stop => "stops",
         Action::Stall => "stalls threads of",
         Action::Error => "fails file operations of",
     }
@@ -83,6 +84,7 @@ pub(super) fn hit(
     match action {
         Action::Kill => format!("{node} was killed {at}{stall}"),
         Action::PowerLoss => format!("{node} lost power {at}{stall}"),
+        Action::Stop => format!("{node} was stopped {at}{stall}"),
         Action::Stall => format!("a thread of {node} stalled for {} ms {at}", millis.unwrap_or_default()),
         Action::Error => {
             let error = if effect == Effect::NoSpace { "ENOSPC" } else { "EIO" };

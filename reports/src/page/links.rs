@@ -14,10 +14,11 @@ const ROW: usize = 13;
 /// Rows that are drawn; more are counted.
 const ROWS: usize = 60;
 /// Faults that harm links.
-const ON_LINKS: [&str; 12] = [
+const ON_LINKS: [&str; 13] = [
     "partition",
     "flap",
     "topple",
+    "rotate",
     "half-open",
     "reset",
     "delay",

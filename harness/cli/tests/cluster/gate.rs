@@ -18,6 +18,7 @@ pub fn tests() -> Vec<Test> {
     real.splice(4..4, crate::images::tests());
     simulated.extend(lies::tests());
     simulated.extend(crate::planted::gate());
+    simulated.extend(crate::rotation::tests());
     let stride = real.len() / simulated.len();
     let (mut real, mut tests) = (real.into_iter(), Vec::new());
     for test in simulated {

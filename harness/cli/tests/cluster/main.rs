@@ -31,6 +31,7 @@ mod planted;
 mod postgresql;
 mod power_loss;
 mod replay;
+mod rotation;
 mod runs;
 mod simulated;
 mod ssh;

@@ -82,6 +82,7 @@ impl Provider for AttachProvider {
             "kill" | "restart-all" | "crash-loop" => &[("kill", &p.kill)],
             "stop" | "rolling-restart" => &[("stop", &p.stop)],
             "pause" => &[("pause", &p.pause)],
+            "rotate" => &[("kill", &p.kill), ("stop", &p.stop), ("pause", &p.pause)],
             "membership" | "upgrade" => {
                 return Some(
                     "it starts new programs on the nodes, which the provider `attach` cannot do".into(),

@@ -21,9 +21,8 @@ fn parts(fault: &str) -> &'static [Part] {
     match fault {
         "partition" | "flap" | "topple" | "delay" | "loss" | "duplicate" | "reorder" | "corrupt"
         | "bandwidth" | "reset" | "half-open" | "lost-reply" => &[Part::Links],
-        "kill" | "pause" | "restart-all" | "stop" | "rolling-restart" | "crash-loop" | "upgrade" => {
-            &[Part::Signals]
-        }
+        "kill" | "pause" | "restart-all" | "stop" | "rolling-restart" | "crash-loop" | "upgrade"
+        | "rotate" => &[Part::Signals],
         "cpu" | "memory" => &[Part::Limits],
         "clock" => &[Part::Clock],
         "power-loss" | "torn-write" => &[Part::Power, Part::Signals],
@@ -45,6 +44,7 @@ fn variants(fault: &str) -> Vec<Json> {
         "clock" => kinds(&["jump", "drift", "strobe", "freeze", "walk"]),
         "membership" => kinds(&["replace", "rejoin", "demote", "shrink"]),
         "topple" => vec![json!({ "reigns": ["0ms"] })],
+        "rotate" => ["kill", "stop", "pause"].map(|way| json!({ "by": [way] })).into(),
         "upgrade" => vec![json!({ "to": { "version": 2 } })],
         _ => vec![Json::Null],
     }

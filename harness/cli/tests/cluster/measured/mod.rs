@@ -10,6 +10,7 @@
 //! | `reset` `half-open` | a connection between two nodes, and a new one |
 //! | `kill` `stop` `restart-all` `crash-loop` `rolling-restart` | the process table; a neighbour; what the program notes when it starts and is asked to end |
 //! | `pause` | the process's state; a neighbour that gets no answer |
+//! | `rotate` | the processes' states |
 //! | `cpu` | how often the process is seen stopped, and that its loop comes on |
 //! | `memory` | whether the program is given memory |
 //! | `clock` | the wall clock as the program reads it |

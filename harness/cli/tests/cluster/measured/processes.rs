@@ -71,6 +71,20 @@ async fn pauses(stage: &mut Stage) {
     assert_eq!(stage.pid(1), Some(pid), "the same process");
 }
 
+async fn rotates(stage: &mut Stage) {
+    let pids: Vec<u32> = (0..3).map(|node| stage.pid(node).unwrap()).collect();
+    let options = json!({ "by": ["pause"], "hold": "300ms", "interrupt": 0, "restart": 0 });
+    let on = stage.inject("rotate", options, json!({})).await;
+    let stopped = std::cell::RefCell::new(std::collections::BTreeSet::new());
+    eventually("each node has had its turn", || async {
+        stopped.borrow_mut().extend(pids.iter().copied().filter(|pid| state(*pid) == 'T'));
+        stopped.borrow().len() == pids.len()
+    })
+    .await;
+    on.end().await;
+    assert!(pids.iter().all(|pid| state(*pid) != 'T'));
+}
+
 async fn rolls(stage: &mut Stage) {
     let before: Vec<_> = (0..3).map(|n| (stage.said(n, "asked").len(), stage.said(n, "up").len())).collect();
     let on = stage.inject("rolling-restart", json!({}), json!({})).await;
@@ -140,6 +154,7 @@ pub async fn processes() {
     kills(&mut stage).await;
     pauses(&mut stage).await;
     rolls(&mut stage).await;
+    rotates(&mut stage).await;
     shares(&mut stage).await;
     stage.down().await;
 }

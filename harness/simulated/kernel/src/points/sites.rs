@@ -15,6 +15,8 @@ const WEIGHT_MAX: u64 = 1000 * WEIGHT_ONE;
 pub(super) const CERTAIN: u64 = 1_000_000;
 /// A site is rare until it has been reached so often.
 const RARE: u64 = 32;
+/// Divides the weight of sends. They are the majority of sites, but a crash there leaves the files as another crash would.
+const SEND_DIVISOR: u64 = 16;
 
 /// A hash of `bytes`, continued from the hash `from`.
 pub(super) fn digest(from: u64, bytes: &[u8]) -> u64 {
@@ -94,7 +96,8 @@ impl Tally {
 
     /// The weight in millionths, which falls with each hit so that untried sites come first.
     fn appeal(&self) -> u64 {
-        self.weight * (CERTAIN / WEIGHT_ONE) / (1 + self.hits.min(30)).pow(2)
+        let kind = if self.site.operation.verb == Verb::Send { SEND_DIVISOR } else { 1 };
+        self.weight * (CERTAIN / WEIGHT_ONE) / (1 + self.hits.min(30)).pow(2) / kind
     }
 }
 

@@ -16,7 +16,7 @@ from typing import Any
 import squall
 
 PADDING = b" " * int(os.environ.get("PADDING", "0"))
-REPLICATED = {"num_replicas": 3, "storage": "file"}
+SECOND = 1_000_000_000
 
 
 def number(text: str | bytes) -> int:
@@ -40,13 +40,14 @@ class Connection:
             self.file = connection.makefile("rwb")
         self.inbox, self.count = f"_INBOX.{uuid.uuid4().hex}", 0
         self.has_queue = False
-        self.line()
+        is_clustered = '"cluster":' in self.line()
+        self.storage = {"num_replicas": 3 if is_clustered else 1, "storage": "file"}
         self.send(
             'CONNECT {"verbose":false,"pedantic":false,"headers":true,"no_responders":true}'
         )
         self.send(f"SUB {self.inbox}.* 1")
         # Idempotent: every application that uses the stream says that it wants it.
-        self.api("STREAM.CREATE.s", name="s", subjects=["s.*"], **REPLICATED)
+        self.api("STREAM.CREATE.s", name="s", subjects=["s.*"], **self.storage)
 
     def exactly(self, size: int) -> bytes:
         """A reply that breaks off must not pass for a shorter one."""
@@ -120,7 +121,7 @@ def read(nats: Connection, op: squall.Op) -> list[int]:
         "deliver_policy": "all",
         "ack_policy": "none",
         "filter_subject": f"s.{op.key}",
-        "inactive_threshold": 5_000_000_000,
+        "inactive_threshold": 5 * SECOND,
         "mem_storage": True,
         "num_replicas": 1,
     }
@@ -155,19 +156,20 @@ def read(nats: Connection, op: squall.Op) -> list[int]:
 
 @squall.handle("ids.generate")
 def generate(nats: Connection, op: squall.Op) -> Any:
-    """Also consumes a message, so that the work queue is often empty."""
+    """Also consumes messages, so that the work queue is often empty."""
     if not nats.has_queue:
         stream = {
             "name": "q",
             "subjects": ["q"],
-            **REPLICATED,
+            **nats.storage,
             "retention": "workqueue",
         }
         nats.api("STREAM.CREATE.q", **stream)
-        config = {"durable_name": "w", "ack_policy": "explicit"}
+        config = {"durable_name": "w", "ack_policy": "explicit", "ack_wait": SECOND}
         nats.api("CONSUMER.DURABLE.CREATE.q.w", stream_name="q", config=config)
         nats.has_queue = True
-    nats.send(f"PUB $JS.API.CONSUMER.MSG.NEXT.q.w {nats.inbox}.work 0", b"")
+    pull = json.dumps({"batch": 10, "expires": SECOND}).encode()
+    nats.send(f"PUB $JS.API.CONSUMER.MSG.NEXT.q.w {nats.inbox}.work {len(pull)}", pull)
     return accepted(nats.request("q", b"0" + PADDING))["seq"]
 
 

@@ -26,7 +26,7 @@ supports: [read, write, cas, set.add, set.read]
 programs:
   - name: zookeeper
     command: |
-      exec java -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 \
+      exec java -Xmx128m -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -XX:-UsePerfData \
         -cp "{data}:{option.jars}" -Dzookeeper.admin.enableServer=false \
         -Dorg.slf4j.simpleLogger.defaultLogLevel=warn \
         -Dzookeeper.forceSync={option.flush} -Dzookeeper.snapshot.trust.empty={option.trust_empty} \

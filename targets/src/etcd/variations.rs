@@ -12,11 +12,11 @@ const FLAGS: [(&str, f64, &[&str]); 8] = [
     ("snapshot-catchup-entries", 0.8, &["1", "10", "100"]),
     ("backend-batch-limit", 0.3, &["1", "10"]),
     ("backend-batch-interval", 0.5, &["5ms", "2s"]),
-    ("compaction-batch-limit", 0.5, &["1", "2", "10"]),
+    ("compaction-batch-limit", 0.7, &["1", "1", "2", "10"]),
     ("compaction-sleep-interval", 0.3, &["1ms", "100ms"]),
     ("watch-progress-notify-interval", 0.5, &["100ms", "1s"]),
     ("pre-vote", 0.5, &["true", "false"]),
-    ("election-timeout", 0.4, &["500"]),
+    ("election-timeout", 0.6, &["500"]),
 ];
 
 /// `binary` is asked which flags it has; without one, no flags are varied.
@@ -25,9 +25,9 @@ pub(super) fn variations(options: &Options, binary: Option<&Path>) -> TargetVari
     let is_given =
         |flag: &str| options.flags.iter().chain(options.settings.keys()).any(|given| given.contains(flag));
     if !is_given("snapshot-count") {
-        variations.options.push(Varied::new("snapshot_count", 0.8, [5, 30, 200]));
+        variations.options.push(Varied::new("snapshot_count", 0.9, [5, 5, 30, 200]));
     }
-    variations.options.push(Varied::new("padding", 0.15, [1000, 8000]));
+    variations.options.push(Varied::new("padding", 0.1, [1000, 1000, 8000]));
     for (flag, share, values) in FLAGS.into_iter().filter(|(flag, ..)| !is_given(flag)) {
         // A flag begins as experimental, and later releases drop the prefix.
         let mut spellings = [flag.to_owned(), format!("experimental-{flag}")].into_iter();

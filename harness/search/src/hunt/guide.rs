@@ -103,7 +103,7 @@ impl<'a> Guide<'a> {
         let mut recipe = Recipe::fresh(state.seeds.first_free(self.seed));
         self.seed = recipe.seed.wrapping_add(1);
         if self.guided {
-            recipe.sites = state.sites.weights();
+            recipe.sites = state.sites.weights(&state.spoilers);
         }
         let plan = recipe.build(self.space, false);
         Pick { recipe, plan, strategy: "seed", like: None }
@@ -118,7 +118,7 @@ impl<'a> Guide<'a> {
             id,
             seed: id,
             branches: Vec::new(),
-            sites: state.sites.weights(),
+            sites: state.sites.weights(&state.spoilers),
             ..entry.recipe.clone()
         };
         let edited = match moment.filter(|_| self.rng.chance(0.7)) {

@@ -52,10 +52,13 @@ impl Recipe {
         let allowed = addable(&plan);
         self.steps.retain(|step| step.faults.iter().all(|fault| allowed.contains(fault)));
         plan.schedule.extend(self.steps.iter().cloned());
-        if !plan.faults.iter().any(takes_sites) {
+        let scheduled = plan.schedule.iter_mut().flat_map(|step| &mut step.faults);
+        let takers: Vec<_> =
+            plan.faults.iter_mut().chain(scheduled).filter(|fault| takes_sites(fault)).collect();
+        if takers.is_empty() {
             self.sites.clear();
         }
-        for fault in plan.faults.iter_mut().filter(|fault| takes_sites(fault) && !self.sites.is_empty()) {
+        for fault in takers.into_iter().filter(|_| !self.sites.is_empty()) {
             if !fault.options.is_object() {
                 fault.options = json!({});
             }
@@ -66,9 +69,9 @@ impl Recipe {
     }
 }
 
-/// Whether this is a failpoint whose sites the user has left open.
+/// Whether this fault has failpoints whose sites the user has left open.
 fn takes_sites(fault: &Choice) -> bool {
-    fault.name.starts_with("failpoint-") && fault.options.get("sites").is_none()
+    (fault.name.starts_with("failpoint-") || fault.name == "rotate") && fault.options.get("sites").is_none()
 }
 
 /// The plan's faults of which one more injection stays within what the target is asked to survive. A fault that is

@@ -81,6 +81,8 @@ pub(super) struct State {
     pub corpus: Corpus,
     pub steering: Steering,
     pub sites: Sites,
+    /// The wasted runs by the sites at which their failpoints fired.
+    pub spoilers: Steering,
     /// The first run of each finding, by signature.
     pub examples: BTreeMap<String, Recipe>,
 }

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::steering::Steering;
+
 const COUNTED_MAX: usize = 2000;
 /// The number of weights in a plan. Sites without one have the weight 1, like a site that was never tried.
 const WEIGHTS_MAX: usize = 200;
@@ -34,12 +36,14 @@ impl Sites {
     }
 
     /// Weights that fall with the number of runs that tried a site, and are higher for sites that few runs reach.
-    pub fn weights(&self) -> BTreeMap<String, f64> {
+    /// Sites at which a crash keeps repeating a finding get less, because one such hit can end a run of many crashes.
+    pub fn weights(&self, spoilers: &Steering) -> BTreeMap<String, f64> {
         let most = self.0.values().map(|(reached, _)| *reached).max().unwrap_or(0);
         let mut sites: Vec<_> = self.0.iter().collect();
         sites.sort_by_key(|(_, (_, tried))| std::cmp::Reverse(*tried));
         let weight = |(site, &(reached, tried)): (&String, &(u64, u64))| {
             let weight = if reached * 4 < most { 4.0 } else { 1.0 } / (1 + tried) as f64;
+            let weight = weight * (1.0 - spoilers.skip_chance(std::slice::from_ref(site))).powi(3);
             (site.clone(), (weight * 1000.0).ceil() / 1000.0)
         };
         sites.into_iter().map(weight).filter(|(_, weight)| *weight != 1.0).take(WEIGHTS_MAX).collect()
@@ -56,6 +60,12 @@ mod tests {
         let mut sites = Sites::default();
         (0..9).for_each(|_| sites.add(vec![site("tried", 3), site("untried", 0)]));
         sites.add(vec![site("rare", 0)]);
-        assert_eq!(sites.weights(), [("rare".into(), 4.0), ("tried".into(), 0.1)].into());
+        let mut spoilers = Steering::default();
+        assert_eq!(sites.weights(&spoilers), [("rare".into(), 4.0), ("tried".into(), 0.1)].into());
+        for _ in 0..20 {
+            spoilers.add(vec!["tried".to_owned()], 1.0);
+            spoilers.add(vec!["rare".to_owned()], 0.0);
+        }
+        assert_eq!(sites.weights(&spoilers), [("rare".into(), 4.0), ("tried".into(), 0.001)].into());
     }
 }

@@ -16,8 +16,8 @@ const PRIOR_RUNS: f64 = 3.0;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Steering {
-    all: (u64, u64),
-    settings: BTreeMap<String, (u64, u64)>,
+    all: (u64, f64),
+    settings: BTreeMap<String, (u64, f64)>,
 }
 
 /// The settings of a run that steering tells apart. Faults are paired with the workload, because most findings need both.
@@ -32,18 +32,18 @@ pub(super) fn settings(plan: &RunPlan, choices: &Choices) -> Vec<String> {
 }
 
 impl Steering {
-    pub fn add(&mut self, settings: Vec<String>, wasted: bool) {
-        let count =
-            |(runs, waste): &mut (u64, u64)| (*runs, *waste) = (*runs + 1, *waste + u64::from(wasted));
+    /// Counts a run of which this share was `wasted`.
+    pub fn add(&mut self, settings: Vec<String>, wasted: f64) {
+        let count = |(runs, waste): &mut (u64, f64)| (*runs, *waste) = (*runs + 1, *waste + wasted);
         count(&mut self.all);
         settings.into_iter().for_each(|setting| count(self.settings.entry(setting).or_default()));
     }
 
     /// The probability with which a run with these settings should be skipped.
     pub fn skip_chance(&self, settings: &[String]) -> f64 {
-        let usual = self.all.1 as f64 / (self.all.0 + 1) as f64;
-        let excess = |&(runs, wasted): &(u64, u64)| {
-            let rate = (wasted as f64 + usual * PRIOR_RUNS) / (runs as f64 + PRIOR_RUNS);
+        let usual = self.all.1 / (self.all.0 + 1) as f64;
+        let excess = |&(runs, wasted): &(u64, f64)| {
+            let rate = (wasted + usual * PRIOR_RUNS) / (runs as f64 + PRIOR_RUNS);
             (rate - usual) / (1.0 - usual)
         };
         settings.iter().filter_map(|s| self.settings.get(s)).map(excess).fold(0.0, f64::max).min(SKIP_MAX)
@@ -59,8 +59,8 @@ mod tests {
         let of = |workload: &str| vec![workload.to_owned(), "nodes=3".to_owned()];
         let mut steering = Steering::default();
         for _ in 0..100 {
-            steering.add(of("watch"), true);
-            steering.add(of("register"), false);
+            steering.add(of("watch"), 1.0);
+            steering.add(of("register"), 0.0);
         }
         assert_eq!(steering.skip_chance(&of("watch")), SKIP_MAX);
         assert!(steering.skip_chance(&of("register")) < 0.01 && steering.skip_chance(&of("lock")) < 0.01);

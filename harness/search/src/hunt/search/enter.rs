@@ -14,6 +14,8 @@ use crate::hunt::{assertions, ledger};
 
 /// A run counts as wasted if each of its findings has been seen this often.
 const SEEN_ENOUGH: u64 = 2;
+/// The share of such a run that is held against its settings. It is still checked for everything else, and bugs cluster.
+const WASTE_OF_REPEAT: f64 = 0.4;
 
 impl Search<'_> {
     /// Enters a run into the report and the corpus.
@@ -54,7 +56,13 @@ impl Search<'_> {
             state.seeds.insert(pick.recipe.seed);
         }
         let wasted = line.outcome != RunOutcome::Pass && repeats_only;
-        state.steering.add(settings(&pick.plan, &pick.recipe.choices), wasted);
+        let share = if line.outcome == RunOutcome::Fail { WASTE_OF_REPEAT } else { 1.0 };
+        state.steering.add(settings(&pick.plan, &pick.recipe.choices), if wasted { share } else { 0.0 });
+        let hit: Vec<_> =
+            observed.sites.iter().filter(|site| site.1 > 0).map(|site| site.0.clone()).collect();
+        if !hit.is_empty() {
+            state.spoilers.add(hit, f64::from(wasted));
+        }
         assertions::count(report, &observed.assertions);
         state.sites.add(observed.sites);
         // About 100,000 system calls are simulated in a second.

@@ -44,7 +44,7 @@ const KILL: &[&str] = &["kill"];
 const POWER: &[&str] = &["kill", "power-loss"];
 
 #[rustfmt::skip]
-const KINDS: [Kind; 28] = [
+const KINDS: [Kind; 29] = [
     kind("kill", 16, 1, &[], &[ONE, LEADER]),
     kind("partition", 12, 2, &[], &["{shapes: [isolate-leader]}", "{shapes: [isolate-one]}"]),
     kind("pause", 12, 2, &[], &[LEADER, LEADER]),
@@ -68,6 +68,7 @@ const KINDS: [Kind; 28] = [
     kind("disk-full", 1, 3, KILL, &[]),
     kind(LOST_REPLY, 12, 1, &["reset"], &[ALL]),
     kind("maintenance", 0, 1, &[], &[]),
+    kind("rotate", 0, 3, &[], &["{by: [partition], interrupt: 0, restart: 0}", "{by: [kill]}"]),
     kind("threads", 0, 1, &[], &[]),
     kind("failpoint-kill", 0, 1, KILL, &[]),
     kind("failpoint-power-loss", 0, 1, POWER, &[]),

@@ -15,6 +15,13 @@ pub type Choices = BTreeMap<String, String>;
 /// The value of a choice that leaves an option unset.
 const DEFAULT: &str = "default";
 
+/// The choice that makes a run small, and the share of such runs.
+const SMALL: (&str, f64) = ("small", 0.45);
+/// In a small run, an option that offers a count up to this one mostly gets its lowest.
+const SMALL_COUNT: u64 = 10;
+/// The chance of that, which leaves room for bugs that need one large value among small ones.
+const SMALL_LOWEST: f64 = 0.85;
+
 /// Makes the choices of one draw. Each name has its own random stream, so pinning one choice leaves the others alone.
 #[derive(Clone, Debug)]
 pub(super) struct Dice<'a> {
@@ -69,6 +76,11 @@ impl<'a> Dice<'a> {
         self.index(name, &[("true".to_owned(), share), ("false".to_owned(), 1.0 - share)]) == Some(0)
     }
 
+    /// Whether this is a small run. It is decided once, by the first option that asks.
+    fn is_small(&mut self) -> bool {
+        self.made.get(SMALL.0).map(|small| small == "true").unwrap_or_else(|| self.chance(SMALL.0, SMALL.1))
+    }
+
     /// Draws each of the `varied` options that `options` lacks. The choices are named `PREFIX.OPTION`.
     pub fn options<'v>(
         &mut self,
@@ -87,13 +99,24 @@ impl<'a> Dice<'a> {
             }
             let each = option.share() / option.values().len() as f64;
             let values = option.values().iter().map(|value| (plain(value), each));
-            let labels: Vec<_> = values.chain([(DEFAULT.to_owned(), 1.0 - option.share())]).collect();
+            let mut labels: Vec<_> = values.chain([(DEFAULT.to_owned(), 1.0 - option.share())]).collect();
+            // Few keys and tiny batches tend to be needed together, and independent draws would rarely combine them.
+            if let Some(lowest) = lowest_count(&labels).filter(|_| self.is_small()) {
+                labels[lowest].1 += SMALL_LOWEST / (1.0 - SMALL_LOWEST);
+            }
             let index = self.index(&format!("{prefix}.{}", option.name()), &labels);
             if let Some(value) = index.and_then(|index| option.values().get(index)) {
                 set(options, &path, value.clone());
             }
         }
     }
+}
+
+/// The place of the lowest label that is a small count.
+fn lowest_count(labels: &[(String, f64)]) -> Option<usize> {
+    let counts =
+        labels.iter().enumerate().filter_map(|(place, (label, _))| Some((label.parse().ok()?, place)));
+    counts.filter(|(count, _)| (1..=SMALL_COUNT).contains(count)).min().map(|(_, place)| place)
 }
 
 /// Sets an entry of nested maps, which are created as needed.

@@ -6,11 +6,13 @@
 
 use std::time::Duration;
 
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 
 use super::catalog::{Kind, Supported};
 use super::dice::Dice;
+use super::scenario::Scenario;
+use super::steps::{map, rounds, share, step};
 
 /// How many kinds of random faults a run has, with weights.
 const KINDS: [(usize, u32); 5] = [(0, 1), (1, 8), (2, 6), (3, 2), (6, 1)];
@@ -39,11 +41,18 @@ pub(super) struct Faults<'a> {
     pub tasks: &'a [String],
     /// The faults that disturb what the run's first workload checks.
     pub favoured: &'a [String],
+    /// Whether the target reports its leader.
+    pub knows_leader: bool,
 }
 
 impl Faults<'_> {
-    fn has(&self, name: &str) -> bool {
+    pub fn has(&self, name: &str) -> bool {
         self.kinds.iter().any(|supported| supported.kind.name == name)
+    }
+
+    /// The weighted faults, with the weight 0 for those that do not suit the run.
+    pub fn among<const N: usize>(&self, faults: [(&'static str, u32); N]) -> [(&'static str, u32); N] {
+        faults.map(|(name, weight)| (name, weight * u32::from(self.has(name))))
     }
 
     fn favours(&self, name: &str) -> bool {
@@ -51,14 +60,21 @@ impl Faults<'_> {
     }
 
     /// Replaces the faults and the schedule of `plan`, whose length and nodes are decided.
-    pub fn draw(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
-        plan.schedule.clear();
-        let outage = self.outage(plan, dice);
-        self.maintenance(plan, dice);
+    pub fn draw(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) -> Option<()> {
+        (plan.schedule, plan.faults, plan.lanes) = (Vec::new(), Vec::new(), None);
+        scenario.schedule(self, plan, dice)?;
+        self.maintenance(plan, scenario, dice);
         self.background(plan, dice);
+        if scenario == Scenario::Random {
+            self.random(plan, dice);
+        }
+        Some(())
+    }
+
+    fn random(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
+        let outage = self.outage(plan, dice);
         let counts = if outage { &KINDS_IN_OUTAGE[..] } else { &KINDS[..] };
         let mut left: Vec<&Supported> = self.kinds.clone();
-        plan.faults.clear();
         for place in 1..=dice.pick("faults", counts).unwrap_or(0) {
             let weight = |kind: &Kind| kind.weight * if self.favours(kind.name) { FAVOUR } else { 1 };
             let weights: Vec<_> = left.iter().map(|s| (s.kind.name, weight(s.kind))).collect();
@@ -95,19 +111,15 @@ impl Faults<'_> {
             _ => 0.5,
         };
         if threads && !is_named && self.has("threads") && dice.chance("threads", share) {
-            plan.schedule.push(rounds(
-                step("threads", json!({ "targets": ["one", "all"] }), Duration::ZERO, ROUND),
-                plan.time_limit,
-            ));
+            plan.schedule.push(thread_schedules(plan.time_limit));
         }
     }
 
     /// Takes one node away for most of the run, so that it must catch up from far behind.
     fn outage(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) -> bool {
-        let ways = [("partition", 4), ("kill", 2), ("pause", 1)]
-            .map(|(name, weight)| (name, weight * u32::from(self.has(name))));
+        let ways = self.among([("partition", 4), ("kill", 2), ("pause", 1)]);
         // An outage would keep the faults that make leases expire from the nodes that hold them.
-        let behind = if self.favours("pause") { 0.1 } else { 0.4 };
+        let behind = if self.favours("pause") { 0.1 } else { 0.25 };
         if plan.nodes < 3 || plan.time_limit <= ROUND || !dice.chance("outage", behind) {
             return false;
         }
@@ -128,16 +140,20 @@ impl Faults<'_> {
         true
     }
 
-    fn maintenance(&self, plan: &mut RunPlan, dice: &mut Dice<'_>) {
-        let share = if self.favours("maintenance") { 0.7 } else { 0.35 };
+    fn maintenance(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) {
+        let share = match (scenario, self.favours("maintenance")) {
+            (Scenario::Crashes, true) => 0.85,
+            (Scenario::Crashes, false) | (_, true) => 0.7,
+            (_, false) => 0.35,
+        };
         if !self.has("maintenance") || !dice.chance("maintenance", share) {
             return;
         }
         let tasks: Vec<_> = self.tasks.iter().map(|task| (task, 1)).collect();
         let Some(sure) = dice.pick("maintenance.task", &tasks) else { return };
         for task in self.tasks {
-            if task == sure || dice.chance(&format!("maintenance.{task}"), 0.2) {
-                let every = [("100ms", 1), ("300ms", 3), ("1s", 1)];
+            if task == sure || dice.chance(&format!("maintenance.{task}"), 0.3) {
+                let every = [("100ms", 1), ("300ms", 2), ("1s", 2)];
                 let every = dice.pick(&format!("maintenance.{task}.every"), &every);
                 let options = json!({ "kinds": [task], "every": every });
                 plan.schedule
@@ -165,28 +181,13 @@ impl Faults<'_> {
     }
 }
 
+/// One schedule of threads after the other, for a run of this length.
+pub(super) fn thread_schedules(length: Duration) -> StepPlan {
+    rounds(step("threads", json!({ "targets": ["one", "all"] }), Duration::ZERO, ROUND), length)
+}
+
 /// Whether the fault can strike at a system call. Failpoint faults share only the option `targets` with their plain forms.
 pub(super) fn has_failpoint_form(fault: &Choice) -> bool {
     let mut options = fault.options.as_object().into_iter().flatten();
     FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name) && options.all(|(name, _)| name == "targets")
-}
-
-fn step(fault: &str, options: Json, at: Duration, lasts: Duration) -> StepPlan {
-    let faults = vec![Choice { options, ..Choice::named(fault) }];
-    StepPlan { at: Some(at), every: None, after: None, faults, lasts, times: 1, plan: Map::new(), on: None }
-}
-
-/// Repeats a step without a pause in a run of this length.
-fn rounds(step: StepPlan, length: Duration) -> StepPlan {
-    let lasts = step.lasts.min(length);
-    StepPlan { every: Some(lasts), lasts, ..step }
-}
-
-/// A share of a time, in whole milliseconds, which a stored plan can represent.
-fn share(time: Duration, share: f64) -> Duration {
-    Duration::from_millis(time.mul_f64(share).as_millis().max(1) as u64)
-}
-
-fn map(object: Json) -> Map<String, Json> {
-    object.as_object().cloned().unwrap_or_default()
 }

@@ -9,21 +9,53 @@ use squall_campaign::campaign::{Rate, RunPlan, Timing};
 
 use super::dice::Dice;
 use super::fixed::Open;
+use super::scenario::Scenario;
 
 /// Sizes of a cluster, with weights, unless the target declares its own.
 const NODES: [(u32, u32); 3] = [(1, 5), (3, 10), (5, 1)];
-/// Lengths of the main phase in seconds. The shortest packs its operations so densely that they overlap.
-const SECONDS: [(u64, u32); 4] = [(2, 2), (6, 4), (12, 5), (24, 1)];
-/// The same for workloads that wait for timeouts. Waiting is cheap in a simulation.
-const SECONDS_OF_TIMEOUTS: [(u64, u32); 2] = [(12, 1), (24, 1)];
-/// Operations in the main phase.
-const OPERATIONS: [(u64, u32); 4] = [(150, 8), (400, 26), (1200, 24), (6000, 2)];
 /// The fewest operations for each part of a mix, which would otherwise test too little for a verdict.
 const OPERATIONS_OF_PART: u64 = 100;
-/// Clients for each node and each part of the workload.
-const CLIENTS: [(u32, u32); 3] = [(2, 4), (4, 3), (10, 2)];
 /// The most clients of a run. The simulation has addresses for a few more.
 const WORKERS_MAX: u32 = 120;
+
+/// The weighted sizes of a run.
+struct Sizes {
+    /// Lengths of the main phase.
+    seconds: &'static [(u64, u32)],
+    /// Operations in the main phase.
+    operations: &'static [(u64, u32)],
+    /// Clients for each node and each part of the workload.
+    clients: &'static [(u32, u32)],
+}
+
+impl Sizes {
+    fn of(scenario: Scenario, timeouts: bool) -> Sizes {
+        // The shortest run packs its operations so densely that they overlap.
+        let random = Sizes {
+            seconds: &[(2, 3), (6, 4), (12, 4), (24, 1)],
+            operations: &[(150, 8), (400, 26), (1200, 24), (6000, 2)],
+            clients: &[(2, 4), (4, 3), (10, 2)],
+        };
+        // A scenario spends its time on faults instead of operations. Waiting is cheap in a simulation.
+        let long = Sizes {
+            seconds: &[(12, 1), (24, 3), (48, 1)],
+            operations: &[(400, 2), (1200, 1)],
+            clients: &[(2, 3), (4, 1)],
+        };
+        match (scenario, timeouts) {
+            (Scenario::Random, false) => random,
+            (Scenario::Random, true) => Sizes { seconds: &[(12, 1), (24, 1)], ..random },
+            // Each client holds one lease or session, which it must renew in time.
+            (Scenario::Takeovers, true) => {
+                Sizes { operations: &[(1200, 1)], clients: &[(4, 1), (10, 3)], ..long }
+            }
+            (Scenario::Races, _) => {
+                Sizes { seconds: &[(2, 1), (6, 1)], operations: &[(1200, 1)], clients: &[(4, 1), (10, 1)] }
+            }
+            (Scenario::Crashes | Scenario::Rotation | Scenario::Takeovers, _) => long,
+        }
+    }
+}
 
 /// `declared` are the target's own sizes, and `least` is the size that the user's faults and workload need.
 pub(super) fn nodes(declared: &[u32], least: u32, dice: &mut Dice<'_>) -> Option<u32> {
@@ -38,29 +70,29 @@ pub(super) fn draw(
     plan: &mut RunPlan,
     open: &Open,
     (nodes, parts): (u32, u32),
-    timeouts: bool,
+    (scenario, timeouts): (Scenario, bool),
     dice: &mut Dice<'_>,
 ) -> Option<()> {
+    let sizes = Sizes::of(scenario, timeouts);
     if open.has("warm_up") {
         plan.warm_up = Duration::from_millis(500);
     }
     if open.has("time_limit") {
-        plan.time_limit = Duration::from_secs(
-            dice.pick("seconds", if timeouts { &SECONDS_OF_TIMEOUTS[..] } else { &SECONDS[..] })?,
-        );
+        plan.time_limit = Duration::from_secs(dice.pick("seconds", sizes.seconds)?);
     }
     if open.has("rate") {
-        let operations = dice.pick("operations", &OPERATIONS)?.max(OPERATIONS_OF_PART * u64::from(parts));
+        let operations =
+            dice.pick("operations", sizes.operations)?.max(OPERATIONS_OF_PART * u64::from(parts));
         let rate = operations as f64 / plan.time_limit.as_secs_f64();
         plan.rate = Rate(Some(rate.ceil()));
     }
     if open.has("concurrency") {
         // A single node gets more, because nothing is concurrent with too few clients.
-        let each = dice.pick("clients", &CLIENTS)? * if nodes == 1 { 2 } else { 1 };
+        let each = dice.pick("clients", sizes.clients)? * if nodes == 1 { 2 } else { 1 };
         let block = nodes * parts;
         plan.workers = (block * each.min(WORKERS_MAX / block).max(1)).min(WORKERS_MAX);
     }
-    if open.has("timing") {
+    if open.has("timing") && scenario == Scenario::Random {
         let ms = Duration::from_millis;
         let fits = |seconds| u32::from(plan.time_limit.as_secs() >= seconds);
         let paces = [("quick", 1), ("medium", fits(3)), ("slow", fits(5) * if timeouts { 5 } else { 1 })];

@@ -8,6 +8,8 @@ mod dice;
 mod faults;
 mod fixed;
 mod load;
+mod scenario;
+mod steps;
 mod support;
 mod workloads;
 

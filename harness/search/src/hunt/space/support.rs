@@ -7,7 +7,7 @@ use std::sync::Arc;
 use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::{Refused, Registry, declared};
 use squall_cluster::{Capability, Provider};
-use squall_engine::described::client_nodes;
+use squall_engine::described::{client_nodes, roles};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
 
@@ -15,6 +15,7 @@ use super::catalog::{self, Supported};
 use super::dice::{Choices, Dice, plain};
 use super::faults::Faults;
 use super::fixed::Open;
+use super::scenario::Scenario;
 use super::workloads::{Candidate, Workloads};
 use super::{Draw, load};
 
@@ -144,11 +145,6 @@ impl Support {
         let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
         let first = registry.make_workload(parts.first()?, &serde_json::Value::Null);
         let first = first.map(|workload| workload.variations()).unwrap_or_default();
-        let size = (serving(&plan), parts.len() as u32);
-        load::draw(&mut plan, open, size, first.checks_timeouts, dice)?;
-        if open.has("workloads") && plan.workers < size.0 * size.1 && parts.len() > 1 {
-            return None;
-        }
         let is_allowed = |supported: &&Supported| {
             let kind = supported.kind;
             let mut names = kind.includes.iter().chain([&kind.name]);
@@ -158,9 +154,24 @@ impl Support {
             kinds: self.faults.iter().filter(is_allowed).collect(),
             tasks: &self.tasks,
             favoured: &first.faults,
+            knows_leader: target.status().is_some(),
         };
+        // The scenarios are made for replicas of one program, not for an application's different roles.
+        let scenario = match open.has("faults") && roles(&*target).is_empty() {
+            true => Scenario::draw(&faults, plan.nodes, first.checks_timeouts, dice),
+            false => Scenario::Random,
+        };
+        let size = (serving(&plan), parts.len() as u32);
+        load::draw(&mut plan, open, size, (scenario, first.checks_timeouts), dice)?;
+        if open.has("workloads") && plan.workers < size.0 * size.1 && parts.len() > 1 {
+            return None;
+        }
+        if ["workloads", "rate", "time_limit"].iter().all(|key| open.has(key)) {
+            let workloads = Workloads { registry, target: &*target, declared: &self.declared };
+            workloads.in_bursts(&mut plan, &parts, scenario.share_of_bursts(), dice);
+        }
         if open.has("faults") {
-            faults.draw(&mut plan, dice);
+            faults.draw(&mut plan, scenario, dice)?;
             plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };
         }
         if wishes.failpoints {

@@ -79,6 +79,55 @@ async fn a_blind_hunt_varies_everything_but_nothing_that_breaks_correct_systems(
 }
 
 #[tokio::test]
+async fn scenarios_repeat_their_fault_for_the_whole_run() {
+    let draws = draws("", |_, fixed| fixed).await;
+    let scenario = |draw: &Draw| draw.choices["scenario"].clone();
+    let names: BTreeSet<_> = draws.iter().map(scenario).collect();
+    assert_eq!(names, ["crashes", "races", "random", "rotation", "takeovers"].map(String::from).into());
+    for draw in draws.iter().filter(|draw| scenario(draw) != "random") {
+        let (plan, first) = (&draw.plan, &draw.plan.schedule[0]);
+        let expected: &[&str] = match &*scenario(draw) {
+            "crashes" => &["failpoint-kill", "failpoint-power-loss"],
+            "rotation" => &["rotate"],
+            "takeovers" => &["pause", "partition", "kill"],
+            _ => &["threads"],
+        };
+        assert!(plan.faults.is_empty() && expected.contains(&&*first.faults[0].name), "{plan:?}");
+        assert!(first.every.is_some() || first.lasts == plan.time_limit, "{plan:?}");
+    }
+    let in_bursts: Vec<_> =
+        draws.iter().filter(|draw| draw.plan.workload.options["bursts"].is_object()).collect();
+    assert!(
+        in_bursts.len() > 5 && in_bursts.iter().all(|draw| !draw.plan.workload.to_string().contains("lock"))
+    );
+}
+
+#[tokio::test]
+async fn a_rotation_uses_only_what_the_target_survives() {
+    let keys = "supports: [read, write, cas]\nvary: {nodes: [3], leave_out: [kill, pause]}\n";
+    let draws = described(keys, json!(null)).await;
+    let steps = draws.iter().flat_map(|draw| &draw.plan.schedule);
+    let rotations: Vec<_> =
+        steps.flat_map(|step| &step.faults).filter(|fault| fault.name == "rotate").collect();
+    assert!(rotations.len() > 10);
+    for Choice { options, .. } in rotations {
+        let harms = (&options["by"], &options["interrupt"], &options["restart"]);
+        assert_eq!(harms, (&json!(["partition"]), &json!(0.0), &json!(0.0)));
+    }
+}
+
+#[tokio::test]
+async fn small_values_come_together() {
+    let keys = "supports: [read, write, cas]\noptions: {a: 1, b: 1, c: 1}\n\
+                vary: {options: {a: [1, 50, 500], b: [5, 50, 500], c: [900, 10, 50]}}\n";
+    let draws = described(keys, json!(null)).await;
+    let smallest = draws.iter().filter(|draw| draw.plan.target.options == json!({ "a": 1, "b": 5, "c": 10 }));
+    // Independent draws would give one run in 27.
+    assert!((25..60).contains(&smallest.count()));
+    assert!(all(&draws, |plan| plan.target.options.to_string()).len() > 15);
+}
+
+#[tokio::test]
 async fn flags_stay_fixed() {
     let draws = draws("", |campaign, fixed| {
         campaign.targets = vec!["{raftkv: {snapshot_entries: 7}}".parse().unwrap()];
@@ -119,10 +168,8 @@ async fn a_described_target_gets_only_what_it_supports() {
     assert!(used.contains("partition") && used.contains("pause"), "{used:?}");
     let unsupported = ["kill", "stop", "power-loss", "crash-loop", "failpoint-kill", "topple", "membership"];
     assert!(!unsupported.iter().any(|fault| used.contains(fault)), "{used:?}");
-    assert_eq!(
-        all(&draws, |p| p.workload.name.clone()),
-        ["causal", "register", "session"].map(String::from).into()
-    );
+    let names = draws.iter().map(|draw| &*draw.choices["workload"]).collect::<BTreeSet<_>>();
+    assert_eq!(names, ["causal", "register", "session"].into());
     let mut registers = draws.iter().filter(|draw| draw.plan.workload.name == "register");
     assert!(registers.all(|draw| draw.plan.workload.options["cas"] == 0.0));
 }

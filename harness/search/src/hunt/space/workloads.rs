@@ -2,7 +2,7 @@
 
 use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
-use squall_campaign::campaign::Choice;
+use squall_campaign::campaign::{Choice, RunPlan};
 use squall_campaign::registry::suits;
 use squall_engine::protocol::Target;
 use squall_engine::vary::{TargetVariations, WorkloadVariations};
@@ -14,6 +14,9 @@ const MIX: &str = "mix";
 const PARTS: [(usize, u32); 3] = [(1, 5), (2, 3), (3, 2)];
 /// The share of the runs to which a workload that checks the whole store is added.
 const ACCOMPANIED: f64 = 0.5;
+/// Milliseconds from one burst to the next, with weights. A burst lasts that time divided by the divisor.
+const BURSTS_EVERY: [(u32, u32); 2] = [(700, 2), (1700, 1)];
+const BURST_DIVISOR: u32 = 10;
 /// Tries to find options that suit the target.
 const ATTEMPTS: u64 = 64;
 
@@ -91,6 +94,27 @@ impl Workloads<'_> {
             false => chosen.pop()?,
         };
         Some((workload, parts.iter().map(|part| part.name).collect()))
+    }
+
+    /// In this `share` of the runs, sends the load of a drawn workload in bursts. Only `mix` can do that.
+    pub fn in_bursts(self, plan: &mut RunPlan, parts: &[String], share: f64, dice: &mut Dice<'_>) {
+        let can_wait = |name: &String| {
+            let made = self.registry.make_workload(name, &Json::Null);
+            let mixes = self.registry.make_workload(MIX, &json!({ "of": [name] })).is_ok();
+            mixes && made.is_ok_and(|workload| !workload.variations().checks_timeouts)
+        };
+        if !parts.iter().all(can_wait) || !dice.chance("bursts", share) {
+            return;
+        }
+        let Some(millis) = dice.pick("bursts.every", &BURSTS_EVERY) else { return };
+        if plan.workload.name != MIX {
+            plan.workload = Choice { options: json!({ "of": [cell(&plan.workload)] }), ..Choice::named(MIX) };
+        }
+        let bursts =
+            json!({ "every": format!("{millis}ms"), "for": format!("{}ms", millis / BURST_DIVISOR) });
+        plan.workload.options["bursts"] = bursts;
+        // Every client also sends at the start of each burst, so the run has about as many operations as before.
+        plan.rate.0 = plan.rate.0.map(|rate| rate * f64::from(BURST_DIVISOR / 2));
     }
 
     /// Draws the options that the user left open in a workload that they named.

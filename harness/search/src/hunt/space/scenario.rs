@@ -1,0 +1,142 @@
+//! Scenarios: runs that repeat one kind of trouble from beginning to end.
+//!
+//! Independent choices rarely coincide. A bug that needs a crash inside a compaction while clients are quiet is met by
+//! one random run in a thousand, which then has three crashes. A scenario makes such conditions come together, and
+//! spreads the cost of starting the cluster over dozens of tries.
+
+use std::fmt;
+use std::time::Duration;
+
+use serde_json::json;
+use squall_campaign::campaign::RunPlan;
+
+use super::dice::Dice;
+use super::faults::{Faults, thread_schedules};
+use super::steps::{rounds, step};
+
+/// How long the same nodes keep crashing.
+const ROUND_OF_CRASHES: Duration = Duration::from_secs(6);
+/// How long the cluster has to settle between two takeovers.
+const SETTLE: Duration = Duration::from_secs(2);
+
+/// The pattern of a run's faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Scenario {
+    /// A few kinds of faults at random times.
+    Random,
+    /// Nodes crash again and again, at failpoints if possible.
+    Crashes,
+    /// Nodes leave and catch up in turns.
+    Rotation,
+    /// One leader after the other is away until it has been replaced, and comes back.
+    Takeovers,
+    /// Many operations overlap while threads are stalled and preempted.
+    Races,
+}
+
+impl fmt::Display for Scenario {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Scenario::Random => "random",
+            Scenario::Crashes => "crashes",
+            Scenario::Rotation => "rotation",
+            Scenario::Takeovers => "takeovers",
+            Scenario::Races => "races",
+        })
+    }
+}
+
+impl Scenario {
+    /// Chooses among the scenarios that `faults` allow, for a workload that perhaps checks `timeouts`.
+    pub fn draw(faults: &Faults<'_>, nodes: u32, timeouts: bool, dice: &mut Dice<'_>) -> Scenario {
+        let crashes = faults.has("crash-loop") || faults.has("failpoint-kill");
+        let replicated = nodes >= 3 && ["partition", "pause", "kill"].iter().any(|way| faults.has(way));
+        let [random, crashing, rotating, taking_over, racing] = match (nodes, timeouts) {
+            (..3, false) => [4, 9, 0, 0, 3],
+            (..3, true) => [3, 1, 0, 0, 0],
+            (_, false) => [5, 4, 8, 1, 1],
+            (_, true) => [2, 1, 1, 6, 0],
+        };
+        let weights = [
+            (Scenario::Random, random),
+            (Scenario::Crashes, crashing * u32::from(crashes)),
+            (Scenario::Rotation, rotating * u32::from(replicated && faults.has("rotate"))),
+            (Scenario::Takeovers, taking_over * u32::from(replicated)),
+            (Scenario::Races, racing * u32::from(faults.has("threads"))),
+        ];
+        dice.pick("scenario", &weights).unwrap_or(Scenario::Random)
+    }
+
+    /// The share of the runs whose clients pause between bursts, so that no later write covers what a fault did.
+    pub fn share_of_bursts(self) -> f64 {
+        match self {
+            Scenario::Crashes => 0.5,
+            Scenario::Rotation => 0.2,
+            Scenario::Random | Scenario::Takeovers | Scenario::Races => 0.0,
+        }
+    }
+
+    /// Adds the scenario's own faults to the schedule.
+    pub fn schedule(self, faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+        match self {
+            Scenario::Random => Some(()),
+            Scenario::Crashes => crashes(faults, plan, dice),
+            Scenario::Rotation => rotation(faults, plan, dice),
+            Scenario::Takeovers => takeovers(faults, plan, dice),
+            Scenario::Races => {
+                plan.schedule.push(thread_schedules(plan.time_limit));
+                Some(())
+            }
+        }
+    }
+}
+
+fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let sharp = faults.among([("failpoint-kill", 3), ("failpoint-power-loss", 1)]);
+    let targets: Vec<&str> =
+        ["one", "all"].into_iter().chain(faults.knows_leader.then_some("leader")).collect();
+    let (way, options) = match dice.pick("crashes.by", &sharp) {
+        Some(way) => {
+            let every = dice.pick("crashes.every", &[("300ms", 1), ("1s", 1)])?;
+            (way, json!({ "targets": targets, "every": every }))
+        }
+        None => ("crash-loop", json!({ "targets": targets, "life": "4s" })),
+    };
+    plan.schedule.push(rounds(step(way, options, Duration::ZERO, ROUND_OF_CRASHES), plan.time_limit));
+    Some(())
+}
+
+fn rotation(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    // A node that is cut off keeps its clients and its memory, and costs no restart.
+    let ways = faults.among([("partition", 8), ("pause", 2), ("kill", 3), ("stop", 2), ("power-loss", 1)]);
+    let mut by = vec![dice.pick("rotation.by", &ways)?];
+    if dice.chance("rotation.mixed", 0.3) {
+        by.extend(dice.pick("rotation.by2", &ways).filter(|way| !by.contains(way)));
+    }
+    let hold = dice.pick("rotation.hold", &[("500ms", 2), ("2s", 2), ("6s", 1)])?;
+    let mut options = json!({ "by": by, "hold": hold, "interrupt": 0.0, "restart": 0.0 });
+    let crashes = faults.among([("kill", 4), ("stop", 2), ("power-loss", 2)]);
+    if let Some(crash) = dice.pick("rotation.crash", &crashes) {
+        options["crash"] = crash.into();
+        options["interrupt"] = dice.pick("rotation.interrupt", &[(0.0, 2), (0.3, 1), (0.7, 2)])?.into();
+        options["restart"] = dice.pick("rotation.restart", &[(0.0, 2), (0.3, 2), (0.7, 1)])?.into();
+    }
+    plan.schedule.push(step("rotate", options, Duration::ZERO, plan.time_limit));
+    Some(())
+}
+
+fn takeovers(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let way = dice.pick("takeovers.by", &faults.among([("pause", 6), ("partition", 2), ("kill", 1)]))?;
+    let lasts = Duration::from_secs(dice.pick("takeovers.seconds", &[(3, 4), (5, 1), (10, 1)])?);
+    let options = match (way, faults.knows_leader) {
+        ("partition", true) => json!({ "shapes": ["isolate-leader"] }),
+        ("partition", false) => json!({ "shapes": ["isolate-one"] }),
+        (_, true) => json!({ "targets": ["leader"] }),
+        (_, false) => json!({ "targets": ["one"] }),
+    };
+    let lasts = lasts.min(plan.time_limit / 2);
+    let mut takeover = step(way, options, (SETTLE / 2).min(plan.time_limit / 4), lasts);
+    takeover.every = Some(lasts + SETTLE);
+    plan.schedule.push(takeover);
+    Some(())
+}

@@ -66,7 +66,7 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
             }
             "unexpected-exit" if panicked.contains(&node(anomaly)) => {}
             "unexpected-exit" => crashes.push(symptom(format!("crash/{}", exit_message(anomaly)))),
-            "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered"))),
+            "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered{}", refusal(anomaly)))),
             _ => others.push(symptom(format!("{name}/{}", family(anomaly)))),
         }
     }
@@ -124,6 +124,15 @@ fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
     });
     // The folders of the source file depend on where the program was built.
     format!("{} {}", place.rsplit('/').next().unwrap_or(place), next.unwrap_or_default())
+}
+
+/// The end of the signature of a cluster that did not recover: what the probe of its first unready node last said.
+fn refusal(anomaly: &Anomaly) -> String {
+    let nodes = anomaly.explanation.split_once("not every node has recovered: ");
+    let first = nodes.and_then(|(_, nodes)| nodes.split("; ").next()?.split_once(": "));
+    // A command probe quotes its command first, which is the same whatever is wrong.
+    let said = first.map(|(_, said)| said.rsplit_once("` ").map_or(said, |(_, result)| result));
+    said.map_or_else(String::new, |said| format!("/{}", masked(said)))
 }
 
 /// How a program ended, and the line of its log that says why, if there is one.
@@ -215,6 +224,24 @@ mod tests {
         let all = [("log-scan", "panic", &*panic), exit, ("recovery", "not-recovered", "")];
         assert_eq!(signatures(dir.path(), &all), ["kv/crash/log-rs-gap-before-entry"]);
         assert_eq!(signatures(dir.path(), &[exit]), ["kv/crash/code-1-error-bad-checksum-at"]);
+    }
+
+    #[test]
+    fn clusters_that_do_not_recover_differ_by_what_their_probes_say() {
+        let of = |nodes: &str| {
+            let text = format!("The cluster did not recover. not every node has recovered: {nodes}");
+            signatures(Path::new(""), &[("recovery", "not-recovered", &text)]).remove(0)
+        };
+        let stray = of(r#"n1: /healthz answered 503: {"error":"account '_test_28' is unknown"}"#);
+        assert_eq!(stray, "kv/recovery/not-recovered/answered-error-account-test-is-unknown");
+        assert_eq!(
+            stray,
+            of(r#"n3: /healthz answered 503: {"error":"account '_test_5' is unknown"}; n4: down"#)
+        );
+        assert_eq!(
+            of("db2: `sh /a/ready.sh 10.0.0.2` ended with exit code 1: no quorum"),
+            "kv/recovery/not-recovered/ended-with-exit-code-no-quorum"
+        );
     }
 
     #[test]

@@ -35,6 +35,8 @@ pub(super) struct Stream {
     read: Vec<u8>,
     /// The first revision not yet received.
     next: i64,
+    /// Whether the server has confirmed the watch.
+    is_created: bool,
 }
 
 /// Reads one slice of a watch.
@@ -97,7 +99,7 @@ impl Stream {
     async fn open(http: &mut Http, from: i64, bookmark: bool) -> Result<Stream, Completion> {
         let opened = http.stream(Method::POST, "/v3/watch", watch_request(from, bookmark)).await;
         match opened.map_err(|e| Completion::fail("connection-broke", e))? {
-            (200, body) => Ok(Stream { body, read: Vec::new(), next: from }),
+            (200, body) => Ok(Stream { body, read: Vec::new(), next: from, is_created: false }),
             (status, _) => Err(Completion::fail("not-watched", format!("HTTP {status}"))),
         }
     }
@@ -113,7 +115,8 @@ impl Stream {
                 Ok(Err(why)) => return Err(Completion::fail("stream-ended", why)),
             };
             let text = || String::from_utf8_lossy(&line).into_owned();
-            match answer(&line) {
+            match answer(&line, self.is_created) {
+                Some(Answered::Created) => self.is_created = true,
                 Some(Answered::Nothing) => {}
                 Some(Answered::Told(told)) => {
                     self.next = self.next.max(told.last + 1);
@@ -177,7 +180,8 @@ struct Event {
 
 /// A parsed watch response.
 enum Answered {
-    /// The watch was created; there are no events.
+    Created,
+    /// It does not concern the watch.
     Nothing,
     Told(Events),
     Compacted(i64),
@@ -190,7 +194,7 @@ struct Events {
     is_bookmark: bool,
 }
 
-fn answer(line: &[u8]) -> Option<Answered> {
+fn answer(line: &[u8], is_created: bool) -> Option<Answered> {
     let line: Line = serde_json::from_slice(line).ok()?;
     let Some(reply) = line.result else {
         return Some(Answered::Ended(line.error?.to_string()));
@@ -202,6 +206,11 @@ fn answer(line: &[u8]) -> Option<Answered> {
         });
     }
     if reply.created {
+        return Some(Answered::Created);
+    }
+    // A bookmark for the whole stream can overtake the confirmation of a watch, together with its first events. etcd's own
+    // client gives it only to the watches that were confirmed.
+    if reply.events.is_empty() && !is_created {
         return Some(Answered::Nothing);
     }
     if reply.events.is_empty() {

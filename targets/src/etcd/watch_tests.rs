@@ -40,6 +40,7 @@ fn a_change_answers_the_revision_that_it_made_if_it_made_one() {
 
 #[test]
 fn answers_of_a_stream_are_told_apart() {
+    let answer = |line: &[u8]| answer(line, true);
     let told = |line: &str| match answer(line.as_bytes()) {
         Some(Answered::Told(told)) => Some((Value::list(told.events).to_string(), told.last)),
         _ => None,
@@ -49,9 +50,10 @@ fn answers_of_a_stream_are_told_apart() {
         {"type":"DELETE","kv":{"key":"dy8x","mod_revision":"5"},"prev_kv":{"key":"dy8x","mod_revision":"4","value":"MTA="}}]}}"#;
     assert_eq!(told(events), Some(("[[4,1,10,null],[5,1,null,10]]".to_owned(), 5)));
     let created = r#"{"result":{"header":{"revision":"5"},"created":true}}"#;
-    assert!(matches!(answer(created.as_bytes()), Some(Answered::Nothing)));
+    assert!(matches!(answer(created.as_bytes()), Some(Answered::Created)));
     let bookmark = r#"{"result":{"header":{"revision":"5"},"watch_id":"-1"}}"#;
     assert_eq!(told(bookmark), Some(("[[5]]".to_owned(), 5)));
+    assert!(matches!(super::answer(bookmark.as_bytes(), false), Some(Answered::Nothing)));
     let compacted = r#"{"result":{"header":{"revision":"5"},"canceled":true,"compact_revision":"3"}}"#;
     assert!(matches!(answer(compacted.as_bytes()), Some(Answered::Compacted(3))));
     let ended = r#"{"result":{"canceled":true,"cancel_reason":"etcdserver: no leader"}}"#;

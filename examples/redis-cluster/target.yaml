@@ -37,3 +37,6 @@ ready: {command: [sh, "{dir}/ready.sh", "{address}", "{port.client}", "{port.sec
 trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
 
 client: {command: ["{option.python}", client.py]}
+
+vary:
+  workloads: {set: {every_node: false}}    # a key is on one primary only

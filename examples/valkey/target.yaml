@@ -54,5 +54,6 @@ vary:
     rewrite_size: [1kb, 16kb, 64mb]
     rdb_preamble: ["yes", "no"]
     intset_entries: [4, 512]
+  workloads: {set: {every_node: false}}    # a key is on one node only
   # With everysec the server can answer before it has even written the log, if the last flush is still running.
   leave_out: {fsync=everysec: [kill]}

@@ -132,6 +132,12 @@ fn third_party_systems() -> Vec<Test> {
             .needs(can(Disk))
             .needs_program("nats-server", "nats-server")
             .needs(python),
+        Test::new(
+            "nats_stays_unhealthy_after_a_kill_at_its_start",
+            systems::nats_stays_unhealthy_after_a_kill_at_its_start,
+        )
+        .needs(named(systems::NATS_2_10))
+        .needs(python),
         clusters("nats_keeps_what_it_flushed", systems::nats_keeps_what_it_flushed)
             .needs(can(Disk))
             .needs(named(systems::NATS_2_10))

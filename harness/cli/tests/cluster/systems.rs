@@ -66,12 +66,20 @@ pub const NATS_2_10: &str = "SQUALL_NATS_2_10";
 
 /// The same loss of power, where messages are on disk before they are acknowledged.
 pub fn nats_keeps_what_it_flushed() {
+    with_newer_nats("flushed.yaml", "sync_interval: always");
+}
+
+pub fn nats_stays_unhealthy_after_a_kill_at_its_start() {
+    with_newer_nats("stray-file.yaml", "");
+}
+
+fn with_newer_nats(file: &str, flush: &str) {
     let binary = std::env::var(NATS_2_10).expect("the test needs it");
     let target = example("nats-jetstream", "target.yaml");
-    let options = serde_json::json!({ "binary": binary, "flush": "sync_interval: always" });
+    let options = serde_json::json!({ "binary": binary, "flush": flush });
     let target = format!("{{{}: {options}}}", target.display());
     let store = tempfile::tempdir().expect("a folder");
-    let campaign = example("nats-jetstream", "flushed.yaml");
+    let campaign = example("nats-jetstream", file);
     as_expected(&finish(&mut run(store.path(), &[&campaign.to_string_lossy(), "--target", &target])));
 }
 

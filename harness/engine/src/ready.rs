@@ -11,6 +11,8 @@ use crate::{Error, failed_start};
 
 /// The interval between probe rounds.
 const ASK_EVERY: Duration = Duration::from_millis(20);
+/// How long a simulated cluster may take to recover before it is probed less often.
+const PROMPT_RECOVERY: Duration = Duration::from_secs(2);
 
 /// The kind of readiness probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,6 +45,15 @@ pub(crate) async fn wait(deployment: &Arc<Deployment>, ask: Duration, limit: Dur
 /// probe just before its reply.
 pub(crate) fn patience(least: Duration, asked_since: Instant) -> Duration {
     least.max(asked_since.elapsed() / 4)
+}
+
+/// The pause between two rounds of probes of a cluster that has been recovering for `waited`, of at most `limit`.
+///
+/// Probes cost real time even in virtual time. At a fixed rate, a cluster that never recovers would cost as much as
+/// ten other runs.
+pub(crate) fn recovery_pause(is_virtual: bool, waited: Duration, limit: Duration) -> Duration {
+    let longer = if is_virtual { waited.saturating_sub(PROMPT_RECOVERY) / 5 } else { Duration::ZERO };
+    longer.min(limit.saturating_sub(waited)).max(ASK_EVERY)
 }
 
 /// Probes all nodes concurrently, each for at most `limit`. Returns those that are not ready, and stores the
@@ -91,4 +102,26 @@ pub(crate) fn ended(deployment: &Deployment, node: usize) -> bool {
     let over =
         |program: &Program| matches!(deployment.nodes[node].state(&program.name), ProgramState::Exited(_));
     deployment.programs(node).iter().any(over)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LIMIT: Duration = Duration::from_secs(60);
+
+    /// The times of the probes of a cluster that never recovers.
+    fn rounds(is_virtual: bool) -> Vec<Duration> {
+        let next = |&at: &Duration| (at <= LIMIT).then(|| at + recovery_pause(is_virtual, at, LIMIT));
+        std::iter::successors(Some(Duration::ZERO), next).collect()
+    }
+
+    #[test]
+    fn only_slow_recoveries_in_virtual_time_are_probed_less_often_and_the_limit_stays() {
+        let (real, simulated) = (rounds(false), rounds(true));
+        assert!(real.windows(2).all(|pair| pair[1] - pair[0] == ASK_EVERY));
+        assert_eq!(simulated[..100], real[..100]);
+        assert!(simulated.len() < 150, "{}", simulated.len());
+        assert_eq!(simulated.last(), real.last());
+    }
 }

@@ -620,7 +620,9 @@ impl ActiveRun {
                 // The cluster is about to be torn down, so stop waiting for recovery.
                 return None;
             }
-            tokio::time::sleep(Duration::from_millis(20)).await;
+            let is_virtual = self.deployment.nodes.iter().any(|node| node.has_virtual_time());
+            let pause = ready::recovery_pause(is_virtual, healed.elapsed(), self.spec.recovery_limit);
+            tokio::time::sleep(pause).await;
         }
     }
 

@@ -109,14 +109,7 @@ impl FinalPhase {
         for worker in unfinished {
             complete &= state.count_unsent(context(worker));
         }
-        let name = |object: &Object| match object.node {
-            Some(node) => state.nodes[node].clone(),
-            None if object.key.is_nil() || object.key.as_map().is_some() => object.on.to_owned(),
-            None => format!("{} {}", object.on, object.key),
-        };
-        let unread = state.covered.iter().filter(|(_, covered)| !**covered).map(|(object, _)| name(object));
-        let by_node = !state.covered.is_empty() && state.covered.keys().all(|object| object.node.is_some());
-        let coverage = Coverage::new(state.covered.len(), unread.collect(), by_node);
+        let coverage = state.coverage();
         match (complete, &state.last_error) {
             (true, _) => coverage,
             (false, None) => coverage.incomplete("the final reads did not finish"),
@@ -128,6 +121,29 @@ impl FinalPhase {
 }
 
 impl State {
+    /// Counts nodes if each was read once, and otherwise keys. A key that is read on several nodes needs all of them.
+    fn coverage(&self) -> Coverage {
+        let nodes: BTreeSet<usize> = self.covered.keys().filter_map(|object| object.node).collect();
+        let by_node = !nodes.is_empty() && nodes.len() == self.covered.len();
+        let is_node = |object: &Object| by_node || object.key.is_nil();
+        let mut unread: BTreeMap<Object, Vec<&Object>> = BTreeMap::new();
+        for (object, covered) in &self.covered {
+            let counted = Object { node: object.node.filter(|_| is_node(object)), ..object.clone() };
+            unread.entry(counted).or_default().extend((!covered).then_some(object));
+        }
+        let name = |(counted, reads): (&Object, &Vec<&Object>)| {
+            let on: Vec<&str> = reads.iter().filter_map(|read| Some(&*self.nodes[read.node?])).collect();
+            let key = match counted.node {
+                Some(node) => return self.nodes[node].clone(),
+                None if counted.key.is_nil() || counted.key.as_map().is_some() => counted.on.to_owned(),
+                None => format!("{} {}", counted.on, counted.key),
+            };
+            if on.is_empty() { key } else { format!("{key} on {}", on.join(" and ")) }
+        };
+        let names = unread.iter().filter(|(_, reads)| !reads.is_empty()).map(name).collect();
+        Coverage::new(unread.len(), names, by_node)
+    }
+
     fn deadline(&self) -> u64 {
         let Limits { silence, total } = self.limits;
         self.answered_at.saturating_add(silence).min(self.begun.saturating_add(total))
@@ -301,6 +317,18 @@ mod tests {
         assert!((5..20).contains(&sent.len()), "pauses grow, and silence ends it: {sent:?}");
         let unread = vec!["register 2".into(), "register 3".into()];
         assert_eq!(coverage, Coverage::new(3, unread, false).incomplete("the final reads did not finish"));
+    }
+
+    #[test]
+    fn keys_that_are_read_on_every_node_are_counted_as_keys() {
+        let everywhere = || (1..=3).flat_map(|key| [read(key).at(0), read(key).at(1)]).collect();
+        assert_eq!(run(everywhere(), |_| EventKind::Ok).2.to_string(), "final reads covered 3 of 3 keys");
+        let refuses = |op: &Operation| match op.key == 3.into() && op.node == Some(0) {
+            true => EventKind::Fail,
+            false => EventKind::Ok,
+        };
+        let text = run(everywhere(), refuses).2.to_string();
+        assert!(text.ends_with("covered 2 of 3 keys, but not register 3 on n1"), "{text}");
     }
 
     #[test]

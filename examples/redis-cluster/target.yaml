@@ -34,7 +34,7 @@ bootstrap:
 
 # The cluster is whole, and every replica has its master's data.
 ready: {command: [sh, "{dir}/ready.sh", "{address}", "{port.client}", "{port.second}"]}
-trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
+trouble: ["Guru Meditation", "' is not true", "crashed by signal"]
 
 client: {command: ["{option.python}", client.py]}
 

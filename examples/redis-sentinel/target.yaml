@@ -36,6 +36,6 @@ programs:
 # A node serves when it is what the Sentinels take it for.
 ready: {command: [sh, "{dir}/ready.sh", "{address}"]}
 leader: {command: "redis-cli -h {address} role", contains: master}
-trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
+trouble: ["Guru Meditation", "' is not true", "crashed by signal"]
 
 client: {command: ["{option.python}", client.py]}

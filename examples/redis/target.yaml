@@ -10,6 +10,6 @@ programs:
     command: [redis-server, --port, "{port.client}", --protected-mode, "no", --save, "",
               --appendonly, "yes", --appendfsync, "{option.fsync}"]
 ready: {command: [redis-cli, -p, "{port.client}", ping], contains: PONG}
-trouble: ["=== REDIS BUG REPORT", "Guru Meditation"]
+trouble: ["Guru Meditation", "' is not true", "crashed by signal"]
 client: {command: [python3, client.py]}
 vary: {nodes: 1, leave_out: {fsync=everysec: [power-loss], fsync=no: [power-loss]}}

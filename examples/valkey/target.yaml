@@ -43,7 +43,7 @@ bootstrap:
 ready:
   - {command: "valkey-cli -h {address} cluster info", contains: "cluster_state:ok"}
   - {command: "valkey-cli -h {address} cluster info", contains: "cluster_known_nodes:{count}"}
-trouble: ["=== VALKEY BUG REPORT", "Guru Meditation"]
+trouble: ["Guru Meditation", "' is not true", "crashed by signal"]
 
 client: {command: ["{option.python}", client.py]}
 

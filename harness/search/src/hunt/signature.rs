@@ -14,6 +14,8 @@ use super::features::logs;
 
 /// The number of words of a message that are kept.
 const WORDS: usize = 14;
+/// The number of lines after a panic in which its place is looked for.
+const TRACE_LINES: usize = 40;
 /// Words that mark the line of a log that says why a program ended, the most telling first.
 const LAST_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "error", "fail"];
 
@@ -109,21 +111,41 @@ fn indirectness(anomaly: &Anomaly) -> usize {
     [CYCLE, ORDER_CYCLE].iter().position(|cycle| *cycle == family).map_or(0, |place| place + 1)
 }
 
-/// The line of a panic. Rust prints the message on the next line, which is taken from the node's logs.
+/// The line of a panic, and what follows it in the node's logs if the line alone does not tell panics apart.
 fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
     let line =
         anomaly.explanation.split_once("shows a panic: ").map_or(&*anomaly.explanation, |(_, line)| line);
     let line =
         line.rsplit_once(" (and ").filter(|(_, more)| more.ends_with("same file)")).map_or(line, |l| l.0);
+    if line.contains("panic: runtime error: ") {
+        // Every nil pointer in a Go program has the same message.
+        return format!("{line} {}", go_function(&lines_after(node, line)).unwrap_or_default());
+    }
     let Some((_, place)) = line.split_once("panicked at ").filter(|_| line.ends_with(':')) else {
         return line.to_owned();
     };
-    let next = logs(node).find_map(|log| {
+    // Rust prints the message on the next line. The folders of the source file depend on where the program was built.
+    let message = lines_after(node, line).into_iter().next().unwrap_or_default();
+    format!("{} {message}", place.rsplit('/').next().unwrap_or(place))
+}
+
+/// The lines that follow the first occurrence of `line` in the node's logs.
+fn lines_after(node: &Path, line: &str) -> Vec<String> {
+    let after = |log| {
         let text = String::from_utf8_lossy(&std::fs::read(log).ok()?).into_owned();
-        text.lines().skip_while(|other| !other.contains(line)).nth(1).map(str::to_owned)
-    });
-    // The folders of the source file depend on where the program was built.
-    format!("{} {}", place.rsplit('/').next().unwrap_or(place), next.unwrap_or_default())
+        let lines = text.lines().skip_while(|other| !other.contains(line)).skip(1).take(TRACE_LINES);
+        Some(lines.map(str::to_owned).collect::<Vec<_>>()).filter(|lines| !lines.is_empty())
+    };
+    logs(node).find_map(after).unwrap_or_default()
+}
+
+/// The innermost function of a Go stack trace that is not part of the runtime, such as `bbolt.(*Cursor).seek`.
+fn go_function(trace: &[String]) -> Option<&str> {
+    let frames = trace.iter().skip_while(|line| !line.starts_with("goroutine ")).skip(1);
+    let mut functions =
+        frames.filter(|line| !line.starts_with('\t')).filter_map(|line| line.rsplit_once('('));
+    let (function, _) = functions.find(|(name, _)| *name != "panic" && !name.starts_with("runtime."))?;
+    function.rsplit('/').next()
 }
 
 /// The end of the signature of a cluster that did not recover: what the probe of its first unready node last said.
@@ -224,6 +246,27 @@ mod tests {
         let all = [("log-scan", "panic", &*panic), exit, ("recovery", "not-recovered", "")];
         assert_eq!(signatures(dir.path(), &all), ["kv/crash/log-rs-gap-before-entry"]);
         assert_eq!(signatures(dir.path(), &[exit]), ["kv/crash/code-1-error-bad-checksum-at"]);
+    }
+
+    #[test]
+    fn runtime_errors_of_go_differ_by_their_function() {
+        let line = "panic: runtime error: invalid memory address or nil pointer dereference";
+        let of = |frames: &str| {
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::create_dir_all(dir.path().join("nodes/n1")).unwrap();
+            let log = format!("up\n{line}\n[signal SIGSEGV: code=0x1]\n\ngoroutine 87 [running]:\n{frames}");
+            std::fs::write(dir.path().join("nodes/n1/kv.log"), log).unwrap();
+            let panic = format!("The log of n1 (kv.log) shows a panic: {line}");
+            let signature = signatures(dir.path(), &[("log-scan", "panic", &*panic)]).remove(0);
+            signature.split_once("nil-pointer-dereference").unwrap().1.to_owned()
+        };
+        assert_eq!(
+            of("example.org/db.(*Cursor).seek(0x13d, {0x1b, 0x0?})\n\tcursor.go:159 +0x26\n"),
+            "-db-cursor-seek"
+        );
+        let inner = "panic({0x1, 0x2})\n\t/go (x)/panic.go:7\nruntime.memmove()\n\tm.s:1\nmain.apply(...)\n\tmain.go:9\n";
+        assert_eq!(of(inner), "-main-apply");
+        assert_eq!(of(""), "");
     }
 
     #[test]

@@ -125,11 +125,18 @@ impl Campaign {
         self.apply_overrides(of.workload, &*target, &mut plan);
         let expected = anomalies::warnings(&plan);
         plan.warnings.extend(expected);
-        let spec = plan.spec(registry, PathBuf::new());
-        let checked = spec.and_then(|spec| Ok(squall_engine::run::check(&spec)?));
-        let scheduled = self.schedule.iter().flat_map(|s| &s.faults);
-        let error_position = of.faults.iter().chain(scheduled).find_map(|f| f.at).or(of.workload.at);
-        checked.map_err(|e| Complaint::new(format!("{e:#}"), error_position))?;
+        let problem = |plan: &RunPlan| {
+            let spec = plan.spec(registry, PathBuf::new());
+            spec.and_then(|spec| Ok(squall_engine::run::check(&spec)?)).err().map(|e| format!("{e:#}"))
+        };
+        if let Some(why) = problem(&plan) {
+            // An error that remains without faults is not theirs.
+            let calm = RunPlan { faults: Vec::new(), schedule: Vec::new(), ..plan };
+            let of_faults = problem(&calm).as_ref() != Some(&why);
+            let mut faults = of.faults.iter().chain(self.schedule.iter().flat_map(|s| &s.faults));
+            let at = faults.find_map(|fault| fault.at).filter(|_| of_faults).or(of.workload.at);
+            return Err(Complaint::new(why, at));
+        }
         plan.feasibility(registry, &*target).map_err(|why| self.locate(why))?;
         Ok(plan)
     }

@@ -33,6 +33,7 @@ const BAD: &[(&str, &str)] = &[
     ("all with options", "faults: [{all: {targets: [one]}}]\n"),
     ("a fault that the target cannot take", "targets: [etcd]\nfaults: [partition, [kill, clock]]\n"),
     ("a function that the target cannot do", "workloads: [append]\n"),
+    ("the same beside a fault that is not the cause", "faults: [kill]\nworkloads: [append]\n"),
     ("a consistency that cannot be judged", "workloads: [{register: {consistency: eventual}}]\n"),
     ("the same combination twice", "targets: [raftkv, raftkv]\n"),
     ("everything excluded", "exclude: [{target: raftkv}]\n"),

@@ -44,8 +44,7 @@ impl Workloads<'_> {
             let made = self.registry.make_workload(name, &Json::Null).ok()?;
             // A workload without operations suits every target and checks nothing.
             let variations = (!made.functions().is_empty()).then(|| made.variations())?;
-            let mixes = self.registry.make_workload(MIX, &json!({ "of": [name] })).is_ok();
-            let candidate = Candidate { name, variations, mixes };
+            let candidate = Candidate { name, variations, mixes: self.can_mix(&[name]) };
             let example = self.with_options(&candidate, false, &mut Dice::new(0, None))?;
             (candidate.variations.weight > 0).then_some((candidate, example))
         };
@@ -100,8 +99,7 @@ impl Workloads<'_> {
     pub fn in_bursts(self, plan: &mut RunPlan, parts: &[String], share: f64, dice: &mut Dice<'_>) {
         let can_wait = |name: &String| {
             let made = self.registry.make_workload(name, &Json::Null);
-            let mixes = self.registry.make_workload(MIX, &json!({ "of": [name] })).is_ok();
-            mixes && made.is_ok_and(|workload| !workload.variations().checks_timeouts)
+            self.can_mix(&[name]) && made.is_ok_and(|workload| !workload.variations().checks_timeouts)
         };
         if !parts.iter().all(can_wait) || !dice.chance("bursts", share) {
             return;
@@ -128,11 +126,16 @@ impl Workloads<'_> {
         completed.unwrap_or_else(|| named.clone())
     }
 
+    /// Whether `mix` accepts these parts.
+    fn can_mix(self, names: &[&str]) -> bool {
+        self.registry.make_workload(MIX, &json!({ "of": names })).is_ok()
+    }
+
     /// Those of `candidates` that can run beside `parts`.
     fn mixable<'c>(self, candidates: &[&'c Candidate], parts: &[&Candidate]) -> Vec<&'c Candidate> {
         let fits = |candidate: &&Candidate| {
             let names: Vec<&str> = parts.iter().chain([candidate]).map(|part| part.name).collect();
-            candidate.mixes && self.registry.make_workload(MIX, &json!({ "of": names })).is_ok()
+            candidate.mixes && self.can_mix(&names)
         };
         candidates.iter().copied().filter(fits).collect()
     }

@@ -160,5 +160,12 @@ fn third_party_systems() -> Vec<Test> {
             .needs_program("/usr/share/java/zookeeper.jar", "zookeeper")
             .needs_program("java", "zookeeper")
             .needs(python),
+        clusters(
+            "zookeeper_cannot_start_after_a_kill_in_its_catch_up",
+            systems::zookeeper_cannot_start_after_a_kill_in_its_catch_up,
+        )
+        .needs_program("/usr/share/java/zookeeper.jar", "zookeeper")
+        .needs_program("java", "zookeeper")
+        .needs(python),
     ]
 }

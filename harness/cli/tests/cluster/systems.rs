@@ -33,6 +33,10 @@ pub fn zookeeper_wants_its_first_snapshot() {
     }
 }
 
+pub fn zookeeper_cannot_start_after_a_kill_in_its_catch_up() {
+    as_expected(&campaign("zookeeper", "old-epoch.yaml"));
+}
+
 /// Names an executable of etcd 3.5.0: `examples/etcd-divergence` says how to get it.
 pub const ETCD_3_5_0: &str = "SQUALL_ETCD_3_5_0";
 

@@ -20,6 +20,9 @@ const LINKS: u32 = 40;
 const NAME_MAX: usize = 255;
 /// The longest path from a host's root. The rest of Linux's 4096 bytes is left for the path of the run's folder.
 const DEEPEST: usize = 3072;
+/// Each JVM of the machine keeps a file in such a folder, and a starting JVM tries to lock those of all others. So even a
+/// program that sees the machine's `/tmp`, such as a target's `version` command, must not find them.
+const JVM_COUNTERS: &[u8] = b"/tmp/hsperfdata_";
 
 /// Where a path has led.
 #[derive(Debug, Default)]
@@ -178,7 +181,8 @@ impl View<'_> {
     /// Whether the base's file at a path is visible.
     pub fn shows(&self, path: &Path) -> bool {
         let is_covered = !self.sees_all && matches!(Mount::of(path), Mount::Private(_));
-        !self.root.removed.contains(path) && (!is_covered || self.machine.shows(path))
+        let is_of_other_jvms = path.as_os_str().as_bytes().starts_with(JVM_COUNTERS);
+        !self.root.removed.contains(path) && !is_of_other_jvms && (!is_covered || self.machine.shows(path))
     }
 
     /// A file that the run does not change.

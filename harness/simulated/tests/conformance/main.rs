@@ -49,8 +49,18 @@ fn main() {
     trials.push(Trial::test("a_deadlock_lists_what_each_thread_waits_for", deadlock));
     trials.push(Trial::test("it_makes_no_difference_where_a_run_is_kept", one_run_anywhere));
     trials.push(Trial::test("the_machines_files_stay_as_they_are", files_stay));
+    trials.push(Trial::test("the_files_of_the_machines_jvms_are_hidden", jvms_are_hidden));
     trials.extend(descriptors::trials());
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
+}
+
+fn jvms_are_hidden() -> Result<(), Failed> {
+    let folder = |prefix| tempfile::Builder::new().prefix(prefix).tempdir_in("/tmp");
+    let (of_jvms, other) = (folder("hsperfdata_")?, folder("hsperf")?);
+    let [of_jvms, other] = [of_jvms.path(), other.path()].map(Path::to_string_lossy);
+    let script = r#"for folder; do test -d "$folder" && echo seen || echo hidden; done"#;
+    assert_eq!(simulated(1, &["/bin/sh", "-c", script, "sh", &of_jvms, &other])?.0, "hidden\nseen\n");
+    Ok(())
 }
 
 /// What a program says in a simulation, and the simulation's hash.

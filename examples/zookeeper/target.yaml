@@ -7,7 +7,7 @@ options:
   trust_empty: "false"           # snapshot.trust.empty: whether a server with changes but without a snapshot starts
   tick: 1000                     # tickTime: the unit of all timeouts, in milliseconds
   snap_count: 100000             # snapCount: changes between two snapshots
-  commit_log: 500                # commitLogCount: changes kept in memory for followers that catch up
+  commit_log: 500                # commitLogCount: changes kept in memory for followers that catch up; at least 500
   log_factor: 0.33               # snapshotSizeFactor: followers catch up from a log of this share of a snapshot; -1: never
   preallocate: 65536             # preAllocSize: kilobytes by which a log file grows
   jars: /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar    # Debian's, or /opt/apache-zookeeper-3.9.6-bin/lib/*
@@ -57,7 +57,6 @@ vary:
   options:
     tick: [200, 200, 1000]
     snap_count: [10, 100, 100000]
-    commit_log: [5, 500]
     log_factor: [0.33, 100, -1]
     preallocate: 64
     trust_empty: ["true", "true", "false"]

@@ -131,7 +131,11 @@ impl ReplaySummary {
             Some(Conclusion::StillFails | Conclusion::FailsDifferently) => Some(RunOutcome::Fail),
             Some(Conclusion::Gone) | None => None,
         };
-        self.runs.iter().map(|run| run.outcome).chain(conclusion).collect()
+        // The nearby runs have shown the fix, whether or not the replay itself tested enough.
+        let is_gone = self.conclusion == Some(Conclusion::Gone);
+        let decided =
+            |outcome| if is_gone && outcome == RunOutcome::Unknown { RunOutcome::Pass } else { outcome };
+        self.runs.iter().map(|run| decided(run.outcome)).chain(conclusion).collect()
     }
 }
 

@@ -74,6 +74,13 @@ impl Stored {
         history(&self.dir)
     }
 
+    /// The kinds of faults of which no injection was proven to have an effect.
+    pub fn unproven_faults(&self) -> Vec<String> {
+        let faults = &self.result.faults;
+        let is_proven = |kind: &String| faults.iter().any(|f| f.kind == *kind && f.effective == Some(true));
+        self.plan.kinds().into_iter().filter(|kind| !is_proven(kind)).collect()
+    }
+
     /// The anomalies that the run found.
     pub fn findings(&self) -> BTreeSet<Finding> {
         findings(&self.result)

@@ -67,6 +67,12 @@ impl Job {
         self
     }
 
+    /// Stops requiring that these kinds of faults have an effect.
+    pub fn with_optional_faults(mut self, kinds: &[String]) -> Job {
+        self.options.faults.retain(|kind| !kinds.contains(kind));
+        self
+    }
+
     /// Runs without writing a report, then removes the run's folder.
     pub async fn for_result(self, stop: Stop) -> Result<RunResult, Error> {
         Ok(self.for_result_and(stop, |_, _| ()).await?.0)

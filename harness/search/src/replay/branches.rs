@@ -67,6 +67,9 @@ pub(super) struct Brancher<'a> {
     registry: &'a Registry,
     plan: RunPlan,
     goal: BTreeSet<Finding>,
+    /// Faults without a proven effect in the failed run, such as a wrong clock that the program never reads. If branches
+    /// had to prove them, none of a fixed program would have a verdict.
+    unproven: Vec<String>,
     origin: u64,
     scratch: PathBuf,
     parallel: usize,
@@ -91,6 +94,7 @@ impl<'a> Brancher<'a> {
             registry,
             plan: stored.plan.clone(),
             goal: stored.findings(),
+            unproven: stored.unproven_faults(),
             origin: origin(history),
             scratch: scratch.to_owned(),
             parallel: budget.parallel.max(1),
@@ -135,7 +139,7 @@ impl<'a> Brancher<'a> {
         let dir = self.scratch.join(format!(".nearby-{}-{}", std::process::id(), self.started));
         let provider = plan.provider.make().map_err(Refused::from)?;
         let job = Job::new(self.registry, &plan, false, dir, provider)?;
-        Ok((plan, job))
+        Ok((plan, job.with_optional_faults(&self.unproven)))
     }
 }
 

@@ -38,6 +38,7 @@ const RUNS_WITHOUT_ALARM: &str = "30";
 pub fn gate() -> Vec<Test> {
     let tests = [
         Test::new("a_failpoint_kills_between_two_calls", a_failpoint_kills_between_two_calls),
+        Test::new("a_fault_without_effect_does_not_hide_a_fix", a_fault_without_effect_does_not_hide_a_fix),
         Test::new("preemption_shows_a_race_repeatably", preemption_shows_a_race_repeatably),
         Test::new("a_spinning_thread_is_preempted_repeatably", a_spinning_thread_is_preempted_repeatably),
     ];
@@ -139,6 +140,31 @@ fn a_failpoint_kills_between_two_calls() {
     assert_eq!(kept.code, Some(0), "one call later the data is in the file: {}", kept.stderr);
     let missed = planted.run("missed", 1, &step("before: rename"));
     assert_eq!(missed.json["runs"][0]["faults"][0]["effective"], false, "{}", missed.stderr);
+}
+
+/// The server never reads a clock, so no run can prove that the fault `clock` had an effect.
+fn a_fault_without_effect_does_not_hide_a_fix() {
+    let planted = Planted::new("crash-after-truncate");
+    let steps = "{at: 0s, for: 1s, fault: {clock: {kinds: [jump]}}}, \
+                 {at: 500ms, for: 500ms, fault: {failpoint-kill: {before: write, times: 1}}}";
+    let failed = planted.run("failed", 1, steps);
+    assert_eq!(failed.code, Some(1), "{}", failed.stderr);
+    let faults = failed.json["runs"][0]["faults"].as_array().expect("a list");
+    assert!(faults.iter().any(|f| f["kind"] == "clock" && f["effective"] == false), "{faults:?}");
+    let replay = || {
+        let mut replay = squall();
+        replay.arg("replay").arg(only_run(&planted.path("failed"))).args(["--nearby", "10"]);
+        finish(replay.arg("--store").arg(planted.path("replays")))
+    };
+    assert_eq!(replay().code, Some(1));
+
+    let source = include_str!("server.c").replace(r#"is("sound-rename")"#, r#"is("crash-after-truncate")"#);
+    std::fs::write(planted.path("fixed.c"), source).expect("a source file");
+    let mut gcc = Command::new("gcc");
+    gcc.args(["-O1", "-pthread", "-o", "server", "fixed.c"]).current_dir(planted.path(""));
+    assert!(gcc.status().expect("the compiler starts").success());
+    let fixed = replay();
+    assert_eq!(fixed.code, Some(0), "{}", fixed.stderr);
 }
 
 const PREEMPT: &str =

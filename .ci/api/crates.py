@@ -11,6 +11,9 @@ Json = dict[str, Any]
 Key = tuple[str, str]
 
 FORMAT_VERSION = 57
+# What is outside the promise: modules of this name, and crates whose documentation has this sentence.
+INTERNAL_MODULE = "internal"
+INTERNAL_CRATE = "This crate is internal."
 # rustdoc drops the `r#` of keywords that are used as names.
 RAW_NAMES = {"gen": "r#gen"}
 
@@ -32,6 +35,7 @@ class Crate:
         self.keys: dict[int, Key] = {int(i): (p["kind"], "::".join(p["path"])) for i, p in doc["paths"].items()}
         self.root = self.items[doc["root"]]
         self.name: str = self.root["name"]
+        self.is_internal = INTERNAL_CRATE in (self.root["docs"] or "")
 
 
 @dataclass
@@ -53,7 +57,7 @@ class Api:
     """The public items of a set of crates."""
 
     def __init__(self, files: Iterable[Path]) -> None:
-        self.crates = [Crate(file) for file in sorted(files)]
+        self.crates = [crate for crate in map(Crate, sorted(files)) if not crate.is_internal]
         self.exports: dict[Key, Export] = {}
         self._defined = {
             crate.keys[i]: (crate, item)
@@ -66,6 +70,8 @@ class Api:
 
     def _walk(self, crate: Crate, module: Json, prefix: str) -> None:
         for name, key in self._children(crate, module):
+            if name == INTERNAL_MODULE and key[0] == "module":
+                continue
             owner, item = self._defined.get(key, (crate, None))
             path = f"{prefix}::{RAW_NAMES.get(name, name)}"
             self.exports.setdefault(key, Export(owner, item)).paths.append(path)
@@ -80,7 +86,8 @@ class Api:
             if use is None:
                 yield item["name"], crate.keys[child]
             elif not use["is_glob"]:
-                yield use["name"], crate.keys[use["id"]]
+                # rustdoc has no entry for an item of a hidden module, so only its re-exported path is pinned.
+                yield use["name"], crate.keys.get(use["id"], ("hidden", f"{crate.name}::{use['source']}"))
             elif use["id"] in crate.items:
                 yield from self._children(crate, crate.items[use["id"]])
             else:

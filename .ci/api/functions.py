@@ -14,7 +14,15 @@ RECEIVER_GENERICS: Json = {**NO_GENERICS, "params": [{"name": RECEIVER, "kind": 
 
 # rustdoc does not say whether a future or an `impl Trait` is Send. Pins require it, except in these
 # functions (source file and name).
-NOT_SEND: set[tuple[str, str]] = set()
+NOT_SEND = {
+    ("harness/bench/src/museum/guidance.rs", "compare_guidance"),
+    ("harness/bench/src/museum/hunt.rs", "hunt"),
+    ("harness/bench/src/museum/runner.rs", "run"),
+    ("harness/campaign/src/run/runner.rs", "run"),
+    ("harness/search/src/hunt/mod.rs", "run"),
+    ("harness/search/src/replay.rs", "replay"),
+    ("harness/search/src/shrink/mod.rs", "shrink"),
+}
 
 
 def constant(syntax: Syntax, value: str, type_: Json) -> Iterator[str]:

@@ -17,7 +17,7 @@ use tokio::sync::Mutex as AsyncMutex;
 use crate::Error;
 use crate::excuses::Excuses;
 use crate::layers::{Layers, Wants};
-use crate::leader::LeaderView;
+use crate::leader::{LeaderView, views_of_roles};
 use crate::membership::{Standing, Standings};
 use crate::protocol::{Layout, Target, Via};
 use crate::recorder::Recorder;
@@ -53,6 +53,8 @@ pub struct Deployment {
     pub job_hosts: Vec<Arc<dyn Node>>,
     /// How long nodes may take to serve after they were started.
     pub ready_limit: Duration,
+    /// The leaders of roles by their names, except the one that `leader` has.
+    pub(crate) role_leaders: BTreeMap<String, LeaderView>,
     links: Option<Layers>,
     holds: Vec<AsyncMutex<Holds>>,
     wants: Vec<AsyncMutex<Wants>>,
@@ -118,6 +120,7 @@ impl Deployment {
             programs_down: Mutex::default(),
             links: links.map(|links| Layers::new(links, recorder.clone(), layout.names())),
             leader: LeaderView::default(),
+            role_leaders: views_of_roles(&*target),
             client_host: None,
             job_hosts: Vec::new(),
             ready_limit: Duration::from_secs(30),

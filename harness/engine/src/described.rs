@@ -14,7 +14,7 @@ use serde::Deserialize;
 use squall_cluster::{Exit, NodeName};
 use squall_history::Event;
 
-use crate::protocol::{Target, Via};
+use crate::protocol::{Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;
 use crate::{Deployment, Error, Operation, Stop};
 
@@ -34,7 +34,7 @@ pub struct Role {
     /// Its nodes. Those of the role that clients connect to come first.
     pub nodes: Range<usize>,
     pub ports: BTreeMap<String, u16>,
-    /// Whether one of its nodes is a leader.
+    /// Whether one of its nodes is a leader. [`Target::status`] reports the leader of the first such role.
     pub has_leader: bool,
     pub restart: Restart,
 }
@@ -86,6 +86,24 @@ pub trait Described: Send + Sync {
 
     /// Whether the node is the leader of its role now.
     async fn leads(&self, node: usize, via: Via<'_>) -> bool;
+
+    /// How the nodes of this node's role report their leader; `Some` if the role [has one](Role::has_leader).
+    ///
+    /// This method and the next two are asked only of a target with roles, instead of their namesakes in [`Target`]. What
+    /// they return takes the cluster's own node indexes and layout, and is given only nodes of that role.
+    fn status_of(&self, _node: usize) -> Option<&dyn Status> {
+        None
+    }
+
+    /// How the members of this node's role are changed.
+    fn members_of(&self, _node: usize) -> Option<&dyn Members> {
+        None
+    }
+
+    /// The maintenance tasks of this node's role.
+    fn maintenance_of(&self, _node: usize) -> Option<&dyn Maintenance> {
+        None
+    }
 
     /// The names and images of its nodes, followed by those of its job hosts. Empty if it has no roles. A job host runs a
     /// role with `once`; it is no part of the cluster, so faults, probes and reports leave it out.
@@ -166,6 +184,71 @@ pub fn roles(target: &dyn Target) -> &[Role] {
 /// The role of a node, if the target has roles.
 pub fn role_of(target: &dyn Target, node: usize) -> Option<&Role> {
     roles(target).iter().find(|role| role.nodes.contains(&node))
+}
+
+/// Nodes that share a leader, a list of members and maintenance tasks: a role, or all nodes of a target without roles.
+#[derive(Clone, Copy)]
+pub struct Group<'a> {
+    /// The name of the role, or else of the target.
+    pub name: &'a str,
+    pub role: Option<&'a Role>,
+    pub status: Option<&'a dyn Status>,
+    pub members: Option<&'a dyn Members>,
+    pub maintenance: Option<&'a dyn Maintenance>,
+}
+
+impl<'a> Group<'a> {
+    /// The group of a node.
+    pub fn of(target: &'a dyn Target, node: usize) -> Self {
+        match target.described().zip(role_of(target, node)) {
+            Some((described, role)) => Group {
+                name: &role.name,
+                role: Some(role),
+                status: described.status_of(node),
+                members: described.members_of(node),
+                maintenance: described.maintenance_of(node),
+            },
+            None => Group {
+                name: target.name(),
+                role: None,
+                status: target.status(),
+                members: target.members(),
+                maintenance: target.maintenance(),
+            },
+        }
+    }
+
+    /// The target's groups in the order of their nodes; at least one.
+    pub fn all(target: &'a dyn Target) -> Vec<Self> {
+        match roles(target) {
+            [] => vec![Group::of(target, 0)],
+            roles => roles.iter().map(|role| Group::of(target, role.nodes.start)).collect(),
+        }
+    }
+
+    /// Its nodes in a cluster of this size.
+    pub fn nodes(&self, cluster: usize) -> Range<usize> {
+        self.role.map_or(0..cluster, |role| role.nodes.clone())
+    }
+
+    /// The names of its maintenance tasks.
+    pub fn tasks(&self) -> Vec<String> {
+        self.maintenance.map(Maintenance::kinds).unwrap_or_default()
+    }
+}
+
+/// The leader of a node's [`Group`] as last seen, and its term.
+pub fn leader_of(deployment: &Deployment, node: usize) -> Option<(usize, u64)> {
+    let target = &*deployment.target;
+    match role_of(target, node).filter(|role| Some(*role) != leading_role(target)) {
+        Some(role) => deployment.role_leaders.get(&role.name)?.now(),
+        None => deployment.leader.now(),
+    }
+}
+
+/// The role whose leader is that of the whole run.
+pub(crate) fn leading_role(target: &dyn Target) -> Option<&Role> {
+    roles(target).iter().find(|role| role.has_leader)
 }
 
 /// The number of nodes that the target's roles add up to.

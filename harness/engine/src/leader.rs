@@ -2,6 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+use crate::Deployment;
+use crate::described::{Group, leading_role, role_of, roles};
+use crate::protocol::Target;
 
 /// Who leads, as last seen. Cheap to clone.
 #[derive(Clone, Debug, Default)]
@@ -51,6 +59,36 @@ impl LeaderView {
         }
         view.noted = Some(best);
         Some(Elected { node: best.0, term: best.1, after })
+    }
+}
+
+/// An empty view for each role that has a leader other than the run's.
+pub(crate) fn views_of_roles(target: &dyn Target) -> BTreeMap<String, LeaderView> {
+    let others = roles(target).iter().filter(|role| role.has_leader && Some(*role) != leading_role(target));
+    others.map(|role| (role.name.clone(), LeaderView::default())).collect()
+}
+
+/// Keeps those views up to date for the faults. The log has only the run's leader, because its checks know a single one.
+pub(crate) fn watch_roles(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
+    for node in 0..deployment.nodes.len() {
+        let role = role_of(&*deployment.target, node);
+        if let Some(view) = role.and_then(|role| deployment.role_leaders.get(&role.name)) {
+            tasks.spawn(watch_node(deployment.clone(), node, view.clone()));
+        }
+    }
+}
+
+async fn watch_node(deployment: Arc<Deployment>, node: usize, view: LeaderView) {
+    let Some(protocol) = Group::of(&*deployment.target, node).status else { return };
+    let mut took = Duration::ZERO;
+    loop {
+        tokio::time::sleep(protocol.pause(took)).await;
+        let (asked, begun) = (deployment.recorder.clock().now(), Instant::now());
+        match tokio::time::timeout(protocol.patience(), protocol.status(node, deployment.via())).await {
+            Ok(Ok(status)) => _ = view.saw(node, status.leads.then_some(status.term), asked),
+            _ => view.silent(node),
+        }
+        took = begun.elapsed();
     }
 }
 

@@ -1,4 +1,6 @@
 //! The membership state machine. A requested change stays pending until the cluster confirms its outcome.
+//!
+//! With roles, each role is a cluster of its own: only its nodes are asked, and only they count as members.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -7,6 +9,7 @@ use serde::Serialize;
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
+use crate::described::{Group, leader_of};
 use crate::protocol::Members;
 use crate::{Deployment, Error};
 
@@ -81,7 +84,7 @@ pub async fn join(deployment: &Deployment, id: u32, node: usize, limit: Duration
 /// Adds a removed node back as a learner, without restarting it; [`join`] promotes it later. Returns whether a node
 /// accepted the request in time.
 pub async fn follow(deployment: &Deployment, node: usize, limit: Duration) -> Result<bool, Error> {
-    let members = capability(deployment)?;
+    let members = capability(deployment, node)?;
     deployment.roll.set(node, Standing::Joining);
     run_joining(deployment, members, node);
     let begun = Instant::now();
@@ -109,13 +112,13 @@ pub async fn ask_removals(
     leader: usize,
     nodes: &[usize],
 ) -> Result<usize, Error> {
-    capability(deployment)?;
+    capability(deployment, leader)?;
     let mut asked = JoinSet::new();
     for &node in nodes {
         deployment.roll.set(node, Standing::Leaving);
         let deployment = deployment.clone();
         asked.spawn(async move {
-            let Ok(members) = capability(&deployment) else { return false };
+            let Ok(members) = capability(&deployment, leader) else { return false };
             let removal = members.remove(leader, node, deployment.via());
             matches!(tokio::time::timeout(TRY_LIMIT, removal).await, Ok(Ok(())))
         });
@@ -130,7 +133,7 @@ async fn settle(
     limit: Duration,
     joins: Option<u32>,
 ) -> Result<Standing, Error> {
-    let members = capability(deployment)?;
+    let members = capability(deployment, node)?;
     let wanted = joins.is_some();
     let begun = Instant::now();
     loop {
@@ -172,7 +175,7 @@ pub(crate) async fn finish(deployment: &Deployment) -> Result<(), Error> {
             Standing::Leaving => remove(deployment, node, FINISH_LIMIT).await?,
             Standing::Joining => join(deployment, NO_INJECTION, node, FINISH_LIMIT).await?,
         };
-        if is == Standing::Out && capability(deployment)?.keeps_data() {
+        if is == Standing::Out && capability(deployment, node)?.keeps_data() {
             is = join(deployment, NO_INJECTION, node, FINISH_LIMIT).await?;
         }
         if is == Standing::Out {
@@ -196,10 +199,10 @@ fn note(deployment: &Deployment, node: usize, was: Standing, is: Standing) {
     deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node, text, data })));
 }
 
-fn capability(deployment: &Deployment) -> Result<&dyn Members, Error> {
-    let name = deployment.target.name();
-    let none = || Error::Config(format!("the target `{name}` does not support membership changes"));
-    deployment.target.members().ok_or_else(none)
+fn capability(deployment: &Deployment, node: usize) -> Result<&dyn Members, Error> {
+    let Group { name, role, members, .. } = Group::of(&*deployment.target, node);
+    let what = if role.is_some() { "role" } else { "target" };
+    members.ok_or_else(|| Error::Config(format!("the {what} `{name}` does not support membership changes")))
 }
 
 /// Whether the cluster, asked through any other node, counts a node among its members.
@@ -233,11 +236,11 @@ async fn ask(deployment: &Deployment, members: &dyn Members, node: usize, wanted
     false
 }
 
-/// All other nodes, the leader first.
+/// All other nodes of a node's group, the leader first.
 fn others(deployment: &Deployment, node: usize) -> Vec<usize> {
-    let leader = deployment.leader.now().map(|(leader, _)| leader);
-    let mut others: Vec<usize> =
-        (0..deployment.nodes.len()).filter(|n| *n != node && !deployment.roll.is_out(*n)).collect();
+    let leader = leader_of(deployment, node).map(|(leader, _)| leader);
+    let group = Group::of(&*deployment.target, node).nodes(deployment.nodes.len());
+    let mut others: Vec<usize> = group.filter(|n| *n != node && !deployment.roll.is_out(*n)).collect();
     others.sort_by_key(|n| Some(*n) != leader);
     others
 }

@@ -26,6 +26,7 @@ pub fn watch_nodes(deployment: Arc<Deployment>) -> JoinSet<()> {
             tasks.spawn(watch_node(deployment.clone(), node));
         }
     }
+    crate::leader::watch_roles(&deployment, &mut tasks);
     tasks
 }
 

@@ -37,8 +37,9 @@ impl Declared {
         let of = &via.layout.nodes[member];
         values.insert("member.name".into(), of.name.clone());
         values.insert("member.address".into(), of.address.to_string());
-        values.insert("member.id".into(), (member + 1).to_string());
-        self.say(ask, Program::new("members", self.definition.on_node(command, &values)), LIMIT).await
+        values.insert("member.id".into(), (member - self.group(0).start + 1).to_string());
+        let program = Program::new("members", self.definition.on_node(command, &values));
+        self.say(ask, Program { env: self.image_env(&values), ..program }, LIMIT).await
     }
 
     /// Runs a program on a node and returns its standard output. Fails unless it exits with code 0.
@@ -93,8 +94,10 @@ impl Maintenance for Declared {
     async fn maintain(&self, kind: &str, node: usize, via: Via<'_>) -> Result<String, Error> {
         let none = || Error::Config(format!("`{}` has no maintenance task `{kind}`", self.definition.name));
         let command = self.definition.maintenance.get(kind).ok_or_else(none)?;
-        let argv = self.definition.on_node(command, &self.values(node, via.layout));
-        let said = self.say(node, Program::new("maintenance", argv), MAINTENANCE_LIMIT).await?;
+        let values = self.values(node, via.layout);
+        let program = Program::new("maintenance", self.definition.on_node(command, &values));
+        let program = Program { env: self.image_env(&values), ..program };
+        let said = self.say(node, program, MAINTENANCE_LIMIT).await?;
         Ok(said.lines().next().unwrap_or("no output").trim().to_owned())
     }
 }

@@ -9,7 +9,9 @@ use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{NodeName, Program};
 use squall_engine::described::{Described, OwnWorkload, Restart, Role, TestCommands};
-use squall_engine::protocol::{Client, Layout, LogPattern, NodeStatus, Status, Target, Via, merged};
+use squall_engine::protocol::{
+    Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Status, Target, Via, merged,
+};
 use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error};
 
@@ -318,6 +320,18 @@ impl Described for WithRoles {
 
     async fn leads(&self, node: usize, via: Via<'_>) -> bool {
         self.part(node).leads(node, via).await
+    }
+
+    fn status_of(&self, node: usize) -> Option<&dyn Status> {
+        Target::status(self.part(node))
+    }
+
+    fn members_of(&self, node: usize) -> Option<&dyn Members> {
+        Target::members(self.part(node))
+    }
+
+    fn maintenance_of(&self, node: usize) -> Option<&dyn Maintenance> {
+        self.part(node).maintenance()
     }
 
     fn own_workload(&self) -> &dyn OwnWorkload {

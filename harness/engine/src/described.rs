@@ -2,7 +2,7 @@
 //!
 //! These types connect squall's own crates. They are not part of the stable API.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
@@ -197,6 +197,12 @@ pub struct Group<'a> {
     pub maintenance: Option<&'a dyn Maintenance>,
 }
 
+impl std::fmt::Debug for Group<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Group").field("name", &self.name).finish_non_exhaustive()
+    }
+}
+
 impl<'a> Group<'a> {
     /// The group of a node.
     pub fn of(target: &'a dyn Target, node: usize) -> Self {
@@ -235,6 +241,12 @@ impl<'a> Group<'a> {
     pub fn tasks(&self) -> Vec<String> {
         self.maintenance.map(Maintenance::kinds).unwrap_or_default()
     }
+}
+
+/// The maintenance tasks of all groups of a target, each name once.
+pub fn all_tasks(target: &dyn Target) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    Group::all(target).iter().flat_map(Group::tasks).filter(|task| seen.insert(task.clone())).collect()
 }
 
 /// The leader of a node's [`Group`] as last seen, and its term.

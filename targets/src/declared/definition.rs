@@ -152,6 +152,10 @@ section! {
         pub leader: Option<ProbeOf> => optional LeaderProbe,
         /// Log files below the data directory, in addition to what the programs print.
         pub logs: Vec<Template> => optional OneOrMore<Template>,
+        /// Commands that list, add and remove the role's members.
+        pub members: Option<Membership> => optional Membership,
+        /// Maintenance commands by name, which run on the role's nodes.
+        pub maintenance: BTreeMap<String, CommandOf> => optional Map<Command>,
     }
 }
 

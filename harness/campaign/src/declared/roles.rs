@@ -277,6 +277,8 @@ fn own_definition(
         healed: of.healed,
         leader: of.leader,
         logs: of.logs,
+        members: of.members,
+        maintenance: of.maintenance,
         ..Definition::default()
     })
 }

@@ -7,17 +7,19 @@ use std::time::Duration;
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, Clock as NodeClock, ClockChange};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::{Rng, Seed};
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, units};
 use tokio::task::JoinSet;
 
 use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
+use crate::variations::hunted;
 use crate::victims::{EVERY_KIND, Victims, draw, field, names, resolve};
 
 /// How a clock is harmed.
@@ -126,6 +128,10 @@ impl Fault for Clock {
         [Capability::Clock].into()
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(4, 1, &[], &[json!({ "min_offset": "500ms", "targets": ["leader", "one", "all"] })])
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
         let kind = self.kinds[rng.index(self.kinds.len())];
@@ -187,7 +193,7 @@ impl Fault for Clock {
                 saw += usize::from(seen);
                 measured.insert(
                     on.deployment.name(node),
-                    serde_json::json!({ "offset_seconds": reading.offset_nanos as f64 / 1e9, "seen": seen }),
+                    json!({ "offset_seconds": reading.offset_nanos as f64 / 1e9, "seen": seen }),
                 );
                 clock.change(ClockChange::Reset).await?;
             }
@@ -285,7 +291,7 @@ mod tests {
     use super::*;
 
     fn steps(walk: u64, node: usize) -> Vec<i64> {
-        let plan = serde_json::json!({ "step_seconds": 1e-6, "period_seconds": 0.1, "walk": walk });
+        let plan = json!({ "step_seconds": 1e-6, "period_seconds": 0.1, "walk": walk });
         let mut walk = Walk::new(plan.as_object().expect("an object"), node).expect("a walk");
         (0..1000).map(|_| walk.step()).collect()
     }
@@ -307,7 +313,7 @@ mod tests {
 
     #[test]
     fn a_walk_that_would_never_rest_is_refused() {
-        let plan = serde_json::json!({ "step_seconds": 1.0, "period_seconds": 0.0, "walk": 1 });
+        let plan = json!({ "step_seconds": 1.0, "period_seconds": 0.0, "walk": 1 });
         assert!(Walk::new(plan.as_object().expect("an object"), 0).is_err());
     }
 }

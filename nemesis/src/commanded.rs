@@ -49,7 +49,7 @@ pub fn commanded(file: &AttachFile, name: &str, given: &Json) -> Result<Option<A
     let targets = options::<Options>(name, given)?.targets.unwrap_or(own);
     aimed(&targets, name)?;
     let fault = Commanded { name: name.to_owned(), of: of.clone(), targets, commands: file.commands() };
-    Ok(Some(Arc::new(Validated::new(fault, given)?)))
+    Ok(Some(Arc::new(Validated::new(Box::new(fault), given)?)))
 }
 
 impl Validate for Commanded {}

@@ -15,9 +15,10 @@ use serde::de::{self, DeserializeOwned};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, DiskCall, DiskCounters, DiskError, DiskFault, PowerLoss};
-use squall_engine::described::{Role, roles};
+use squall_engine::described::{Group, roles};
 use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
 use crate::held::held;
@@ -54,6 +55,11 @@ pub(crate) trait DiskHarm:
 
     /// The number of calls that the fault affected.
     fn harmed(counters: &DiskCounters) -> u64;
+
+    /// How a hunt uses the fault.
+    fn variations() -> FaultVariations {
+        FaultVariations::default()
+    }
 
     /// Rejects invalid options.
     fn validate(&self) -> Result<(), Error> {
@@ -140,14 +146,15 @@ pub(crate) fn damage() -> BTreeSet<Capability> {
 pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> Result<Vec<usize>, Error> {
     let deployment = &on.deployment;
     let (wanted, all) = (resolve(plan, deployment)?, deployment.nodes.len());
+    let target = &*deployment.target;
+    let may = |group: &Group<'_>| deployment.excuses.within_minority_of(&wanted, group.nodes(all));
+    let may: Vec<usize> = Group::all(target).iter().flat_map(may).collect();
     if field::<bool>(plan, "bounded")? {
-        let of_role = |role: &Role| deployment.excuses.within_minority_of(&wanted, role.nodes.clone());
-        return Ok(match roles(&*deployment.target) {
-            [] => deployment.excuses.within_minority(&wanted, all),
-            roles => roles.iter().flat_map(of_role).collect(),
-        });
+        return Ok(may);
     }
-    if deployment.excuses.exceeds_minority(&wanted, all) {
+    if deployment.excuses.exceeds_minority(&wanted, all)
+        || !roles(target).is_empty() && may.len() < wanted.len()
+    {
         let who = names(deployment, &wanted);
         let text = format!(
             "`{fault}` on {who}: more than a minority of disks is now faulty, so even a correct system may lose data"
@@ -177,6 +184,10 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
 
     fn needs(&self) -> BTreeSet<Capability> {
         disks()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        H::variations()
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::{DiskCall, DiskCounters, DiskError, DiskFault};
 use squall_engine::help::{DurationText, Variants};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, units};
 
 use crate::disk::DiskHarm;
+use crate::variations::hunted;
 use crate::victims::field;
 
 /// Flushes say that they are done and are not; at the end the power fails, and what they promised is gone.
@@ -119,6 +121,10 @@ impl DiskHarm for SlowDisk {
     const GRAVE: bool = false;
     const DOES: &'static str = "slowed the disk of";
 
+    fn variations() -> FaultVariations {
+        hunted(2, 1, &[], &[json!({ "delay": "500ms", "targets": ["leader", "one"] })])
+    }
+
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("delay_seconds".into(), self.delay.as_secs_f64().into());
         drawn.insert("jitter_seconds".into(), self.jitter.as_secs_f64().into());
@@ -146,6 +152,10 @@ impl DiskHarm for DiskErrors {
     const NAME: &'static str = "disk-error";
     const GRAVE: bool = true;
     const DOES: &'static str = "injected disk errors on";
+
+    fn variations() -> FaultVariations {
+        hunted(1, 3, &["kill"], &[])
+    }
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("calls".into(), serde_json::to_value(&self.calls).expect("plain enums"));
@@ -181,6 +191,10 @@ impl DiskHarm for DiskFull {
     const NAME: &'static str = "disk-full";
     const GRAVE: bool = true;
     const DOES: &'static str = "filled the disk of";
+
+    fn variations() -> FaultVariations {
+        hunted(1, 3, &["kill"], &[])
+    }
 
     fn draw(&self, _rng: &mut Rng, _drawn: &mut Map<String, Json>) {}
 

@@ -19,12 +19,14 @@ use squall_cluster::interception::{Interceptor, Point};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, units};
 
 use crate::background::Background;
 use crate::disk::{bounded, disks, done_to};
 use crate::plan::Draft;
 use crate::validate::Validate;
+use crate::variations::hunted;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, resolve, seconds};
 use hits::Settings;
 pub(crate) use hits::crash_once;
@@ -238,6 +240,16 @@ impl<K: Kind> Fault for Failpoints<K> {
 
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
         fits_like(K::NAME, K::LIKE, target)
+    }
+
+    fn variations(&self) -> FaultVariations {
+        let mut variations = match K::ACTION {
+            Action::Kill | Action::Stop | Action::Stall => hunted(0, 1, &[K::LIKE], &[]),
+            Action::PowerLoss => hunted(0, 1, &["kill", K::LIKE], &[]),
+            Action::Error => hunted(0, 3, &["kill", K::LIKE], &[]),
+        };
+        variations.needs_load = true;
+        variations
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -11,6 +11,7 @@ use squall_cluster::Capability;
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection, units};
 
 use crate::background::{Background, sleep};
@@ -18,6 +19,7 @@ use crate::plan::Draft;
 use crate::quality::{Direction, affected, cut_links, dropped};
 use crate::restarts::counts;
 use crate::validate::Validate;
+use crate::variations::hunted;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, seconds};
 
 /// The links between some nodes and the others go down and come up in turn. Each time up is longer than the
@@ -74,6 +76,10 @@ impl Fault for Flap {
 
     fn needs(&self) -> BTreeSet<Capability> {
         [Capability::Links].into()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(2, 2, &["partition"], &[])
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -4,14 +4,16 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Delay as LinkDelay, DelayShape, LinkCounters, LinkPolicy, Loss as LinkLoss};
 use squall_engine::help::{DurationText, Variants};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, units};
 
 use crate::quality::Harm;
 use crate::size::Size;
+use crate::variations::hunted;
 use crate::victims::{field, seconds};
 
 /// Every packet is late.
@@ -44,6 +46,10 @@ impl Default for Delay {
 impl Harm for Delay {
     const NAME: &'static str = "delay";
     const COUNTED: &'static str = "delayed";
+
+    fn variations() -> FaultVariations {
+        hunted(2, 2, &[], &[json!({ "mean": "300ms", "jitter": "100ms" })])
+    }
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("mean_seconds".into(), self.mean.as_secs_f64().into());
@@ -96,6 +102,10 @@ impl Default for Loss {
 impl Harm for Loss {
     const NAME: &'static str = "loss";
     const COUNTED: &'static str = "lost";
+
+    fn variations() -> FaultVariations {
+        hunted(1, 2, &[], &[])
+    }
 
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("share".into(), self.share.into());
@@ -280,6 +290,10 @@ impl Harm for Bandwidth {
     const NAME: &'static str = "bandwidth";
     const COUNTED: &'static str = "held_back";
 
+    fn variations() -> FaultVariations {
+        hunted(1, 2, &[], &[json!({ "clients": true })])
+    }
+
     fn draw(&self, _rng: &mut Rng, drawn: &mut Map<String, Json>) {
         drawn.insert("rate_bytes".into(), self.rate.0.into());
     }
@@ -315,6 +329,10 @@ impl Harm for Reset {
     const NAME: &'static str = "reset";
     const COUNTED: &'static str = "answered_by_reset";
 
+    fn variations() -> FaultVariations {
+        hunted(2, 2, &[], &[])
+    }
+
     fn draw(&self, _rng: &mut Rng, _drawn: &mut Map<String, Json>) {}
 
     fn policy(_drawn: &Map<String, Json>) -> Result<LinkPolicy, Error> {
@@ -342,6 +360,10 @@ pub(crate) struct HalfOpen {}
 impl Harm for HalfOpen {
     const NAME: &'static str = "half-open";
     const COUNTED: &'static str = "silenced";
+
+    fn variations() -> FaultVariations {
+        hunted(1, 2, &[], &[])
+    }
 
     fn draw(&self, _rng: &mut Rng, _drawn: &mut Map<String, Json>) {}
 

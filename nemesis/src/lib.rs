@@ -17,6 +17,7 @@ mod flap;
 mod harms;
 mod held;
 mod inject;
+pub mod internal;
 mod limits;
 mod lost_reply;
 mod maintenance;
@@ -38,6 +39,7 @@ mod timing;
 mod topple;
 mod upgrade;
 mod validate;
+mod variations;
 mod victims;
 
 pub use commanded::commanded;

@@ -10,11 +10,13 @@ use squall_cluster::connections::{LOST_REPLY, PATTERN_MAX, ReplyRule};
 use squall_cluster::{Capability, Endpoint};
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection};
 
 use crate::aim::{AimedLinks, PORT};
 use crate::held::held;
 use crate::validate::Validate;
+use crate::variations::{hunted, only};
 use crate::victims::{Victims, aimed, draw, field, names, resolve};
 
 /// The shares that are drawn without `contains`. An exchange of many requests gets to its last ones only at a low share.
@@ -68,6 +70,12 @@ impl Fault for LostReply {
 
     fn needs(&self) -> BTreeSet<Capability> {
         [Capability::LinkQuality].into()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        let mut variations = hunted(12, 1, &["reset"], &[only(Victims::All)]);
+        (variations.needs_load, variations.needs_retries) = (true, true);
+        variations
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
+use squall_engine::described::{Group, all_tasks};
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
@@ -17,7 +18,7 @@ use squall_engine::{Deployment, Error, Injection, units};
 use crate::background::{Background, sleep};
 use crate::plan::Draft;
 use crate::restarts::counts;
-use crate::validate::Validate;
+use crate::validate::{OfGroup, Validate};
 use crate::victims::{Victims, aimed, draw, field, names, resolve, seconds};
 
 /// The fault `maintenance`. Without `kinds`, whatever the target can be asked for.
@@ -69,6 +70,18 @@ impl Validate for Maintain {
         }
         draft.require("kind_share", "from 0 to 1", |share| (0.0..=1.0).contains(&share))
     }
+
+    fn of_group(&self) -> Option<&dyn OfGroup> {
+        Some(self)
+    }
+}
+
+impl OfGroup for Maintain {
+    fn fits_group(&self, group: &Group<'_>, plan: &Map<String, Json>) -> Result<(), Error> {
+        let kinds =
+            field::<Option<String>>(plan, "kind")?.map_or_else(|| self.kinds.clone(), |kind| vec![kind]);
+        check_tasks(group.name, &kinds, &at_least_one(group.name, group.tasks())?)
+    }
 }
 
 #[async_trait]
@@ -82,15 +95,7 @@ impl Fault for Maintain {
     }
 
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
-        let offered = offered(target)?;
-        match self.kinds.iter().find(|kind| !offered.contains(kind)) {
-            Some(unknown) => Err(Error::Config(format!(
-                "`maintenance`: `{}` has no task `{unknown}`; supported tasks: {}",
-                target.name(),
-                offered.join(", ")
-            ))),
-            None => Ok(()),
-        }
+        check_tasks(target.name(), &self.kinds, &offered(target)?)
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
@@ -110,7 +115,9 @@ impl Fault for Maintain {
         let kind = match plan.get("kind") {
             Some(_) => field(plan, "kind")?,
             None => {
-                let (share, mut all) = (field::<f64>(plan, "kind_share")?, offered(&*on.deployment.target)?);
+                let group = Group::of(&*on.deployment.target, nodes.first().copied().unwrap_or(0));
+                let (share, mut all) =
+                    (field::<f64>(plan, "kind_share")?, at_least_one(group.name, group.tasks())?);
                 let at = (share.clamp(0.0, 1.0) * all.len() as f64) as usize;
                 all.swap_remove(at.min(all.len() - 1))
             }
@@ -142,16 +149,31 @@ impl Fault for Maintain {
     }
 }
 
-/// The maintenance tasks that the target supports. Fails if there are none.
+/// The maintenance tasks of the target, or of any of its roles. Fails if there are none.
 fn offered(target: &dyn Target) -> Result<Vec<String>, Error> {
-    match target.maintenance().map(|m| m.kinds()).filter(|kinds| !kinds.is_empty()) {
-        Some(kinds) => Ok(kinds),
-        None => Err(Error::Config(format!("`maintenance`: `{}` has no maintenance tasks", target.name()))),
+    at_least_one(target.name(), all_tasks(target))
+}
+
+/// Fails if the target or role `name` has no `tasks`.
+fn at_least_one(name: &str, tasks: Vec<String>) -> Result<Vec<String>, Error> {
+    match tasks.is_empty() {
+        true => Err(Error::Config(format!("`maintenance`: `{name}` has no maintenance tasks"))),
+        false => Ok(tasks),
+    }
+}
+
+fn check_tasks(name: &str, wanted: &[String], offered: &[String]) -> Result<(), Error> {
+    match wanted.iter().find(|kind| !offered.contains(kind)) {
+        Some(unknown) => Err(Error::Config(format!(
+            "`maintenance`: `{name}` has no task `{unknown}`; supported tasks: {}",
+            offered.join(", ")
+        ))),
+        None => Ok(()),
     }
 }
 
 async fn ask(deployment: &Deployment, kind: &str, node: usize) -> Result<String, String> {
-    let Some(maintenance) = deployment.target.maintenance() else {
+    let Some(maintenance) = Group::of(&*deployment.target, node).maintenance else {
         return Err("the target has no maintenance tasks".into());
     };
     let asked = maintenance.maintain(kind, node, deployment.via());

@@ -2,6 +2,7 @@
 //! temporarily demoted to a non-voter. Alternatively, the leader is asked to remove all other nodes at once,
 //! and should accept only one removal.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -9,15 +10,18 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json, json};
 use squall_cluster::Program;
+use squall_engine::described::{Group, leader_of};
 use squall_engine::membership::{self, Standing};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
-use squall_engine::{Error, Injection};
+use squall_engine::vary::FaultVariations;
+use squall_engine::{Deployment, Error, Injection};
 
 use crate::errand;
 use crate::held::held;
 use crate::plan::Draft;
-use crate::validate::Validate;
+use crate::validate::{OfGroup, Reach, Validate};
+use crate::variations::hunted;
 use crate::victims::{Victims, aimed_at_one, draw, field, names, resolve_one};
 
 /// What becomes of a removed node's data.
@@ -72,8 +76,35 @@ impl Validate for Membership {
         if let Some(kind) = draft.read::<Kind>("kind")? {
             Membership { kinds: vec![kind], ..self.clone() }.fits(draft.target)?;
         }
-        draft.require_one_victim()
+        Ok(())
     }
+
+    fn reach(&self) -> Reach {
+        Reach::OneVictim
+    }
+
+    fn of_group(&self) -> Option<&dyn OfGroup> {
+        Some(self)
+    }
+}
+
+impl OfGroup for Membership {
+    fn fits_group(&self, group: &Group<'_>, plan: &Map<String, Json>) -> Result<(), Error> {
+        let name = group.name;
+        let Some(members) = group.members else { return Err(unsupported(name)) };
+        let kinds =
+            field::<Option<Kind>>(plan, "kind")?.map_or_else(|| self.kinds.clone(), |kind| vec![kind]);
+        if kinds.iter().any(|kind| *kind != Kind::Replace) && !members.keeps_data() {
+            return Err(Error::Config(format!(
+                "`membership`: a node that was removed from `{name}` cannot come back with its data; use `replace`"
+            )));
+        }
+        Ok(())
+    }
+}
+
+fn unsupported(name: &str) -> Error {
+    Error::Config(format!("`membership`: `{name}` does not support membership changes"))
 }
 
 #[async_trait]
@@ -87,16 +118,24 @@ impl Fault for Membership {
     }
 
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
-        let name = target.name();
-        let Some(members) = target.members() else {
-            return Err(Error::Config(format!("`membership`: `{name}` does not support membership changes")));
-        };
-        if self.kinds.iter().any(|k| *k != Kind::Replace) && !members.keeps_data() {
-            return Err(Error::Config(format!(
-                "`membership`: a node that was removed from `{name}` cannot come back with its data; use `replace`"
-            )));
+        // A group that keeps its data suits every kind.
+        let groups = Group::all(target).into_iter();
+        match groups
+            .filter_map(|group| Some((group, group.members?)))
+            .max_by_key(|(_, members)| members.keeps_data())
+        {
+            Some((group, _)) => self.fits_group(&group, &Map::new()),
+            None => Err(unsupported(target.name())),
         }
-        Ok(())
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(
+            3,
+            3,
+            &[],
+            &[json!({ "kinds": ["shrink"] }), json!({ "kinds": ["replace", "rejoin", "demote"] })],
+        )
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
@@ -115,7 +154,7 @@ impl Fault for Membership {
         // Removed nodes count towards the same minority limit as faulty disks. `Shrink` ignores the limit on
         // purpose.
         let too_few = || {
-            let none_may = deployment.excuses.within_minority(&[node], deployment.nodes.len()).is_empty();
+            let none_may = deployment.excuses.within_minority_of(&[node], peers(deployment, node)).is_empty();
             (kind != Kind::Shrink && none_may).then_some("the limit of faulty nodes (a minority) is reached")
         };
         if let Some(why) = pending.or_else(too_few) {
@@ -197,11 +236,16 @@ impl Injected for Removed {
     }
 }
 
+/// The nodes that form a cluster with `node`, including itself.
+fn peers(deployment: &Deployment, node: usize) -> Range<usize> {
+    Group::of(&*deployment.target, node).nodes(deployment.nodes.len())
+}
+
 /// Asks the leader (or `drawn`, if there is none) to remove all other members at once.
 async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error> {
     let deployment = &on.deployment;
-    let leader = deployment.leader.now().map_or(drawn, |(leader, _)| leader);
-    let others: Vec<usize> = (0..deployment.nodes.len())
+    let leader = leader_of(deployment, drawn).map_or(drawn, |(leader, _)| leader);
+    let others: Vec<usize> = peers(deployment, drawn)
         .filter(|node| *node != leader && deployment.roll.standing(*node) == Standing::Member)
         .collect();
     for &node in &others {
@@ -241,7 +285,18 @@ async fn shrink(on: &Injection, drawn: usize) -> Result<Box<dyn Injected>, Error
 
 /// Empties a node's data directory as its programs see it.
 async fn wipe(on: &Injection, node: usize) -> Result<(), Error> {
+    let deployment = &on.deployment;
+    let hosts = deployment.target.described().map(|described| described.hosts()).unwrap_or_default();
+    // In an image, programs start elsewhere, and the folders of the data directory are mounted as its volumes.
+    let (cwd, delete) = match hosts.get(node).is_some_and(|host| host.container.is_some()) {
+        true => (
+            Some(deployment.layout.nodes[node].data_dir.clone()),
+            "find . -mindepth 2 -delete && find . ! -type d -delete",
+        ),
+        false => (None, "find . -mindepth 1 -delete"),
+    };
     // Without the flush, a power loss would bring the old data back. It may fail under a disk fault.
-    let program = Program::new("wipe", ["sh", "-c", "find . -mindepth 1 -delete && { sync . || true; }"]);
-    errand::run(&on.deployment, node, &program, WIPE_LIMIT, "could not be wiped").await
+    let script = format!("{delete} && {{ sync . || true; }}");
+    let program = Program { cwd, ..Program::new("wipe", ["sh", "-c", &script]) };
+    errand::run(deployment, node, &program, WIPE_LIMIT, "could not be wiped").await
 }

@@ -5,18 +5,21 @@ use std::collections::BTreeSet;
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::{Capability, Endpoint, LinkPolicy};
+use squall_engine::described::{Group, leader_of};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
-use crate::aim::AimedLinks;
+use crate::aim::{AimedLinks, aimed_nodes};
 use crate::held::held;
 use crate::plan::Draft;
 use crate::quality::Affected;
-use crate::validate::Validate;
-use crate::victims::{EXACT, exact, field, names};
+use crate::validate::{Reach, Validate};
+use crate::variations::hunted;
+use crate::victims::{EXACT, Named, ORDER, field, leader_among, names};
 
 /// Who is cut from whom.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -51,6 +54,40 @@ const SHAPES: [Shape; 8] = [
     Shape::Client,
 ];
 
+/// The keys under which a plan has its sides, beside [`ORDER`].
+pub(crate) const SHAPE: &str = "shape";
+pub(crate) const SIZE: &str = "size";
+const OUTWARDS: &str = "outwards";
+
+/// The plan of a partition.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Sides {
+    pub shape: Shape,
+    /// The nodes that take part. The first `size` of them are the first side.
+    pub order: Vec<usize>,
+    pub size: usize,
+    /// Whether a one-way cut drops what the first side sends.
+    pub outwards: bool,
+}
+
+impl Sides {
+    pub fn of(plan: &Map<String, Json>) -> Result<Sides, Error> {
+        Ok(Sides {
+            shape: field(plan, SHAPE)?,
+            order: field(plan, ORDER)?,
+            size: field(plan, SIZE)?,
+            outwards: field(plan, OUTWARDS)?,
+        })
+    }
+
+    pub fn put_into(self, plan: &mut Map<String, Json>) {
+        plan.insert(SHAPE.into(), json!(self.shape));
+        plan.insert(ORDER.into(), self.order.into());
+        plan.insert(SIZE.into(), self.size.into());
+        plan.insert(OUTWARDS.into(), self.outwards.into());
+    }
+}
+
 /// The fault `partition`.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, default)]
@@ -70,25 +107,33 @@ impl Validate for Partition {
         }
     }
 
+    fn reach(&self) -> Reach {
+        Reach::Sides
+    }
+
+    fn needs_leader(&self) -> bool {
+        self.shapes.as_ref().is_some_and(|shapes| shapes.contains(&Shape::IsolateLeader))
+    }
+
     fn adapt(&self, draft: &mut Draft<'_>) -> Result<(), Error> {
-        let (order, exact) = (draft.read_nodes("order")?, draft.read_nodes(EXACT)?);
-        let size = draft.read::<usize>("size")?;
+        let (order, exact) = (draft.read_nodes(ORDER)?, draft.read_nodes(EXACT)?);
+        let size = draft.read::<usize>(SIZE)?;
         let count = order.as_ref().map_or(draft.nodes, Vec::len);
         if let (Some(order), Some(exact)) = (&order, &exact)
             && !exact.iter().all(|node| order.contains(node))
         {
-            return Err(draft.must_be("order", "a list that includes the victim of the step"));
+            return Err(draft.must_be(ORDER, "a list that includes the victim of the step"));
         }
         let shapes = self.shapes_for(draft, count, size)?;
-        let drawn: Shape = field(&draft.drawn, "shape")?;
+        let drawn: Shape = field(&draft.drawn, SHAPE)?;
         if !shapes.contains(&drawn) || count < draft.nodes {
             let redrawn = Partition { shapes: Some(shapes) }.plan(draft.rng, count);
-            draft.drawn.extend(redrawn.into_iter().filter(|(key, _)| key != "order"));
+            draft.drawn.extend(redrawn.into_iter().filter(|(key, _)| key != ORDER));
         }
         if let Some(exact) = exact
-            && field::<Shape>(&draft.drawn, "shape")?.allows(exact.len(), count)
+            && field::<Shape>(&draft.drawn, SHAPE)?.allows(exact.len(), count)
         {
-            draft.drawn.insert("size".into(), exact.len().into());
+            draft.drawn.insert(SIZE.into(), exact.len().into());
         }
         Ok(())
     }
@@ -98,14 +143,12 @@ impl Partition {
     /// The shapes that a step's plan leaves to choose from, given its number of nodes and its `size`. Fails if there are
     /// none.
     fn shapes_for(&self, draft: &Draft<'_>, nodes: usize, size: Option<usize>) -> Result<Vec<Shape>, Error> {
-        let given = draft.read::<Shape>("shape")?;
-        let ordered = draft.given.contains_key("order");
+        let given = draft.read::<Shape>(SHAPE)?;
+        let ordered = draft.given.contains_key(ORDER);
         if given == Some(Shape::IsolateLeader) && !ordered && draft.target.status().is_none() {
             let target = draft.target.name();
-            return Err(draft.wrong(
-                "shape",
-                &format!("needs a target that reports its leader, and `{target}` does not"),
-            ));
+            return Err(draft
+                .wrong(SHAPE, &format!("needs a target that reports its leader, and `{target}` does not")));
         }
         let asked = given.map(|shape| vec![shape]).or_else(|| self.shapes.clone());
         let asked = asked.unwrap_or_else(|| SHAPES.to_vec());
@@ -114,14 +157,14 @@ impl Partition {
         if shapes.is_empty() {
             let problem = format!("has too few nodes ({nodes}) for the shape {listed}");
             return Err(match ordered {
-                true => draft.wrong("order", &problem),
+                true => draft.wrong(ORDER, &problem),
                 false => Error::Config(format!("`partition`: the cluster {problem}")),
             });
         }
         shapes.retain(|shape| size.is_none_or(|size| shape.allows(size, nodes)));
         if shapes.is_empty() {
             return Err(
-                draft.must_be("size", &format!("a number of nodes that {listed} can cut off from {nodes}"))
+                draft.must_be(SIZE, &format!("a number of nodes that {listed} can cut off from {nodes}"))
             );
         }
         // The leader would replace the first node of the given order.
@@ -134,7 +177,7 @@ impl Partition {
 
 impl Shape {
     fn name(self) -> String {
-        serde_json::json!(self).as_str().unwrap_or_default().to_owned()
+        json!(self).as_str().unwrap_or_default().to_owned()
     }
 
     /// Whether the first side can have `size` of the nodes.
@@ -176,14 +219,22 @@ impl Fault for Partition {
     }
 
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
-        let asked = self.shapes.as_ref().is_some_and(|s| s.contains(&Shape::IsolateLeader));
-        if asked && target.status().is_none() {
+        if self.needs_leader() && target.status().is_none() {
             let target = target.name();
             return Err(Error::Config(format!(
                 "`isolate-leader` needs a target that reports its leader, and `{target}` does not"
             )));
         }
         Ok(())
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(
+            12,
+            2,
+            &[],
+            &[Shape::IsolateLeader, Shape::IsolateOne].map(|shape| json!({ "shapes": [shape] })),
+        )
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
@@ -200,10 +251,7 @@ impl Fault for Partition {
             Shape::MajorityRing | Shape::Bridge => nodes / 2,
         };
         let mut plan = Map::new();
-        plan.insert("shape".into(), serde_json::to_value(shape).expect("a plain enum"));
-        plan.insert("order".into(), order.into());
-        plan.insert("size".into(), size.into());
-        plan.insert("outwards".into(), rng.chance(0.5).into());
+        Sides { shape, order, size, outwards: rng.chance(0.5) }.put_into(&mut plan);
         plan
     }
 
@@ -216,13 +264,14 @@ impl Fault for Partition {
         let description = description + &AimedLinks::on_port(plan);
         let links = deployment.links()?;
         let before: Vec<u64> = cut.iter().map(|(a, b)| links.counters(*a, *b).cut).collect();
-        let led = deployment.leader.now();
+        let aimed = aimed_nodes(plan)?.and_then(|nodes| nodes.first().copied());
+        let led = observed_leader(aimed, deployment);
         links.lay(on.id, cut.iter().map(|(a, b)| (*a, *b, LinkPolicy::cut())).collect()).await?;
         Ok(held(victims, description, move |_, on| async move {
             let links = on.deployment.links()?;
             let dropped: u64 =
                 cut.iter().zip(&before).map(|((a, b), before)| links.counters(*a, *b).cut - before).sum();
-            let leader = on.deployment.leader.now();
+            let leader = observed_leader(aimed, &on.deployment);
             links.lift(on.id).await?;
             let changed = leader.is_some() && leader != led;
             let mut measured = Map::new();
@@ -241,13 +290,20 @@ impl Fault for Partition {
     }
 }
 
+/// The leader whose change is evidence: that of the aimed role if it has one, or else that of the run.
+fn observed_leader(aimed: Option<usize>, deployment: &Deployment) -> Option<(usize, u64)> {
+    match aimed.filter(|node| Group::of(&*deployment.target, *node).status.is_some()) {
+        Some(node) => leader_of(deployment, node),
+        None => deployment.leader.now(),
+    }
+}
+
 fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Affected, Error> {
-    let shape: Shape = field(plan, "shape")?;
-    let mut order: Vec<usize> = field(plan, "order")?;
-    let size: usize = field(plan, "size")?;
-    let outwards: bool = field(plan, "outwards")?;
-    let leader = deployment.leader.now().map(|(leader, _)| leader);
-    let first = match exact(plan)? {
+    let Sides { shape, mut order, size, outwards } = Sides::of(plan)?;
+    let aimed = aimed_nodes(plan)?;
+    let leader = aimed.map_or_else(|| deployment.leader.now(), |nodes| leader_among(deployment, &nodes));
+    let leader = leader.map(|(leader, _)| leader);
+    let first = match Named::of(plan)?.exact {
         Some(exact) => exact,
         None => leader
             .filter(|leader| shape == Shape::IsolateLeader && order.contains(leader))
@@ -269,11 +325,11 @@ fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Affected
     let (inside, outside) = (names(deployment, &order[..size]), names(deployment, &order[size..]));
     let description = match shape {
         Shape::Halves | Shape::Minority => format!("cut {inside} from {outside}"),
-        Shape::IsolateLeader if leader == Some(order[0]) => format!("cut the leader {inside} from everyone"),
-        Shape::IsolateOne | Shape::IsolateLeader if order.len() == deployment.nodes.len() => {
-            format!("cut {inside} from everyone")
+        Shape::IsolateOne | Shape::IsolateLeader => {
+            let leads = shape == Shape::IsolateLeader && leader == Some(order[0]);
+            let outside = if order.len() == deployment.nodes.len() { "everyone" } else { &outside };
+            format!("cut {}{inside} from {outside}", if leads { "the leader " } else { "" })
         }
-        Shape::IsolateOne | Shape::IsolateLeader => format!("cut {inside} from {outside}"),
         Shape::MajorityRing => {
             let ring: Vec<_> = order.iter().map(|n| deployment.name(*n)).collect();
             format!("left each node only its neighbours in the ring {}", ring.join(", "))

@@ -8,11 +8,12 @@ use std::collections::BTreeSet;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value as Json};
 use squall_engine::Error;
-use squall_engine::protocol::{Fault, Target};
+use squall_engine::described::Group;
+use squall_engine::protocol::Target;
 use squall_engine::seed::Rng;
 
-use crate::validate::Validate;
-use crate::victims::{EXACT, INSTEAD, Victims, draw, field};
+use crate::validate::{BuiltIn, Reach};
+use crate::victims::{Chosen, EXACT, INSTEAD, NODES, Named, TARGETS, Victims};
 
 /// The upper limit of times in a plan, in seconds. Larger ones overflow clocks.
 const SECONDS_MAX: f64 = 1e9;
@@ -30,9 +31,9 @@ pub(crate) struct Draft<'a> {
     pub target: &'a dyn Target,
 }
 
-/// Implements [`Fault::plan_with`].
-pub(crate) fn complete<F: Fault + Validate>(
-    fault: &F,
+/// Implements [`squall_engine::protocol::Fault::plan_with`].
+pub(crate) fn complete(
+    fault: &dyn BuiltIn,
     given: &Map<String, Json>,
     rng: &mut Rng,
     nodes: usize,
@@ -41,9 +42,12 @@ pub(crate) fn complete<F: Fault + Validate>(
     let drawn = fault.plan(rng, nodes);
     let mut draft = Draft { fault: fault.name(), given, drawn, rng, nodes, target };
     fault.adapt(&mut draft)?;
+    if fault.reach() == Reach::OneVictim {
+        draft.require_one_victim()?;
+    }
     draft.check_keys()?;
     draft.check_numbers()?;
-    draft.adapt_victims()?;
+    draft.adapt_victims(fault.reach())?;
     let mut plan = draft.drawn;
     plan.extend(given.clone());
     Ok(plan)
@@ -94,16 +98,16 @@ impl Draft<'_> {
     }
 
     /// Rejects victims other than a single node.
-    pub fn require_one_victim(&self) -> Result<(), Error> {
+    fn require_one_victim(&self) -> Result<(), Error> {
         let single = [Victims::One, Victims::Leader, Victims::Follower];
-        let group = self.read::<Victims>("targets")?;
+        let group = self.read::<Victims>(TARGETS)?;
         if group.is_some_and(|group| !single.contains(&group)) {
-            return Err(self.must_be("targets", "`one`, `leader` or `follower`"));
+            return Err(self.must_be(TARGETS, "`one`, `leader` or `follower`"));
         }
         // The nodes of `follower` are candidates, of which one is taken.
-        let many = self.read_nodes("nodes")?.is_some_and(|nodes| nodes.len() > 1);
+        let many = self.read_nodes(NODES)?.is_some_and(|nodes| nodes.len() > 1);
         if many && group != Some(Victims::Follower) {
-            return Err(self.must_be("nodes", "a single node"));
+            return Err(self.must_be(NODES, "a single node"));
         }
         Ok(())
     }
@@ -111,7 +115,7 @@ impl Draft<'_> {
     /// Rejects keys that the fault does not read, and values of another type than the drawn ones.
     fn check_keys(&self) -> Result<(), Error> {
         for (key, value) in self.given {
-            if key == EXACT || key == INSTEAD && self.given.contains_key("nodes") {
+            if key == EXACT || key == INSTEAD && self.given.contains_key(NODES) {
                 continue;
             }
             let Some(drawn) = self.drawn.get(key).filter(|_| key != INSTEAD) else {
@@ -155,39 +159,38 @@ impl Draft<'_> {
     }
 
     /// Makes the drawn `targets` and `nodes` agree with the given ones.
-    fn adapt_victims(&mut self) -> Result<(), Error> {
+    fn adapt_victims(&mut self, reach: Reach) -> Result<(), Error> {
         let exact = self.read_nodes(EXACT)?;
-        if !self.drawn.contains_key("nodes") {
-            let chooses = self.drawn.contains_key("order");
-            if !chooses && exact.is_some_and(|exact| exact.len() < self.nodes) {
+        match reach {
+            Reach::Cluster if exact.is_some_and(|exact| exact.len() < self.nodes) => {
                 let fault = self.fault;
                 return Err(Error::Config(format!(
                     "`{fault}` affects every node, so a step cannot choose its victim"
                 )));
             }
-            return Ok(());
+            Reach::Cluster | Reach::Sides => return Ok(()),
+            Reach::Victims | Reach::OneVictim => {}
         }
-        match (self.read::<Victims>("targets")?, self.read_nodes("nodes")?) {
+        match (self.read::<Victims>(TARGETS)?, self.read_nodes(NODES)?) {
             (None, Some(nodes)) => {
-                // A drawn role such as `leader` would take precedence over the nodes.
-                let group = match nodes.len() {
+                // A drawn `leader` or `follower` would take precedence over the nodes.
+                let targets = match nodes.len() {
                     1 => Victims::One,
                     count if count == self.nodes => Victims::All,
                     count if 2 * count > self.nodes => Victims::Majority,
                     _ => Victims::Minority,
                 };
-                self.drawn.insert("targets".into(), serde_json::to_value(group).expect("a plain enum"));
+                Named { targets: Some(targets), ..Named::default() }.put_into(&mut self.drawn);
             }
-            (Some(group), None) if group.is_role() && self.target.status().is_none() => {
+            (Some(targets), None) if targets.needs_leader() && self.target.status().is_none() => {
                 let target = self.target.name();
                 return Err(self.wrong(
-                    "targets",
+                    TARGETS,
                     &format!("needs a target that reports its leader, and `{target}` does not"),
                 ));
             }
-            (Some(group), None) if field::<Victims>(&self.drawn, "targets")? != group => {
-                self.drawn.remove(INSTEAD);
-                self.drawn.extend(draw(self.rng, self.nodes, &[group]));
+            (Some(targets), None) if Chosen::of(&self.drawn)?.targets != targets => {
+                Chosen::draw(self.rng, 0..self.nodes, &[targets]).put_into(&mut self.drawn);
             }
             _ => {}
         }
@@ -197,14 +200,21 @@ impl Draft<'_> {
     /// Rejects named victims that the limit of a `bounded` fault would spare.
     fn check_bound(&self) -> Result<(), Error> {
         let bounded = self.given.get("bounded").or(self.drawn.get("bounded")) == Some(&Json::Bool(true));
-        let named = self.read_nodes("nodes")?.map_or(0, |nodes| nodes.len());
-        let by_role = self.read::<Victims>("targets")?.is_some_and(Victims::is_role);
-        if bounded && !self.is_whole() && !by_role && 2 * named >= self.nodes {
-            let nodes = self.nodes;
-            let problem = format!(
-                "names {named} of {nodes} nodes, which is not a minority; set `bounded: false` to allow it"
-            );
-            return Err(self.wrong("nodes", &problem));
+        let victims = self.read_nodes(NODES)?.unwrap_or_default();
+        let by_leader = self.read::<Victims>(TARGETS)?.is_some_and(Victims::needs_leader);
+        if !bounded || self.is_whole() || by_leader {
+            return Ok(());
+        }
+        for group in Group::all(self.target) {
+            let all = group.nodes(self.nodes);
+            let (named, nodes) = (victims.iter().filter(|node| all.contains(node)).count(), all.len());
+            if 2 * named >= nodes {
+                let of_role = group.role.map(|role| format!(" of `{}`", role.name)).unwrap_or_default();
+                let problem = format!(
+                    "names {named} of {nodes} nodes{of_role}, which is not a minority; set `bounded: false` to allow it"
+                );
+                return Err(self.wrong(NODES, &problem));
+            }
         }
         Ok(())
     }

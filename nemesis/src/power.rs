@@ -13,11 +13,13 @@ use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, PowerLoss as Loss, Torn};
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection};
 
 use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
+use crate::variations::{hunted, only};
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
 const SECTORS: [u32; 2] = [512, 4096];
@@ -84,6 +86,10 @@ impl Fault for PowerLoss {
         disks()
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(6, 1, &["kill"], &[only(Victims::All)])
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         draw(rng, nodes, &self.targets)
     }
@@ -105,6 +111,10 @@ impl Fault for TornWrite {
 
     fn needs(&self) -> BTreeSet<Capability> {
         disks()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(4, 1, &["kill", "power-loss"], &[only(Victims::All)])
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

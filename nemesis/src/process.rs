@@ -7,10 +7,13 @@ use serde_json::{Map, Value as Json};
 use squall_cluster::Error as ClusterError;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
+use crate::aim::aimed_or_all;
 use crate::held::held;
-use crate::validate::Validate;
+use crate::validate::{Reach, Validate};
+use crate::variations::{hunted, only};
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, names, resolve};
 
 /// Kills (SIGKILL) the programs of some nodes; they are started again when the fault ends.
@@ -64,7 +67,11 @@ impl Validate for Pause {
     }
 }
 
-impl Validate for RestartAll {}
+impl Validate for RestartAll {
+    fn reach(&self) -> Reach {
+        Reach::Cluster
+    }
+}
 
 #[async_trait]
 impl Fault for Kill {
@@ -74,6 +81,10 @@ impl Fault for Kill {
 
     fn seen_by(&self) -> &'static str {
         "the kernel"
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(16, 1, &[], &[only(Victims::One), only(Victims::Leader)])
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
@@ -95,12 +106,16 @@ impl Fault for RestartAll {
         "the kernel"
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(2, 2, &["kill"], &[])
+    }
+
     fn plan(&self, _rng: &mut Rng, _nodes: usize) -> Map<String, Json> {
         Map::new()
     }
 
-    async fn begin(&self, _plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
-        kill_all((0..on.deployment.nodes.len()).collect(), on).await
+    async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
+        kill_all(aimed_or_all(plan, &on.deployment)?, on).await
     }
 }
 
@@ -182,6 +197,10 @@ impl Fault for Pause {
 
     fn seen_by(&self) -> &'static str {
         "the kernel"
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(12, 2, &[], &[only(Victims::Leader), only(Victims::Leader)])
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -14,6 +14,7 @@ use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, DelayShape, Endpoint, LinkCounters, LinkPolicy};
 use squall_engine::protocol::{Evidence, Fault, Injected, option_value};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
 use crate::aim::AimedLinks;
@@ -42,6 +43,11 @@ pub(crate) trait Harm:
 
     /// The number of packets that the fault affected.
     fn harmed(counters: &LinkCounters) -> u64;
+
+    /// How a hunt uses the fault.
+    fn variations() -> FaultVariations {
+        FaultVariations::default()
+    }
 
     /// Rejects invalid options.
     fn validate(&self) -> Result<(), Error>;
@@ -121,6 +127,10 @@ impl<H: Harm> Fault for OnLinks<H> {
 
     fn needs(&self) -> BTreeSet<Capability> {
         [Capability::LinkQuality].into()
+    }
+
+    fn variations(&self) -> FaultVariations {
+        H::variations()
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -3,8 +3,10 @@
 use std::sync::Arc;
 
 use schemars::JsonSchema;
+use serde_json::Value as Json;
+use squall_engine::Error;
 use squall_engine::help::Help;
-use squall_engine::protocol::{Fault, FaultKind, options};
+use squall_engine::protocol::{FaultKind, options};
 
 use crate::aim::{self, Aim, Aimed};
 use crate::clock::Clock;
@@ -28,7 +30,7 @@ use crate::rotate::Rotate;
 use crate::threads::Threads;
 use crate::topple::Topple;
 use crate::upgrade::Upgrade;
-use crate::validate::{Validate, Validated};
+use crate::validate::{BuiltIn, Validated};
 
 /// The faults that a campaign can name.
 pub fn faults() -> Vec<FaultKind> {
@@ -38,236 +40,241 @@ pub fn faults() -> Vec<FaultKind> {
 /// Like [`faults`], with the help for each.
 pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
     vec![
-        kind::<Partition>(
+        on_sides::<Partition>(
             "partition",
             "cuts links between nodes, or between clients and nodes",
             "links",
             "faults: [{partition: {shapes: [isolate-leader, one-way]}}]",
         ),
-        kind::<OnLinks<Delay>>(
+        on_links::<OnLinks<Delay>>(
             "delay",
             "delays packets",
             "link-quality",
             "faults: [{delay: {mean: 100ms, jitter: 30ms, shape: pareto}}]",
         ),
-        kind::<OnLinks<Loss>>(
+        on_links::<OnLinks<Loss>>(
             "loss",
             "drops packets, one at a time or in bursts",
             "link-quality",
             "faults: [{loss: {share: 0.1, burst: 5}}]",
         ),
-        kind::<OnLinks<Duplicate>>(
+        on_links::<OnLinks<Duplicate>>(
             "duplicate",
             "delivers packets twice",
             "link-quality",
             "faults: [{duplicate: {share: 0.3, clients: true}}]",
         ),
-        kind::<OnLinks<Reorder>>(
+        on_links::<OnLinks<Reorder>>(
             "reorder",
             "delivers packets out of order",
             "link-quality",
             "faults: [{reorder: {share: 0.1, delay: 5ms}}]",
         ),
-        kind::<OnLinks<Corrupt>>(
+        on_links::<OnLinks<Corrupt>>(
             "corrupt",
             "flips bits in packets",
             "link-quality",
             "faults: [{corrupt: {share: 0.02, undetected: true}}]",
         ),
-        kind::<OnLinks<Bandwidth>>(
+        on_links::<OnLinks<Bandwidth>>(
             "bandwidth",
             "limits the bandwidth of links",
             "link-quality",
             "faults: [{bandwidth: {rate: 50kB}}]",
         ),
-        kind::<OnLinks<Reset>>(
+        on_links::<OnLinks<Reset>>(
             "reset",
             "resets TCP connections",
             "link-quality",
             "faults: [{reset: {targets: [leader]}}]",
         ),
-        kind::<OnLinks<HalfOpen>>(
+        on_links::<OnLinks<HalfOpen>>(
             "half-open",
             "silently drops packets of established TCP connections",
             "link-quality",
             "faults: [{half-open: {clients: true, targets: [one]}}]",
         ),
-        kind::<LostReply>(
+        on_links::<LostReply>(
             "lost-reply",
             "delivers a request, discards its reply and resets the connection",
             "link-quality, and the provider `local` or `simulated`",
             "faults: [{lost-reply: {to: n1, contains: COMMIT}}]",
         ),
-        kind::<Flap>(
+        on_links::<Flap>(
             "flap",
             "takes links down and up repeatedly",
             "links",
             "faults: [{flap: {period: 200ms}}]",
         ),
-        kind::<Topple>(
+        on_nodes::<Topple>(
             "topple",
             "cuts off each new leader some time after its election",
             "links, and a target that reports its leader",
             "faults: [{topple: {reigns: [0ms, 1s]}}]",
         ),
-        kind::<Kill>(
+        on_programs::<Kill>(
             "kill",
             "kills a node's programs (SIGKILL) and starts them again later",
             "nodes",
             "faults: [{kill: {targets: [minority, leader]}}]",
         ),
-        kind::<Pause>(
+        on_nodes::<Pause>(
             "pause",
             "stops a node's programs (SIGSTOP) and continues them later",
             "nodes",
             "faults: [{pause: {targets: [leader]}}]",
         ),
-        kind::<RestartAll>(
+        on_nodes::<RestartAll>(
             "restart-all",
             "kills all nodes at the same time and starts them again later",
             "nodes",
             "faults: [restart-all]",
         ),
-        kind::<GracefulStop>(
+        on_programs::<GracefulStop>(
             "stop",
             "terminates a node's programs (SIGTERM) and starts them again later",
             "nodes",
             "faults: [{stop: {grace: 2s}}]",
         ),
-        kind::<RollingRestart>(
+        on_nodes::<RollingRestart>(
             "rolling-restart",
             "restarts all nodes, one after the other",
             "nodes",
             "faults: [{rolling-restart: {grace: 1s}}]",
         ),
-        kind::<Rotate>(
+        on_nodes::<Rotate>(
             "rotate",
             "takes nodes out in turns, so that the cluster depends on the one that has just returned",
             "what the faults under `by` need",
             "faults: [{rotate: {by: [partition, kill], hold: 1s}}]",
         ),
-        kind::<CrashLoop>(
+        on_nodes::<CrashLoop>(
             "crash-loop",
             "kills a node's programs repeatedly, soon after each start",
             "nodes",
             "faults: [{crash-loop: {targets: [one], life: 300ms}}]",
         ),
-        kind::<Cpu>("cpu", "limits a node's processor time", "cpu-limit", "faults: [{cpu: {share: 0.1}}]"),
-        kind::<Memory>(
+        on_nodes::<Cpu>(
+            "cpu",
+            "limits a node's processor time",
+            "cpu-limit",
+            "faults: [{cpu: {share: 0.1}}]",
+        ),
+        on_nodes::<Memory>(
             "memory",
             "limits the memory of a node's programs",
             "memory-limit",
             "faults: [{memory: {room: 8MiB}}]",
         ),
-        kind::<Clock>(
+        on_nodes::<Clock>(
             "clock",
             "changes a node's wall clock: jumps, drift, freezes",
             "clock",
             "faults: [{clock: {kinds: [jump, walk], max_offset: 60s}}]",
         ),
-        kind::<PowerLoss>(
+        on_nodes::<PowerLoss>(
             "power-loss",
             "kills a node's programs and discards data that was not flushed",
             "disk",
             "faults: [{power-loss: {targets: [majority]}}]",
         ),
-        kind::<TornWrite>(
+        on_nodes::<TornWrite>(
             "torn-write",
             "like power-loss, but a part of the unflushed data survives",
             "disk",
             "faults: [{torn-write: {targets: [one, all]}}]",
         ),
-        kind::<OnDisk<LostFsync>>(
+        on_nodes::<OnDisk<LostFsync>>(
             "lost-fsync",
             "fsync reports success without making data durable; then the power fails",
             "disk",
             "faults: [{lost-fsync: {files: '**/*.wal'}}]",
         ),
-        kind::<OnDisk<DiskErrors>>(
+        on_nodes::<OnDisk<DiskErrors>>(
             "disk-error",
             "makes file operations fail with EIO, ENOSPC or EROFS",
             "disk",
             "faults: [{disk-error: {calls: [fsync], share: 0.5}}]",
         ),
-        kind::<OnDisk<DiskFull>>(
+        on_nodes::<OnDisk<DiskFull>>(
             "disk-full",
             "makes operations that need disk space fail with ENOSPC",
             "disk",
             "faults: [{disk-full: {targets: [one]}}]",
         ),
-        kind::<OnDisk<SlowDisk>>(
+        on_nodes::<OnDisk<SlowDisk>>(
             "slow-disk",
             "delays writes and flushes",
             "disk",
             "faults: [{slow-disk: {delay: 200ms}}]",
         ),
-        kind::<OnDisk<StaleRead>>(
+        on_nodes::<OnDisk<StaleRead>>(
             "stale-read",
             "returns the old content of overwritten blocks",
             "disk",
             "faults: [{stale-read: {share: 1.0}}]",
         ),
-        kind::<BitFlip>(
+        on_nodes::<BitFlip>(
             "bit-flip",
             "flips bits in the files of a stopped node, permanently",
             "damage",
             "faults: [{bit-flip: {files: '**/*.wal', bits: 20}}]",
         ),
-        kind::<Truncate>(
+        on_nodes::<Truncate>(
             "truncate",
             "cuts off the ends of a stopped node's files, permanently",
             "damage",
             "faults: [{truncate: {files: '**/*.wal', bytes: 100}}]",
         ),
-        kind::<Failpoints<Kills>>(
+        on_nodes::<Failpoints<Kills>>(
             "failpoint-kill",
             "kills a node right before or after a file operation or a send",
             "the provider `simulated`",
             "{provider: simulated, faults: [{failpoint-kill: {every: 200ms}}]}",
         ),
-        kind::<Failpoints<PowerLosses>>(
+        on_nodes::<Failpoints<PowerLosses>>(
             "failpoint-power-loss",
             "cuts a node's power right before or after a file operation or a send",
             "the provider `simulated`",
             "{provider: simulated, faults: [{failpoint-power-loss: {after: rename}}]}",
         ),
-        kind::<Failpoints<Stalls>>(
+        on_nodes::<Failpoints<Stalls>>(
             "failpoint-stall",
             "stalls one thread right before or after a file operation or a send",
             "the provider `simulated`",
             "{provider: simulated, faults: [{failpoint-stall: {before: flush, stall: 1s}}]}",
         ),
-        kind::<Failpoints<Errors>>(
+        on_nodes::<Failpoints<Errors>>(
             "failpoint-error",
             "makes single file operations fail with EIO or ENOSPC",
             "the provider `simulated`",
             "{provider: simulated, faults: [{failpoint-error: {before: flush}}]}",
         ),
-        kind::<Threads>(
+        on_nodes::<Threads>(
             "threads",
             "stalls, preempts and reorders a node's threads",
             "the provider `simulated`",
             "{provider: simulated, faults: [{threads: {modes: [preempt]}}]}",
         ),
-        kind::<Membership>(
+        on_nodes::<Membership>(
             "membership",
             "removes a node from the cluster and adds it again",
             "nodes, and a target that supports membership changes",
             "faults: [{membership: {kinds: [replace, rejoin], targets: [leader]}}]",
         ),
-        kind::<Maintain>(
+        on_nodes::<Maintain>(
             "maintenance",
             "runs maintenance tasks on nodes: compact, defragment, save a snapshot",
             "a target that supports such tasks",
             "{targets: [etcd], workloads: [watch], faults: [{maintenance: {kinds: [compact], every: 500ms}}]}",
         ),
-        kind::<Restore>(
+        on_nodes::<Restore>(
             "restore",
             "saves a snapshot, and later restores the whole cluster from it",
             "nodes, and a target that can be restored from a snapshot",
             "{targets: [etcd], workloads: [set], faults: [{restore: {targets: [leader]}}]}",
         ),
-        kind::<Upgrade>(
+        on_nodes::<Upgrade>(
             "upgrade",
             "restarts every node with other options, such as another version",
             "nodes, and a target that can be upgraded",
@@ -276,36 +283,47 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
     ]
 }
 
-fn kind<F>(
-    name: &'static str,
-    summary: &'static str,
-    needs: &'static str,
-    example: &'static str,
-) -> (FaultKind, Help)
-where
-    F: Fault + serde::de::DeserializeOwned + JsonSchema + Default + Validate + 'static,
-{
-    const OF_LINKS: &[&str] = &["on", "between", "from", "to", "port"];
-    let (keys, help): (&[&str], _) = match name {
-        "partition" => {
-            (&["on", "between", "from", "to", "port", "groups"], Help::of::<aim::OnPartition<F>>(example))
-        }
-        "kill" | "stop" => (&["on", "program"], Help::of::<aim::OnProgram<F>>(example)),
-        "restart-all" | "topple" => (&[], Help::of::<F>(example)),
-        _ if name == "flap" || needs.starts_with("link-quality") => {
-            (OF_LINKS, Help::of::<aim::OnLinks<F>>(example))
-        }
-        _ => (&["on"], Help::of::<aim::OnNodes<F>>(example)),
-    };
-    let kind = FaultKind {
+/// The options of a fault.
+trait Options: BuiltIn + serde::de::DeserializeOwned + JsonSchema + Default + 'static {}
+
+impl<F: BuiltIn + serde::de::DeserializeOwned + JsonSchema + Default + 'static> Options for F {}
+
+type Text = &'static str;
+
+fn on_nodes<F: Options>(name: Text, summary: Text, needs: Text, example: Text) -> (FaultKind, Help) {
+    (kind(name, summary, needs, &["on"], read::<F>), Help::of::<aim::OnNodes<F>>(example))
+}
+
+fn on_programs<F: Options>(name: Text, summary: Text, needs: Text, example: Text) -> (FaultKind, Help) {
+    (kind(name, summary, needs, &["on", "program"], read::<F>), Help::of::<aim::OnProgram<F>>(example))
+}
+
+fn on_links<F: Options>(name: Text, summary: Text, needs: Text, example: Text) -> (FaultKind, Help) {
+    let keys = &["on", "between", "from", "to", "port"];
+    (kind(name, summary, needs, keys, read::<F>), Help::of::<aim::OnLinks<F>>(example))
+}
+
+fn on_sides<F: Options>(name: Text, summary: Text, needs: Text, example: Text) -> (FaultKind, Help) {
+    let keys = &["on", "between", "from", "to", "port", "groups", "from_others"];
+    (kind(name, summary, needs, keys, read::<F>), Help::of::<aim::OnPartition<F>>(example))
+}
+
+/// Builds a fault from its name and its own options.
+type Read = fn(&str, &Json) -> Result<Box<dyn BuiltIn>, Error>;
+
+fn read<F: Options>(name: &str, given: &Json) -> Result<Box<dyn BuiltIn>, Error> {
+    Ok(Box::new(options::<F>(name, given)?))
+}
+
+/// `keys` are the options that aim the fault.
+fn kind(name: Text, summary: Text, needs: Text, keys: &'static [Text], read: Read) -> FaultKind {
+    FaultKind {
         name,
         summary,
         needs,
         build: Box::new(move |given| {
             let (aim, given) = Aim::split(name, keys, given)?;
-            let fault: F = options(name, &given)?;
-            Ok(Arc::new(Aimed::new(Arc::new(Validated::new(fault, &given)?), aim, &given)?))
+            Ok(Arc::new(Aimed::new(Validated::new(read(name, &given)?, &given)?, aim, &given)?))
         }),
-    };
-    (kind, help)
+    }
 }

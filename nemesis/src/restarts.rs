@@ -5,17 +5,19 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::Exit;
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection, Stop, units};
 
 use crate::background::{Background, sleep};
 use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
+use crate::variations::{hunted, only};
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, seconds};
 
 /// How long a program may take to end when it is asked to.
@@ -119,6 +121,10 @@ impl Fault for GracefulStop {
         "the kernel"
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(4, 1, &["kill"], &[only(Victims::One)])
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
         drawn.insert("grace_seconds".into(), self.grace.as_secs_f64().into());
@@ -175,6 +181,10 @@ impl Fault for RollingRestart {
         "the kernel and the target"
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(2, 2, &["kill", "stop"], &[])
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &[Victims::All]);
         drawn.insert("grace_seconds".into(), self.grace.as_secs_f64().into());
@@ -224,6 +234,10 @@ impl Fault for CrashLoop {
 
     fn seen_by(&self) -> &'static str {
         "the kernel"
+    }
+
+    fn variations(&self) -> FaultVariations {
+        hunted(3, 1, &["kill"], &[json!({ "life": "300ms" })])
     }
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {

@@ -17,9 +17,8 @@ use squall_engine::{Error, Injection};
 
 use crate::errand;
 use crate::held::held;
-use crate::plan::Draft;
 use crate::restarts::{counts, serves};
-use crate::validate::Validate;
+use crate::validate::{Reach, Validate};
 use crate::victims::{Victims, aimed_at_one, draw, resolve_one};
 
 /// The fault `restore`.
@@ -46,8 +45,8 @@ impl Validate for Restore {
         aimed_at_one(&self.targets, "restore", "takes the snapshot of one node")
     }
 
-    fn adapt(&self, draft: &mut Draft<'_>) -> Result<(), Error> {
-        draft.require_one_victim()
+    fn reach(&self) -> Reach {
+        Reach::OneVictim
     }
 }
 

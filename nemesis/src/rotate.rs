@@ -11,16 +11,18 @@ use std::time::Duration;
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::Capability;
 use squall_engine::help::DurationText;
 use squall_engine::protocol::{Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection, units};
 
 use crate::background::Background;
 use crate::failpoint::{Action, fits_like, sites_problem};
 use crate::validate::Validate;
+use crate::variations::hunted;
 use crate::victims::{Victims, draw, field, names, resolve};
 
 const NAME: &str = "rotate";
@@ -151,6 +153,16 @@ impl Fault for Rotate {
         self.ways().try_for_each(|way| fits_like(NAME, way.fault(), target))
     }
 
+    fn variations(&self) -> FaultVariations {
+        // Without the ways that a target refuses, a rotation is still possible.
+        hunted(
+            0,
+            3,
+            &[],
+            &[json!({ "by": ["partition"], "interrupt": 0, "restart": 0 }), json!({ "by": ["kill"] })],
+        )
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &[Victims::All]);
         drawn.insert("seed".into(), (rng.next() >> 11).into());
@@ -170,8 +182,6 @@ impl Fault for Rotate {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     fn rotate(options: Json) -> Rotate {

@@ -23,7 +23,7 @@ use squall_engine::{Deployment, Error};
 use tokio::task::JoinSet;
 
 use crate::inject::{Origin, Planned, fits, join_all, perform, warn};
-use crate::victims::{EXACT, INSTEAD};
+use crate::victims::{EXACT, INSTEAD, NODES, Named, TARGETS};
 
 /// What a step waits for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -83,7 +83,7 @@ impl When {
 impl Step {
     /// Checks that the step's faults can carry out its `plan` and `on_writer` on a cluster of `nodes` nodes.
     pub fn check(&self, nodes: usize, target: &dyn Target) -> Result<(), Error> {
-        if let Some(key) = ["nodes", "targets", EXACT].into_iter().find(|key| self.plan.contains_key(*key))
+        if let Some(key) = [NODES, TARGETS, EXACT].into_iter().find(|key| self.plan.contains_key(*key))
             && self.on_writer
         {
             return Err(Error::Config(format!(
@@ -104,7 +104,7 @@ impl Step {
     /// The values that the step fixes, if `writer` is its victim.
     fn given(&self, writer: Option<usize>) -> Map<String, Json> {
         let mut given = self.plan.clone();
-        given.extend(writer.map(|node| (EXACT.to_owned(), vec![node].into())));
+        Named { exact: writer.map(|node| vec![node]), ..Named::default() }.put_into(&mut given);
         given
     }
 

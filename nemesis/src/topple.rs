@@ -10,17 +10,21 @@ use std::time::Duration;
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde_json::{Map, Value as Json};
+use serde_json::{Map, Value as Json, json};
 use squall_cluster::Capability;
+use squall_engine::described::Group;
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Error, Injection, Stop};
 
+use crate::aim::{aimed_nodes, aimed_or_all};
 use crate::background::{Background, sleep};
 use crate::plan::Draft;
 use crate::quality::{Direction, around, cut_links, dropped};
-use crate::validate::Validate;
-use crate::victims::field;
+use crate::validate::{OfGroup, Reach, Validate};
+use crate::variations::hunted;
+use crate::victims::{field, leader_among};
 
 /// The fault `topple`.
 #[derive(Clone, Debug, Deserialize, JsonSchema)]
@@ -65,6 +69,23 @@ impl Validate for Topple {
             first < reigns as f64
         })
     }
+
+    fn reach(&self) -> Reach {
+        Reach::Cluster
+    }
+
+    fn of_group(&self) -> Option<&dyn OfGroup> {
+        Some(self)
+    }
+}
+
+impl OfGroup for Topple {
+    fn fits_group(&self, group: &Group<'_>, _plan: &Map<String, Json>) -> Result<(), Error> {
+        let name = group.name;
+        let none =
+            || Error::Config(format!("`topple` needs a role that reports its leader, and `{name}` does not"));
+        group.status.map(drop).ok_or_else(none)
+    }
 }
 
 #[async_trait]
@@ -87,6 +108,10 @@ impl Fault for Topple {
         }
     }
 
+    fn variations(&self) -> FaultVariations {
+        hunted(3, 3, &["partition"], &[json!({ "reigns": ["0ms", "400ms", "2s"] })])
+    }
+
     fn plan(&self, rng: &mut Rng, _nodes: usize) -> Map<String, Json> {
         // The index of the first reign to use.
         let first = rng.index(self.reigns.len());
@@ -98,20 +123,29 @@ impl Fault for Topple {
         let reigns = self.reigns()?;
         on.deployment.links()?;
         let description = "each leader is cut off some time after its election".to_owned();
-        let nodes = (0..on.deployment.nodes.len()).collect();
+        let (nodes, aimed) = (aimed_or_all(plan, &on.deployment)?, aimed_nodes(plan)?);
         let on = on.clone();
-        Ok(Background::start(nodes, description, move |stop| topple(on, reigns, first, stop)))
+        Ok(Background::start(nodes, description, move |stop| topple(on, aimed, reigns, first, stop)))
     }
 }
 
-async fn topple(on: Injection, reigns: Vec<Duration>, first: usize, stop: Stop) -> Result<Evidence, Error> {
+/// Topples the leaders among the `aimed` nodes, or else those of the run.
+async fn topple(
+    on: Injection,
+    aimed: Option<Vec<usize>>,
+    reigns: Vec<Duration>,
+    first: usize,
+    stop: Stop,
+) -> Result<Evidence, Error> {
     let deployment = &on.deployment;
     let links = deployment.links()?;
     let mut fallen: Vec<String> = Vec::new();
     let (mut lost, mut cut, mut before) = (0, Vec::new(), 0);
     let mut last_term = 0;
     while sleep(&stop, LOOK_EVERY).await {
-        let Some((leader, term)) = deployment.leader.now().filter(|(_, term)| *term > last_term) else {
+        let leader =
+            aimed.as_ref().map_or_else(|| deployment.leader.now(), |nodes| leader_among(deployment, nodes));
+        let Some((leader, term)) = leader.filter(|(_, term)| *term > last_term) else {
             continue;
         };
         let reign = reigns[(first + fallen.len()) % reigns.len()];

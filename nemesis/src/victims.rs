@@ -5,6 +5,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value as Json};
+use squall_engine::described::leader_of;
 use squall_engine::seed::Rng;
 use squall_engine::{Deployment, Error};
 
@@ -28,7 +29,7 @@ pub(crate) enum Victims {
 
 impl Victims {
     /// Whether the victim depends on which node leads.
-    pub(crate) fn is_role(self) -> bool {
+    pub(crate) fn needs_leader(self) -> bool {
         matches!(self, Victims::Leader | Victims::Follower)
     }
 }
@@ -36,78 +37,139 @@ impl Victims {
 pub(crate) const EVERY_KIND: [Victims; 5] =
     [Victims::One, Victims::Minority, Victims::Majority, Victims::Leader, Victims::All];
 
-/// Draws the victims and returns a new plan that holds them.
-pub(crate) fn draw(rng: &mut Rng, nodes: usize, among: &[Victims]) -> Map<String, Json> {
-    let mut drawn = Map::new();
-    plan(rng, nodes, among, &mut drawn);
-    drawn
+/// The victims in a plan.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Chosen {
+    pub targets: Victims,
+    /// For `leader` the node to use if none leads, and for `follower` two candidates.
+    pub nodes: Vec<usize>,
+    /// Substitutes, in order. They are used if other faults make all of `nodes` unavailable.
+    pub instead: Vec<usize>,
 }
 
-/// Draws a kind of victims and an order of the nodes, from which they are taken.
-fn plan(rng: &mut Rng, nodes: usize, among: &[Victims], plan: &mut Map<String, Json>) {
-    let victims = among[rng.index(among.len())];
-    let mut order: Vec<usize> = (0..nodes).collect();
-    rng.shuffle(&mut order);
-    let count = match victims {
-        Victims::One | Victims::Leader => 1,
-        // Draw a spare in case the first node is the leader.
-        Victims::Follower => 2,
-        // Between one and the largest minority.
-        Victims::Minority => 1 + rng.index((nodes - 1) / 2),
-        Victims::Majority => (nodes / 2 + 1) + rng.index(nodes - nodes / 2 - 1),
-        Victims::All => nodes,
-    };
-    let others = order.split_off(count.min(nodes));
-    plan.insert("targets".into(), serde_json::to_value(victims).expect("a plain enum"));
-    plan.insert("nodes".into(), order.into());
-    if !others.is_empty() {
-        plan.insert(INSTEAD.into(), others.into());
+/// The keys under which a plan has its victims.
+pub(crate) const TARGETS: &str = "targets";
+pub(crate) const NODES: &str = "nodes";
+pub(crate) const INSTEAD: &str = "instead";
+pub(crate) const ORDER: &str = "order";
+pub(crate) const EXACT: &str = "exact";
+
+impl Chosen {
+    /// Draws one of `kinds`, and such victims from the nodes `among`.
+    pub fn draw(rng: &mut Rng, among: impl IntoIterator<Item = usize>, kinds: &[Victims]) -> Chosen {
+        let targets = kinds[rng.index(kinds.len())];
+        let mut nodes: Vec<usize> = among.into_iter().collect();
+        rng.shuffle(&mut nodes);
+        let all = nodes.len();
+        let count = match targets {
+            Victims::One | Victims::Leader => 1,
+            // Draw a spare in case the first node is the leader.
+            Victims::Follower => 2,
+            // Between one and the largest minority.
+            Victims::Minority => 1 + rng.index((all - 1) / 2),
+            Victims::Majority => (all / 2 + 1) + rng.index(all - all / 2 - 1),
+            Victims::All => all,
+        };
+        let instead = nodes.split_off(count.min(all));
+        Chosen { targets, nodes, instead }
+    }
+
+    pub fn of(plan: &Map<String, Json>) -> Result<Chosen, Error> {
+        let instead = field::<Option<_>>(plan, INSTEAD)?.unwrap_or_default();
+        Ok(Chosen { targets: field(plan, TARGETS)?, nodes: field(plan, NODES)?, instead })
+    }
+
+    /// Replaces the victims of a plan.
+    pub fn put_into(self, plan: &mut Map<String, Json>) {
+        plan.insert(TARGETS.into(), serde_json::json!(self.targets));
+        plan.insert(NODES.into(), self.nodes.into());
+        match self.instead.is_empty() {
+            true => plan.remove(INSTEAD),
+            false => plan.insert(INSTEAD.into(), self.instead.into()),
+        };
+    }
+
+    /// The victims while this node leads.
+    pub fn under(&self, leader: Option<usize>) -> Vec<usize> {
+        match (self.targets, leader) {
+            (Victims::Leader, Some(leader)) => vec![leader],
+            (Victims::Follower, _) => {
+                // In a single-node cluster, use that node even if it leads.
+                let follower = self.nodes.iter().find(|node| Some(**node) != leader);
+                follower.or(self.nodes.first()).copied().into_iter().collect()
+            }
+            _ => self.nodes.clone(),
+        }
     }
 }
 
-/// Plan key for the substitute victims, in order. They are used if other faults make all drawn nodes
-/// unavailable.
-pub(crate) const INSTEAD: &str = "instead";
+/// What a step or a logged plan says about its victims; any part may be missing.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Named {
+    pub targets: Option<Victims>,
+    pub nodes: Option<Vec<usize>>,
+    /// The nodes of a partition, its first side first.
+    pub order: Option<Vec<usize>>,
+    /// Victims that are used whoever leads, such as those of a replayed injection.
+    pub exact: Option<Vec<usize>>,
+}
 
-/// Plan key for fixed victims, such as those of a replayed injection. They are used regardless of their
-/// current roles.
-pub(crate) const EXACT: &str = "exact";
+impl Named {
+    pub fn of(plan: &Map<String, Json>) -> Result<Named, Error> {
+        Ok(Named {
+            targets: field(plan, TARGETS)?,
+            nodes: field(plan, NODES)?,
+            order: field(plan, ORDER)?,
+            exact: field(plan, EXACT)?,
+        })
+    }
 
-/// The plan's fixed victims, if any.
-pub(crate) fn exact(plan: &Map<String, Json>) -> Result<Option<Vec<usize>>, Error> {
-    if plan.contains_key(EXACT) { field(plan, EXACT).map(Some) } else { Ok(None) }
+    /// Sets the parts that are present in a plan.
+    pub fn put_into(self, plan: &mut Map<String, Json>) {
+        plan.extend(self.targets.map(|targets| (TARGETS.into(), serde_json::json!(targets))));
+        for (key, nodes) in [(NODES, self.nodes), (ORDER, self.order), (EXACT, self.exact)] {
+            plan.extend(nodes.map(|nodes| (key.into(), nodes.into())));
+        }
+    }
+
+    /// The nodes that it names, if it does not leave them to chance.
+    pub fn fixed(&self) -> Option<&[usize]> {
+        self.exact.as_deref().or(self.nodes.as_deref()).or(self.order.as_deref())
+    }
+}
+
+/// Draws victims from a whole cluster, and returns a new plan that holds them.
+pub(crate) fn draw(rng: &mut Rng, nodes: usize, kinds: &[Victims]) -> Map<String, Json> {
+    let mut plan = Map::new();
+    Chosen::draw(rng, 0..nodes, kinds).put_into(&mut plan);
+    plan
 }
 
 /// Resolves a plan's victims to node indices. `leader` means the current leader, or the drawn node if there
 /// is none. If no victim is available, the plan's substitutes are used.
 pub(crate) fn resolve(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Vec<usize>, Error> {
-    let drawn: Vec<usize> = match exact(plan)? {
-        Some(nodes) => nodes,
-        None => match (field::<Victims>(plan, "targets")?, deployment.leader.now()) {
-            (Victims::Leader, Some((leader, _))) => vec![leader],
-            (Victims::Follower, leader) => {
-                let leads = |node: &usize| leader.is_some_and(|(leader, _)| leader == *node);
-                let mut drawn: Vec<usize> = field(plan, "nodes")?;
-                // In a single-node cluster, use that node even if it leads.
-                let chosen = drawn.iter().position(|node| !leads(node)).unwrap_or(0);
-                drawn.drain(..chosen);
-                drawn.truncate(1);
-                drawn
-            }
-            _ => field(plan, "nodes")?,
-        },
+    let exists = |node: &usize| *node < deployment.nodes.len();
+    let checked = |nodes: Vec<usize>| match nodes.iter().all(exists) {
+        true => Ok(nodes),
+        false => Err(Error::Config("the planned fault names nodes that are not in the cluster".into())),
     };
-    if drawn.iter().any(|n| *n >= deployment.nodes.len()) {
-        return Err(Error::Config("the planned fault names nodes that are not in the cluster".into()));
+    if let Some(exact) = Named::of(plan)?.exact {
+        return checked(exact);
     }
-    if plan.contains_key(EXACT) || drawn.iter().any(|node| deployment.is_free(*node)) {
-        return Ok(drawn);
+    let chosen = Chosen::of(plan)?;
+    let wanted = checked(chosen.under(deployment.leader.now().map(|(leader, _)| leader)))?;
+    if wanted.iter().any(|node| deployment.is_free(*node)) {
+        return Ok(wanted);
     }
-    let others: Vec<usize> = if plan.contains_key(INSTEAD) { field(plan, INSTEAD)? } else { Vec::new() };
-    let candidates = field::<Vec<usize>>(plan, "nodes")?.into_iter().chain(others);
-    let free = candidates.filter(|node| *node < deployment.nodes.len() && deployment.is_free(*node));
-    let free: Vec<usize> = free.take(drawn.len()).collect();
-    Ok(if free.is_empty() { drawn } else { free })
+    let candidates = chosen.nodes.into_iter().chain(chosen.instead);
+    let free = candidates.filter(|node| exists(node) && deployment.is_free(*node));
+    let free: Vec<usize> = free.take(wanted.len()).collect();
+    Ok(if free.is_empty() { wanted } else { free })
+}
+
+/// The first of `nodes` that leads its role or the cluster, and its term.
+pub(crate) fn leader_among(deployment: &Deployment, nodes: &[usize]) -> Option<(usize, u64)> {
+    nodes.iter().find_map(|node| leader_of(deployment, *node).filter(|(leader, _)| leader == node))
 }
 
 /// Like `resolve`, but returns only the first victim.
@@ -163,13 +225,23 @@ mod tests {
     use super::*;
 
     #[test]
+    fn victims_keep_their_form_in_plans() {
+        let logged = serde_json::json!({"targets": "follower", "nodes": [2, 0], "instead": [1], "seed": 7});
+        let mut plan = logged.as_object().unwrap().clone();
+        let chosen = Chosen::of(&plan).unwrap();
+        assert_eq!((chosen.under(Some(2)), chosen.under(None)), (vec![0], vec![2]));
+        chosen.put_into(&mut plan);
+        assert_eq!(Json::from(plan.clone()), logged);
+        Chosen { targets: Victims::All, nodes: vec![1], instead: Vec::new() }.put_into(&mut plan);
+        assert_eq!(Json::from(plan), serde_json::json!({"targets": "all", "nodes": [1], "seed": 7}));
+    }
+
+    #[test]
     fn minorities_and_majorities_are_what_they_say() {
         for nodes in 1..=9usize {
             for k in 0..200 {
                 for among in EVERY_KIND.into_iter().chain([Victims::Follower]) {
-                    let mut drawn = Map::new();
-                    plan(&mut Seed(3).fault(k), nodes, &[among], &mut drawn);
-                    let count = field::<Vec<usize>>(&drawn, "nodes").unwrap().len();
+                    let count = Chosen::draw(&mut Seed(3).fault(k), 0..nodes, &[among]).nodes.len();
                     match among {
                         Victims::One | Victims::Leader => assert_eq!(count, 1),
                         Victims::Follower => assert_eq!(count, 2.min(nodes)),

@@ -63,6 +63,7 @@ impl Workload for Own {
 
     fn variations(&self) -> WorkloadVariations {
         let mut variations = WorkloadVariations::new(8, []);
+        variations.is_defined_by_target = true;
         variations.faults = ["lost-reply", "reset"].map(str::to_owned).into();
         variations
     }

@@ -76,6 +76,8 @@ impl Workload for WithoutClient {
     }
 
     fn variations(&self) -> WorkloadVariations {
-        WorkloadVariations::new(8, [])
+        let mut variations = WorkloadVariations::new(8, []);
+        (variations.is_defined_by_target, variations.is_idle) = (true, self.0 == HEALTH);
+        variations
     }
 }

@@ -16,7 +16,7 @@ use squall_cluster::{Capability, ClientNet, Program};
 use crate::generator::Generator;
 use crate::operation::{Completion, Operation};
 use crate::seed::{Rng, Seed};
-use crate::vary::{TargetVariations, WorkloadVariations};
+use crate::vary::{FaultVariations, TargetVariations, WorkloadVariations};
 use crate::{Deployment, Error, Injection};
 
 /// The names, addresses and data directories of a cluster's nodes.
@@ -387,6 +387,11 @@ pub trait Fault: Send + Sync + Debug {
     /// Checks that the target supports this fault. The error says what is missing.
     fn fits(&self, _target: &dyn Target) -> Result<(), Error> {
         Ok(())
+    }
+
+    /// How often a hunt draws this fault, and with which options. A hunt asks the fault that is built without options.
+    fn variations(&self) -> FaultVariations {
+        FaultVariations::default()
     }
 
     /// Draws a random injection plan for a cluster of `nodes` nodes.

@@ -1,4 +1,4 @@
-//! What a hunt may vary about a target or a workload without turning correct behaviour into a finding.
+//! What a hunt may vary about a target, a workload or a fault without turning correct behaviour into a finding.
 
 use std::collections::BTreeMap;
 
@@ -92,6 +92,10 @@ pub struct WorkloadVariations {
     pub faults: Vec<String>,
     /// Whether the workload checks timeouts, such as those of leases, so that it needs long runs and long faults.
     pub checks_timeouts: bool,
+    /// Whether the target defines the operations. They are then an application's, which may repeat its requests.
+    pub is_defined_by_target: bool,
+    /// Whether the workload sends nothing, so that faults which wait for a request or a system call would never strike.
+    pub is_idle: bool,
 }
 
 impl Default for WorkloadVariations {
@@ -112,6 +116,47 @@ impl WorkloadVariations {
             nodes_min: 1,
             faults: Vec::new(),
             checks_timeouts: false,
+            is_defined_by_target: false,
+            is_idle: false,
+        }
+    }
+}
+
+/// How a hunt uses a fault that the user did not name. By default it never does, because only the fault's author knows
+/// whether every correct system survives it.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct FaultVariations {
+    /// How often a hunt draws the fault, relative to others; 0 for never. `kill` has 16, and `loss` 1.
+    pub weight: u32,
+    /// Sets of options that are as likely as the defaults. Those that do not suit the target are left out.
+    pub variants: Vec<Json>,
+    /// The fewest nodes with which the fault has an effect, and which survive it. From 3 on, they must be of one role.
+    pub nodes_min: u32,
+    /// Faults whose harm it includes. A target that refuses or leaves out one of them is spared this fault too.
+    pub includes: Vec<String>,
+    /// Whether it waits for a request or a system call, so that it would never strike an idle system.
+    pub needs_load: bool,
+    /// Whether it shows something new only where requests are repeated, as applications do and a store's clients never.
+    pub needs_retries: bool,
+}
+
+impl Default for FaultVariations {
+    fn default() -> Self {
+        FaultVariations::new(0, [])
+    }
+}
+
+impl FaultVariations {
+    /// A fault with this weight and these sets of options, such as `json!({"targets": ["leader"]})`.
+    pub fn new(weight: u32, variants: impl IntoIterator<Item = Json>) -> Self {
+        FaultVariations {
+            weight,
+            variants: variants.into_iter().collect(),
+            nodes_min: 1,
+            includes: Vec::new(),
+            needs_load: false,
+            needs_retries: false,
         }
     }
 }

@@ -1,44 +1,58 @@
 //! The options that aim any fault: at a role, a node or a program, or at the links between them.
 //!
-//! [`Aimed`] takes these options away from a fault. It redraws the victims of the fault's plan among the chosen nodes, and
-//! adds the chosen links to the plan only when the fault begins. So a logged plan can be run again with the same options.
+//! [`Aimed`] takes these options away from a fault. It redraws the victims of the fault's plan among the chosen nodes
+//! (`plans`), and adds the chosen nodes and links to the plan only when the fault begins. So a logged plan can be run again
+//! with the same options.
 
 mod links;
 mod options;
+mod plans;
 mod select;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use async_trait::async_trait;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
 use squall_cluster::connections::LOST_REPLY;
-use squall_engine::described::{client_nodes, role_of, roles};
+use squall_engine::described::role_of;
 use squall_engine::protocol::{Fault, Injected, Target};
 use squall_engine::seed::Rng;
+use squall_engine::vary::FaultVariations;
 use squall_engine::{Deployment, Error, Injection};
 
 use crate::held::held;
 use crate::process::end_program;
-use crate::victims::{EXACT, INSTEAD, Victims, draw, field, resolve, seconds};
+use crate::validate::{Reach, Validated};
+use crate::victims::{Chosen, EXACT, Named, Victims, field, leader_among, resolve, seconds};
 pub(crate) use links::{AimedLinks, PORT};
 pub(crate) use options::{Aim, OnLinks, OnNodes, OnPartition, OnProgram};
 
-const PARTITION: &str = "partition";
+/// The key of the nodes that a fault is aimed at, in a plan that has begun.
+const NODES: &str = "aimed_nodes";
+
+/// The nodes that a plan's fault is aimed at, unless it has all to choose from.
+pub(crate) fn aimed_nodes(plan: &Map<String, Json>) -> Result<Option<Vec<usize>>, Error> {
+    field(plan, NODES)
+}
+
+/// The nodes that a fault of [`Reach::Cluster`] affects.
+pub(crate) fn aimed_or_all(plan: &Map<String, Json>, deployment: &Deployment) -> Result<Vec<usize>, Error> {
+    Ok(aimed_nodes(plan)?.unwrap_or_else(|| (0..deployment.nodes.len()).collect()))
+}
 
 /// A fault with its aim.
 #[derive(Debug)]
 pub(crate) struct Aimed {
-    fault: Arc<dyn Fault>,
+    fault: Validated,
     aim: Aim,
-    /// Whether the fault's own options choose among the nodes that the aim names, with `targets` or `shapes`.
+    /// Whether the fault's options choose among the nodes that the aim names, with `targets`, `shapes` or `from_others`.
     chooses: bool,
 }
 
 impl Aimed {
     /// `fault` was built from `options`, which no longer have those of `aim`.
-    pub fn new(fault: Arc<dyn Fault>, aim: Aim, options: &Json) -> Result<Self, Error> {
+    pub fn new(fault: Validated, aim: Aim, options: &Json) -> Result<Self, Error> {
         let own = ["targets", "shapes", "clients"].into_iter().find(|key| options.get(key).is_some());
         if let Some(own) = own.filter(|_| aim.names_links()) {
             let name = fault.name();
@@ -47,95 +61,30 @@ impl Aimed {
             )));
         }
         let names_nodes = aim.on.is_some() || aim.program.is_some();
-        Ok(Aimed { fault, aim, chooses: names_nodes && own.is_some_and(|own| own != "clients") })
+        let chooses = names_nodes && own.is_some_and(|own| own != "clients") || aim.from_others == Some(true);
+        Ok(Aimed { fault, aim, chooses })
     }
 
-    /// Adapts the `drawn` plan to the aim and to the target's roles. `given` are the values that a step fixes.
-    fn aimed(
+    fn reach(&self) -> Reach {
+        self.fault.fault.reach()
+    }
+
+    /// Replaces `leader` or `follower` with a node, where the leader of the run may not be the one that is meant. `on` are
+    /// the nodes of the aim.
+    async fn find_leader(
         &self,
-        mut drawn: Map<String, Json>,
-        given: Option<&Map<String, Json>>,
-        rng: &mut Rng,
-        (nodes, target): (usize, &dyn Target),
-    ) -> Result<Map<String, Json>, Error> {
-        let is_given = |key: &str| given.is_some_and(|given| given.contains_key(key));
-        let on = self.aim.nodes(nodes, target)?;
-        if ["nodes", "order", EXACT].into_iter().any(is_given) {
-            return Ok(drawn);
-        }
-        if self.name() == PARTITION {
-            self.aim_partition(&mut drawn, on, is_given("shape"), rng, (nodes, target))?;
-        } else if drawn.contains_key("nodes") {
-            // A step hits every node that it names, unless it says how to choose among them.
-            let whole = on.is_some() && given.is_some() && !self.chooses && !is_given("targets");
-            let victims = if whole { Victims::All } else { field(&drawn, "targets")? };
-            let exposed = self.exposed(nodes, target);
-            let unless_all = || Some(exposed.clone()).filter(|exposed| exposed.len() < nodes);
-            if let Some(among) =
-                on.or_else(|| within_a_role(victims, rng, &exposed, target)).or_else(unless_all)
-            {
-                drawn.remove(INSTEAD);
-                drawn.extend(draw(rng, among.len(), &[victims]));
-                renumber(&mut drawn, &among)?;
-            }
-        } else if on.is_some() {
-            let name = self.name();
-            return Err(Error::Config(format!("`on` cannot aim `{name}`, which chooses its nodes itself")));
-        }
-        Ok(drawn)
-    }
-
-    /// The nodes that the fault may choose by itself. The links of a spared node are affected like those of any client.
-    fn exposed(&self, nodes: usize, target: &dyn Target) -> Vec<usize> {
-        let is_on_links =
-            self.needs().iter().any(|need| matches!(need, Capability::Links | Capability::LinkQuality));
-        let spared = target.described().filter(|_| !is_on_links).map_or(0..0, |described| described.spared());
-        (0..nodes).filter(|node| !spared.contains(node)).collect()
-    }
-
-    fn aim_partition(
-        &self,
-        drawn: &mut Map<String, Json>,
+        plan: &mut Map<String, Json>,
         on: Option<Vec<usize>>,
-        has_shape: bool,
-        rng: &mut Rng,
-        (nodes, target): (usize, &dyn Target),
+        deployment: &Deployment,
     ) -> Result<(), Error> {
-        let among = match on {
-            Some(on) if !self.chooses && !has_shape => {
-                if on.len() == nodes {
-                    let text = "`on` of `partition` names every node, so there is none to cut them from; add `shapes`";
-                    return Err(Error::Config(text.into()));
-                }
-                let order: Vec<usize> =
-                    on.iter().copied().chain((0..nodes).filter(|n| !on.contains(n))).collect();
-                drawn.extend(object(json!({"shape": "halves", "order": order, "size": on.len()})));
-                return Ok(());
-            }
-            Some(on) => on,
-            None if drawn["shape"] == "client" && !roles(target).is_empty() => {
-                (0..client_nodes(target, nodes)).collect()
-            }
-            None => return Ok(()),
-        };
-        let kept = has_shape || drawn["shape"] == "client";
-        let shape = if kept { object(json!({"shape": drawn["shape"]})) } else { Map::new() };
-        *drawn = self.fault.plan_with(&shape, rng, among.len(), target)?;
-        renumber(drawn, &among)
-    }
-
-    /// Replaces `leader` or `follower` with a node, where the leader of the run may not be the one that is meant.
-    async fn find_leader(&self, plan: &mut Map<String, Json>, deployment: &Deployment) -> Result<(), Error> {
-        let target = &*deployment.target;
-        let victims = field::<Victims>(plan, "targets").ok().filter(|victims| victims.is_role());
-        let Some(victims) = victims.filter(|_| !plan.contains_key(EXACT)) else { return Ok(()) };
-        let drawn: Vec<usize> = field(plan, "nodes")?;
-        let of_role = || Some(role_of(target, *drawn.first()?)?.nodes.clone().collect());
-        let Some(among) = self.aim.nodes(deployment.nodes.len(), target)?.or_else(of_role) else {
+        let (target, named) = (&*deployment.target, Named::of(plan)?);
+        if !named.targets.is_some_and(Victims::needs_leader) || named.exact.is_some() {
             return Ok(());
-        };
-        let mut leader =
-            deployment.leader.now().map(|(leader, _)| leader).filter(|leader| among.contains(leader));
+        }
+        let chosen = Chosen::of(plan)?;
+        let of_role = || Some(role_of(target, *chosen.nodes.first()?)?.nodes.clone().collect());
+        let Some(among) = on.or_else(of_role) else { return Ok(()) };
+        let mut leader = leader_among(deployment, &among).map(|(leader, _)| leader);
         for node in among {
             if let (None, Some(described)) = (leader, target.described())
                 && described.leads(node, deployment.via()).await
@@ -143,49 +92,10 @@ impl Aimed {
                 leader = Some(node);
             }
         }
-        let chosen = match victims {
-            Victims::Leader => leader,
-            _ => drawn.iter().copied().find(|node| Some(*node) != leader),
-        };
-        let nodes: Vec<usize> = chosen.or(drawn.first().copied()).into_iter().collect();
-        plan.extend(object(json!({"targets": "one", "nodes": nodes})));
+        let nodes = chosen.under(leader).into_iter().take(1).collect();
+        Chosen { targets: Victims::One, nodes, ..chosen }.put_into(plan);
         Ok(())
     }
-}
-
-/// The nodes of the role within which a minority, a majority or a leader is meant; `None` for the whole cluster.
-fn within_a_role(
-    victims: Victims,
-    rng: &mut Rng,
-    among: &[usize],
-    target: &dyn Target,
-) -> Option<Vec<usize>> {
-    let with_leader: Vec<_> = roles(target).iter().filter(|role| role.has_leader).collect();
-    let role = match victims {
-        Victims::One | Victims::All => return None,
-        _ if roles(target).is_empty() => return None,
-        Victims::Leader | Victims::Follower if !with_leader.is_empty() => {
-            with_leader[rng.index(with_leader.len())]
-        }
-        _ => role_of(target, among[rng.index(among.len())])?,
-    };
-    Some(role.nodes.clone().collect())
-}
-
-/// Turns the places within `among` that a plan names into nodes of the cluster.
-fn renumber(plan: &mut Map<String, Json>, among: &[usize]) -> Result<(), Error> {
-    for key in ["nodes", INSTEAD, "order"] {
-        if plan.contains_key(key) {
-            let nodes: Vec<usize> =
-                field::<Vec<usize>>(plan, key)?.into_iter().map(|place| among[place]).collect();
-            plan.insert(key.to_owned(), nodes.into());
-        }
-    }
-    Ok(())
-}
-
-fn object(json: Json) -> Map<String, Json> {
-    json.as_object().cloned().unwrap_or_default()
 }
 
 #[async_trait]
@@ -206,6 +116,10 @@ impl Fault for Aimed {
         self.fault.fits(target)
     }
 
+    fn variations(&self) -> FaultVariations {
+        self.fault.variations()
+    }
+
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         self.fault.plan(rng, nodes)
     }
@@ -224,8 +138,17 @@ impl Fault for Aimed {
         target: &dyn Target,
     ) -> Result<Map<String, Json>, Error> {
         self.aim.check(nodes, target)?;
-        let drawn = self.fault.plan_with(given, rng, nodes, target)?;
-        self.aimed(drawn, Some(given), rng, (nodes, target))
+        let (on, mut given) = (self.aim.nodes(nodes, target)?, given.clone());
+        // An exact replay names the nodes that were affected, which for such a fault are those of the aim.
+        if self.reach() == Reach::Cluster
+            && on.is_some()
+            && field(&given, EXACT).is_ok_and(|exact: Option<_>| exact == on)
+        {
+            given.remove(EXACT);
+        }
+        let drawn = self.fault.plan_with(&given, rng, nodes, target)?;
+        self.check_roles(on.as_deref(), &given, target)?;
+        self.aimed(drawn, Some(&given), rng, (nodes, target))
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
@@ -247,7 +170,9 @@ impl Fault for Aimed {
 impl Aimed {
     async fn inject(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let (deployment, mut plan) = (&on.deployment, plan.clone());
-        self.find_leader(&mut plan, deployment).await?;
+        let nodes = self.aim.nodes(deployment.nodes.len(), &*deployment.target)?;
+        plan.extend(nodes.clone().map(|nodes| (NODES.to_owned(), nodes.into())));
+        self.find_leader(&mut plan, nodes, deployment).await?;
         if let Some(program) = &self.aim.program {
             let grace =
                 if self.name() == "kill" { Default::default() } else { seconds(&plan, "grace_seconds")? };

@@ -40,6 +40,7 @@ pub(crate) struct Aim {
     pub(super) to: Option<Selector>,
     pub(super) port: Option<Port>,
     pub(super) groups: Option<Vec<Selector>>,
+    pub(super) from_others: Option<bool>,
 }
 
 impl Aim {
@@ -62,6 +63,7 @@ impl Aim {
             to: read!("to"),
             port: read!("port"),
             groups: read!("groups"),
+            from_others: read!("from_others"),
         };
         let ways = [
             aim.on.is_some(),
@@ -75,6 +77,8 @@ impl Aim {
             return Err(wrong("`between` needs two sides, such as `[app, db]`"));
         } else if aim.groups.as_ref().is_some_and(|groups| groups.len() < 2) {
             return Err(wrong("`groups` needs at least two groups, such as `[[app, db1], [db2, db3]]`"));
+        } else if aim.from_others.is_some() && aim.on.is_none() {
+            return Err(wrong("`from_others` is about the nodes outside `on`; add `on`, or remove it"));
         }
         Ok((aim, if others.is_empty() { Json::Null } else { others.into() }))
     }
@@ -129,4 +133,6 @@ pub(crate) struct OnPartition<F> {
     options: OnLinks<F>,
     /// Groups of roles, nodes or `clients` that are cut from each other.
     groups: Option<Vec<Json>>,
+    /// Draws a shape among the nodes of `on`, and puts all other nodes on its second side.
+    from_others: Option<bool>,
 }

@@ -17,6 +17,7 @@ use crate::failpoint::crash_once;
 use crate::process::pause_all;
 use crate::quality::{Direction, around, cut_links, dropped};
 use crate::restarts::{GRACE, counts, serves};
+use crate::victims::leader_among;
 
 /// How long a turn waits for a node to become ready, and then for an operation to succeed.
 const SERVE_LIMIT: Duration = Duration::from_secs(10);
@@ -190,9 +191,9 @@ impl Rotation {
         if present.is_empty() {
             return Ok(());
         }
-        let leader = self.on.deployment.leader.now().map(|(leader, _)| leader);
+        let leader = leader_among(&self.on.deployment, &present).map(|(leader, _)| leader);
         let (any, aims) = (present[self.rng.index(present.len())], self.rng.chance(0.5));
-        let node = leader.filter(|leader| aims && present.contains(leader)).unwrap_or(any);
+        let node = leader.filter(|_| aims).unwrap_or(any);
         let way = self.options.by[self.rng.index(self.options.by.len())];
         self.out.push_back((node, way));
         self.take_out(node, way).await

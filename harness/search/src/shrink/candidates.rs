@@ -3,9 +3,10 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::{Value as Json, json};
+use serde_json::json;
 use squall_campaign::Registry;
 use squall_campaign::campaign::{RunPlan, StepPlan};
+use squall_nemesis::internal::for_fewer_nodes;
 
 /// A smaller run and a description of the change.
 #[derive(Debug)]
@@ -96,31 +97,7 @@ fn fewer_nodes(plan: &RunPlan, all: &mut Vec<Candidate>) {
 
 /// Adapts a step to a smaller cluster by dropping the removed nodes. Returns `None` if it cannot be adapted.
 fn fitted(step: &StepPlan, nodes: usize) -> Option<StepPlan> {
-    let mut step = step.clone();
-    for name in ["nodes", "order", "exact"] {
-        if let Some(Json::Array(places)) = step.plan.get_mut(name) {
-            places.retain(|place| place.as_u64().is_some_and(|place| place < nodes as u64));
-            if places.is_empty() {
-                return None;
-            }
-            if let (Some(minority), "nodes") = (step.plan.get("targets"), name)
-                && minority == "minority"
-            {
-                let most = (nodes.saturating_sub(1) / 2).max(1);
-                step.plan["nodes"].as_array_mut()?.truncate(most);
-            }
-        }
-    }
-    // A partition's `size` is the number of nodes on its first side. Leave at least one for the other side.
-    if let Some(size) = step.plan.get("size").and_then(Json::as_u64) {
-        let most = (nodes as u64).saturating_sub(1).max(1);
-        step.plan.insert("size".into(), size.min(most).into());
-        let whole = matches!(step.plan.get("shape").and_then(Json::as_str), Some("majority-ring" | "bridge"));
-        if whole || nodes < 2 {
-            return None;
-        }
-    }
-    Some(step)
+    Some(StepPlan { plan: for_fewer_nodes(&step.plan, nodes)?, ..step.clone() })
 }
 
 fn fewer_clients(plan: &RunPlan, all: &mut Vec<Candidate>) {

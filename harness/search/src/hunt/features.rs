@@ -1,7 +1,7 @@
 //! Describes what happened in a run as a set of features, whose rarity ranks the corpus.
 //!
-//! Features are the templates of the nodes' log lines, the states of the cluster (active faults, and the role of the
-//! nodes that they hit), the outcomes of operations, and what the Antithesis SDKs report.
+//! Features are the templates of the nodes' log lines, the states of the cluster (active faults, and whether they
+//! hit the leader), the outcomes of operations, and what the Antithesis SDKs report.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

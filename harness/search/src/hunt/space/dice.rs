@@ -46,6 +46,12 @@ impl<'a> Dice<'a> {
         })
     }
 
+    /// Whether choices are pinned, but none of these.
+    pub fn is_pinned_without(&self, names: &[&str]) -> bool {
+        self.pinned
+            .is_some_and(|pinned| !pinned.is_empty() && !names.iter().any(|name| pinned.contains_key(*name)))
+    }
+
     /// Random numbers for details that are not worth recording.
     pub fn rng(&self, name: &str) -> Rng {
         Seed(self.seed).key(mix(0, name.as_bytes()), self.attempt)

@@ -8,11 +8,13 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+use squall_nemesis::internal::{hitting, hitting_one, isolating_first};
 
-use super::catalog::{Kind, Supported};
+use super::catalog::Supported;
 use super::dice::Dice;
 use super::scenario::Scenario;
-use super::steps::{map, rounds, share, step};
+use super::scope::Scope;
+use super::steps::{rounds, share, step};
 
 /// How many kinds of random faults a run has, with weights.
 const KINDS: [(usize, u32); 5] = [(0, 1), (1, 8), (2, 6), (3, 2), (6, 1)];
@@ -33,21 +35,19 @@ const RATE_OF_RACES: f64 = 100.0;
 const ROUND: Duration = Duration::from_secs(2);
 
 /// Draws the faults of one run.
-#[derive(Debug)]
 pub(super) struct Faults<'a> {
     /// The kinds that suit the run's target, options and number of nodes.
     pub kinds: Vec<&'a Supported>,
-    /// The target's maintenance tasks.
+    /// The maintenance tasks of the scope.
     pub tasks: &'a [String],
     /// The faults that disturb what the run's first workload checks.
     pub favoured: &'a [String],
-    /// Whether the target reports its leader.
-    pub knows_leader: bool,
+    pub scope: Scope<'a>,
 }
 
 impl Faults<'_> {
     pub fn has(&self, name: &str) -> bool {
-        self.kinds.iter().any(|supported| supported.kind.name == name)
+        self.kinds.iter().any(|supported| supported.name == name)
     }
 
     /// The weighted faults, with the weight 0 for those that do not suit the run.
@@ -59,11 +59,13 @@ impl Faults<'_> {
         self.favoured.iter().any(|favoured| favoured == name)
     }
 
-    /// Replaces the faults and the schedule of `plan`, whose length and nodes are decided.
+    /// Replaces the faults and the schedule of `plan`, whose length and nodes are decided. The random faults are not aimed
+    /// at the scope yet, so that they can be [sharpened](Faults::sharpen).
     pub fn draw(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) -> Option<()> {
         (plan.schedule, plan.faults, plan.lanes) = (Vec::new(), Vec::new(), None);
         scenario.schedule(self, plan, dice)?;
         self.maintenance(plan, scenario, dice);
+        plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();
         self.background(plan, dice);
         if scenario == Scenario::Random {
             self.random(plan, dice);
@@ -76,13 +78,14 @@ impl Faults<'_> {
         let counts = if outage { &KINDS_IN_OUTAGE[..] } else { &KINDS[..] };
         let mut left: Vec<&Supported> = self.kinds.clone();
         for place in 1..=dice.pick("faults", counts).unwrap_or(0) {
-            let weight = |kind: &Kind| kind.weight * if self.favours(kind.name) { FAVOUR } else { 1 };
-            let weights: Vec<_> = left.iter().map(|s| (s.kind.name, weight(s.kind))).collect();
+            let weight =
+                |kind: &Supported| kind.variations.weight * if self.favours(kind.name) { FAVOUR } else { 1 };
+            let weights: Vec<_> = left.iter().map(|s| (s.name, weight(s))).collect();
             let Some(name) = dice.pick(&format!("fault{place}"), &weights) else { break };
-            let variants = left.iter().filter(|s| s.kind.name == name).flat_map(|s| &s.variants);
+            let variants = left.iter().filter(|s| s.name == name).flat_map(|s| &s.variants);
             let variants: Vec<_> = variants.map(|choice| (choice.clone(), 1)).collect();
             plan.faults.extend(dice.pick(&format!("fault.{name}"), &variants));
-            left.retain(|supported| supported.kind.name != name);
+            left.retain(|supported| supported.name != name);
         }
         let most = plan.faults.len().min(2) as u32;
         plan.lanes = match most {
@@ -111,7 +114,7 @@ impl Faults<'_> {
             _ => 0.5,
         };
         if threads && !is_named && self.has("threads") && dice.chance("threads", share) {
-            plan.schedule.push(thread_schedules(plan.time_limit));
+            plan.schedule.push(self.scope.aim_step(thread_schedules(plan.time_limit)));
         }
     }
 
@@ -120,22 +123,26 @@ impl Faults<'_> {
         let ways = self.among([("partition", 4), ("kill", 2), ("pause", 1)]);
         // An outage would keep the faults that make leases expire from the nodes that hold them.
         let behind = if self.favours("pause") { 0.1 } else { 0.25 };
-        if plan.nodes < 3 || plan.time_limit <= ROUND || !dice.chance("outage", behind) {
+        let nodes = self.scope.nodes(plan.nodes);
+        if nodes.len() < 3 || plan.time_limit <= ROUND || !dice.chance("outage", behind) {
             return false;
         }
         let Some(way) = dice.pick("outage.by", &ways) else { return false };
-        let mut order: Vec<u32> = (0..plan.nodes).collect();
+        let mut order: Vec<usize> = nodes.clone().collect();
         dice.rng("outage.node").shuffle(&mut order);
         let (begin, lasts) = (share(plan.time_limit, 0.05), share(plan.time_limit, 0.65));
         let victim = match way {
-            "partition" => json!({ "shape": "isolate-one", "order": order }),
-            _ => json!({ "targets": "one", "nodes": order[..1] }),
+            "partition" => {
+                let others = (0..plan.nodes as usize).filter(|node| !nodes.contains(node));
+                isolating_first(order.iter().copied().chain(others).collect())
+            }
+            _ => hitting_one(order[0]),
         };
-        plan.schedule.push(StepPlan { plan: map(victim), ..step(way, Json::Null, begin, lasts) });
+        plan.schedule.push(StepPlan { plan: victim, ..step(way, Json::Null, begin, lasts) });
         // Peers that were restarted no longer have the recent log in memory, and must send what is on their disks.
         if self.has("kill") && dice.chance("outage.peers_restart", 0.6) {
             let restart = step("kill", Json::Null, begin + share(lasts, 0.75), Duration::from_millis(100));
-            plan.schedule.push(StepPlan { plan: map(json!({ "nodes": order[1..] })), ..restart });
+            plan.schedule.push(StepPlan { plan: hitting(&order[1..]), ..restart });
         }
         true
     }
@@ -155,7 +162,11 @@ impl Faults<'_> {
             if task == sure || dice.chance(&format!("maintenance.{task}"), 0.3) {
                 let every = [("100ms", 1), ("300ms", 2), ("1s", 2)];
                 let every = dice.pick(&format!("maintenance.{task}.every"), &every);
-                let options = json!({ "kinds": [task], "every": every });
+                let mut options = json!({ "kinds": [task], "every": every });
+                // Without `targets`, a step would always take all nodes of the role.
+                if self.scope.role.is_some() {
+                    options["targets"] = json!(["one", "leader", "all"]);
+                }
                 plan.schedule
                     .push(rounds(step("maintenance", options, Duration::ZERO, ROUND), plan.time_limit));
             }

@@ -9,6 +9,7 @@ mod faults;
 mod fixed;
 mod load;
 mod scenario;
+mod scope;
 mod steps;
 mod support;
 mod workloads;

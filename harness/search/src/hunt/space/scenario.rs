@@ -47,8 +47,11 @@ impl fmt::Display for Scenario {
 }
 
 impl Scenario {
-    /// Chooses among the scenarios that `faults` allow, for a workload that perhaps checks `timeouts`.
-    pub fn draw(faults: &Faults<'_>, nodes: u32, timeouts: bool, dice: &mut Dice<'_>) -> Scenario {
+    /// The name of the choice.
+    pub const CHOICE: &str = "scenario";
+
+    /// Chooses among the scenarios that `faults` allow on this many replicas, for a workload that perhaps checks `timeouts`.
+    pub fn draw(faults: &Faults<'_>, nodes: usize, timeouts: bool, dice: &mut Dice<'_>) -> Scenario {
         let crashes = faults.has("crash-loop") || faults.has("failpoint-kill");
         let replicated = nodes >= 3 && ["partition", "pause", "kill"].iter().any(|way| faults.has(way));
         let [random, crashing, rotating, taking_over, racing] = match (nodes, timeouts) {
@@ -64,7 +67,12 @@ impl Scenario {
             (Scenario::Takeovers, taking_over * u32::from(replicated)),
             (Scenario::Races, racing * u32::from(faults.has("threads"))),
         ];
-        dice.pick("scenario", &weights).unwrap_or(Scenario::Random)
+        dice.pick(Scenario::CHOICE, &weights).unwrap_or(Scenario::Random)
+    }
+
+    /// Lists the scenario among the choices of a run that could have no other.
+    pub fn record(self, dice: &mut Dice<'_>) -> Scenario {
+        dice.pick(Scenario::CHOICE, &[(self, 1)]).unwrap_or(self)
     }
 
     /// The share of the runs whose clients pause between bursts, so that no later write covers what a fault did.
@@ -94,7 +102,7 @@ impl Scenario {
 fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
     let sharp = faults.among([("failpoint-kill", 3), ("failpoint-power-loss", 1)]);
     let targets: Vec<&str> =
-        ["one", "all"].into_iter().chain(faults.knows_leader.then_some("leader")).collect();
+        ["one", "all"].into_iter().chain(faults.scope.knows_leader().then_some("leader")).collect();
     let (way, options) = match dice.pick("crashes.by", &sharp) {
         Some(way) => {
             let every = dice.pick("crashes.every", &[("300ms", 1), ("1s", 1)])?;
@@ -128,7 +136,7 @@ fn rotation(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Opt
 fn takeovers(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
     let way = dice.pick("takeovers.by", &faults.among([("pause", 6), ("partition", 2), ("kill", 1)]))?;
     let lasts = Duration::from_secs(dice.pick("takeovers.seconds", &[(3, 4), (5, 1), (10, 1)])?);
-    let options = match (way, faults.knows_leader) {
+    let options = match (way, faults.scope.knows_leader()) {
         ("partition", true) => json!({ "shapes": ["isolate-leader"] }),
         ("partition", false) => json!({ "shapes": ["isolate-one"] }),
         (_, true) => json!({ "targets": ["leader"] }),

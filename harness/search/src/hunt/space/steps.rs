@@ -20,7 +20,3 @@ pub(super) fn rounds(step: StepPlan, length: Duration) -> StepPlan {
 pub(super) fn share(time: Duration, share: f64) -> Duration {
     Duration::from_millis(time.mul_f64(share).as_millis().max(1) as u64)
 }
-
-pub(super) fn map(object: Json) -> Map<String, Json> {
-    object.as_object().cloned().unwrap_or_default()
-}

@@ -1,6 +1,6 @@
 //! What one target supports, and the draw of a run from it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -11,11 +11,12 @@ use squall_engine::described::{client_nodes, roles};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
 
-use super::catalog::{self, Supported};
+use super::catalog::{self, Catalog, Supported};
 use super::dice::{Choices, Dice, plain};
 use super::faults::Faults;
 use super::fixed::Open;
 use super::scenario::Scenario;
+use super::scope::Scope;
 use super::workloads::{Candidate, Workloads};
 use super::{Draw, load};
 
@@ -43,8 +44,8 @@ pub(super) struct Support {
     pub target: Choice,
     declared: TargetVariations,
     workloads: Vec<(Candidate, Choice)>,
-    faults: Vec<Supported>,
-    tasks: Vec<String>,
+    /// The faults and the maintenance tasks of each [`Scope`], by its name.
+    scopes: BTreeMap<String, (Vec<Supported>, Vec<String>)>,
 }
 
 impl Support {
@@ -57,8 +58,7 @@ impl Support {
             None => TargetVariations::default(),
         };
         let workloads = Workloads { registry, target: &*target, declared: &declared }.candidates();
-        let tasks = target.maintenance().map(|m| m.kinds()).unwrap_or_default();
-        Ok(Support { target: choice.clone(), declared, workloads, faults: Vec::new(), tasks })
+        Ok(Support { target: choice.clone(), declared, workloads, scopes: BTreeMap::new() })
     }
 
     pub fn add_faults(
@@ -68,13 +68,20 @@ impl Support {
         missing: &BTreeSet<Capability>,
     ) -> anyhow::Result<()> {
         let target = registry.make_target(&self.target.name, &self.target.options)?;
-        self.faults = catalog::supported(registry, provider, missing, &*target);
+        let workloads = || self.workloads.iter().map(|(candidate, _)| &candidate.variations);
+        let has_load = self.workloads.is_empty() || workloads().any(|workload| !workload.is_idle);
+        // Roles call each other, and may repeat their requests too.
+        let has_retries =
+            roles(&*target).len() > 1 || workloads().any(|workload| workload.is_defined_by_target);
+        let catalog = Catalog { registry, provider, missing, target: &*target, has_load, has_retries };
+        let entry = |scope: Scope<'_>| (scope.name().to_owned(), (catalog.supported(scope), scope.tasks()));
+        self.scopes = Scope::all(&*target).into_iter().map(entry).collect();
         Ok(())
     }
 
     /// Whether a supported fault has a name that begins with `prefix`.
     pub fn has_fault(&self, prefix: &str) -> bool {
-        self.faults.iter().any(|supported| supported.kind.name.starts_with(prefix))
+        self.scopes.values().flat_map(|(faults, _)| faults).any(|fault| fault.name.starts_with(prefix))
     }
 
     /// `campaign` for this target alone. What is open gets values that suit the target, so that only the user's can be refused.
@@ -137,29 +144,34 @@ impl Support {
         if open.has("nodes") {
             let named = registry.make_workload(&plan.workload.name, &plan.workload.options).ok();
             let workload = named.filter(|_| !open.has("workloads")).map_or(1, |w| w.variations().nodes_min);
-            let least =
-                plan.faults.iter().map(|fault| catalog::nodes_min(&fault.name)).fold(workload, u32::max);
+            let least = plan
+                .faults
+                .iter()
+                .map(|fault| catalog::nodes_min(registry, &fault.name))
+                .fold(workload, u32::max);
             plan.nodes = load::nodes(&self.declared.nodes, least, dice)?;
             plan.workers = wishes.concurrency.workers(serving(&plan));
         }
         let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
         let first = registry.make_workload(parts.first()?, &serde_json::Value::Null);
         let first = first.map(|workload| workload.variations()).unwrap_or_default();
-        let is_allowed = |supported: &&Supported| {
-            let kind = supported.kind;
-            let mut names = kind.includes.iter().chain([&kind.name]);
-            kind.nodes_min <= plan.nodes && !names.any(|name| self.leaves_out(name, &plan.target))
+        let (scope, has_scenarios) =
+            if open.has("faults") { Scope::draw(&*target, dice) } else { (Scope::whole(&*target), false) };
+        let (supported, tasks) = self.scopes.get(scope.name())?;
+        let is_allowed = |fault: &&Supported| {
+            scope.has_nodes(fault.variations.nodes_min, plan.nodes)
+                && !fault.harms().any(|harm| self.leaves_out(harm, &plan.target))
         };
         let faults = Faults {
-            kinds: self.faults.iter().filter(is_allowed).collect(),
-            tasks: &self.tasks,
+            kinds: supported.iter().filter(is_allowed).collect(),
+            tasks,
             favoured: &first.faults,
-            knows_leader: target.status().is_some(),
+            scope,
         };
-        // The scenarios are made for replicas of one program, not for an application's different roles.
-        let scenario = match open.has("faults") && roles(&*target).is_empty() {
-            true => Scenario::draw(&faults, plan.nodes, first.checks_timeouts, dice),
-            false => Scenario::Random,
+        let scenario = match (has_scenarios, open.has("faults")) {
+            (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), first.checks_timeouts, dice),
+            (false, true) => Scenario::Random.record(dice),
+            (false, false) => Scenario::Random,
         };
         let size = (serving(&plan), parts.len() as u32);
         load::draw(&mut plan, open, size, (scenario, first.checks_timeouts), dice)?;
@@ -177,6 +189,7 @@ impl Support {
         if wishes.failpoints {
             faults.sharpen(&mut plan, wishes.threads, dice);
         }
+        plan.faults = plan.faults.into_iter().map(|fault| scope.aim_random(fault, dice)).collect();
         if open.has("workloads") || open.has("faults") {
             plan.combination = combination(target.name(), &parts, &plan);
         }

@@ -6,6 +6,8 @@ use squall_campaign::campaign::Choice;
 
 use super::*;
 
+mod roles;
+
 const SEEDS: u64 = 120;
 
 /// The draws for the first seeds, from a campaign file or, if `text` is empty, from the default.
@@ -40,12 +42,16 @@ fn all_faults(draws: &[Draw]) -> BTreeSet<&str> {
 }
 
 async fn described(keys: &str, options: serde_json::Value) -> Vec<Draw> {
-    let dir = tempfile::tempdir().unwrap();
-    let path = dir.path().join("target.yaml");
     let text = format!(
         "name: t\nports: {{client: 1}}\nprograms: [{{name: s, command: ['true']}}]\nready: {{port: client}}\n\
          client: {{command: ['true']}}\n{keys}"
     );
+    of_description(&text, options).await
+}
+
+async fn of_description(text: &str, options: serde_json::Value) -> Vec<Draw> {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
     std::fs::write(&path, text).unwrap();
     let target = Choice { options, ..Choice::named(path.to_str().unwrap()) };
     draws("", |campaign, fixed| {
@@ -201,8 +207,17 @@ fn failpoints_and_thread_schedules_need_a_simulation() {
         [("simulated", true), ("{simulated: {names: [a, b, c, d, e]}}", true), ("local", false)]
     {
         let made = provider.parse::<squall_campaign::campaign::ProviderChoice>().unwrap().make().unwrap();
-        let supported = catalog::supported(&registry, &*made, &BTreeSet::new(), &*target);
-        let has = |name| supported.iter().any(|supported| supported.kind.name == name);
+        let (missing, target) = (&BTreeSet::new(), &*target);
+        let catalog = catalog::Catalog {
+            registry: &registry,
+            provider: &*made,
+            missing,
+            target,
+            has_load: true,
+            has_retries: false,
+        };
+        let supported = catalog.supported(scope::Scope::whole(target));
+        let has = |name| supported.iter().any(|supported| supported.name == name);
         assert_eq!(
             [has("kill"), has("failpoint-kill"), has("threads")],
             [true, simulated, simulated],
@@ -226,4 +241,18 @@ async fn added_faults_are_announced() {
             "{said}"
         );
     }
+}
+
+/// The weights were tuned on these draws, and stored hunts name their runs by seeds.
+#[tokio::test]
+async fn seeds_keep_their_runs() {
+    let digest = |draws: Vec<Draw>| {
+        draws.iter().fold(0, |hash, Draw { plan, choices }| {
+            let run = json!([choices, plan.nodes, plan.workload, plan.faults, plan.schedule, plan.lanes]);
+            crate::hunt::features::mix(hash, run.to_string().as_bytes())
+        })
+    };
+    let own = "leader: {port: client}\nmaintenance: {compact: ['true'], defragment: ['true']}\n";
+    let found = [digest(draws("", |_, fixed| fixed).await), digest(described(own, json!(null)).await)];
+    assert_eq!(found, [11_128_756_279_048_310_055, 14_089_444_543_208_587_107]);
 }

@@ -24,7 +24,7 @@ const ATTEMPTS: u64 = 64;
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
     pub name: &'static str,
-    variations: WorkloadVariations,
+    pub variations: WorkloadVariations,
     /// Whether it can be a part of a mix.
     mixes: bool,
 }
@@ -53,7 +53,7 @@ impl Workloads<'_> {
         let built_in = Registry::default();
         let is_maelstrom = |c: &Candidate| {
             !c.mixes
-                && !squall_engine::described::is_of_description(c.name)
+                && !c.variations.is_defined_by_target
                 && built_in.workloads().iter().any(|k| k.name == c.name)
         };
         let (maelstrom, others): (Vec<_>, Vec<_>) = all.partition(|(candidate, _)| is_maelstrom(candidate));

@@ -7,10 +7,11 @@ use serde_json::Value as Json;
 use squall::cluster::Program;
 use squall::engine::Error;
 use squall::engine::protocol::{Client, Layout, Target, Via};
+use squall::engine::vary::{LeftOut, TargetVariations};
 
 use crate::client;
 
-const PORT: u16 = 4000;
+pub const PORT: u16 = 4000;
 
 #[derive(Debug)]
 pub struct Toy {
@@ -66,5 +67,17 @@ impl Target for Toy {
 
     fn promises(&self) -> &str {
         "linearizable"
+    }
+
+    /// The toy has no files, so a slow disk would prove nothing.
+    fn variations(&self) -> TargetVariations {
+        let mut variations = TargetVariations::default();
+        variations.left_out.push(LeftOut::always("slow-disk"));
+        variations
+    }
+
+    /// A hunt also leaves out the faults that include a kill, such as `power-loss`.
+    fn refuses(&self, fault: &str) -> Option<String> {
+        (fault == "kill").then(|| "it keeps its numbers only in memory".to_owned())
     }
 }

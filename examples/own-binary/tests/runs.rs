@@ -1,4 +1,4 @@
-//! The stranger's binary has every command, its target, its workload, its model and its check.
+//! The stranger's binary has every command, its target, its workload, its model, its fault and its check.
 
 use std::process::{Command, Output};
 
@@ -15,6 +15,7 @@ fn main() -> std::process::ExitCode {
         .needs(Need::Nodes),
         Test::new("a_forgetful_toy_is_found_out_by_the_model", a_forgetful_toy_is_found_out_by_the_model)
             .needs(Need::Nodes),
+        Test::new("a_hunt_draws_its_own_fault", a_hunt_draws_its_own_fault),
     ])
 }
 
@@ -65,4 +66,19 @@ fn a_forgetful_toy_is_found_out_by_the_model() {
     let checks = &json["runs"][0]["checks"];
     assert_eq!(checks["linearizable"]["valid"], false, "{json}");
     assert_eq!(checks["no-negative"]["valid"], true, "{json}");
+}
+
+fn a_hunt_draws_its_own_fault() {
+    let dir = tempfile::tempdir().expect("a folder for the hunt");
+    let campaign = "targets: [toy]\nnodes: 1\ntime_limit: 2s\nrate: 100\nconcurrency: 2\n";
+    std::fs::write(dir.path().join("toy.yaml"), campaign).expect("own file");
+    let hunt = "hunt toy.yaml --provider simulated --seed 1 --seeds 4 --parallel 1 --no-guidance";
+    let output =
+        own_binary().current_dir(dir.path()).args(hunt.split(' ')).output().expect("the example, built");
+    assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));
+    let lines =
+        std::fs::read_to_string(dir.path().join("store/latest/seeds.jsonl")).expect("the hunt's runs");
+    let mut runs = lines.lines().map(|line| serde_json::from_str::<Json>(line).expect("JSON"));
+    // A run passes only if its faults are proven to have taken effect.
+    assert!(runs.any(|run| run["choices"]["fault1"] == "flood" && run["outcome"] == "pass"), "{lines}");
 }

@@ -17,6 +17,7 @@ install: |
 version: "'{option.patroni}' --version | cut -d' ' -f2"
 promises: linearizable           # what people take the primary for
 supports: [set.add, set.read]
+vary: {workloads: {set: {every_node: false}}}   # the client reads only from the primary
 
 roles:
   etcd:

@@ -4,6 +4,7 @@ mod aimed;
 mod commands;
 mod own;
 pub mod shipped;
+mod within;
 
 use std::path::PathBuf;
 
@@ -42,7 +43,8 @@ pub fn simulated() -> Vec<Test> {
         }),
         Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),
     ];
-    shipped::gate().into_iter().chain(own.map(|test| test.needs_program(PYTHON, "python3"))).collect()
+    let own = own.map(|test| test.needs_program(PYTHON, "python3"));
+    shipped::gate().into_iter().chain(own).chain(within::tests()).collect()
 }
 
 pub fn real_time() -> Vec<Test> {

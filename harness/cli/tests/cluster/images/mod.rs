@@ -15,7 +15,7 @@ use crate::needs::{can, clusters, root};
 use crate::support::{Done, finish, only_run};
 
 const NOBODY: u32 = 65534;
-const PROGRAMS: &str = "sh cat chown cut getent id rm setpriv sleep stat sync wc";
+const PROGRAMS: &str = "sh cat chown cut find getent id rm setpriv sleep stat sync wc";
 const PASSWORD: &str = "correct-horse";
 const STOP_AND_CLOCK: &str = "{at: 0s, for: 200ms, fault: {stop: {on: db}}}, \
      {at: 0s, for: 2s, fault: {clock: {on: app}}, plan: {kind: jump, offset_seconds: 3600}}";
@@ -29,6 +29,8 @@ pub fn tests() -> Vec<Test> {
             project.loses_what_it_has_not_flushed("simulated");
         }),
         Test::new("a_compose_file_is_checked_without_its_images", is_checked_without_images),
+        Test::new("a_replaced_member_loses_its_volumes_and_keeps_its_image", replaces_a_member),
+        Test::new("a_compose_file_is_hunted_with_scenarios", is_hunted_with_scenarios),
         Test::new("a_simulated_image_repeats_wherever_its_cache_is", repeats_with_another_cache),
         clusters("a_compose_file_runs_on_local", || Project::new().runs_as_in_docker("local", None))
             .needs(can(Clock)),
@@ -172,4 +174,33 @@ fn repeats_with_another_cache() {
         &["replay", &run.to_string_lossy(), "--times", "2"],
     );
     assert!(done.stderr.contains("same run, 2 of 2"), "{}", done.stderr);
+}
+
+fn replaces_a_member() {
+    let project = Project::new();
+    let target = "name: t\nroles:\n  db:\n    count: 3\n    image: 'fixture:1'\n    working_dir: /etc\n    \
+        entrypoint: [sh, -c, 'echo /data/x* /etc/passw*; : > /data/x1; exec sleep 900']\n    members:\n      \
+        {list: 'echo db1 db2; test -e /data/out || echo db3', remove: ': > /data/out', add: 'rm /data/out'}\n";
+    let campaign = "provider: simulated\ntargets: [t.yaml]\nwarm_up: 1s\ntime_limit: 2s\n\
+        schedule: [{at: 0s, for: 1s, fault: membership, plan: {nodes: [2]}}]";
+    fs::write(project.0.path().join("t.yaml"), target).expect("a file");
+    fs::write(project.0.path().join("campaign.yaml"), campaign).expect("a file");
+    let done = project.squall("home", None, &["run", "campaign.yaml", "--store", "store"]);
+    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let log = fs::read_to_string(only_run(&project.0.path().join("store")).join("nodes/db3/db.log"));
+    assert_eq!(log.expect("a log"), "/data/x* /etc/passwd\n".repeat(2));
+}
+
+fn is_hunted_with_scenarios() {
+    let project = Project::new();
+    let service = "image: 'fixture:1', entrypoint: [sleep, '900']";
+    let compose = format!("services:\n  db: {{{service}, deploy: {{replicas: 3}}}}\n  web: {{{service}}}\n");
+    fs::write(project.0.path().join("compose.yaml"), compose).expect("a file");
+    let hunt = "hunt compose.yaml --seed 10 --seeds 2 --parallel 1 --no-guidance --store store";
+    let done = project.squall("home", None, &Vec::from_iter(hunt.split(' ')));
+    assert_eq!(done.code, Some(0), "{}", done.stderr);
+    let lines = fs::read_to_string(project.0.path().join("store/latest/seeds.jsonl")).expect("the runs");
+    let runs = lines.lines().map(|line| serde_json::from_str::<serde_json::Value>(line).expect("JSON"));
+    let runs = runs.map(|run| json!([run["choices"]["role"], run["choices"]["scenario"], run["outcome"]]));
+    assert_eq!(Vec::from_iter(runs), [json!(["db", "crashes", "pass"]), json!(["db", "rotation", "pass"])]);
 }

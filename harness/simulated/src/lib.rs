@@ -14,6 +14,7 @@ pub mod calls;
 mod disk;
 mod fence;
 mod gaps;
+pub mod internal;
 mod memory;
 mod processor;
 mod provider;

@@ -142,7 +142,9 @@ impl Mount {
         }
         match PRIVATE.into_iter().find(|folder| inside(folder).is_some()) {
             Some(folder) => Mount::Private(folder),
-            None if inside(super::TARGET_FOLDER).is_some() => Mount::Overlay,
+            None if inside(super::TARGET_FOLDER).or_else(|| inside(super::SYSTEMS_FOLDER)).is_some() => {
+                Mount::Overlay
+            }
             None if super::generated::TOP.iter().any(|folder| inside(folder).is_some()) => Mount::Generated,
             None => Mount::Overlay,
         }

@@ -170,6 +170,13 @@ impl View<'_> {
         if let Some(rest) = target.and_then(|folder| real.strip_prefix(folder).ok()) {
             return Path::new(RUN).join(ROOTS).join(super::target::LINK).join(rest);
         }
+        for (number, shown) in self.machine.systems.iter().enumerate() {
+            if let Ok(rest) = real.strip_prefix(&shown.real)
+                && !real.starts_with(&self.machine.run)
+            {
+                return Path::new(RUN).join(ROOTS).join(super::systems::link(number)).join(rest);
+            }
+        }
         let folders = [(self.machine.run.clone(), RUN), (self.real_proc(), "/proc/self")];
         let moved =
             |(folder, seen): (PathBuf, &str)| Some(Path::new(seen).join(real.strip_prefix(folder).ok()?));

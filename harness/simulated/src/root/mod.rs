@@ -6,7 +6,7 @@
 //! /                      an overlay: the host's own layer above a base: the machine's root, or an image
 //! ├─ tmp, run, dev/shm   the host's own; of the base only what the target names
 //! ├─ proc, sys, dev      generated
-//! └─ squall              the run's folder, the target's folder and squall itself, at fixed paths
+//! └─ squall              the run's folder, the folders of the target and of systems, and squall itself, at fixed paths
 //! ```
 //!
 //! The harness is not confined by Landlock. So it changes only paths that it has built from the run's folder and from
@@ -24,6 +24,7 @@ mod loader;
 mod overlay;
 mod requests;
 mod sdk;
+mod systems;
 mod target;
 mod walk;
 
@@ -48,6 +49,8 @@ use container::Contained;
 pub use container::show_containers;
 use listing::Positions;
 pub(crate) use loader::COPIES;
+use systems::Shown;
+pub use systems::{SYSTEMS_FOLDER, show_folder};
 pub use target::{TARGET_FOLDER, show_target_folder};
 
 /// The folder of the run that holds the hosts' own layers while it lasts.
@@ -79,6 +82,8 @@ struct Machine {
     squall: PathBuf,
     /// The folder that programs see as [`TARGET_FOLDER`].
     target: Option<PathBuf>,
+    /// The folders that programs see below [`SYSTEMS_FOLDER`].
+    systems: Vec<Shown>,
     /// The containers of the first hosts.
     containers: Vec<Option<Contained>>,
     /// `None` until there is a cluster.
@@ -132,8 +137,11 @@ impl Files {
         let disks = Disks::new(run.clone());
         let (shown, seen, positions) = Default::default();
         let target = target::take(&run)?;
+        let systems = systems::take(&run)?;
+        systems::prepare(&run, &systems)?;
         let containers = container::take(&run)?;
-        let machine = Machine { run, squall, target, containers, hosts: None, shown, seen, positions };
+        let machine =
+            Machine { run, squall, target, systems, containers, hosts: None, shown, seen, positions };
         Ok(Files { machine, roots: BTreeMap::new(), disks })
     }
 
@@ -209,11 +217,23 @@ impl Machine {
         self.containers.get(host)?.as_ref()
     }
 
+    /// The folders that programs see at fixed paths, each with that path.
+    fn moved(&self) -> impl Iterator<Item = (&PathBuf, &Path)> {
+        let target = self.target.iter().map(|real| (real, Path::new(TARGET_FOLDER)));
+        target.chain(self.systems.iter().map(|shown| (&shown.real, &*shown.at)))
+    }
+
+    /// The machine's path for one that may lie in one of these folders.
+    fn outside(&self, path: &Path) -> PathBuf {
+        let real = self.moved().find_map(|(real, at)| Some(real.join(path.strip_prefix(at).ok()?)));
+        real.unwrap_or_else(|| path.to_owned())
+    }
+
     /// Whether a path in a private folder is, contains or lies in something that the target needs.
     fn shows(&self, path: &Path) -> bool {
         let shown = self.shown.get_or_init(|| {
             let visible = self.hosts.iter().flat_map(|hosts| &hosts.visible);
-            needed(&visible.map(|path| self.outside_target(path)).collect::<Vec<_>>())
+            needed(&visible.map(|path| self.outside(path)).collect::<Vec<_>>())
         });
         shown.iter().any(|shown| shown.starts_with(path) || path.starts_with(shown))
     }

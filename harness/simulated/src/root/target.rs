@@ -39,14 +39,6 @@ pub(super) fn take(run: &Path) -> io::Result<Option<PathBuf>> {
 }
 
 impl Machine {
-    /// The machine's path for one that may begin with [`TARGET_FOLDER`].
-    pub(super) fn outside_target(&self, path: &Path) -> PathBuf {
-        match (&self.target, path.strip_prefix(TARGET_FOLDER)) {
-            (Some(target), Ok(rest)) => target.join(rest),
-            _ => path.to_owned(),
-        }
-    }
-
     /// The real folder that a folder above [`TARGET_FOLDER`] stands for.
     pub(super) fn above_target(&self, folder: &Path) -> Option<&Path> {
         let levels = Path::new(TARGET_FOLDER).strip_prefix(folder).ok()?.iter().count();

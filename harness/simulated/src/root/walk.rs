@@ -11,7 +11,7 @@ use squall_simulated_kernel::numbers;
 
 use super::entry::{Entry, Mount, Stored, key};
 use super::generated::{Generated, SQUALL};
-use super::{COPIES, ROOTS, TARGET_FOLDER, View, below, refuse};
+use super::{COPIES, ROOTS, SYSTEMS_FOLDER, View, below, refuse, systems};
 use crate::FOLDER;
 use crate::disk::ASIDE;
 
@@ -159,23 +159,37 @@ impl View<'_> {
             }
             Mount::Overlay if is_top => {
                 entry.own = Stored::at(below(&self.root.own, path))?;
-                entry.base = self.machine.target.clone().map_or(Ok(None), |real| self.of_base(real))?;
+                let real = match path.as_os_str() == SYSTEMS_FOLDER {
+                    true => Some(systems::base(&self.machine.run)),
+                    false => self.machine.target.clone(),
+                };
+                entry.base = real.map_or(Ok(None), |real| self.of_base(real))?;
             }
             Mount::Overlay | Mount::Private(_) | Mount::Container(_) => {
                 entry.own = in_folder(&folder.own, name).map_or(Ok(None), Stored::at)?;
                 let base = in_folder(&folder.base, name).map_or(Ok(None), |real| self.of_base(real))?;
                 entry.base = base.filter(|_| self.shows(path));
-                let moved =
-                    [(Some(&self.machine.run), FOLDER), (self.machine.target.as_ref(), TARGET_FOLDER)];
-                let real = entry.base.as_ref().map(|base| &base.real);
-                if let Some((_, to)) = moved.into_iter().find(|(folder, _)| real.is_some() && *folder == real)
-                {
-                    (entry.base, entry.generated) = (None, Some(Generated::Link(to.into())));
-                }
+                self.redirect(&mut entry)?;
                 self.add_sdk(&mut entry)?;
             }
         }
         Ok(entry)
+    }
+
+    /// Makes a link of an entry that is a moved folder's real place, and fills the place where a system is shown.
+    fn redirect(&mut self, entry: &mut Entry) -> io::Result<()> {
+        let Some(real) = entry.base.as_ref().map(|base| base.real.as_os_str()) else { return Ok(()) };
+        let machine = &*self.machine;
+        let mut moved = [(&machine.run, Path::new(FOLDER))].into_iter().chain(machine.moved());
+        let to = moved.find(|(folder, _)| folder.as_os_str() == real).map(|(_, to)| to.to_owned());
+        drop(moved);
+        let system = machine.systems.iter().find(|shown| shown.at.as_os_str() == entry.path.as_os_str());
+        if let Some(to) = to {
+            (entry.base, entry.generated) = (None, Some(Generated::Link(to)));
+        } else if let Some(real) = system.map(|shown| shown.real.clone()) {
+            entry.base = self.of_base(real)?;
+        }
+        Ok(())
     }
 
     /// Whether the base's file at a path is visible.
@@ -237,10 +251,16 @@ impl View<'_> {
         let of_container = of_container.map(|(folder, seen)| (Cow::Owned(folder), seen));
         let folders =
             [(&root.own, "/"), (&machine.run, FOLDER), (&machine.squall, SQUALL), (&root.base, "/")];
-        let folders = folders.into_iter().chain(machine.target.iter().map(|folder| (folder, TARGET_FOLDER)));
+        let folders =
+            folders.into_iter().map(|(folder, seen)| (folder, Path::new(seen))).chain(machine.moved());
+        let systems = machine
+            .systems
+            .first()
+            .map(|_| (Cow::Owned(systems::base(&machine.run)), Path::new(SYSTEMS_FOLDER)));
         // The innermost folder decides.
         of_container
-            .chain(folders.map(|(folder, seen)| (Cow::Borrowed(folder), Path::new(seen))))
+            .chain(folders.map(|(folder, seen)| (Cow::Borrowed(folder), seen)))
+            .chain(systems)
             .filter_map(|(folder, seen)| Some((seen, real.strip_prefix(&*folder).ok()?)))
             .min_by_key(|(_, rest)| rest.as_os_str().len())
             .map_or_else(|| real.to_owned(), |(seen, rest)| below(seen, rest))

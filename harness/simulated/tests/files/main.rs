@@ -8,6 +8,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use libtest_mimic::{Arguments, Failed, Trial};
+use squall_simulated::internal::{SYSTEMS_FOLDER, show_folder};
 use squall_simulated::{FOLDER, Simulation, Start, simulate};
 use squall_simulated_kernel::address::HARNESS;
 
@@ -29,6 +30,7 @@ fn main() {
         Trial::test("a_script_may_choose_its_descriptors", chosen_descriptors),
         Trial::test("free_space_does_not_depend_on_the_machine", free_space),
         Trial::test("a_host_changes_only_its_own_copies", own_copies),
+        Trial::test("a_shown_folder_is_the_same_wherever_it_is", shown_folders),
         Trial::test("generated_files_depend_only_on_the_seed", generated_files),
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit();
@@ -131,6 +133,26 @@ fn own_copies() -> Result<(), Failed> {
         "refused\nb 600\nd/a 700\n2001\nas it was\nmore\nb\nd\n" => Ok(()),
         _ => Err(said.into()),
     }
+}
+
+fn shown_folders() -> Result<(), Failed> {
+    const SCRIPT: &str = "set -e; cd $0/shipped/db; pwd -P; ls ..; ./cat link/a
+        echo more >> a; cat a; ./cat /proc/self/maps > /tmp/maps; grep -o -m 1 /squall.* /tmp/maps";
+    let run = |prefix: &str| -> Result<_, Failed> {
+        let (real, run) = (filled()?, tempfile::tempdir()?);
+        let moved = real.path().join(prefix);
+        fs::rename(real.path().join("d"), &moved)?;
+        fs::copy("/bin/cat", moved.join("cat"))?;
+        symlink(".", moved.join("link"))?;
+        let before = snapshot(&moved)?;
+        show_folder(run.path(), &moved, &Path::new(SYSTEMS_FOLDER).join("shipped/db"))?;
+        let ran = simulated_in(run.path(), 1, &["/bin/sh", "-c", SCRIPT, SYSTEMS_FOLDER])?;
+        if snapshot(&moved)? == before { Ok(ran) } else { Err("the machine's files changed".into()) }
+    };
+    let (first, again) = (run("x")?, run(&"longer".repeat(9))?);
+    let wanted =
+        "/squall/systems/shipped/db\ndb\nas it was\nas it was\nmore\n/squall/systems/shipped/db/cat\n";
+    if first == again && first.0 == wanted { Ok(()) } else { Err(format!("{first:?}\n{again:?}").into()) }
 }
 
 fn generated_files() -> Result<(), Failed> {

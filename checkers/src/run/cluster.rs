@@ -11,6 +11,8 @@ use crate::{Anomaly, Budget, Check, Verdict};
 pub const COMPLAINT: &str = "squall: this node ";
 
 /// The check `log-scan`: every note of kind `panic` is an anomaly, one for each node and file.
+///
+/// Details of an anomaly: the first `line`, and the `complaint` in it if the node broke its protocol.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LogScan;
 
@@ -38,7 +40,12 @@ impl Check for LogScan {
                 Some((_, what)) => format!("Against the protocol: {node} {what}{more}"),
                 None => format!("The log of {node}{from} shows a panic: {line}{more}"),
             };
-            anomaly(history, "log-scan", "panic", "", explanation, notes[0])
+            let mut anomaly = anomaly(history, "log-scan", "panic", "", explanation, notes[0]);
+            anomaly.details.insert("line".into(), line.into());
+            if let Some((_, what)) = line.split_once(COMPLAINT) {
+                anomaly.details.insert("complaint".into(), what.into());
+            }
+            anomaly
         });
         Verdict::from_anomalies("log-scan", anomalies.collect()).with("panics", panics)
     }
@@ -47,7 +54,7 @@ impl Check for LogScan {
 /// The check `exits`: a program that ended although nobody asked it to is an anomaly, unless the log excuses
 /// it (a node whose disk was being harmed may give up).
 ///
-/// Figures: `unexpected`, `excused`.
+/// Figures: `unexpected`, `excused`. Details of an anomaly: `log_end`, the last lines of the program's log.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Exits;
 
@@ -76,7 +83,10 @@ impl Check for Exits {
             };
             let explanation =
                 format!("{what} on {} ended by itself with {how} at {at:.3} s.{said}", node(note));
-            anomaly(history, "exits", "unexpected-exit", &how.replace(' ', "-"), explanation, note)
+            let mut anomaly =
+                anomaly(history, "exits", "unexpected-exit", &how.replace(' ', "-"), explanation, note);
+            anomaly.details.insert("log_end".into(), text(note, "log_end").into());
+            anomaly
         });
         Verdict::from_anomalies("exits", anomalies.collect())
             .with("unexpected", guilty.len())

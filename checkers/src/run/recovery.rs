@@ -13,7 +13,8 @@ use crate::{Anomaly, Budget, Check, Valid, Verdict};
 /// the phase `heal`.
 ///
 /// Figures: `recovered` (null if it was not observed), `recovery_seconds`, `first_ok_seconds` (per node,
-/// since the healing; null where nothing was `ok`).
+/// since the healing; null where nothing was `ok`). Details of the anomaly: `unready`, each `node` that did not recover
+/// with what its probe last `said`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Recovery;
 
@@ -60,7 +61,9 @@ fn judge(history: &History, recovered: bool) -> Verdict {
         return Verdict::valid("recovery");
     }
     let target = history.run.as_ref().map_or("", |r| r.target.as_str());
-    let note = history.notes.iter().rev().find(|n| n.kind == "recovery").map_or("", |n| n.text.as_str());
+    let note = history.notes.iter().rev().find(|n| n.kind == "recovery");
+    let unready = note.and_then(|note| note.data.get_key_value("unready"));
+    let note = note.map_or("", |n| n.text.as_str());
     let explanation = format!(
         "After every fault was healed, the cluster did not recover.{}{note}",
         if note.is_empty() { "" } else { " " }
@@ -70,7 +73,7 @@ fn judge(history: &History, recovered: bool) -> Verdict {
         signature: format!("recovery/not-recovered/{target}"),
         explanation,
         operations: Vec::new(),
-        details: Map::new(),
+        details: unready.map(|(key, nodes)| (key.clone(), nodes.clone())).into_iter().collect(),
     };
     Verdict {
         reason: Some("the cluster did not recover after healing".into()),

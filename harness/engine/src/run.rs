@@ -609,11 +609,10 @@ impl ActiveRun {
             if healed.elapsed() > self.spec.recovery_limit {
                 let who: Vec<_> =
                     waiting.iter().map(|&n| format!("{}: {}", self.deployment.name(n), last[n])).collect();
-                self.note_recovery(
-                    false,
-                    seconds,
-                    format!("not every node has recovered: {}", who.join("; ")),
-                );
+                let said = |&n: &usize| serde_json::json!({"node": self.deployment.name(n), "said": last[n]});
+                let unready = waiting.iter().map(said).collect();
+                let data = [("recovered", false.into()), ("seconds", seconds.into()), ("unready", unready)];
+                self.note_data("recovery", format!("not every node has recovered: {}", who.join("; ")), data);
                 return None;
             }
             if interrupted {

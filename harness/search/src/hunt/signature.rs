@@ -1,7 +1,12 @@
 //! Names what a failing run shows, independently of its seed.
 //!
 //! A signature is `TARGET/CHECK/KIND` or `TARGET/crash/MESSAGE`, without spaces. Users keep signatures in files, so a
-//! change to these rules makes their known findings new again.
+//! change to these rules makes their known findings new again. It is made of an anomaly's kind and details, so
+//! that explanations can be reworded.
+
+mod older;
+#[cfg(test)]
+mod tests;
 
 use std::path::Path;
 
@@ -43,7 +48,7 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
         check.anomalies.iter().filter(is_direct).map(move |a| (&**name, a))
     });
     let anomalies: Vec<(&str, &Anomaly)> = direct.collect();
-    let node = |anomaly: &Anomaly| anomaly.details.get("node").and_then(Json::as_str).map(str::to_owned);
+    let node = |anomaly: &Anomaly| detail(anomaly, "node").map(str::to_owned);
     let panicked: Vec<_> =
         anomalies.iter().filter(|(_, a)| a.kind == "panic").map(|(_, a)| node(a)).collect();
     let (mut crashes, mut others, mut stuck) = (Vec::new(), Vec::new(), Vec::new());
@@ -92,6 +97,10 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     all
 }
 
+fn detail<'a>(anomaly: &'a Anomaly, key: &str) -> Option<&'a str> {
+    anomaly.details.get(key).and_then(Json::as_str)
+}
+
 /// The kind of an anomaly. Dependency cycles are one family, because their shape depends on the seed.
 pub(super) fn family(anomaly: &Anomaly) -> String {
     const CYCLES: &str = "G0 G1c G2 G-single G-nonadjacent G-MSR Cyclic WriteCO WriteHB lost-update fractured-read \
@@ -113,10 +122,10 @@ fn indirectness(anomaly: &Anomaly) -> usize {
 
 /// The line of a panic, and what follows it in the node's logs if the line alone does not tell panics apart.
 fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
-    let line =
-        anomaly.explanation.split_once("shows a panic: ").map_or(&*anomaly.explanation, |(_, line)| line);
-    let line =
-        line.rsplit_once(" (and ").filter(|(_, more)| more.ends_with("same file)")).map_or(line, |l| l.0);
+    if let Some(complaint) = detail(anomaly, "complaint") {
+        return format!("against the protocol {} {complaint}", detail(anomaly, "node").unwrap_or("a node"));
+    }
+    let line = detail(anomaly, "line").unwrap_or_else(|| older::panic_line(&anomaly.explanation));
     if line.contains("panic: runtime error: ") {
         // Every nil pointer in a Go program has the same message.
         return format!("{line} {}", go_function(&lines_after(node, line)).unwrap_or_default());
@@ -150,17 +159,19 @@ fn go_function(trace: &[String]) -> Option<&str> {
 
 /// The end of the signature of a cluster that did not recover: what the probe of its first unready node last said.
 fn refusal(anomaly: &Anomaly) -> String {
-    let nodes = anomaly.explanation.split_once("not every node has recovered: ");
-    let first = nodes.and_then(|(_, nodes)| nodes.split("; ").next()?.split_once(": "));
+    let said = match anomaly.details.get("unready") {
+        Some(nodes) => nodes[0]["said"].as_str().and_then(|said| said.split("; ").next()),
+        None => older::first_refusal(&anomaly.explanation),
+    };
     // A command probe quotes its command first, which is the same whatever is wrong.
-    let said = first.map(|(_, said)| said.rsplit_once("` ").map_or(said, |(_, result)| result));
+    let said = said.map(|said| said.rsplit_once("` ").map_or(said, |(_, result)| result));
     said.map_or_else(String::new, |said| format!("/{}", masked(said)))
 }
 
 /// How a program ended, and the line of its log that says why, if there is one.
 fn exit_message(anomaly: &Anomaly) -> String {
     let how = anomaly.signature.rsplit('/').next().unwrap_or_default();
-    let log = anomaly.explanation.split_once("Its log ends:\n").map_or("", |(_, log)| log);
+    let log = detail(anomaly, "log_end").unwrap_or_else(|| older::log_end(&anomaly.explanation));
     let with = |word: &&str| log.lines().rev().find(|line| line.to_lowercase().contains(*word));
     // After a signal such as SIGSEGV, ordinary errors in the log are a coincidence.
     let words = if how.starts_with("signal") { &LAST_WORDS[..3] } else { &LAST_WORDS[..] };
@@ -186,116 +197,4 @@ pub(super) fn masked(line: &str) -> String {
     let words = tokens.flat_map(|token| token.split(|c: char| !c.is_alphanumeric())).map(str::to_lowercase);
     let words: Vec<String> = words.filter(|word| !word.is_empty() && !varies(word)).take(WORDS).collect();
     if words.is_empty() { "unnamed".to_owned() } else { words.join("-").chars().take(160).collect() }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-    use squall_checkers::Verdict;
-    use squall_history::History;
-    use squall_reports::{Facts, run_result};
-
-    use super::*;
-
-    /// The signatures of a run with these anomalies, each given as check, types and explanation.
-    fn signatures(dir: &Path, anomalies: &[(&str, &str, &str)]) -> Vec<String> {
-        let verdict = |&(check, kind, text): &(&str, &str, &str)| {
-            let anomaly = json!({"type": kind, "signature": "x/code-1", "explanation": text, "operations": [], "details": {"node": "n1"}});
-            let of_kind = |kind: &str| Anomaly {
-                kind: kind.into(),
-                ..serde_json::from_value(anomaly.clone()).unwrap()
-            };
-            Verdict::from_anomalies(check, kind.split(' ').map(of_kind).collect())
-        };
-        let verdicts: Vec<_> = anomalies.iter().map(verdict).collect();
-        let run = RunResult {
-            target: "kv".into(),
-            ..run_result(&History::default(), &verdicts, &Facts::default())
-        };
-        symptoms(dir, &run).into_iter().map(|symptom| symptom.signature).collect()
-    }
-
-    #[test]
-    fn values_are_masked_and_messages_are_not() {
-        for (one, other) in [
-            (
-                "panic: tocommit(17) is out of range [lastIndex(3)]",
-                "panic: tocommit(904) is out of range [lastIndex(88)]",
-            ),
-            (
-                r#"{"ts":"1","caller":"a.go:1","msg":"no snapshot","id":"x"}"#,
-                r#"{"ts":"2","msg":"no snapshot","id":"y"}"#,
-            ),
-            ("1:M 03 Jan 2026 cannot open /tmp/abc/wal", "7:M 28 Feb 2027 cannot open /var/xyz/wal"),
-            ("member deadbeefcafe lost key \"a\"", "member 8e9e05c5 lost key \"b\""),
-        ] {
-            assert_eq!(masked(one), masked(other));
-        }
-        assert_eq!(masked("panic: tocommit(17) is out of range"), "panic-tocommit-is-out-of-range");
-    }
-
-    #[test]
-    fn a_crash_is_one_symptom_that_is_named_by_its_message() {
-        let dir = tempfile::tempdir().unwrap();
-        std::fs::create_dir_all(dir.path().join("nodes/n1")).unwrap();
-        let line = "thread 'main' (7) panicked at /home/a/src/log.rs:41:9:";
-        std::fs::write(dir.path().join("nodes/n1/kv.log"), format!("up\n{line}\ngap before entry 12\n"))
-            .unwrap();
-        let panic = format!("The log of n1 (kv.log) shows a panic: {line} (and 2 more in the same file)");
-        let exit = ("exits", "unexpected-exit", "It ended. Its log ends:\nError: bad checksum at 4096\nbye");
-        let all = [("log-scan", "panic", &*panic), exit, ("recovery", "not-recovered", "")];
-        assert_eq!(signatures(dir.path(), &all), ["kv/crash/log-rs-gap-before-entry"]);
-        assert_eq!(signatures(dir.path(), &[exit]), ["kv/crash/code-1-error-bad-checksum-at"]);
-    }
-
-    #[test]
-    fn runtime_errors_of_go_differ_by_their_function() {
-        let line = "panic: runtime error: invalid memory address or nil pointer dereference";
-        let of = |frames: &str| {
-            let dir = tempfile::tempdir().unwrap();
-            std::fs::create_dir_all(dir.path().join("nodes/n1")).unwrap();
-            let log = format!("up\n{line}\n[signal SIGSEGV: code=0x1]\n\ngoroutine 87 [running]:\n{frames}");
-            std::fs::write(dir.path().join("nodes/n1/kv.log"), log).unwrap();
-            let panic = format!("The log of n1 (kv.log) shows a panic: {line}");
-            let signature = signatures(dir.path(), &[("log-scan", "panic", &*panic)]).remove(0);
-            signature.split_once("nil-pointer-dereference").unwrap().1.to_owned()
-        };
-        assert_eq!(
-            of("example.org/db.(*Cursor).seek(0x13d, {0x1b, 0x0?})\n\tcursor.go:159 +0x26\n"),
-            "-db-cursor-seek"
-        );
-        let inner = "panic({0x1, 0x2})\n\t/go (x)/panic.go:7\nruntime.memmove()\n\tm.s:1\nmain.apply(...)\n\tmain.go:9\n";
-        assert_eq!(of(inner), "-main-apply");
-        assert_eq!(of(""), "");
-    }
-
-    #[test]
-    fn clusters_that_do_not_recover_differ_by_what_their_probes_say() {
-        let of = |nodes: &str| {
-            let text = format!("The cluster did not recover. not every node has recovered: {nodes}");
-            signatures(Path::new(""), &[("recovery", "not-recovered", &text)]).remove(0)
-        };
-        let stray = of(r#"n1: /healthz answered 503: {"error":"account '_test_28' is unknown"}"#);
-        assert_eq!(stray, "kv/recovery/not-recovered/answered-error-account-test-is-unknown");
-        assert_eq!(
-            stray,
-            of(r#"n3: /healthz answered 503: {"error":"account '_test_5' is unknown"}; n4: down"#)
-        );
-        assert_eq!(
-            of("db2: `sh /a/ready.sh 10.0.0.2` ended with exit code 1: no quorum"),
-            "kv/recovery/not-recovered/ended-with-exit-code-no-quorum"
-        );
-    }
-
-    #[test]
-    fn mixes_and_shapes_of_cycles_do_not_split_a_finding() {
-        let of = |check, kind| signatures(Path::new(""), &[(check, kind, "")]);
-        assert_eq!(of("watch.watch", "missed"), ["kv/watch/missed"]);
-        assert_eq!(of("append", "G-single"), of("append", "G1c"));
-        assert_ne!(of("append", "G-single"), of("append", "G-single-realtime"));
-        assert_eq!(of("append", "G0-process fractured-read G-single"), ["kv/append/cycle"]);
-        assert_eq!(of("append", "G0 incompatible-order"), ["kv/append/incompatible-order"]);
-        assert_eq!(of("assertions", "G0#1 panic"), ["kv/assertions/G0-1", "kv/assertions/panic"]);
-        assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
-    }
 }

@@ -1,0 +1,169 @@
+use serde_json::json;
+use squall_checkers::run::{COMPLAINT, Exits, LogScan, Recovery};
+use squall_checkers::{Budget, Check, Verdict};
+use squall_history::{History, Note};
+use squall_reports::{Facts, run_result};
+
+use super::*;
+
+fn signatures(dir: &Path, verdicts: &[Verdict]) -> Vec<String> {
+    let run =
+        RunResult { target: "kv".into(), ..run_result(&History::default(), verdicts, &Facts::default()) };
+    symptoms(dir, &run).into_iter().map(|symptom| symptom.signature).collect()
+}
+
+/// The signatures of what the checks find in these notes. The node n1 has written `log`.
+fn checked(notes: &[Note], log: &str) -> Vec<String> {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(dir.path().join("nodes/n1")).unwrap();
+    std::fs::write(dir.path().join("nodes/n1/kv.log"), log).unwrap();
+    let mut history = History::default();
+    history.notes = notes.to_vec();
+    let checks: [&dyn Check; 3] = [&LogScan, &Exits, &Recovery];
+    let mut verdicts = checks.map(|check| check.check(&history, &Budget::default()));
+    let found = signatures(dir.path(), &verdicts);
+    for anomaly in verdicts.iter_mut().flat_map(|verdict| &mut verdict.anomalies) {
+        anomaly.explanation = "Other words.".into();
+    }
+    assert_eq!(signatures(dir.path(), &verdicts), found, "a signature depends on an explanation");
+    found
+}
+
+fn note(kind: &str, data: Json) -> Note {
+    serde_json::from_value(json!({"time": 1, "kind": kind, "node": "n1", "text": "", "data": data})).unwrap()
+}
+
+fn panic(line: &str) -> Note {
+    note("panic", json!({"file": "kv.log", "line": line}))
+}
+
+fn exit(log_end: &str) -> Note {
+    note("exit", json!({"program": "kv", "code": 1, "expected": false, "log_end": log_end}))
+}
+
+/// A cluster did not recover, and the probes of its nodes said this.
+fn unready(said: &[&str]) -> Note {
+    let nodes: Vec<Json> = said.iter().map(|said| json!({"node": "n1", "said": said})).collect();
+    note("recovery", json!({"recovered": false, "unready": nodes}))
+}
+
+/// The signatures of stored anomalies without details, of these types and with this explanation.
+fn stored(check: &str, kinds: &str, explanation: &str) -> Vec<String> {
+    let of_kind = |kind: &str| Anomaly {
+        kind: kind.into(),
+        signature: "x/code-1".into(),
+        explanation: explanation.into(),
+        operations: Vec::new(),
+        details: Default::default(),
+    };
+    signatures(Path::new(""), &[Verdict::from_anomalies(check, kinds.split(' ').map(of_kind).collect())])
+}
+
+#[test]
+fn values_are_masked_and_messages_are_not() {
+    for (one, other) in [
+        (
+            "panic: tocommit(17) is out of range [lastIndex(3)]",
+            "panic: tocommit(904) is out of range [lastIndex(88)]",
+        ),
+        (
+            r#"{"ts":"1","caller":"a.go:1","msg":"no snapshot","id":"x"}"#,
+            r#"{"ts":"2","msg":"no snapshot","id":"y"}"#,
+        ),
+        ("1:M 03 Jan 2026 cannot open /tmp/abc/wal", "7:M 28 Feb 2027 cannot open /var/xyz/wal"),
+        ("member deadbeefcafe lost key \"a\"", "member 8e9e05c5 lost key \"b\""),
+    ] {
+        assert_eq!(masked(one), masked(other));
+    }
+    assert_eq!(masked("panic: tocommit(17) is out of range"), "panic-tocommit-is-out-of-range");
+}
+
+#[test]
+fn a_crash_is_one_symptom_that_is_named_by_its_message() {
+    let line = "thread 'main' (7) panicked at /home/a/src/log.rs:41:9:";
+    let ended = exit("Error: bad checksum at 4096\nbye");
+    let all = [panic(line), panic("again"), ended.clone(), unready(&["down"])];
+    assert_eq!(
+        checked(&all, &format!("up\n{line}\ngap before entry 12\n")),
+        ["kv/crash/log-rs-gap-before-entry"]
+    );
+    assert_eq!(checked(&[ended], ""), ["kv/crash/code-1-error-bad-checksum-at"]);
+    assert_eq!(checked(&[exit("")], ""), ["kv/crash/code-1"]);
+}
+
+#[test]
+fn runtime_errors_of_go_differ_by_their_function() {
+    let line = "panic: runtime error: invalid memory address or nil pointer dereference";
+    let of = |frames: &str| {
+        let log = format!("up\n{line}\n[signal SIGSEGV: code=0x1]\n\ngoroutine 87 [running]:\n{frames}");
+        checked(&[panic(line)], &log)[0].split_once("nil-pointer-dereference").unwrap().1.to_owned()
+    };
+    assert_eq!(
+        of("example.org/db.(*Cursor).seek(0x13d, {0x1b, 0x0?})\n\tcursor.go:159 +0x26\n"),
+        "-db-cursor-seek"
+    );
+    let inner =
+        "panic({0x1, 0x2})\n\t/go (x)/panic.go:7\nruntime.memmove()\n\tm.s:1\nmain.apply(...)\n\tmain.go:9\n";
+    assert_eq!(of(inner), "-main-apply");
+    assert_eq!(of(""), "");
+}
+
+#[test]
+fn clusters_that_do_not_recover_differ_by_what_their_probes_say() {
+    let of = |said: &[&str]| checked(&[unready(said)], "").remove(0);
+    let stray = of(&[r#"/healthz answered 503: {"error":"account '_test_28' is unknown"}"#]);
+    assert_eq!(stray, "kv/recovery/not-recovered/answered-error-account-test-is-unknown");
+    assert_eq!(stray, of(&[r#"/healthz answered 503: {"error":"account '_test_5' is unknown"}"#, "down"]));
+    assert_eq!(
+        of(&["`sh /a/ready.sh 10.0.0.2` ended with exit code 1: no quorum"]),
+        "kv/recovery/not-recovered/ended-with-exit-code-no-quorum"
+    );
+}
+
+/// The explanations are those that results without details have.
+#[test]
+fn results_without_details_have_the_same_signatures() {
+    let cases = [
+        (
+            panic("panic: no quorum"),
+            ("log-scan", "panic"),
+            "The log of n1 (kv.log) shows a panic: panic: no quorum (and 2 more in the same file)",
+            "kv/crash/panic-no-quorum",
+        ),
+        (
+            panic(&format!("{COMPLAINT}sent a line that is not JSON")),
+            ("log-scan", "panic"),
+            "Against the protocol: n1 sent a line that is not JSON (and 1 more in the same file)",
+            "kv/crash/against-the-protocol-sent-a-line-that-is-not-json",
+        ),
+        (
+            exit("fatal: disk\nbye"),
+            ("exits", "unexpected-exit"),
+            "`kv` on n1 ended by itself with code 1 at 0.000 s. Its log ends:\nfatal: disk\nbye",
+            "kv/crash/code-1-fatal-disk",
+        ),
+        (
+            unready(&["no leader; try again", "down"]),
+            ("recovery", "not-recovered"),
+            "After every fault was healed, the cluster did not recover. not every node has recovered: n1: no leader; \
+             try again; n2: down",
+            "kv/recovery/not-recovered/no-leader",
+        ),
+    ];
+    for (note, (check, kind), explanation, signature) in cases {
+        assert_eq!(checked(&[note], ""), [signature]);
+        assert_eq!(stored(check, kind, explanation), [signature]);
+    }
+}
+
+#[test]
+fn mixes_and_shapes_of_cycles_do_not_split_a_finding() {
+    let of = |check, kind| stored(check, kind, "");
+    assert_eq!(of("watch.watch", "missed"), ["kv/watch/missed"]);
+    assert_eq!(of("append", "G-single"), of("append", "G1c"));
+    assert_ne!(of("append", "G-single"), of("append", "G-single-realtime"));
+    assert_eq!(of("append", "G0-process fractured-read G-single"), ["kv/append/cycle"]);
+    assert_eq!(of("append", "G0 incompatible-order"), ["kv/append/incompatible-order"]);
+    assert_eq!(of("assertions", "G0#1 panic"), ["kv/assertions/G0-1", "kv/assertions/panic"]);
+    assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
+}

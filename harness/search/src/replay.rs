@@ -5,6 +5,7 @@ mod compare;
 mod conclude;
 mod fix;
 mod inspect;
+mod listings;
 mod study;
 
 use std::num::NonZero;
@@ -18,6 +19,7 @@ use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::{Nearby, RunOutcome, RunResult};
+use squall_simulated::internal::Listings;
 use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
@@ -27,6 +29,7 @@ pub(crate) use branches::Budget;
 use compare::Comparison;
 pub use fix::Conclusion;
 pub use inspect::StopAt;
+use listings::set_listings;
 pub(crate) use study::study;
 
 /// The number of nearby runs, unless the user gives one.
@@ -147,8 +150,10 @@ pub async fn replay(
     stop: &Stop,
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<ReplaySummary> {
-    let stored = Stored::read(run)?;
-    let plan = plan(registry, &stored, options)?;
+    let mut stored = Stored::read(run)?;
+    // A fix may add a file, so folders are first listed as they are now.
+    set_listings(&mut stored.plan, Listings::new());
+    let mut plan = plan(registry, &stored, options)?;
     let runs = Rerunner::new(registry, &options.store, "replay", &plan.provider, stop.clone(), observer)?;
     let summary = ReplaySummary {
         schema_version: SCHEMA_VERSION,
@@ -166,9 +171,19 @@ pub async fn replay(
         trace: None,
         runs: Vec::new(),
     };
-    let mut replay = Replay { registry, stored, options, stop, observer, runs, comparison: None, summary };
+    let mut replay = Replay {
+        registry,
+        stored,
+        options,
+        stop,
+        observer,
+        runs,
+        comparison: None,
+        lists_as_stored: false,
+        summary,
+    };
     for _ in 0..options.times {
-        replay.repeat(&plan).await?;
+        replay.repeat(&mut plan).await?;
         if replay.runs.is_interrupted() {
             return Ok(replay.summary);
         }
@@ -222,24 +237,38 @@ struct Replay<'a> {
     runs: Rerunner<'a>,
     /// How the latest repetition compares with the stored run.
     comparison: Option<Comparison>,
+    /// Whether the repetitions list folders as the stored run did, and not as they are now.
+    lists_as_stored: bool,
     summary: ReplaySummary,
 }
 
 impl Replay<'_> {
     /// Repeats the run once, and compares it with the stored one.
-    async fn repeat(&mut self, plan: &RunPlan) -> anyhow::Result<()> {
-        let (dir, stops) = (self.runs.upcoming(), self.options.stop_at.is_some());
-        let result = tokio::select! {
+    async fn repeat(&mut self, plan: &mut RunPlan) -> anyhow::Result<()> {
+        let stops = self.options.stop_at.is_some();
+        let may_adapt = self.summary.times == 0 && !self.options.exact;
+        // The user's debugger must get the run that counts.
+        if may_adapt && stops {
+            self.rehearse(plan).await?;
+        }
+        let mut dir = self.runs.upcoming();
+        let mut result = tokio::select! {
             result = self.runs.once(plan, false) => result?,
             never = inspect::announce(&dir, self.observer), if stops => match never {},
         };
+        self.comparison = Comparison::of(&self.stored.dir, &dir);
+        if may_adapt
+            && !stops
+            && let Some(same) = self.list_as_stored(plan, &result).await?
+        {
+            (dir, result) = (self.runs.latest(), same);
+        }
         self.observer.run_finished(&result);
         if stops && Waiting::of(&dir).is_none() && !self.runs.is_interrupted() {
             self.observer.replay_note("the node did not stop: it made no system call after that time");
         }
         let (summary, goal) = (&mut self.summary, self.stored.findings());
         summary.trace = Some(dir.join(TRACE_FILE)).filter(|file| file.exists());
-        self.comparison = Comparison::of(&self.stored.dir, &dir);
         // An exact replay has a different schedule, so its system calls are expected to differ.
         if let Some(comparison) = self.comparison.as_ref().filter(|_| !self.options.exact) {
             summary.compared += 1;

@@ -90,6 +90,13 @@ impl<'a> Rerunner<'a> {
         self.dir.join(format!("{:03}", self.count + 1))
     }
 
+    /// Removes the latest run. The next one takes its folder.
+    pub fn remove_latest(&mut self) -> std::io::Result<()> {
+        std::fs::remove_dir_all(self.latest())?;
+        self.count -= 1;
+        Ok(())
+    }
+
     /// Executes `plan` once.
     pub async fn once(&mut self, plan: &RunPlan, stop_on_anomaly: bool) -> anyhow::Result<RunResult> {
         self.count += 1;

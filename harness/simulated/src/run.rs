@@ -1,11 +1,13 @@
 //! A whole run in a simulation: the engine, its clients and the nodes.
 
 mod debugger;
+mod differences;
+mod hardware_random;
 mod inputs;
 mod monitor;
 mod trace;
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -14,9 +16,11 @@ use squall_cluster::Error;
 use squall_simulated_kernel::address::HARNESS;
 use squall_simulated_kernel::{BEGIN, EPOCH};
 
-use crate::simulation::simulate_with;
-use crate::start::{FOLDER, search_path};
+use crate::root::{Search, Surroundings};
+use crate::simulation::{not_created, simulate_with};
+use crate::start::FOLDER;
 use crate::{Failed, Finished, Simulation, Start};
+pub use differences::Differences;
 use monitor::Controls;
 pub(crate) use monitor::Monitor;
 
@@ -82,26 +86,10 @@ pub async fn run_with(
     controls: Controls,
     stop: impl Fn() -> bool + Send + 'static,
 ) -> Result<Summary, Error> {
-    let log = Path::new(FOLDER).join(ENGINE_LOG);
-    // Nothing else of the user's own environment: it would make another run of the same seed.
-    let env = BTreeMap::from([
-        ("PATH".into(), search_path(std::env::var_os("PATH"))),
-        ("HOME".into(), "/".into()),
-        ("LANG".into(), "C.UTF-8".into()),
-    ]);
-    let first = Start {
-        host: HARNESS,
-        argv: engine,
-        env,
-        // Where the user is: campaigns may name files from there.
-        folder: ".".into(),
-        output: log.clone(),
-        errors: log,
-        pipes: None,
-    };
-    let simulation = Simulation { seed, dir: dir.clone(), first };
+    let folder = dir.clone();
     // On one thread throughout: programs can only be traced, and only live on, with the thread that started them.
-    let ended = tokio::task::spawn_blocking(move || monitored(&simulation, controls, &stop)).await;
+    let ended =
+        tokio::task::spawn_blocking(move || monitored(&engine, &folder, seed, &controls, &stop)).await;
     let finished = ended.map_err(|e| Error::Broken(format!("the simulation's thread ended: {e}")))?;
     let finished = finished.map_err(|e| match e {
         Failed::Io(what, e) => Error::io(what, e),
@@ -119,16 +107,50 @@ pub async fn run_with(
     Ok(summary)
 }
 
+/// Simulates the engine, again from the start whenever a program needs another folder of the user's `PATH`.
 fn monitored(
-    simulation: &Simulation,
-    controls: Controls,
+    engine: &[OsString],
+    dir: &Path,
+    seed: u64,
+    controls: &Controls,
     stop: &dyn Fn() -> bool,
 ) -> Result<Finished, Failed> {
-    let unwritable = |e| Failed::Io(format!("cannot write to {}", simulation.dir.display()), e);
-    let mut monitor = Monitor::new(controls, &simulation.dir).map_err(unwritable)?;
-    let finished = simulate_with(simulation, stop, &mut monitor);
-    let written = monitor.finish().map_err(unwritable);
-    finished.and_then(|finished| written.map(|()| finished))
+    let unwritable = |e| Failed::Io(format!("cannot write to {}", dir.display()), e);
+    let mut around = Surroundings::take(dir).map_err(not_created)?;
+    around.search = Search::of(&std::env::var_os("PATH").unwrap_or_default());
+    around.fixed.clone_from(&controls.listings);
+    let given = entries(dir).map_err(unwritable)?;
+    loop {
+        let simulation = Simulation { seed, dir: dir.to_owned(), first: first(engine, around.begin()) };
+        let mut monitor = Monitor::new(controls.clone(), dir).map_err(unwritable)?;
+        let finished = simulate_with(&simulation, stop, &mut monitor, &mut around);
+        let written = monitor.finish(&around).map_err(unwritable);
+        if !around.search.is_outdated() {
+            return finished.and_then(|finished| written.map(|()| finished));
+        }
+        let made = entries(dir).map_err(unwritable)?;
+        made.difference(&given).try_for_each(|path| crate::root::remove(path)).map_err(unwritable)?;
+    }
+}
+
+/// How the engine starts. It gets nothing of the user's environment or working directory, which would make another run
+/// of the same seed.
+fn first(engine: &[OsString], path: OsString) -> Start {
+    let log = Path::new(FOLDER).join(ENGINE_LOG);
+    let env = [("PATH".into(), path), ("HOME".into(), "/".into()), ("LANG".into(), "C.UTF-8".into())];
+    Start {
+        host: HARNESS,
+        argv: engine.to_vec(),
+        env: env.into(),
+        folder: "/".into(),
+        output: log.clone(),
+        errors: log,
+        pipes: None,
+    }
+}
+
+fn entries(dir: &Path) -> std::io::Result<BTreeSet<PathBuf>> {
+    std::fs::read_dir(dir)?.map(|entry| Ok(entry?.path())).collect()
 }
 
 /// Why the engine ended: its whole error message, or else its last line. Paths are changed to those outside.

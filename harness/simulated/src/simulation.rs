@@ -21,7 +21,7 @@ use crate::fence::Fence;
 use crate::gaps::Gaps;
 use crate::memory::{self, State};
 use crate::processor::Processor;
-use crate::root::Files;
+use crate::root::{Files, Surroundings};
 use crate::run::Monitor;
 use crate::stall::{self, Real};
 use crate::traps::Traps;
@@ -76,24 +76,31 @@ const LOOK: Duration = Duration::from_millis(20);
 
 /// Runs a simulation to its end on this thread, or until `stop` says so.
 pub fn simulate(simulation: &Simulation, stop: &dyn Fn() -> bool) -> Result<Finished, Failed> {
-    simulate_with(simulation, stop, &mut Monitor::default())
+    let mut around = Surroundings::take(&simulation.dir).map_err(not_created)?;
+    simulate_with(simulation, stop, &mut Monitor::default(), &mut around)
 }
 
-/// Like [`simulate`], and lets `monitor` look at the kernel whenever the harness has the turn.
+pub(crate) fn not_created(error: io::Error) -> Failed {
+    Failed::Io("cannot create the simulation".into(), error)
+}
+
+/// Like [`simulate`], and lets `monitor` look at the kernel whenever the harness has the turn. It also stops if the
+/// `PATH` that `around` has made lacks a folder.
 pub(crate) fn simulate_with(
     simulation: &Simulation,
     stop: &dyn Fn() -> bool,
     monitor: &mut Monitor,
+    around: &mut Surroundings,
 ) -> Result<Finished, Failed> {
     let _processor = Processor::take();
-    let mut world =
-        World::new(simulation).map_err(|e| Failed::Io("cannot create the simulation".into(), e))?;
+    let mut world = World::new(simulation, std::mem::take(around)).map_err(not_created)?;
     let first = world.start(&simulation.first, 0).map_err(|e| {
         let program = simulation.first.argv.first().map(|p| p.display().to_string()).unwrap_or_default();
         Failed::Io(format!("{program} cannot be started in the simulation"), e)
     })?;
     world.state.kernel.current = first as u16;
     let status = world.live(stop, monitor);
+    *around = std::mem::take(world.files.surroundings());
     let gaps = Gaps::met_by(&world.state.kernel).keep(&simulation.dir);
     let status = status?;
     gaps.map_err(|e| Failed::Io("cannot write the list of unsupported calls".into(), e))?;
@@ -141,7 +148,7 @@ impl Drop for SharedMemory {
 }
 
 impl World {
-    fn new(simulation: &Simulation) -> io::Result<World> {
+    fn new(simulation: &Simulation, around: Surroundings) -> io::Result<World> {
         let mut state = State::new()?;
         state.size = size_of::<squall_simulated_kernel::Shared>() as u64;
         state.kernel.begin(simulation.seed);
@@ -158,7 +165,7 @@ impl World {
             calls: Writer::create(&simulation.dir)?,
             kept: 0,
             children: Children(Vec::new()),
-            files: Files::new(&simulation.dir)?,
+            files: Files::new(&simulation.dir, around)?,
             traps: Traps::new(),
             _shared: SharedMemory(simulation.dir.clone()),
         })
@@ -205,7 +212,7 @@ impl World {
         let mut ask = Ask::Start;
         loop {
             monitor.look(&mut self.state, ask, stop)?;
-            if stop() {
+            if stop() || self.files.surroundings().search.is_outdated() {
                 return Err(Failed::Stopped);
             }
             self.turn(stop)?;

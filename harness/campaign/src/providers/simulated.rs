@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_engine::protocol::options;
 use squall_engine::units;
+use squall_simulated::internal::{Listings, fix_listings};
 use squall_simulated::{Controls, Named, PROVIDER, Simulated};
 
 use super::ProviderKind;
@@ -39,6 +40,9 @@ pub struct SimulationOptions {
     /// What `replay` looks at. It does not change the run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inspect: Option<Inspection>,
+    /// Folders that are listed with these names instead of their own. `replay` sets them as the stored run found them.
+    #[serde(skip_serializing_if = "Listings::is_empty")]
+    pub listings: Listings,
 }
 
 /// Tracing and debugging of a simulated run. Nodes are given by their index.
@@ -87,6 +91,7 @@ impl SimulationOptions {
     pub(crate) fn controls(&self) -> Controls {
         let mut controls = Controls::default();
         controls.branches = self.branches.iter().map(|branch| (branch.at, branch.seed)).collect();
+        fix_listings(&mut controls, self.listings.clone());
         if let Some(inspect) = &self.inspect {
             controls.origin = Duration::from_nanos(inspect.origin);
             controls.trace.clone_from(&inspect.trace);

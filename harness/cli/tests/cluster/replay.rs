@@ -2,6 +2,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+mod surroundings;
+
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -22,7 +24,7 @@ pub fn tests() -> Vec<Test> {
             .needs_program("gdb", "gdb")
             .needs(may_attach),
     ];
-    tests.into_iter().map(|test| test.needs_program("cc", "gcc")).collect()
+    tests.into_iter().chain(surroundings::tests()).map(|test| test.needs_program("cc", "gcc")).collect()
 }
 
 /// With Yama's restrictions, only root may attach to a process that it has not started.

@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use squall_reports::text::inert;
-use squall_simulated::{Inputs, Summary, calls};
+use squall_simulated::internal::{Differences, Listings, hardware_random};
+use squall_simulated::{Gaps, Inputs, Summary, calls};
 
-/// How many changed files are named.
+/// How many differences are named.
 const NAMED: usize = 5;
 
 /// How a run compares with its repetition.
@@ -19,6 +20,9 @@ pub(super) struct Comparison {
     pub changes: Option<Vec<String>>,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
+    differences: Differences,
+    /// What else may make the runs differ, as clauses.
+    suspects: Vec<String>,
 }
 
 impl Comparison {
@@ -41,6 +45,11 @@ impl Comparison {
             same: before == now,
             text,
             changes: inputs.as_ref().map(|(before, now)| before.changes(now)),
+            differences: inputs
+                .as_ref()
+                .map(|(before, now)| Differences::between(before, now))
+                .unwrap_or_default(),
+            suspects: suspects([stored, again]),
             other_squall: inputs.is_some_and(|(before, now)| before.squall != now.squall),
         })
     }
@@ -50,25 +59,62 @@ impl Comparison {
         self.changes.as_ref().is_some_and(|changes| !changes.is_empty())
     }
 
+    /// If the runs differ and nothing explains it but the entries of folders: these folders as the stored run listed
+    /// them, and the entries for people.
+    pub fn only_listings(&self) -> Option<(&Listings, String)> {
+        let Differences { programs, entries, listings, .. } = &self.differences;
+        let is_explained = self.same || self.has_changes() || self.other_squall || !programs.is_empty();
+        (!is_explained && !listings.is_empty()).then(|| (listings, named(entries)))
+    }
+
     /// What has changed since the stored run, or else why it could not be repeated. None if there is nothing to explain.
     pub fn cause(&self) -> Option<String> {
-        let squall = if self.other_squall { "; squall itself is another build" } else { "" };
-        Some(match &self.changes {
-            Some(changes) if !changes.is_empty() => {
-                let named: Vec<String> = changes.iter().take(NAMED).map(|change| inert(change)).collect();
-                let more = changes.len() - named.len();
-                let more = if more > 0 { format!(", and {more} more files") } else { String::new() };
-                format!("since the stored run: {}{more}{squall}", named.join(", "))
-            }
-            _ if self.same => return None,
-            None => "the stored run cannot be repeated exactly: an older squall made it, which recorded no digests of \
-                     its programs"
-                .to_owned(),
-            Some(_) if self.other_squall => {
+        let Some(mut changes) = self.changes.clone() else {
+            let text = "the stored run cannot be repeated exactly: an older squall made it, which recorded no digests of \
+                        its programs";
+            return (!self.same).then(|| text.to_owned());
+        };
+        let Differences { programs, entries, files, .. } = &self.differences;
+        if !self.same {
+            changes.splice(..0, programs.iter().cloned());
+            let entries = entries.iter().filter(|entry| !changes.contains(entry));
+            changes.extend(
+                entries.map(|entry| format!("{entry} in a folder that the run lists")).collect::<Vec<_>>(),
+            );
+        }
+        if !changes.is_empty() {
+            let squall = if self.other_squall { "; squall itself is another build" } else { "" };
+            return Some(format!("since the stored run: {}{squall}", named(&changes)));
+        }
+        (!self.same).then(|| match [&self.suspects[..], files].concat() {
+            _ if self.other_squall => {
                 "the stored run cannot be repeated exactly: another build of squall made it".to_owned()
             }
-            Some(_) => "no file that the run reads has changed; it may depend on their paths, the user or the processor"
-                .to_owned(),
+            suspects if suspects.is_empty() => {
+                "no file, folder or program that the run uses has changed; it may depend on the user or the processor"
+                    .to_owned()
+            }
+            suspects => format!("no file that the run reads has changed, but {}", named(&suspects)),
         })
+    }
+}
+
+/// What the programs of these runs have done that no seed controls.
+fn suspects(runs: [&Path; 2]) -> Vec<String> {
+    let inputs: Vec<Inputs> = runs.into_iter().filter_map(Inputs::of).collect();
+    let drawing =
+        inputs.iter().map(hardware_random).find(|programs| !programs.is_empty()).unwrap_or_default();
+    let drawing =
+        drawing.iter().map(|program| format!("{program} can draw the processor's random numbers (RDRAND)"));
+    let has_spun = runs.into_iter().any(|run| Gaps::of(run).counted_spin);
+    drawing.chain(has_spun.then(|| "a thread counted the rounds of a busy loop".to_owned())).collect()
+}
+
+/// The first of these clauses, as a list.
+fn named(clauses: &[String]) -> String {
+    let named: Vec<String> = clauses.iter().take(NAMED).map(|clause| inert(clause)).collect();
+    match clauses.len() - named.len() {
+        0 => named.join(", "),
+        more => format!("{}, and {more} more files", named.join(", ")),
     }
 }

@@ -41,7 +41,9 @@ impl Replay<'_> {
     async fn measure(&mut self) -> anyhow::Result<String> {
         // Rates belong to the run that the present programs make.
         let unchanged = self.comparison.as_ref().is_some_and(|it| it.same && !it.has_changes());
-        let run = if unchanged { self.stored.dir.clone() } else { self.runs.latest() };
+        // Only the plan of the replay has the listings that its nearby runs need.
+        let run =
+            if unchanged && !self.lists_as_stored { self.stored.dir.clone() } else { self.runs.latest() };
         let command = command(&run);
         if self.options.nearby.is_none() {
             return Ok(match &self.summary.before {

@@ -35,18 +35,22 @@ pub fn show_containers(dir: &Path, hosts: &[NodeName]) -> io::Result<()> {
     fs::write(dir.join(NAMED), postcard::to_stdvec(hosts).map_err(io::Error::other)?)
 }
 
-/// Takes over what [`show_containers`] has written, by host, and creates the volumes.
-pub(super) fn take(run: &Path) -> io::Result<Vec<Option<Contained>>> {
+/// Takes over the hosts that [`show_containers`] has written.
+pub(super) fn take(run: &Path) -> io::Result<Vec<NodeName>> {
     let Ok(bytes) = fs::read(run.join(NAMED)) else { return Ok(Vec::new()) };
     fs::remove_file(run.join(NAMED))?;
-    let hosts: Vec<NodeName> = postcard::from_bytes(&bytes).map_err(io::Error::other)?;
-    let contained = |host: NodeName| {
-        let Some(container) = host.container else { return Ok(None) };
-        let data = run.join("nodes").join(host.name).join("data");
+    postcard::from_bytes(&bytes).map_err(io::Error::other)
+}
+
+/// Creates the volumes. Returns the containers, by host.
+pub(super) fn prepare(run: &Path, hosts: &[NodeName]) -> io::Result<Vec<Option<Contained>>> {
+    let contained = |host: &NodeName| {
+        let Some(container) = &host.container else { return Ok(None) };
+        let data = run.join("nodes").join(&host.name).join("data");
         container.root.reset_data(&data)?;
-        Ok(Some(Contained { root: container.root, data }))
+        Ok(Some(Contained { root: container.root.clone(), data }))
     };
-    hosts.into_iter().map(contained).collect()
+    hosts.iter().map(contained).collect()
 }
 
 impl Contained {

@@ -166,11 +166,11 @@ impl View<'_> {
         {
             return self.stable_path(&self.root.own.with_extension(IMAGE)).join(rest);
         }
-        let target = self.machine.target.as_ref().filter(|_| !real.starts_with(&self.machine.run));
+        let target = self.machine.around.target.as_ref().filter(|_| !real.starts_with(&self.machine.run));
         if let Some(rest) = target.and_then(|folder| real.strip_prefix(folder).ok()) {
             return Path::new(RUN).join(ROOTS).join(super::target::LINK).join(rest);
         }
-        for (number, shown) in self.machine.systems.iter().enumerate() {
+        for (number, shown) in self.machine.around.systems.iter().enumerate() {
             if let Ok(rest) = real.strip_prefix(&shown.real)
                 && !real.starts_with(&self.machine.run)
             {

@@ -48,7 +48,7 @@ fn is_folder(path: &Path) -> bool {
 }
 
 /// Removes whatever is at a path, without following links.
-pub(super) fn remove(path: &Path) -> io::Result<()> {
+pub(crate) fn remove(path: &Path) -> io::Result<()> {
     match if is_folder(path) { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
         Err(e) if e.kind() == io::ErrorKind::NotFound => Ok(()),
         other => other,

@@ -1,17 +1,56 @@
 //! The entries of folders, sorted by name so that the order does not depend on the file system.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, FileType};
 use std::io;
 use std::ops::Bound::{Excluded, Unbounded};
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::FileTypeExt as _;
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
 
 use super::entry::{Entry, Mount, number_of};
 use super::generated::{Generated, TOP};
 use super::{ROOTS, View, refuse};
 use crate::disk::ASIDE;
+
+/// The names in folders, by the path under which programs see each. Names of folders end with a slash. A folder that is
+/// bound into a container has its host before the path: `db1:/app`.
+pub type Listings = BTreeMap<String, BTreeSet<String>>;
+
+/// A folder of the machine that a program has listed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Listing {
+    /// Its path on the machine.
+    pub path: String,
+    /// As in [`Listings`].
+    pub names: BTreeSet<String>,
+}
+
+impl Listing {
+    fn of(real: &Path, entries: &BTreeMap<OsString, u8>) -> Listing {
+        let written = |(name, kind): (&OsString, &u8)| {
+            format!("{}{}", name.display(), if *kind == libc::DT_DIR { "/" } else { "" })
+        };
+        Listing { path: real.display().to_string(), names: entries.iter().map(written).collect() }
+    }
+}
+
+/// The entries with these names. Those that are no longer among the `real` ones cannot be opened.
+fn as_fixed(names: &BTreeSet<String>, real: &BTreeMap<OsString, u8>) -> BTreeMap<OsString, u8> {
+    let entry = |name: &String| match name.strip_suffix('/') {
+        Some(folder) => (folder.into(), libc::DT_DIR),
+        None => {
+            let kind = real.get(OsStr::new(name)).filter(|kind| **kind != libc::DT_DIR);
+            (name.into(), kind.copied().unwrap_or(libc::DT_REG))
+        }
+    };
+    // A stored plan can have any text here.
+    let is_name = |(name, _): &(OsString, u8)| Path::new(name).file_name() == Some(name);
+    names.iter().map(entry).filter(is_name).collect()
+}
 
 /// Positions in a folder: 0 is its start, 1 and 2 follow `.` and `..`, and each later one follows a name. So a position
 /// stays valid while entries are added and removed.
@@ -38,7 +77,7 @@ impl Positions {
 
 impl View<'_> {
     /// The names in a folder. Those that only the base has come with their type.
-    pub fn names(&mut self, folder: &Entry) -> io::Result<BTreeMap<OsString, Option<FileType>>> {
+    pub fn names(&mut self, folder: &Entry) -> io::Result<BTreeMap<OsString, Option<u8>>> {
         let mut names = BTreeMap::new();
         if let Some(real) = self
             .machine
@@ -55,13 +94,22 @@ impl View<'_> {
         // The machine's temporary files come and go, so they are never listed unless the target names them.
         let is_private_top = matches!(folder.mount(), Mount::Private(_)) && folder.is_mount_point();
         if let Some(base) = folder.base.as_ref().filter(|base| base.metadata.is_dir()) {
+            let mut entries = BTreeMap::new();
             for entry in fs::read_dir(&base.real)? {
                 let entry = entry?;
-                let path = folder.path.join(entry.file_name());
+                entries.insert(entry.file_name(), type_of(entry.file_type()?));
+            }
+            if let Some(key) = self.key(folder).filter(|_| !is_private_top) {
+                let around = &mut self.machine.around;
+                entries = around.fixed.get(&key).map(|fixed| as_fixed(fixed, &entries)).unwrap_or(entries);
+                around.listed.entry(key).or_insert_with(|| Listing::of(&base.real, &entries));
+            }
+            for (name, kind) in entries {
+                let path = folder.path.join(&name);
                 if self.shows(&path)
                     && (!is_private_top || self.root.container.is_some() || self.machine.shows(&path))
                 {
-                    names.insert(entry.file_name(), Some(entry.file_type()?));
+                    names.insert(name, Some(kind));
                 }
             }
         }
@@ -80,6 +128,14 @@ impl View<'_> {
             names.retain(|name, _| name != ROOTS && name != ASIDE);
         }
         Ok(names)
+    }
+
+    /// What stands for a folder in [`Listings`]. None for a folder of an image, which never changes.
+    fn key(&self, folder: &Entry) -> Option<String> {
+        match (&self.root.container, folder.mounted) {
+            (None, _) => Some(folder.path.display().to_string()),
+            (Some(_), mounted) => mounted.map(|_| format!("{}:{}", self.root.name, folder.path.display())),
+        }
     }
 
     /// Answers `getdents64` with the records after a position that fit into `room` bytes.
@@ -111,7 +167,7 @@ impl View<'_> {
             }
             let (number, kind) = match (dot, kind) {
                 (Some(entry), _) => self.describe(entry),
-                (_, Some(kind)) => (number_of(&folder.path.join(name)), type_of(kind)),
+                (_, Some(kind)) => (number_of(&folder.path.join(name)), kind),
                 _ => self.child(folder, name).map(|entry| self.describe(&entry))?,
             };
             position = if dot.is_some() { name.len() as u64 } else { self.machine.positions.after(name) };

@@ -24,6 +24,8 @@ mod loader;
 mod overlay;
 mod requests;
 mod sdk;
+mod search;
+mod surroundings;
 mod systems;
 mod target;
 mod walk;
@@ -47,9 +49,13 @@ use crate::Start;
 use crate::disk::{Answer, Ask, Disks, Question};
 use container::Contained;
 pub use container::show_containers;
+pub(crate) use kept::remove;
+pub(crate) use listing::Listing;
+pub use listing::Listings;
 use listing::Positions;
 pub(crate) use loader::COPIES;
-use systems::Shown;
+pub(crate) use search::Search;
+pub(crate) use surroundings::Surroundings;
 pub use systems::{SYSTEMS_FOLDER, show_folder};
 pub use target::{TARGET_FOLDER, show_target_folder};
 
@@ -80,10 +86,7 @@ struct Machine {
     run: PathBuf,
     /// This executable.
     squall: PathBuf,
-    /// The folder that programs see as [`TARGET_FOLDER`].
-    target: Option<PathBuf>,
-    /// The folders that programs see below [`SYSTEMS_FOLDER`].
-    systems: Vec<Shown>,
+    around: Surroundings,
     /// The containers of the first hosts.
     containers: Vec<Option<Contained>>,
     /// `None` until there is a cluster.
@@ -128,7 +131,7 @@ struct View<'a> {
 
 impl Files {
     /// For the run that is kept in `dir`.
-    pub fn new(dir: &Path) -> io::Result<Files> {
+    pub fn new(dir: &Path, around: Surroundings) -> io::Result<Files> {
         let run = dir.canonicalize()?;
         kept::remove(&run.join(ROOTS))?;
         fs::create_dir(run.join(ROOTS))?;
@@ -136,13 +139,15 @@ impl Files {
         std::os::unix::fs::symlink(&squall, run.join(ROOTS).join(exec::SQUALL))?;
         let disks = Disks::new(run.clone());
         let (shown, seen, positions) = Default::default();
-        let target = target::take(&run)?;
-        let systems = systems::take(&run)?;
-        systems::prepare(&run, &systems)?;
-        let containers = container::take(&run)?;
-        let machine =
-            Machine { run, squall, target, systems, containers, hosts: None, shown, seen, positions };
+        target::prepare(&run, around.target.as_deref())?;
+        systems::prepare(&run, &around.systems)?;
+        let containers = container::prepare(&run, &around.contained)?;
+        let machine = Machine { run, squall, around, containers, hosts: None, shown, seen, positions };
         Ok(Files { machine, roots: BTreeMap::new(), disks })
+    }
+
+    pub fn surroundings(&mut self) -> &mut Surroundings {
+        &mut self.machine.around
     }
 
     /// Answers the running program's question about a path, or hears of its write to a disk.
@@ -217,23 +222,11 @@ impl Machine {
         self.containers.get(host)?.as_ref()
     }
 
-    /// The folders that programs see at fixed paths, each with that path.
-    fn moved(&self) -> impl Iterator<Item = (&PathBuf, &Path)> {
-        let target = self.target.iter().map(|real| (real, Path::new(TARGET_FOLDER)));
-        target.chain(self.systems.iter().map(|shown| (&shown.real, &*shown.at)))
-    }
-
-    /// The machine's path for one that may lie in one of these folders.
-    fn outside(&self, path: &Path) -> PathBuf {
-        let real = self.moved().find_map(|(real, at)| Some(real.join(path.strip_prefix(at).ok()?)));
-        real.unwrap_or_else(|| path.to_owned())
-    }
-
     /// Whether a path in a private folder is, contains or lies in something that the target needs.
     fn shows(&self, path: &Path) -> bool {
         let shown = self.shown.get_or_init(|| {
             let visible = self.hosts.iter().flat_map(|hosts| &hosts.visible);
-            needed(&visible.map(|path| self.outside(path)).collect::<Vec<_>>())
+            needed(&visible.map(|path| self.around.outside(path)).collect::<Vec<_>>())
         });
         shown.iter().any(|shown| shown.starts_with(path) || path.starts_with(shown))
     }

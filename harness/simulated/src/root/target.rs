@@ -34,15 +34,20 @@ pub fn show_target_folder(dir: &Path, folder: &Path) -> io::Result<bool> {
 /// Takes over the folder that [`show_target_folder`] has named, if any.
 pub(super) fn take(run: &Path) -> io::Result<Option<PathBuf>> {
     let Ok(folder) = run.join(NAMED).read_link() else { return Ok(None) };
-    fs::rename(run.join(NAMED), run.join(super::ROOTS).join(LINK))?;
+    fs::remove_file(run.join(NAMED))?;
     Ok(Some(folder))
+}
+
+/// Creates the link through which the folder's programs are executed.
+pub(super) fn prepare(run: &Path, folder: Option<&Path>) -> io::Result<()> {
+    folder.map_or(Ok(()), |folder| std::os::unix::fs::symlink(folder, run.join(super::ROOTS).join(LINK)))
 }
 
 impl Machine {
     /// The real folder that a folder above [`TARGET_FOLDER`] stands for.
     pub(super) fn above_target(&self, folder: &Path) -> Option<&Path> {
         let levels = Path::new(TARGET_FOLDER).strip_prefix(folder).ok()?.iter().count();
-        Some(self.target.as_ref()?.ancestors().nth(levels).unwrap_or(Path::new("/")))
+        Some(self.around.target.as_ref()?.ancestors().nth(levels).unwrap_or(Path::new("/")))
     }
 }
 

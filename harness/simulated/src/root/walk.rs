@@ -161,7 +161,7 @@ impl View<'_> {
                 entry.own = Stored::at(below(&self.root.own, path))?;
                 let real = match path.as_os_str() == SYSTEMS_FOLDER {
                     true => Some(systems::base(&self.machine.run)),
-                    false => self.machine.target.clone(),
+                    false => self.machine.around.target.clone(),
                 };
                 entry.base = real.map_or(Ok(None), |real| self.of_base(real))?;
             }
@@ -180,10 +180,11 @@ impl View<'_> {
     fn redirect(&mut self, entry: &mut Entry) -> io::Result<()> {
         let Some(real) = entry.base.as_ref().map(|base| base.real.as_os_str()) else { return Ok(()) };
         let machine = &*self.machine;
-        let mut moved = [(&machine.run, Path::new(FOLDER))].into_iter().chain(machine.moved());
+        let mut moved = [(&machine.run, Path::new(FOLDER))].into_iter().chain(machine.around.moved());
         let to = moved.find(|(folder, _)| folder.as_os_str() == real).map(|(_, to)| to.to_owned());
         drop(moved);
-        let system = machine.systems.iter().find(|shown| shown.at.as_os_str() == entry.path.as_os_str());
+        let system =
+            machine.around.systems.iter().find(|shown| shown.at.as_os_str() == entry.path.as_os_str());
         if let Some(to) = to {
             (entry.base, entry.generated) = (None, Some(Generated::Link(to)));
         } else if let Some(real) = system.map(|shown| shown.real.clone()) {
@@ -252,8 +253,9 @@ impl View<'_> {
         let folders =
             [(&root.own, "/"), (&machine.run, FOLDER), (&machine.squall, SQUALL), (&root.base, "/")];
         let folders =
-            folders.into_iter().map(|(folder, seen)| (folder, Path::new(seen))).chain(machine.moved());
+            folders.into_iter().map(|(folder, seen)| (folder, Path::new(seen))).chain(machine.around.moved());
         let systems = machine
+            .around
             .systems
             .first()
             .map(|_| (Cow::Owned(systems::base(&machine.run)), Path::new(SYSTEMS_FOLDER)));

@@ -10,7 +10,8 @@ use std::sync::{Mutex, PoisonError};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
-use crate::root::{COPIES, ROOTS};
+use super::hardware_random;
+use crate::root::{COPIES, Listing, ROOTS, Surroundings};
 
 /// The file's name in a run's folder.
 const FILE: &str = "inputs.json";
@@ -27,6 +28,21 @@ pub struct Inputs {
     pub squall: String,
     /// The digest of every other file, by path. squall is among them if a node runs it.
     pub files: BTreeMap<String, String>,
+    /// The `PATH` of its programs.
+    #[serde(default)]
+    pub(crate) path: String,
+    /// The folders and files that programs saw at fixed paths. Where they are does not matter.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) shown: BTreeSet<String>,
+    /// The names that were searched for on the `PATH`, each with the file that was found.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) programs: BTreeMap<String, Option<String>>,
+    /// The folders that were listed, with the keys of [`crate::root::Listings`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) folders: BTreeMap<String, Listing>,
+    /// Those of `files` that could draw the processor's random numbers, because it could not hide them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hardware_random: Vec<String>,
 }
 
 impl Inputs {
@@ -61,6 +77,8 @@ pub(super) struct Recorder {
     inputs: Inputs,
     squall: Option<Version>,
     seen: BTreeSet<Version>,
+    /// Whether programs can find the processor's random instructions.
+    pub is_exposed: bool,
 }
 
 impl Recorder {
@@ -69,9 +87,10 @@ impl Recorder {
         let digest = squall.as_ref().and_then(|about| digest(Path::new(SQUALL), about));
         Ok(Recorder {
             dir: dir.canonicalize()?,
-            inputs: Inputs { squall: digest.unwrap_or_default(), files: BTreeMap::new() },
+            inputs: Inputs { squall: digest.unwrap_or_default(), ..Inputs::default() },
             squall: squall.as_ref().map(version),
             seen: BTreeSet::new(),
+            is_exposed: false,
         })
     }
 
@@ -119,11 +138,21 @@ impl Recorder {
         if self.seen.insert(version(&about))
             && let Some(digest) = digest(through, &about)
         {
-            self.inputs.files.insert(path.to_string_lossy().into_owned(), digest);
+            let name = path.to_string_lossy().into_owned();
+            let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
+            if is_new
+                && self.is_exposed
+                && Some(version(&about)) != self.squall
+                && can_draw(&path, through, &about)
+            {
+                self.inputs.hardware_random.push(name);
+            }
         }
     }
 
-    pub fn finish(self) -> io::Result<()> {
+    pub fn finish(mut self, around: &Surroundings) -> io::Result<()> {
+        (self.inputs.path, self.inputs.shown) = (around.path.display().to_string(), around.hidden_places());
+        (self.inputs.programs, self.inputs.folders) = (around.programs(), around.listed.clone());
         std::fs::write(self.dir.join(FILE), serde_json::to_string_pretty(&self.inputs)? + "\n")
     }
 }
@@ -155,6 +184,14 @@ fn digest(path: &Path, about: &Metadata) -> Option<String> {
     Some(digest)
 }
 
+/// Whether a file can draw the processor's random numbers. As for digests, each version is read once.
+fn can_draw(path: &Path, through: &Path, about: &Metadata) -> bool {
+    static KNOWN: Mutex<BTreeMap<Version, bool>> = Mutex::new(BTreeMap::new());
+    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let search = || File::open(through).is_ok_and(|file| hardware_random::can_draw(path, &file));
+    *known.entry(version(about)).or_insert_with(search)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -162,8 +199,8 @@ mod tests {
     #[test]
     fn changed_and_new_files_are_named_and_moved_ones_are_not() {
         let inputs = |files: &[(&str, &str)]| Inputs {
-            squall: String::new(),
             files: files.iter().map(|(path, digest)| ((*path).into(), (*digest).into())).collect(),
+            ..Inputs::default()
         };
         let before = inputs(&[("/ci/server", "1"), ("/ci/client", "2"), ("/lib/c", "3"), ("/lib/m", "4")]);
         let now = inputs(&[("/me/server", "5"), ("/me/client", "2"), ("/lib/c", "4"), ("/lib/a", "6")]);

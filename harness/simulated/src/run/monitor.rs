@@ -11,6 +11,7 @@ use super::debugger;
 use super::inputs::Recorder;
 use super::trace::{self, Trace};
 use crate::Failed;
+use crate::root::{Listings, Surroundings};
 
 /// What is done to a simulation from outside. Nodes are given by their index.
 #[derive(Clone, Debug, Default)]
@@ -24,6 +25,8 @@ pub struct Controls {
     pub trace: Vec<(u8, String)>,
     /// A node, and the time from which its next system call waits for a debugger: see [`debugger::Waiting`].
     pub stop: Option<(u8, Duration)>,
+    /// Folders that are listed with these names instead of their own.
+    pub(crate) listings: Listings,
 }
 
 /// Carries out [`Controls`], and records the run's inputs. The default does neither.
@@ -82,6 +85,7 @@ impl Monitor {
 
     fn record_programs(&mut self, kernel: &Kernel, ask: Ask) {
         let Some(inputs) = &mut self.inputs else { return };
+        inputs.is_exposed = kernel.cpuid.exposed;
         // The answer to `Start` is the id of the new process.
         let process = match ask {
             Ask::Start if kernel.calls > 0 => {
@@ -123,9 +127,9 @@ impl Monitor {
     }
 
     /// Writes what was recorded, however the simulation has ended.
-    pub fn finish(mut self) -> io::Result<()> {
+    pub fn finish(mut self, around: &Surroundings) -> io::Result<()> {
         self.trace.as_mut().map_or(Ok(()), Trace::flush)?;
-        self.inputs.map_or(Ok(()), Recorder::finish)
+        self.inputs.map_or(Ok(()), |inputs| inputs.finish(around))
     }
 }
 

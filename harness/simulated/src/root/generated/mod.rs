@@ -76,6 +76,12 @@ impl View<'_> {
             ["squall"] => Some(Generated::folder(["bin", "run"])),
             ["squall", "bin"] => Some(Generated::folder(["squall"])),
             ["squall", "bin", "squall"] => Some(Generated::Real(self.machine.squall.clone())),
+            ["squall", "path"] => Some(Generated::folder([])),
+            ["squall", "path", _] => {
+                let name = path.file_name().filter(|_| self.root.container.is_none());
+                name.into_iter().for_each(|name| self.machine.around.search.asked(name));
+                None
+            }
             ["squall", "_", ..] => self.near_target(&path),
             ["dev"] => {
                 let links = LINKS.map(|(name, _)| name);

@@ -17,6 +17,7 @@ mod evidence;
 mod figures;
 mod fold;
 mod github;
+pub mod internal;
 mod junit;
 mod outcome;
 mod page;

@@ -17,6 +17,7 @@ mod growing;
 mod guard;
 mod history;
 pub mod import;
+pub mod internal;
 mod json;
 mod lines;
 mod list;

@@ -72,10 +72,7 @@ pub fn summary(run: &RunResult) -> String {
         line(&mut out, &format!("  warning: {}", inert(warning)));
     }
     if let Some(hash) = &run.hash {
-        let repeats = !run
-            .warnings
-            .iter()
-            .any(|warning| warning.contains("(RDRAND)") || warning.contains("may give another run"));
+        let repeats = !run.checks.contains_key(crate::internal::MAY_NOT_REPEAT);
         let promise = if repeats { ": the same seed gives the same run" } else { "" };
         line(&mut out, &format!("  simulated, hash {}{promise}", inert(hash)));
     }

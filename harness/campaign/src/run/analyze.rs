@@ -7,14 +7,16 @@ use squall_engine::run::LOG_FILE;
 use squall_history::runlog::read_log_file;
 use squall_reports::{Expected, RunResult};
 
-use super::execute::{HarnessFailure, judge_and_store};
+use super::ending::{Ending, fault_kinds};
+use super::execute::{Log, judge_and_store};
 use super::options::JudgeOptions;
 use crate::{Refused, Registry};
 
 /// Judges a stored run again and rewrites its results and its report.
 pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> anyhow::Result<RunResult> {
     let log = dir.join(LOG_FILE);
-    let (history, _) = read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
+    let (history, skipped) =
+        read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
     let Some(header) = history.run.as_deref() else {
         return Err(Refused::new(format!(
             "{} has no header, so its workload is unknown; check it with `squall check`",
@@ -24,11 +26,10 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
     };
     let option = |name: &str| header.options.get(name).cloned().unwrap_or(Json::Null);
     let workload = registry.make_workload(&header.workload, &option("workload"))?;
-    let named = |f: &Json| f["name"].as_str().or(f.as_str()).map(str::to_owned);
-    let kinds = if option("kinds").is_array() { option("kinds") } else { option("faults") };
-    let faults = kinds.as_array().into_iter().flatten().filter_map(named).collect();
+    let ending =
+        Ending::stored(&history, dir).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?;
     let options = JudgeOptions {
-        faults,
+        faults: ending.required_faults.clone().unwrap_or_else(|| fault_kinds(header)),
         checks: registry.checks().to_vec(),
         expected: serde_json::from_value(option("expected")).unwrap_or(Expected::Valid),
         liveness_is_warning: option("liveness") == "warn",
@@ -37,5 +38,5 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
         plan: String::new(),
         result_only: false,
     };
-    Ok(judge_and_store(dir, &*workload, &options, consistency, HarnessFailure::default())?)
+    Ok(judge_and_store(dir, &*workload, &options, consistency, Log { history, skipped, ending })?)
 }

@@ -6,14 +6,16 @@ use std::time::Duration;
 use squall_checkers::Verdict;
 use squall_checkers::run::Properties;
 use squall_cluster::Provider;
-use squall_engine::protocol::{Target, Workload};
+use squall_engine::protocol::Workload;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_history::internal::read_log_to_end;
 use squall_history::runlog::read_log_file;
-use squall_history::{History, RunHeader};
+use squall_history::{History, RunHeader, Skipped};
 use squall_reports::{Facts, RunResult};
-use squall_simulated::{Gaps, Summary};
 
+use super::ending::{Ending, fault_kinds};
+use super::gaps::Simulated;
 use super::judge::judge;
 use super::options::JudgeOptions;
 use super::{gaps, logs, messages, model, simulation, watch};
@@ -60,7 +62,7 @@ pub(crate) async fn run(
         squall_engine::run(spec, provider, stop, progress.clone(), watcher).await.map(drop)
     };
     progress.phase("check");
-    let gaps = Gaps::of(&dir);
+    let gaps = Simulated::of(&dir);
     let has_log = || read_log_file(&dir.join(LOG_FILE)).is_ok_and(|(history, _)| history.run.is_some());
     if let Err(error) = &ended
         && !gaps.unsupported.is_empty()
@@ -85,12 +87,21 @@ pub(crate) async fn run(
         Err(e) => Some(e.to_string()),
     };
     let options = options.clone();
+    let simulation = provider.runs_in_simulator().then_some(gaps);
     let judged = tokio::task::spawn_blocking(move || {
-        let error = error.or_else(|| check_model(&dir, &*workload, &*target, &options).err());
-        let failure = HarnessFailure { error, still_harmed };
+        let ending = Ending { error, still_harmed, simulation, ..Ending::default() };
+        let log = close_log(&dir, ending, &options, |history| {
+            let has_model =
+                workload.name() == squall_engine::described::OWN && Properties::has_model(history);
+            if has_model {
+                model::check_run(history, &*target, &dir, judge_limit(&options))
+            } else {
+                Ok(None)
+            }
+        })?;
         match options.result_only {
-            true => judge_log(&dir, &*workload, &options, None, failure).map(JudgedLog::result),
-            false => judge_and_store(&dir, &*workload, &options, None, failure),
+            true => judge_log(&dir, &*workload, &options, None, log).map(JudgedLog::result),
+            false => judge_and_store(&dir, &*workload, &options, None, log),
         }
     });
     judged.await.map_err(|e| Error::Broken(format!("the checker task panicked: {e}")))?
@@ -100,21 +111,41 @@ fn judge_limit(options: &JudgeOptions) -> Duration {
     if options.result_only { TRY_JUDGE_LIMIT } else { JUDGE_LIMIT }
 }
 
-/// Checks the run against the model of its client program, if that has one.
-fn check_model(
+/// Reads the log of a run that has just ended, completes its ending, and appends that to the log.
+fn close_log(
     dir: &Path,
-    workload: &dyn Workload,
-    target: &dyn Target,
+    mut ending: Ending,
     options: &JudgeOptions,
-) -> Result<(), String> {
-    let log = (workload.name() == squall_engine::described::OWN).then(|| read_log_file(&dir.join(LOG_FILE)));
-    match log {
-        Some(Ok((history, _))) if Properties::has_model(&history) => {
-            model::check_run(&history, target, dir, judge_limit(options))
+    check_model: impl FnOnce(&History) -> Result<Option<Verdict>, String>,
+) -> Result<Log, Error> {
+    let log = dir.join(LOG_FILE);
+    let (history, skipped, end) = match read_log_to_end(&log) {
+        Ok(read) => read,
+        Err(e) => {
+            let unreadable = format!("{}: {e}", log.display());
+            // A run that fails early leaves no usable log. Its own error is the cause, so it comes first.
+            let Some(cause) = ending.error else { return Err(Error::Config(unreadable)) };
+            let why = format!("{cause} (nothing was checked: {unreadable})");
+            let left = ending.still_harmed;
+            return Err(if left.is_empty() { Error::Broken(why) } else { Error::Harmed { why, left } });
         }
-        // Judging reports a log that cannot be read.
-        _ => Ok(()),
+    };
+    if ending.error.is_none() {
+        match check_model(&history) {
+            Ok(verdict) => ending.model = verdict,
+            Err(error) => ending.error = Some(error),
+        }
     }
+    ending.error = ending.error.map(|error| super::target_folder::restore(&error, dir));
+    // A log without a header is not one that `analyze` could judge.
+    if let Some(header) = history.run.as_deref() {
+        ending.required_faults = Some(options.faults.clone()).filter(|faults| *faults != fault_kinds(header));
+        ending.torn = (skipped.bytes > 0).then(|| (skipped.bytes, skipped.reason.clone()));
+        if let Some(Err(e)) = ending.note(&history).map(|note| end.append(note)) {
+            ending.error.get_or_insert(format!("{} cannot be completed: {e}", log.display()));
+        }
+    }
+    Ok(Log { history, skipped, ending })
 }
 
 /// Stores the result of a simulated run that met an unsupported call and has not got as far as its log.
@@ -122,7 +153,7 @@ fn unsupported_at_start(
     dir: &Path,
     header: RunHeader,
     options: &JudgeOptions,
-    gaps: &Gaps,
+    gaps: &Simulated,
     error: &Error,
 ) -> Result<RunResult, Error> {
     let mut history = History::default();
@@ -136,13 +167,12 @@ fn unsupported_at_start(
     Ok(results.run)
 }
 
-/// Failures of the harness, as opposed to the system under test.
-#[derive(Debug, Default)]
-pub(crate) struct HarnessFailure {
-    /// The harness error that ended the run, if any.
-    pub error: Option<String>,
-    /// Faults that could not be undone and may need manual repair.
-    pub still_harmed: Vec<String>,
+/// What a run is judged by.
+#[derive(Debug)]
+pub(super) struct Log {
+    pub history: History,
+    pub skipped: Skipped,
+    pub ending: Ending,
 }
 
 /// A run's history, with the verdicts of its checks.
@@ -158,26 +188,17 @@ impl JudgedLog {
     }
 }
 
-/// Reads a run's log and judges it.
+/// Judges a run's log.
 fn judge_log(
     dir: &Path,
     workload: &dyn Workload,
     options: &JudgeOptions,
     consistency: Option<&str>,
-    failure: HarnessFailure,
+    Log { mut history, mut skipped, ending }: Log,
 ) -> Result<JudgedLog, Error> {
-    let log = dir.join(LOG_FILE);
-    let (mut history, skipped) = match read_log_file(&log) {
-        Ok(read) => read,
-        Err(e) => {
-            let unreadable = format!("{}: {e}", log.display());
-            // A run that fails early leaves no usable log. Its own error is the cause, so it comes first.
-            let Some(cause) = failure.error else { return Err(Error::Config(unreadable)) };
-            let why = format!("{cause} (nothing was checked: {unreadable})");
-            let left = failure.still_harmed;
-            return Err(if left.is_empty() { Error::Broken(why) } else { Error::Harmed { why, left } });
-        }
-    };
+    if let Some(torn) = ending.torn {
+        (skipped.bytes, skipped.reason) = torn;
+    }
     if let Some(serde_json::Value::String(command)) =
         history.run.as_mut().and_then(|run| run.options.get_mut("reproduce"))
     {
@@ -186,31 +207,32 @@ fn judge_log(
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
     let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, judge_limit(options))?;
     if Properties::has_model(&history) {
-        judged.verdicts.insert(0, model::stored(dir));
+        judged.verdicts.insert(0, ending.model.unwrap_or_else(model::missing));
     }
     let mut facts = Facts {
         expected: options.expected.clone(),
         liveness_is_warning: options.liveness_is_warning,
-        error: failure.error.map(|error| super::target_folder::restore(&error, dir)).or(judged.broken),
-        still_harmed: failure.still_harmed,
+        error: ending.error.or(judged.broken),
+        still_harmed: ending.still_harmed,
         skipped,
         reproduce: options.reproduce.clone(),
-        hash: Summary::of(dir).map(|simulation| simulation.hash),
         ..Facts::default()
     };
-    gaps::apply(&Gaps::of(dir), &mut judged.verdicts, &mut facts);
+    if let Some(simulation) = &ending.simulation {
+        gaps::apply(simulation, &mut judged.verdicts, &mut facts);
+    }
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }
 
-/// Reads a run's log, judges it, and writes `results.json`, `certificate.json` and `report.html`.
-pub(crate) fn judge_and_store(
+/// Judges a run's log, and writes `results.json`, `certificate.json` and `report.html`.
+pub(super) fn judge_and_store(
     dir: &Path,
     workload: &dyn Workload,
     options: &JudgeOptions,
     consistency: Option<&str>,
-    failure: HarnessFailure,
+    log: Log,
 ) -> Result<RunResult, Error> {
-    let JudgedLog { history, verdicts, facts } = judge_log(dir, workload, options, consistency, failure)?;
+    let JudgedLog { history, verdicts, facts } = judge_log(dir, workload, options, consistency, log)?;
     let report = dir.join("report.html");
     let talk = messages::talk(dir);
     let facts = Facts {
@@ -236,15 +258,15 @@ pub(crate) fn judge_and_store(
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use squall_history::runlog::LogWriter;
+    use squall_history::{Entry, Event, EventKind, Value};
+
     use super::*;
     use crate::Registry;
 
-    #[test]
-    fn an_empty_log_does_not_hide_why_the_run_failed() {
-        let dir = tempfile::tempdir().unwrap();
-        std::fs::write(dir.path().join(LOG_FILE), "").unwrap();
-        let workload = Registry::default().make_workload("register", &serde_json::Value::Null).unwrap();
-        let options = JudgeOptions {
+    fn options() -> JudgeOptions {
+        JudgeOptions {
             faults: Vec::new(),
             checks: Vec::new(),
             expected: squall_reports::Expected::Valid,
@@ -253,13 +275,65 @@ mod tests {
             stop_on_anomaly: false,
             plan: String::new(),
             result_only: false,
-        };
-        let error = |still_harmed| {
-            let failure = HarnessFailure { error: Some("the engine crashed".into()), still_harmed };
-            judge_and_store(dir.path(), &*workload, &options, None, failure).unwrap_err()
-        };
+        }
+    }
+
+    fn crashed(still_harmed: Vec<String>) -> Ending {
+        Ending { error: Some("the engine crashed".into()), still_harmed, ..Ending::default() }
+    }
+
+    #[test]
+    fn an_empty_log_does_not_hide_why_the_run_failed() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join(LOG_FILE), "").unwrap();
+        let error = |left| close_log(dir.path(), crashed(left), &options(), |_| Ok(None)).unwrap_err();
         let text = error(Vec::new()).to_string();
         assert!(text.contains("the engine crashed") && text.contains(LOG_FILE), "{text}");
         assert!(matches!(error(vec!["n1".into()]), Error::Harmed { left, .. } if left == ["n1"]));
+    }
+
+    /// A log with an event after its last watermark, and then a torn frame.
+    fn torn_log() -> Vec<u8> {
+        let mut writer = LogWriter::new(Vec::new()).unwrap();
+        writer.push(&Entry::Run(Box::new(RunHeader {
+            schema_version: 1,
+            workload: "register".into(),
+            consistency: "linearizable".into(),
+            options: json!({"kinds": ["kill"]}),
+            ..RunHeader::default()
+        })));
+        for (kind, time) in [(EventKind::Invoke, 1), (EventKind::Ok, 9)] {
+            let (f, key, value) = ("read".into(), Value::Nil, Value::Nil);
+            writer.push_event(&Event { kind, process: 0, time, intended: time, f, key, value, meta: None });
+        }
+        writer.seal(5).unwrap();
+        let whole = writer.into_inner();
+        [&whole[..], &whole[..20]].concat()
+    }
+
+    #[test]
+    fn the_log_alone_gives_the_result_of_the_run() {
+        let registry = Registry::default();
+        let workload = registry.make_workload("register", &serde_json::Value::Null).unwrap();
+        let simulation = serde_json::from_value(json!({"hash": "00ff", "unsupported": ["ptrace"]})).unwrap();
+        let endings = [
+            (crashed(vec!["n1".into()]), "the engine crashed"),
+            (Ending { simulation: Some(simulation), ..Ending::default() }, "not simulated: ptrace"),
+            // The header has the fault `kill`, which this run need not inject.
+            (Ending::default(), "vacuity"),
+        ];
+        for (ending, reason) in endings {
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::write(dir.path().join(LOG_FILE), torn_log()).unwrap();
+            let log = close_log(dir.path(), ending, &options(), |_| Ok(None)).unwrap();
+            let first = judge_and_store(dir.path(), &*workload, &options(), None, log).unwrap();
+            assert!(first.reason.contains(reason), "{}", first.reason);
+            assert!(
+                first.warnings.iter().any(|it| it.contains("1 events and 20 bytes")),
+                "{:?}",
+                first.warnings
+            );
+            assert_eq!(json!(super::super::analyze(&registry, dir.path(), None).unwrap()), json!(first));
+        }
     }
 }

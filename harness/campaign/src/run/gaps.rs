@@ -1,18 +1,57 @@
 //! What the gaps of a simulation mean for a run's verdict.
 
+use std::path::Path;
+
+use serde::{Deserialize, Serialize};
 use squall_checkers::{Valid, Verdict};
 use squall_reports::Facts;
-use squall_simulated::Gaps;
+use squall_reports::internal::MAY_NOT_REPEAT;
+use squall_simulated::internal::hardware_random;
+use squall_simulated::{Gaps, Inputs, Summary};
 
 const CHECK: &str = "simulation";
-const HARDWARE_RANDOM: &str = "this processor cannot hide its random instructions (RDRAND): a program that uses them \
-                               may behave differently with the same seed";
 const COUNTED_SPIN: &str = "a thread spun without system calls and counted its rounds; if the program uses that count, \
                             such as in statistics that it writes, the same seed may give another run";
 
+/// What the results of a simulated run say about its simulation.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub(super) struct Simulated {
+    /// Absent if the simulation has not come to its end.
+    hash: Option<String>,
+    /// As in [`Gaps`].
+    pub unsupported: Vec<String>,
+    refused: Vec<String>,
+    counted_spin: bool,
+    /// The programs that could draw the processor's random numbers.
+    hardware_random: Vec<String>,
+}
+
+impl Simulated {
+    /// Reads what the simulation that has just ended has left in `dir`.
+    pub fn of(dir: &Path) -> Simulated {
+        let Gaps { unsupported, refused, counted_spin, .. } = Gaps::of(dir);
+        let hardware_random =
+            Inputs::of(dir).map(|inputs| hardware_random(&inputs).to_vec()).unwrap_or_default();
+        let hash = Summary::of(dir).map(|summary| summary.hash);
+        Simulated { hash, unsupported, refused, counted_spin, hardware_random }
+    }
+
+    /// The same for a stored run whose log does not say it. Older releases did not search the programs for the random
+    /// instructions, so any of them may have drawn numbers. None if the run was not simulated.
+    pub fn without_note(dir: &Path) -> Option<Simulated> {
+        let (gaps, mut simulated) = (Gaps::of(dir), Simulated::of(dir));
+        if gaps.hardware_random && simulated.hardware_random.is_empty() {
+            simulated.hardware_random.push("a program that uses them".into());
+        }
+        (gaps != Gaps::default() || simulated.hash.is_some()).then_some(simulated)
+    }
+}
+
 /// Makes a run `unknown` if its programs needed something that is not simulated. Whatever else went wrong may be a
 /// consequence of that, so no anomaly and no error is reported.
-pub(super) fn apply(gaps: &Gaps, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
+pub(super) fn apply(gaps: &Simulated, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
+    facts.hash.clone_from(&gaps.hash);
     let mut own = Verdict::valid(CHECK);
     if !gaps.unsupported.is_empty() {
         verdicts.clear();
@@ -24,15 +63,25 @@ pub(super) fn apply(gaps: &Gaps, verdicts: &mut Vec<Verdict>, facts: &mut Facts)
     if failed {
         own.warnings.extend(refusals(gaps));
     }
-    own.warnings.extend(gaps.counted_spin.then(|| COUNTED_SPIN.to_owned()));
-    own.warnings.extend(gaps.hardware_random.then(|| HARDWARE_RANDOM.to_owned()));
+    let drawing = (!gaps.hardware_random.is_empty()).then(|| {
+        format!(
+            "this processor cannot hide its random instructions (RDRAND): {} may behave differently with the same seed",
+            gaps.hardware_random.join(", ")
+        )
+    });
+    let doubts: Vec<String> =
+        gaps.counted_spin.then(|| COUNTED_SPIN.to_owned()).into_iter().chain(drawing).collect();
+    own.warnings.extend(doubts.iter().cloned());
     if own.valid != Valid::Yes || !own.warnings.is_empty() {
         verdicts.push(own);
+    }
+    if !doubts.is_empty() {
+        verdicts.push(Verdict { reason: Some(doubts.join("; ")), ..Verdict::valid(MAY_NOT_REPEAT) });
     }
 }
 
 /// A hint for a run that has failed, if a call was refused.
-pub(super) fn refusals(gaps: &Gaps) -> Option<String> {
+pub(super) fn refusals(gaps: &Simulated) -> Option<String> {
     let list = gaps.refused.join("; ");
     (!list.is_empty())
         .then(|| format!("the simulation refused {list}; without a fallback, use the provider `local`"))
@@ -42,7 +91,7 @@ pub(super) fn refusals(gaps: &Gaps) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn applied(gaps: Gaps, valid: Valid) -> Vec<Verdict> {
+    fn applied(gaps: Simulated, valid: Valid) -> Vec<Verdict> {
         let mut verdicts = vec![Verdict { valid, ..Verdict::valid("counter") }];
         apply(&gaps, &mut verdicts, &mut Facts::default());
         verdicts
@@ -51,7 +100,8 @@ mod tests {
     #[test]
     fn an_unsupported_call_replaces_every_verdict() {
         for valid in [Valid::Yes, Valid::No] {
-            let verdicts = applied(Gaps { unsupported: vec!["ptrace".into()], ..Gaps::default() }, valid);
+            let verdicts =
+                applied(Simulated { unsupported: vec!["ptrace".into()], ..Simulated::default() }, valid);
             let [only] = &verdicts[..] else { panic!("{verdicts:?}") };
             assert!(only.valid == Valid::Unknown && only.reason.as_ref().unwrap().contains("ptrace"));
         }
@@ -59,12 +109,16 @@ mod tests {
 
     #[test]
     fn a_refusal_is_mentioned_only_if_the_run_fails() {
-        let gaps = Gaps { refused: vec!["io_setup".into()], ..Gaps::default() };
+        let gaps = Simulated { refused: vec!["io_setup".into()], ..Simulated::default() };
         assert_eq!(applied(gaps.clone(), Valid::Yes).len(), 1);
         assert!(applied(gaps, Valid::No)[1].warnings[0].contains("io_setup"));
-        let spun = applied(Gaps { counted_spin: true, ..Gaps::default() }, Valid::Yes);
+        let spun = applied(Simulated { counted_spin: true, ..Simulated::default() }, Valid::Yes);
         assert_eq!(spun[1].warnings, [COUNTED_SPIN]);
-        let exposed = applied(Gaps { hardware_random: true, ..Gaps::default() }, Valid::Yes);
-        assert_eq!(exposed[1].warnings, [HARDWARE_RANDOM]);
+        let exposed = applied(
+            Simulated { hardware_random: vec!["/bin/db".into()], ..Simulated::default() },
+            Valid::Yes,
+        );
+        assert!(exposed[1].warnings[0].contains("(RDRAND): /bin/db may"));
+        assert_eq!([&*spun[2].check, &*exposed[2].check], [MAY_NOT_REPEAT; 2]);
     }
 }

@@ -1,6 +1,7 @@
 //! Executes and checks runs. Each run is checked and stored as soon as it ends.
 
 mod analyze;
+mod ending;
 mod execute;
 mod fit;
 mod gaps;

@@ -1,7 +1,7 @@
 //! Checks linearizability against a sequential model that a client program supplies.
 //!
-//! The search is squall's; the program only answers `step`. A run's verdict is stored beside its log, because checking a
-//! stored run must not execute a command that the run names.
+//! The search is squall's; the program only answers `step`. A run's verdict is stored in its log and beside it, because
+//! checking a stored run must not execute a command that the run names.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Write};
@@ -139,11 +139,11 @@ pub(super) fn check_run(
     target: &dyn Target,
     dir: &Path,
     limit: Duration,
-) -> Result<(), String> {
+) -> Result<Option<Verdict>, String> {
     let failed = |why: String| {
         format!("the model of the client failed, so the run says nothing about the system:\n{why}")
     };
-    let Some(described) = target.described() else { return Ok(()) };
+    let Some(described) = target.described() else { return Ok(None) };
     let folder = std::path::absolute(dir.join("nodes/clients")).map_err(|e| failed(e.to_string()))?;
     let start = || {
         let (mut command, hello) = described.own_workload().on_this_machine(&folder.join("data"))?;
@@ -171,13 +171,18 @@ pub(super) fn check_run(
     // It may have exited already.
     child.kill().and_then(|()| child.wait()).ok();
     let verdict = checked.map_err(failed)?;
-    store::json(&verdict).and_then(|bytes| store::write(&dir.join(FILE), &bytes)).map_err(|e| e.to_string())
+    store::json(&verdict)
+        .and_then(|bytes| store::write(&dir.join(FILE), &bytes))
+        .map_err(|e| e.to_string())?;
+    Ok(Some(verdict))
 }
 
-/// The verdict that [`check_run`] has stored.
-pub(super) fn stored(dir: &Path) -> Verdict {
-    let stored = std::fs::read(dir.join(FILE)).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    stored.unwrap_or_else(|| {
-        Verdict::unknown(CHECK, format!("the client's model gave no verdict: there is no {FILE}"))
-    })
+/// The verdict that [`check_run`] has stored in the run's folder.
+pub(super) fn stored(dir: &Path) -> Option<Verdict> {
+    serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
+}
+
+/// The verdict on a run whose client has a model that gave none.
+pub(super) fn missing() -> Verdict {
+    Verdict::unknown(CHECK, format!("the client's model gave no verdict: there is no {FILE}"))
 }

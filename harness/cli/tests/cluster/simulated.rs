@@ -269,6 +269,10 @@ pub fn an_unsupported_call_is_named() {
     ]));
     assert_eq!((done.code, &done.json["valid"]), (Some(2), &"unknown".into()), "{}", done.stderr);
     assert!(done.json["reason"].as_str().is_some_and(|reason| reason.contains(NAMED)), "{}", done.json);
+    let alone = tempfile::tempdir().expect("a folder");
+    std::fs::write(alone.path().join("history.jsonl.zst"), history(&only_run(store.path()))).expect("a copy");
+    let again = finish(squall().arg("analyze").arg(alone.path()));
+    assert!(again.code == Some(2) && again.stderr.contains(NAMED), "from the log alone: {}", again.stderr);
     let done = finish(
         squall().env("TMPDIR", store.path()).args(["doctor", target, "--format", "json"]).args(options),
     );

@@ -10,6 +10,7 @@
 //! Frames are independent so that `zstdcat` reads a log as it is, also while it grows, and a frame that is
 //! on disk never changes. Flushing a file to disk is the caller's: this module knows only `Write` and `Read`.
 
+pub(crate) mod append;
 mod assemble;
 mod frame;
 mod merger;

@@ -80,6 +80,7 @@ pub struct LogReader<R: Read> {
     offset: u64,
     // Where the frame that was given last begins.
     begins: u64,
+    watermark: u64,
     names: Names,
     pool: Pool,
     unpacked: u64,
@@ -98,6 +99,7 @@ impl<R: Read> LogReader<R> {
             frame: 0,
             offset: 0,
             begins: 0,
+            watermark: 0,
             names: Names::default(),
             pool: Pool::default(),
             unpacked: 0,
@@ -126,6 +128,7 @@ impl<R: Read> LogReader<R> {
                 self.at += length;
                 self.begins = self.offset;
                 self.offset += length as u64;
+                self.watermark = frame.watermark;
                 Ok(Some(frame))
             }
             Err(reason) => {
@@ -139,6 +142,11 @@ impl<R: Read> LogReader<R> {
     /// How many bytes at the end are not a whole frame. Known once [`LogReader::next_frame`] has given `None`.
     pub fn skipped(&self) -> &Skipped {
         &self.skipped
+    }
+
+    /// Where the frame that was given last ends, and its watermark.
+    pub(super) fn end(&self) -> (u64, u64) {
+        (self.offset, self.watermark)
     }
 
     /// Bytes of lines so far.

@@ -33,7 +33,7 @@ pub fn a_model_checks_linearizability() {
     let analyze = || finish(squall().arg("analyze").arg(&dir)).code;
     assert_eq!(analyze(), Some(1));
     std::fs::remove_file(dir.join("model.json")).expect("the stored verdict");
-    assert_eq!(analyze(), Some(2));
+    assert_eq!(analyze(), Some(1), "the log has the verdict too");
 }
 
 pub fn errors_in_test_code_are_no_verdicts() {

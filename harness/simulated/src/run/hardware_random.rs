@@ -2,7 +2,6 @@
 //! that can make `cpuid` fault lets the simulation hide them.
 
 use std::fs::File;
-use std::io::BufRead as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
@@ -40,7 +39,7 @@ fn search(file: &File) -> Option<bool> {
         // The first segment has the names of imported symbols.
         if number(&header[..4]) == PT_LOAD && (is_code || offset == 0) {
             let segment = bytes(offset, number(&header[32..40]))?;
-            let imports = || places(&segment, RANDOM_DEVICE[1]).any(|at| has(&segment, at, RANDOM_DEVICE));
+            let imports = || places(&segment, RANDOM_DEVICE).next().is_some();
             if is_code && has_instruction(&segment) || offset == 0 && imports() {
                 return Some(true);
             }
@@ -52,8 +51,8 @@ fn search(file: &File) -> Option<bool> {
 /// Both instructions are `0F C7` and a byte from `F0` on. The code is not decoded, so the bytes around them must rule
 /// out what else looks like this.
 fn has_instruction(code: &[u8]) -> bool {
-    places(code, 0xc7).filter(|at| has(code, *at, &[0x0f])).any(|at| {
-        match (&code[..at - 1], &code[at + 1..]) {
+    places(code, &[0x0f, 0xc7]).any(|at| {
+        match (&code[..at], &code[at + 2..]) {
             (_, [] | [0..=0xef, ..]) => false,
             // RDPID.
             ([.., 0xf3] | [.., 0xf3, 0x40..=0x4f], [0xf8..=0xff, ..]) => false,
@@ -69,18 +68,16 @@ fn has_instruction(code: &[u8]) -> bool {
     })
 }
 
-/// Whether `wanted` begins one byte before `at`.
-fn has(bytes: &[u8], at: usize, wanted: &[u8]) -> bool {
-    at > 0 && bytes[at - 1..].starts_with(wanted)
-}
-
-/// Where a byte occurs. `skip_until` is much faster than a loop.
-fn places(bytes: &[u8], wanted: u8) -> impl Iterator<Item = usize> {
-    let mut rest = bytes;
-    std::iter::from_fn(move || {
-        rest.skip_until(wanted).ok()?;
-        (!rest.is_empty()).then(|| bytes.len() - rest.len() - 1)
-    })
+/// Where `wanted` occurs. The C library searches megabytes of code faster than a loop does.
+fn places(bytes: &[u8], wanted: &[u8]) -> impl Iterator<Item = usize> {
+    let after = move |from: usize| {
+        let rest = &bytes[from..];
+        // SAFETY: both pointers come with the lengths of their slices, and the result is only used as a number.
+        let found =
+            unsafe { libc::memmem(rest.as_ptr().cast(), rest.len(), wanted.as_ptr().cast(), wanted.len()) };
+        (!found.is_null()).then(|| found.addr() - bytes.as_ptr().addr())
+    };
+    std::iter::successors(after(0), move |at| after(at + 1))
 }
 
 #[cfg(test)]

@@ -183,28 +183,35 @@ pub fn watchdog() {
     assert!(exits.iter().filter(|time| (from..to).contains(time)).count() >= 2, "{exits:?}");
 }
 
-/// Every fault has a page with its evidence, its limits and an example that is a campaign, and the summary leads there.
+/// Every fault has a section with its evidence and its limits, on a page with an example campaign that uses it. The
+/// overview names the fault and leads to that page.
 pub fn pages() {
     let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs");
     let read = |name: &str| {
         let path = docs.join(name);
         std::fs::read_to_string(&path).unwrap_or_else(|e| panic!("{}: {e}", path.display()))
     };
-    let summary = read("SUMMARY.md");
+    let overview = read("faults.md");
     let registry = squall::Registry::default();
     assert!(registry.faults().len() > 20, "all of them are there");
     for fault in registry.faults() {
-        let (name, file) = (fault.name, format!("faults/{}.md", fault.name));
-        assert!(summary.contains(&format!("({file})")), "docs/SUMMARY.md does not lead to {file}");
-        let page = read(&file);
-        for part in ["**Evidence", "**Limits.**"] {
-            assert!(page.contains(part), "{file} has no {part}");
+        let name = fault.name;
+        let quoted = format!("`{name}`");
+        let row = overview.lines().find(|line| line.starts_with("| [") && line.contains(&quoted));
+        let file = row.and_then(|row| row.split(['(', ')']).nth(1));
+        let file = file.unwrap_or_else(|| panic!("docs/faults.md does not lead to {name}"));
+        let page = read(file);
+        let section = page.split("\n## ").find(|section| section.starts_with(&quoted));
+        let section = section.unwrap_or_else(|| panic!("{file} has no section for {name}"));
+        for part in ["**Evidence.**", "**Limits.**"] {
+            assert!(section.contains(part), "{file}: {name} has no {part}");
         }
         let blocks = page.split("```yaml\n").skip(1);
         let examples: Vec<&str> = blocks.map(|b| b.split("```").next().unwrap_or_default()).collect();
-        assert!(examples.iter().any(|text| text.contains(name)), "{file} has no example");
+        let uses_it = |text: &&str| text.split(|c: char| c != '-' && !c.is_alphanumeric()).any(|w| w == name);
+        assert!(examples.iter().any(uses_it), "{file} has no example of {name}");
         for text in examples {
-            let parsed = squall::campaign::Campaign::parse(&file, text);
+            let parsed = squall::campaign::Campaign::parse(file, text);
             let resolved = parsed.map(|campaign| campaign.resolve(&registry).map(|plans| plans.len()));
             assert!(matches!(resolved, Ok(Ok(1..))), "{file}: {resolved:?}");
         }

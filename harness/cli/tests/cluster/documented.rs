@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use crate::support::{finish, squall, wait_until};
 
 /// Commands that are not run, by how they begin.
-const NOT_RUN: [(&str, &str); 20] = [
+const NOT_RUN: [(&str, &str); 18] = [
     ("pip install ", "`.ci/installed` installs the wheel"),
     ("squall new-target myshop", "the test of the tutorial runs it"),
     ("squall doctor myshop", "the test of the tutorial runs it"),
@@ -19,8 +19,6 @@ const NOT_RUN: [(&str, &str); 20] = [
         "bash .ci/nightly",
         "it builds squall and takes its time; the tests of `ready_made` understand each of its commands",
     ),
-    ("bash .ci/examples", "it installs the systems of examples"),
-    ("bash .ci/real-hosts", "it installs an emulator, and starts virtual machines"),
     ("bash .ci/release", "it builds squall, which `.ci/run` does"),
     ("bash .ci/installed", "`.ci/run` does it"),
     ("squall run examples/kubernetes-chaos-mesh/", "it needs Kubernetes with Chaos Mesh"),

@@ -6,7 +6,7 @@
 use crate::kv::Refused;
 use crate::raft::{Index, Refusal};
 
-/// A refusal or failure, as the client sees it. `docs/raftkv.md` explains each row.
+/// A refusal or failure, as the client sees it. The crate's `INTERFACE.md` explains each row.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ApiError {
     BadRequest(String),

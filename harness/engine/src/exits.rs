@@ -9,6 +9,7 @@ use squall_history::{Entry, Note};
 use tokio::sync::broadcast::Receiver;
 use tokio::task::JoinSet;
 
+use crate::crash_loops::CrashLoops;
 use crate::deployment::Deployment;
 use crate::described::{Restart, role_of};
 use crate::failed_start::last_lines;
@@ -23,6 +24,7 @@ pub(crate) struct Watched {
     /// Whether the cluster has served: an end before that is a failed start, not the target's misbehaviour.
     pub served: Arc<AtomicBool>,
     pub room: Room,
+    pub crash_loops: CrashLoops,
     /// After how long what ended by itself is started again; never if not said.
     pub watchdog: Option<Duration>,
 }
@@ -38,7 +40,7 @@ impl Watched {
     }
 
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
-        let Watched { deployment, served, room, watchdog } = self;
+        let Watched { deployment, served, room, crash_loops, watchdog } = self;
         let node = &deployment.nodes[index];
         let restart = role_of(&*deployment.target, index).map(|role| role.restart).unwrap_or_default();
         let (mut restarts, mut warned) = (JoinSet::new(), false);
@@ -60,6 +62,9 @@ impl Watched {
             let delay = if serves { watchdog } else { restart.after(event.exit) };
             if let Some(after) = delay.filter(|_| !event.expected) {
                 let failed = restart.after(event.exit).and(Restart::OnFailure.after(event.exit)).is_some();
+                if serves && failed {
+                    crash_loops.failed(index, &event.program, event.exit);
+                }
                 if serves && failed && !std::mem::replace(&mut warned, true) {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",

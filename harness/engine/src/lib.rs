@@ -22,6 +22,7 @@ pub mod units;
 pub mod vary;
 
 mod calm;
+mod crash_loops;
 mod deployment;
 mod error;
 mod excuses;

@@ -5,6 +5,7 @@
 //! it works on the log alone, so that a stored run can be judged again.
 
 use std::path::PathBuf;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -16,6 +17,7 @@ use squall_history::{Entry, Note, Phase};
 use tokio::task::JoinSet;
 
 use crate::calm::Calm;
+use crate::crash_loops::CrashLoops;
 use crate::deployment::Deployment;
 use crate::described::{self, OWN, Restart, TestCommands, client_nodes, needs_no_client};
 use crate::final_phase::{FinalPhase, Limits};
@@ -147,6 +149,28 @@ pub async fn run(
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
+    boxed_run(spec, provider, stop, progress, watcher).await
+}
+
+/// An `async fn` is compiled in every crate that awaits it. Behind this box the engine is compiled once, here.
+#[inline(never)]
+fn boxed_run(
+    spec: RunSpec,
+    provider: &dyn Provider,
+    stop: Stop,
+    progress: Progress,
+    watcher: Option<Watcher>,
+) -> Pin<Box<dyn Future<Output = Result<Finished, Error>> + Send + '_>> {
+    Box::pin(run_phases(spec, provider, stop, progress, watcher))
+}
+
+async fn run_phases(
+    spec: RunSpec,
+    provider: &dyn Provider,
+    stop: Stop,
+    progress: Progress,
+    watcher: Option<Watcher>,
+) -> Result<Finished, Error> {
     check(&spec)?;
     progress.phase("prepare");
     let found = provider.found();
@@ -226,6 +250,7 @@ struct ActiveRun {
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
     served: Arc<AtomicBool>,
     room: Room,
+    crash_loops: CrashLoops,
     logs: LongLogs,
     sdk: Collector,
 }
@@ -274,6 +299,7 @@ impl ActiveRun {
             found,
             served: Arc::default(),
             room,
+            crash_loops: CrashLoops::default(),
             logs,
         })
     }
@@ -335,6 +361,7 @@ impl ActiveRun {
             deployment: self.deployment.clone(),
             served: self.served.clone(),
             room: self.room.clone(),
+            crash_loops: self.crash_loops.clone(),
             watchdog: self.spec.watchdog,
         };
         watched.watch(&mut self.background);
@@ -574,9 +601,14 @@ impl ActiveRun {
         loop {
             let tired = healed.elapsed() > SPOILT_LIMIT;
             let ask = ready::patience(self.spec.op_timeout, healed);
-            let waiting =
+            let mut waiting =
                 ready::ask_all(&self.deployment, ask, ready::Question::Healed { tired }, &mut last).await;
             let seconds = healed.elapsed().as_secs_f64();
+            if waiting.is_empty() {
+                // Without a workload nothing else would notice a program that fails just after its restart.
+                let is_idle = self.spec.workload.variations().is_idle;
+                waiting = self.crash_loops.watch(&self.deployment, is_idle, &mut last).await;
+            }
             if waiting.is_empty() {
                 self.note_recovery(true, seconds, "every node serves requests again".into());
                 self.phase("recovered");

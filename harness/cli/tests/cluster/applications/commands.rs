@@ -64,6 +64,16 @@ pub fn health_is_checked() {
     assert!(hunted.code == Some(1) && hunted.json.to_string().contains("crash/code-3"), "{}", hunted.stderr);
     let stuck = node("rm up || touch up; exec sleep 900");
     simulated(&stuck, "nodes: 1\nschedule: {at: 1s, for: 1s, fault: kill}").assert(1, "did not recover");
+
+    // The kill ends with the run, and the program fails only a second after each start.
+    let late_kill = "schedule: {at: 3s, for: 1s, fault: kill}";
+    let fragile = |policy: &str, repair: &str| {
+        let script = format!("mkdir lock || {{ sleep 1; {repair} exit 3; }}; exec sleep 900");
+        simulated(&format!("roles: {{db: {{restart: {policy}, command: '{script}'}}}}"), late_kill)
+    };
+    fragile("never", "").assert(1, "ended by itself with code 3");
+    fragile("always", "").assert(1, "`db` keeps ending with exit code 3");
+    fragile("always", "rmdir lock;").assert(0, "its role restarts it");
 }
 
 pub fn faults_excuse_failures(provider: &str) {

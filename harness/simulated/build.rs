@@ -9,7 +9,7 @@ const ADDRESS: u64 = 0x2000_0000_0000;
 
 fn main() {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
-    for folder in ["build.rs", "shim", "kernel/src", "../link/src"] {
+    for folder in ["build.rs", "shim", "kernel/src", "../link/src", "../hash/src"] {
         println!("cargo::rerun-if-changed={folder}");
     }
     let flat = out.join("shim.bin");
@@ -23,12 +23,18 @@ fn main() {
 
 fn build(out: &Path) -> Vec<u8> {
     let (kernel, shim) = (out.join("libsquall_simulated_kernel.rlib"), out.join("shim.elf"));
-    let link = out.join("libsquall_link.rlib");
-    rustc("../link/src/lib.rs", &["--crate-name=squall_link", "--crate-type=rlib"], &link);
-    let link = format!("--extern=squall_link={}", link.display());
+    let [link, hash] = ["link", "hash"].map(|name| {
+        let library = out.join(format!("libsquall_{name}.rlib"));
+        rustc(
+            &format!("../{name}/src/lib.rs"),
+            &[&format!("--crate-name=squall_{name}"), "--crate-type=rlib"],
+            &library,
+        );
+        format!("--extern=squall_{name}={}", library.display())
+    });
     rustc(
         "kernel/src/lib.rs",
-        &["--crate-name=squall_simulated_kernel", "--crate-type=rlib", &link],
+        &["--crate-name=squall_simulated_kernel", "--crate-type=rlib", &link, &hash],
         &kernel,
     );
     let search = format!("-Ldependency={}", out.display());

@@ -12,6 +12,8 @@ mod library;
 mod ready_made;
 #[path = "cli/released.rs"]
 mod released;
+#[path = "cli/tidy.rs"]
+mod tidy;
 
 use std::fs;
 use std::io::Write;

@@ -6,6 +6,7 @@
 
 use rand_pcg::Pcg64Mcg;
 use rand_pcg::rand_core::Rng as _;
+use squall_hash::{GAMMA, mix};
 
 /// The seed of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,18 +41,11 @@ impl Seed {
     fn stream(self, parts: [u64; 3]) -> Rng {
         let mut state = self.0;
         for part in parts {
-            state = mix(state ^ mix(part.wrapping_add(0x9e37_79b9_7f4a_7c15)));
+            state = mix(state ^ mix(part.wrapping_add(GAMMA)));
         }
         // Pcg64Mcg wants an odd state; `new` sees to that.
         Rng(Pcg64Mcg::new((u128::from(mix(state)) << 64) | u128::from(mix(!state))))
     }
-}
-
-/// SplitMix64's finaliser (Steele, Lea & Flood 2014): spreads every bit over all.
-fn mix(mut x: u64) -> u64 {
-    x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    x ^ (x >> 31)
 }
 
 /// A source of random numbers.

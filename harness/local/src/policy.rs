@@ -100,12 +100,9 @@ impl Draws for PacketDraws {
     }
 }
 
-/// The finaliser of SplitMix64 (Steele, Lea and Flood 2014), which spreads neighbouring numbers.
-fn mix(number: u64) -> u64 {
-    let mut z = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    z ^ (z >> 31)
+/// Spreads neighbouring numbers.
+fn mix(mut number: u64) -> u64 {
+    squall_hash::next(&mut number)
 }
 
 /// Whether a policy must see each packet as it would be on a wire, and not super-packets.

@@ -60,16 +60,14 @@ struct Fnv(u64);
 
 impl Default for Fnv {
     fn default() -> Self {
-        Fnv(0xcbf2_9ce4_8422_2325)
+        Fnv(squall_hash::FNV_START)
     }
 }
 
 impl Fnv {
     /// A part, and where it ends.
     fn add(&mut self, bytes: &[u8]) {
-        for byte in bytes.iter().chain(&[0]) {
-            self.0 = (self.0 ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-        }
+        self.0 = squall_hash::fnv(squall_hash::fnv(self.0, bytes), &[0]);
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::Value as Json;
+use squall_hash::{FNV_START, GAMMA, mix};
 
 use super::Choice;
 use super::{ALL, NONE, is_everything};
@@ -116,22 +117,16 @@ pub(crate) fn seed(campaign: u64, alone: bool, workload: &Choice, faults: &[Choi
     }
     let mut parts = vec![workload.name.as_str(), "under"];
     parts.extend(faults.iter().map(|f| f.name.as_str()));
-    let hash = mix(mix(campaign) ^ mix(fnv(&parts)) ^ u64::from(repeat).wrapping_mul(0x9e37_79b9_7f4a_7c15));
+    let hash = mix(mix(campaign) ^ mix(fnv(&parts)) ^ u64::from(repeat).wrapping_mul(GAMMA));
     // Keep 53 bits, so that JSON parsers that use doubles read the seed exactly.
     hash >> 11
 }
 
-/// FNV-1a (Fowler, Noll & Vo). Each part is terminated by 0xff, which never occurs in UTF-8.
+/// The FNV-1a hash of texts. Each is terminated by 0xff, which never occurs in UTF-8.
 pub(crate) fn fnv(parts: &[&str]) -> u64 {
-    let bytes = parts.iter().flat_map(|p| p.bytes().chain([0xff]));
-    bytes.fold(0xcbf2_9ce4_8422_2325, |hash, b| (hash ^ u64::from(b)).wrapping_mul(0x0100_0000_01b3))
-}
-
-/// SplitMix64's finaliser (Steele, Lea & Flood 2014).
-pub(super) fn mix(mut x: u64) -> u64 {
-    x = (x ^ (x >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    x ^ (x >> 31)
+    parts
+        .iter()
+        .fold(FNV_START, |hash, part| squall_hash::fnv(squall_hash::fnv(hash, part.as_bytes()), &[0xff]))
 }
 
 #[cfg(test)]

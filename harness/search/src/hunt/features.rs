@@ -171,11 +171,7 @@ pub(super) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 
 /// Continues an FNV-1a hash. Seeds and stored corpora rely on it, so it must not depend on the version of Rust.
 pub(super) fn mix(hash: u64, bytes: &[u8]) -> u64 {
-    let mut hash = hash ^ 0xcbf2_9ce4_8422_2325;
-    for byte in bytes {
-        hash = (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    }
-    hash
+    squall_hash::fnv(hash ^ squall_hash::FNV_START, bytes)
 }
 
 /// Hashes the first words of a line, except those with digits, which vary between runs.

@@ -153,7 +153,6 @@ impl Mount {
 
 /// The inode number of a file of the base. It depends on nothing but the path, and is above those of the run's files.
 pub(super) fn number_of(path: &Path) -> u64 {
-    let step = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
-    let hash = path.as_os_str().as_bytes().iter().fold(0xcbf2_9ce4_8422_2325, step);
+    let hash = squall_hash::fnv(squall_hash::FNV_START, path.as_os_str().as_bytes());
     (hash ^ hash >> 46) & ((1 << 46) - 1) | 1 << 46
 }

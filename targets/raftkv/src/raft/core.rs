@@ -349,10 +349,6 @@ impl Core {
 
     /// SplitMix64: enough to spread election timeouts, and the same everywhere.
     pub(super) fn next_random(&mut self) -> u64 {
-        self.random = self.random.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.random;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
+        squall_hash::next(&mut self.random)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 use std::io::Write as _;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use crate::raft::NodeId;
 
@@ -14,19 +14,12 @@ pub fn line(node: NodeId, text: fmt::Arguments<'_>) {
     let _ = std::io::stderr().write_all(text.as_bytes());
 }
 
-/// `2026-01-31T23:59:59.000001Z`, by Howard Hinnant's `civil_from_days`.
+/// `2026-01-31T23:59:59.000001Z`.
 fn utc(seconds: u64, micros: u32) -> String {
-    let (days, in_day) = (seconds / 86_400, seconds % 86_400);
-    let z = days + 719_468;
-    let (era, doe) = (z / 146_097, z % 146_097);
-    let yoe = (doe - doe / 1_460 + doe / 36_524 - doe / 146_096) / 365;
-    let doy = doe - (365 * yoe + yoe / 4 - yoe / 100);
-    let mp = (5 * doy + 2) / 153;
-    let day = doy - (153 * mp + 2) / 5 + 1;
-    let month = if mp < 10 { mp + 3 } else { mp - 9 };
-    let year = yoe + era * 400 + u64::from(month <= 2);
-    let (hour, minute, second) = (in_day / 3600, in_day / 60 % 60, in_day % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{micros:06}Z")
+    // The format ends with the year 9999, and a clock may be set to any time.
+    const LAST_SECOND: u64 = 253_402_300_799;
+    humantime::format_rfc3339_micros(UNIX_EPOCH + Duration::new(seconds.min(LAST_SECOND), micros * 1000))
+        .to_string()
 }
 
 #[cfg(test)]

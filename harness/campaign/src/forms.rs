@@ -4,7 +4,7 @@
 use schemars::JsonSchema;
 use serde_json::Value as Json;
 pub(crate) use squall_engine::help::DurationText as Duration;
-pub(crate) use squall_targets::declared::forms::OneOrMore;
+pub(crate) use squall_targets::declared::internal::forms::OneOrMore;
 
 #[derive(JsonSchema)]
 #[schemars(untagged)]

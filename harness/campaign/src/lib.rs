@@ -22,6 +22,14 @@ pub mod yaml;
 mod lin_kv;
 mod machine;
 
+/// What squall's other crates need beyond the stable API.
+pub mod internal {
+    pub use crate::campaign::plan_file::{parse_plan, plan_text};
+    pub use crate::declared::internal::*;
+    pub use crate::registry::internal::*;
+    pub use crate::run::fit::check;
+}
+
 pub use exit::{Exit, Refused};
 pub use lin_kv::lin_kv;
 pub use registry::Registry;

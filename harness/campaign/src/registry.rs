@@ -9,10 +9,12 @@ use squall_checkers::Check;
 use squall_engine::help::Help;
 use squall_engine::protocol::{Fault, FaultKind, Kind, Target, TargetKind, Workload, WorkloadKind};
 
+use crate::declared::internal::Descriptions;
 use crate::lin_kv;
 use crate::providers::{self, ProviderKind};
 use crate::suggest::hint;
 use crate::{Refused, declared};
+use internal::descriptions;
 
 /// The targets, workloads, faults and checks available to campaigns. [`Registry::default`] contains the built-in ones;
 /// [`Registry::empty`] contains none.
@@ -24,6 +26,8 @@ pub struct Registry {
     target_help: BTreeMap<&'static str, Help>,
     workload_help: BTreeMap<&'static str, Help>,
     fault_help: BTreeMap<&'static str, Help>,
+    /// The descriptions that were read, if they are kept.
+    kept: Option<Arc<Descriptions>>,
 }
 
 impl Default for Registry {
@@ -60,6 +64,7 @@ impl Registry {
             target_help: BTreeMap::new(),
             workload_help: BTreeMap::new(),
             fault_help: BTreeMap::new(),
+            kept: None,
         }
     }
 
@@ -166,7 +171,7 @@ impl Registry {
     /// Makes a target from its name, or from the path of its description, and options.
     pub fn make_target(&self, name: &str, options: &Json) -> anyhow::Result<Arc<dyn Target>> {
         if declared::is_path(name) {
-            return Ok(declared::make(name, options)?()?);
+            return Ok(Arc::new(descriptions(self).load(name, options)?.system.target(options)?));
         }
         Ok((find("target", &self.targets, name)?.build)(options)?)
     }
@@ -179,6 +184,22 @@ impl Registry {
     /// Makes a fault from its name and options.
     pub fn make_fault(&self, name: &str, options: &Json) -> anyhow::Result<Arc<dyn Fault>> {
         Ok((find("fault", &self.faults, name)?.build)(options)?)
+    }
+}
+
+/// What `crate::internal` exports of this module.
+pub(crate) mod internal {
+    use super::{Arc, Descriptions, Registry};
+
+    /// Makes the registry read each description only once. That suits one command, but not a program that keeps its
+    /// registry while the files change.
+    pub fn reading_once(registry: Registry) -> Registry {
+        Registry { kept: Some(Arc::default()), ..registry }
+    }
+
+    /// The descriptions of the registry's targets.
+    pub fn descriptions(registry: &Registry) -> Arc<Descriptions> {
+        registry.kept.clone().unwrap_or_default()
     }
 }
 

@@ -1,16 +1,13 @@
 //! The example systems, which ship inside the binary. One is written to the user's cache when it is first used.
 
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 use crate::campaign::fnv;
 use crate::{Refused, Registry};
 
 const DESCRIPTION: &str = "target.yaml";
+const IN_CACHE: &str = "squall/systems";
 const SYSTEMS: &[System] = include!(concat!(env!("OUT_DIR"), "/systems.rs"));
-
-/// The cache, in a process whose environment does not say where it is.
-static CACHE: OnceLock<PathBuf> = OnceLock::new();
 
 /// A description with its client and campaigns.
 #[derive(Debug)]
@@ -44,15 +41,15 @@ pub fn locate(registry: &Registry, name: &mut String) -> Result<(), Refused> {
 }
 
 /// The folder that holds the systems on this machine.
-pub(crate) fn cache() -> Option<PathBuf> {
+fn cache() -> Option<PathBuf> {
     let folder = |name: &str| std::env::var_os(name).map(PathBuf::from).filter(|path| path.is_absolute());
-    let user = || folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")));
-    CACHE.get().cloned().or_else(|| Some(user()?.join("squall/systems")))
+    Some(folder("XDG_CACHE_HOME").or_else(|| Some(folder("HOME")?.join(".cache")))?.join(IN_CACHE))
 }
 
-/// Tells a simulated engine where the cache is.
-pub(crate) fn use_cache(folder: PathBuf) {
-    CACHE.get_or_init(|| folder);
+/// The system that is unpacked in `folder`, in the cache of any user and by any version of squall.
+pub(crate) fn unpacked_in(folder: &Path) -> Option<&'static System> {
+    find(folder.file_name()?.to_str()?)
+        .filter(|_| folder.ancestors().nth(2).is_some_and(|it| it.ends_with(IN_CACHE)))
 }
 
 impl System {

@@ -24,6 +24,7 @@ use crate::{Exit, Registry, check, dispatch, look};
 pub fn main(registry: Registry) -> ExitCode {
     run_child_if_asked();
     report_panics();
+    let registry = squall_campaign::internal::reading_once(registry);
     let args: Vec<OsString> = std::env::args_os().collect();
     guard(|| command(&registry, args)).into()
 }

@@ -4,29 +4,11 @@
 
 use std::time::Duration;
 
-use crate::{Error, Provider};
+use crate::Error;
 
 /// The faults that need an [`Interceptor`].
 pub const FAULTS: [&str; 5] =
     ["failpoint-kill", "failpoint-power-loss", "failpoint-stall", "failpoint-error", "threads"];
-
-/// Why `provider` cannot inject `fault`, although it has the capabilities that the fault needs.
-pub fn refusal(provider: &dyn Provider, fault: &str) -> Option<String> {
-    if FAULTS.contains(&fault) && !provider.intercepts_calls() {
-        let name = provider.name();
-        return Some(format!(
-            "the provider `{name}` does not intercept system calls; use `provider: simulated` with a target that \
-             runs programs"
-        ));
-    }
-    if fault == crate::connections::LOST_REPLY && !provider.sees_connections() {
-        let name = provider.name();
-        return Some(format!(
-            "the provider `{name}` does not see TCP connections; use `local` or `simulated`"
-        ));
-    }
-    provider.refuses(fault)
-}
 
 /// What a failpoint does when it fires. Threads are held until it is disarmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

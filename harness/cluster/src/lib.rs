@@ -25,6 +25,7 @@ mod limits;
 mod link_model;
 mod links;
 mod node;
+mod placeholders;
 #[doc(hidden)]
 pub mod private_folders;
 mod program;
@@ -35,6 +36,7 @@ pub mod sdk;
 mod shell_word;
 #[cfg(feature = "ssh")]
 pub mod ssh;
+mod support;
 mod undo;
 
 pub use capability::{Capability, Probe};
@@ -57,3 +59,13 @@ pub use provider::{ClientNet, Cluster, ClusterSpec, Found, NodeName, Provider, T
 pub use random::Random;
 pub use shell_word::shell_word;
 pub use undo::{Undo, UndoMark};
+
+/// What squall's other crates need beyond the stable API.
+pub mod internal {
+    pub use crate::placeholders::{Piece, pieces};
+
+    /// What each provider lacks.
+    pub mod support {
+        pub use crate::support::*;
+    }
+}

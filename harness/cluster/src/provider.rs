@@ -11,6 +11,7 @@ use async_trait::async_trait;
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::container::Container;
+use crate::support::{self, Lack};
 use crate::{Capability, Error, Links, Node, Probe};
 
 /// What cluster is wanted.
@@ -160,16 +161,10 @@ pub trait Provider: Send + Sync + std::fmt::Debug {
         None
     }
 
-    /// Whether its nodes support failpoints and thread schedules.
+    /// What it lacks on every machine.
     #[doc(hidden)]
-    fn intercepts_calls(&self) -> bool {
-        false
-    }
-
-    /// Whether its links support faults on single connections and ports.
-    #[doc(hidden)]
-    fn sees_connections(&self) -> bool {
-        false
+    fn lacks(&self) -> Vec<Lack> {
+        support::custom(self.runs_in_simulator())
     }
 
     /// How many nodes a cluster of it can have at most, where that is known before one is made.

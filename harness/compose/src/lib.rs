@@ -15,6 +15,7 @@ mod render;
 mod review;
 mod selection;
 mod service;
+mod snapshot;
 mod text_file;
 mod values;
 mod variables;
@@ -25,7 +26,11 @@ use std::path::{Path, PathBuf};
 
 pub use error::{Error, Place, Problem, Source};
 use findings::Findings;
-pub use project::*;
+pub use project::{
+    Build, Condition, Content, Dependency, File, HealthTest, Healthcheck, LeftOut, Mount, MountSource,
+    Network, Note, Project, PullPolicy, Restart, Service, Variable, Warning,
+};
+use snapshot::Snapshot;
 pub use yaml::{Key, Node, Tree};
 
 /// In the order in which Compose prefers them.
@@ -54,7 +59,10 @@ pub struct Options {
 ///
 /// A file with a syntax error is judged by its unindented lines, so that the right reader reports the error.
 pub fn is_compose_file(path: &Path) -> bool {
-    let Ok(text) = text_file::read(path) else { return false };
+    text_file::read(path).is_ok_and(|text| is_compose_text(path, text))
+}
+
+fn is_compose_text(path: &Path, text: String) -> bool {
     let source = Source::named(path, text);
     let documents = yaml::parse(&source);
     let has = |name: &str| match &documents {
@@ -66,19 +74,22 @@ pub fn is_compose_file(path: &Path) -> bool {
 
 /// The file that Compose would read in a folder. Parent folders are not searched.
 pub fn find_in(dir: &Path) -> Option<PathBuf> {
-    first_file(dir, DEFAULT_NAMES)
+    first_file(dir, DEFAULT_NAMES, &Snapshot::default())
 }
 
-fn first_file(dir: &Path, names: [&str; 4]) -> Option<PathBuf> {
-    names.into_iter().map(|name| dir.join(name)).find(|path| path.is_file())
+fn first_file(dir: &Path, names: [&str; 4], files: &Snapshot) -> Option<PathBuf> {
+    names.into_iter().map(|name| dir.join(name)).find(|path| files.is_file(path))
 }
 
 /// Reads a Compose file, or the one in a folder. The error lists everything that squall refuses in it.
 pub fn load(path: &Path, options: &Options) -> Result<Project, Error> {
-    let paths = files_to_merge(path, options)?;
+    load_logged(path, options, &variables::Log::default())
+}
+
+fn load_logged(path: &Path, options: &Options, log: &variables::Log) -> Result<Project, Error> {
+    let paths = files_to_merge(path, options, &log.snapshot)?;
     let dir = text_file::folder_of(&paths[0]);
-    let log = variables::Log::default();
-    let mut variables = variables::Variables::new(options, &log);
+    let mut variables = variables::Variables::new(options, log);
     variables.add_default_file(&dir)?;
     let (name, model) = files::read_project(&paths, &dir, &mut variables)?;
 
@@ -109,7 +120,7 @@ pub fn load(path: &Path, options: &Options) -> Result<Project, Error> {
     })
 }
 
-fn files_to_merge(path: &Path, options: &Options) -> Result<Vec<PathBuf>, Problem> {
+fn files_to_merge(path: &Path, options: &Options, files: &Snapshot) -> Result<Vec<PathBuf>, Problem> {
     let first = match path.is_dir() {
         true => find_in(path).ok_or_else(|| {
             Problem::new(format!("{} has none of the files {}", path.display(), DEFAULT_NAMES.join(", ")))
@@ -118,6 +129,34 @@ fn files_to_merge(path: &Path, options: &Options) -> Result<Vec<PathBuf>, Proble
     };
     let has_default_name = DEFAULT_NAMES.iter().any(|name| first.ends_with(name));
     let automatic = first.parent().filter(|_| has_default_name && options.overrides.is_empty());
-    let automatic = automatic.and_then(|dir| first_file(dir, OVERRIDE_NAMES));
+    let automatic = automatic.and_then(|dir| first_file(dir, OVERRIDE_NAMES, files));
     Ok([first].into_iter().chain(automatic).chain(options.overrides.iter().cloned()).collect())
+}
+
+/// What squall's other crates need beyond the stable API.
+pub mod internal {
+    use std::path::Path;
+    use std::sync::Arc;
+
+    pub use crate::project::suggests_secret;
+    pub use crate::snapshot::Snapshot;
+    use crate::{Error, Options, Project, variables};
+
+    /// The names and values of the variables that files under `env_file` have set.
+    pub type FromEnvFiles = Vec<(String, String)>;
+
+    /// Like [`crate::is_compose_file`], for the file as `files` has it.
+    pub fn is_compose_file(path: &Path, files: &Snapshot) -> bool {
+        files.text(path).is_ok_and(|text| crate::is_compose_text(path, text))
+    }
+
+    /// Like [`crate::load`], for the files as `files` has them.
+    pub fn load(
+        path: &Path,
+        options: &Options,
+        files: &Arc<Snapshot>,
+    ) -> Result<(Project, FromEnvFiles), Error> {
+        let log = variables::Log::reading(files.clone());
+        Ok((crate::load_logged(path, options, &log)?, log.from_env_files.take()))
+    }
 }

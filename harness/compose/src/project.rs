@@ -60,10 +60,14 @@ pub struct Variable {
 impl Variable {
     /// Whether the value should not be shown or stored: it is a secret, or its name suggests one.
     pub fn is_sensitive(&self) -> bool {
-        let name = self.name.to_uppercase();
-        let words = ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "_PW"];
-        self.secret || words.iter().any(|word| name.contains(word))
+        self.secret || suggests_secret(&self.name)
     }
+}
+
+/// Whether the name of a variable suggests that its value is a secret.
+pub fn suggests_secret(name: &str) -> bool {
+    let name = name.to_uppercase();
+    ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "_PW"].iter().any(|word| name.contains(word))
 }
 
 /// Something that Compose accepts too, but that is probably not meant.

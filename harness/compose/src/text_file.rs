@@ -5,12 +5,8 @@ use std::path::{Component, Path, PathBuf};
 
 pub(crate) const MAX_BYTES: usize = 16 << 20;
 
-/// Reads UTF-8, or UTF-16 with a byte order mark. The error names the file.
+/// Reads UTF-8, or UTF-16 with a byte order mark. The error is the reason alone.
 pub(crate) fn read(path: &Path) -> Result<String, String> {
-    decode(path).map_err(|reason| format!("cannot read {}: {reason}", path.display()))
-}
-
-fn decode(path: &Path) -> Result<String, String> {
     // Opening a pipe would wait for ever. `/dev/null` is the usual way to name no file.
     if !path.metadata().map_err(|e| e.to_string())?.is_file() && path != Path::new("/dev/null") {
         return Err("it is not a regular file".into());

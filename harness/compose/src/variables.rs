@@ -3,9 +3,11 @@
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::error::{Place, Problem};
 use crate::project::{Variable, Warning};
+use crate::snapshot::Snapshot;
 use crate::yaml::{MAX_DEPTH, Node, Tree};
 use crate::{Options, dotenv, text_file};
 
@@ -16,6 +18,8 @@ const MAX_SUBSTITUTED_BYTES: usize = 64 << 20;
 /// The inputs that one reading of a project has used.
 #[derive(Default)]
 pub(crate) struct Log {
+    pub snapshot: Arc<Snapshot>,
+    pub from_env_files: RefCell<Vec<(String, String)>>,
     variables: RefCell<BTreeMap<(String, Option<PathBuf>), Variable>>,
     unset: RefCell<BTreeMap<String, Place>>,
     files: RefCell<Vec<PathBuf>>,
@@ -24,13 +28,18 @@ pub(crate) struct Log {
 }
 
 impl Log {
+    pub fn reading(snapshot: Arc<Snapshot>) -> Log {
+        Log { snapshot, ..Log::default() }
+    }
+
     /// Reads a file. `named_at` is the place that names it.
     pub fn read(&self, path: &Path, named_at: Option<&Place>) -> Result<String, Problem> {
         let fail = |text| Problem { text, at: named_at.cloned() };
         if self.reads.replace(self.reads.get() + 1) >= MAX_READS {
             return Err(fail(format!("the project refers to files more than {MAX_READS} times")));
         }
-        let text = text_file::read(path).map_err(fail)?;
+        let text =
+            self.snapshot.text(path).map_err(|why| fail(format!("cannot read {}: {why}", path.display())))?;
         let (mut files, path) = (self.files.borrow_mut(), text_file::absolute(path));
         if !files.contains(&path) {
             files.push(path);
@@ -72,7 +81,7 @@ impl<'a> Variables<'a> {
     /// Adds the `.env` of a folder, if it has one. A Python environment of that name is a folder and is passed over.
     pub fn add_default_file(&mut self, dir: &Path) -> Result<(), Problem> {
         let path = dir.join(".env");
-        if path.is_file() { self.add_files(&[(path, None)]) } else { Ok(()) }
+        if self.log.snapshot.is_file(&path) { self.add_files(&[(path, None)]) } else { Ok(()) }
     }
 
     /// Adds the variables of files. Those that are set already stay; among the files, the last wins.

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use squall_cluster::{Exit, NodeName};
 use squall_history::Event;
 
@@ -50,7 +50,7 @@ impl Role {
 }
 
 /// When a program that has exited by itself is started again.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Restart {
     /// Never: the exit is an anomaly.
@@ -111,16 +111,6 @@ pub trait Described: Send + Sync {
     /// Images are there after [`Target::prepare`].
     fn hosts(&self) -> Vec<NodeName> {
         Vec::new()
-    }
-
-    /// Obtains its images, and records them in the run's folder, with all that an engine inside a simulation needs.
-    async fn export_images(&self, _dir: &Path) -> Result<(), Error> {
-        Ok(())
-    }
-
-    /// Takes its images from what [`Described::export_images`] has written.
-    fn import_images(&self, _dir: &Path) -> Result<(), Error> {
-        Ok(())
     }
 
     /// The workload of its client program.

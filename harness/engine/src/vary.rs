@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 
 /// An option, and the values that a hunt draws for it.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Varied {
     name: String,
     share: f64,
@@ -37,7 +38,7 @@ impl Varied {
 }
 
 /// What a hunt may vary about a target. The target must keep its promises under every combination.
-#[derive(Clone, Debug, Default, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct TargetVariations {
     /// Options of the target. Small limits are the useful ones: they make rare code paths frequent.
@@ -51,7 +52,7 @@ pub struct TargetVariations {
 }
 
 /// A fault or workload that a hunt uses only if the user names it.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct LeftOut {
     /// The name of the fault or workload.

@@ -12,7 +12,7 @@ use crate::reference::{Reference, Version};
 use crate::{Cache, Image, Progress, files};
 
 /// What to build, as in a compose file's `build`.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Build {
     /// The folder whose files the build may copy.
     pub context: PathBuf,

@@ -35,5 +35,10 @@ pub use obtain::Pull;
 pub use source::Source;
 pub use users::User;
 
+/// What squall's other crates need beyond the stable API.
+pub mod internal {
+    pub use crate::paths::resolve;
+}
+
 /// Receives a line of text before each step that may take long.
 type Progress<'a> = &'a dyn Fn(&str);

@@ -8,7 +8,8 @@ use crate::source::Kind;
 use crate::{Cache, Image, Progress, Source, files};
 
 /// When a registry is asked for a named image.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Pull {
     /// Only if this machine does not have the image.
     #[default]

@@ -23,7 +23,7 @@ pub(crate) fn clean(name: &Path) -> Option<PathBuf> {
 
 /// Follows symbolic links as a process would whose root is `root`. The result is relative to `root` and has no link
 /// in it. `missing` is called with each part that does not exist, and either creates a folder there or fails.
-pub(crate) fn resolve(
+pub fn resolve(
     root: &Path,
     path: &Path,
     mut missing: impl FnMut(&Path) -> io::Result<()>,

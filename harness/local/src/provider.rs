@@ -13,6 +13,7 @@ use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::socket::{setsockopt, sockopt};
 use nix::sys::stat::Mode;
 use nix::unistd::pipe2;
+use squall_cluster::internal::support::{self, Lack};
 use squall_cluster::{Capability, Cluster, ClusterSpec, Endpoint, Error, Node, NodeName, Probe, Provider};
 
 use crate::addressing::{MAX_CLIENTS, MAX_NODES, Map};
@@ -118,12 +119,16 @@ impl Provider for LocalProvider {
         probe::probe(self).await
     }
 
+    fn most_nodes(&self) -> Option<usize> {
+        Some(MAX_NODES)
+    }
+
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         self.provision_named(spec, &NodeName::numbered(spec.nodes)).await
     }
 
-    fn sees_connections(&self) -> bool {
-        true
+    fn lacks(&self) -> Vec<Lack> {
+        support::LOCAL.to_vec()
     }
 
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {

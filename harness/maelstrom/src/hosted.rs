@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use squall_cluster::internal::support::{self, Lack};
 use squall_cluster::sdk::SdkOutput;
 use squall_cluster::{
     Clock, Cluster, ClusterSpec, Disk, Error, Exit, ExitEvent, Node, Output, Probe, Program, ProgramState,
@@ -15,7 +16,6 @@ use squall_cluster::{
 };
 use tokio::sync::broadcast::{self, error::RecvError};
 
-use crate::Processes;
 use crate::net::Network;
 use crate::provider::Simulated;
 
@@ -41,7 +41,11 @@ impl Provider for Hosted {
     }
 
     fn refuses(&self, fault: &str) -> Option<String> {
-        Processes::default().refuses(fault).or_else(|| self.0.refuses(fault))
+        support::lacks_fault(self, fault).or_else(|| self.0.refuses(fault))
+    }
+
+    fn lacks(&self) -> Vec<Lack> {
+        [&self.0.lacks(), support::MAELSTROM_NETWORK].concat()
     }
 
     fn most_nodes(&self) -> Option<usize> {

@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use squall_cluster::internal::support::{self, Lack};
 use squall_cluster::{
     Capability, ClientNet, Cluster, ClusterSpec, Endpoint, Error, LinkCounters, LinkPolicy, Links, Node,
     Probe, Provider, SaidMessage, Teardown,
@@ -29,8 +30,6 @@ pub struct Processes {
 pub const PROVIDER: &str = "maelstrom";
 
 const CAPABILITIES: [Capability; 3] = [Capability::Nodes, Capability::Links, Capability::LinkQuality];
-const ABSENT: [Capability; 4] =
-    [Capability::Disk, Capability::Damage, Capability::CpuLimit, Capability::MemoryLimit];
 
 #[async_trait]
 impl Provider for Processes {
@@ -39,30 +38,26 @@ impl Provider for Processes {
     }
 
     async fn probe(&self) -> Vec<Probe> {
-        let probe = |capability: Capability, available: bool| Probe {
+        let probe = |capability: Capability, available: bool, finding: &str| Probe {
             capability,
             available,
-            finding: if available {
-                "simulated; needs no privileges".to_owned()
-            } else {
-                "not supported: Maelstrom nodes are ordinary processes on this machine".to_owned()
-            },
+            finding: finding.to_owned(),
             remedies: Vec::new(),
         };
         let clock = match squall_local::clock::supported() {
-            Ok(()) => Probe {
-                finding: "each node can have its own clock".to_owned(),
-                ..probe(Capability::Clock, true)
-            },
-            Err(error) => Probe { finding: error.to_string(), ..probe(Capability::Clock, false) },
+            Ok(()) => probe(Capability::Clock, true, "each node can have its own clock"),
+            Err(error) => probe(Capability::Clock, false, &error.to_string()),
         };
-        let others = CAPABILITIES.map(|c| probe(c, true)).into_iter().chain(ABSENT.map(|c| probe(c, false)));
-        others.chain([clock]).collect()
+        let others = CAPABILITIES.map(|capability| probe(capability, true, "simulated; needs no privileges"));
+        others.into_iter().chain(support::failed_probes(self)).chain([clock]).collect()
     }
 
     fn refuses(&self, fault: &str) -> Option<String> {
-        let connections = matches!(fault, "reset" | "half-open");
-        connections.then(|| "its network carries messages and has no connections".to_owned())
+        support::lacks_fault(self, fault)
+    }
+
+    fn lacks(&self) -> Vec<Lack> {
+        [support::MAELSTROM_NETWORK, support::MAELSTROM_PROCESSES].concat()
     }
 
     fn most_nodes(&self) -> Option<usize> {

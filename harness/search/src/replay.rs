@@ -222,6 +222,15 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
         simulation.inspect = Some(inspect::inspection(options, &stored.history()?)?);
         plan.set_simulation(&simulation);
     }
+    let file = Path::new(&plan.target.name);
+    if file.is_absolute() && !file.exists() {
+        return Err(Refused(format!(
+            "the run's description {} does not exist, and no file near the run or in the working directory describes \
+             the same system; replay from the folder that has it now",
+            file.display()
+        ))
+        .into());
+    }
     plan.spec(registry, PathBuf::new())?;
     plan.check_feasible(registry)?;
     Ok(plan)

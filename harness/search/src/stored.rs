@@ -7,6 +7,7 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json};
 use squall_campaign::Refused;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+use squall_campaign::internal::parse_plan;
 use squall_campaign::store::{find_run, find_runs};
 use squall_checkers::Valid;
 use squall_engine::run::LOG_FILE;
@@ -42,7 +43,7 @@ impl Stored {
         };
         let broken = |name: &str, e: String| Refused::new(format!("{}: {e}", dir.join(name).display()));
         let mut plan: RunPlan =
-            serde_yaml::from_str(&read("run.yaml")?).map_err(|e| broken("run.yaml", e.to_string()))?;
+            parse_plan(&read("run.yaml")?).map_err(|e| broken("run.yaml", e.to_string()))?;
         plan.find_moved_files(&dir);
         // A repetition does not stop for a debugger just because the stored run did.
         let mut simulation = plan.simulation();

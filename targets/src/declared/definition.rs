@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_cluster::container::Mount;
 use squall_engine::described::Restart;
@@ -20,11 +20,12 @@ use super::forms::{
     Timeout, Vary, Volume, Word,
 };
 use super::keys::section;
+use super::system::Setting;
 use super::template::Template;
 
 section! {
     /// A system under test: how to start it, check that it is ready, and talk to it. Words in braces are placeholders.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct Definition as "File" {
         /// Name of the system.
         pub name: String => required Text,
@@ -88,8 +89,27 @@ section! {
     /// Commands that install the system; shown if something is missing.
     and install => Text,
     /// Commands or Antithesis test templates as the workload, or as final checks.
-    and test => super::TestOf,
+    and test => super::commands::TestOf,
 }
+
+/// The keys of a [`Definition`] that are about nodes. A description with roles has them within each role, beside those of
+/// [`RoleOf`].
+pub const OF_NODES: [&str; 14] = [
+    "ports",
+    "lists",
+    "unprivileged",
+    "shared",
+    "setup",
+    "programs",
+    "start",
+    "bootstrap",
+    "ready",
+    "healed",
+    "leader",
+    "members",
+    "maintenance",
+    "logs",
+];
 
 section! {
     /// A group of nodes that run the same programs.
@@ -107,17 +127,7 @@ section! {
         /// A system of `squall list targets` to run, instead of programs.
         pub system: Option<String> => optional Text,
         /// Options of that system.
-        pub options: BTreeMap<String, Template> => optional Map<Template>,
-        /// Ports by name: `{port.NAME}` here, `{ROLE.port.NAME}` elsewhere.
-        pub ports: BTreeMap<String, u16> => optional Ports,
-        /// Strings built from one part per node of the role: `{NAME}`.
-        pub lists: BTreeMap<String, ListOf> => optional Lists,
-        /// Whether commands on its nodes run as the user `nobody` instead of root.
-        pub unprivileged: bool => optional bool,
-        /// Tokens and files that its first node creates for its other nodes.
-        pub shared: Vec<SharedOf> => optional SharedItems,
-        /// Steps before the first start of a node's programs.
-        pub setup: Vec<StepOf> => optional OneOrMore<StepOf>,
+        pub options: BTreeMap<String, Setting> => optional Map<Setting>,
         /// A container image that is the root directory of its nodes, such as `postgres:15`.
         pub image: Option<Template> => optional Template,
         /// What replaces the image's entrypoint and command.
@@ -136,26 +146,8 @@ section! {
         pub command: Option<CommandOf> => optional Command,
         /// Environment variables of all its programs, setup steps and jobs.
         pub env: BTreeMap<String, Template> => optional Map<Template>,
-        /// Its programs, if it has several.
-        pub programs: Vec<ProgramOf> => optional OneOrMore<ProgramOf>,
-        /// Order in which its nodes start.
-        pub start: Start => optional Word<Start>,
-        /// A command that runs once after all its nodes were started.
-        pub bootstrap: Option<Bootstrap> => optional Bootstrap,
-        /// Probes that all succeed when a node is ready. Without any, it is ready while its programs run.
-        pub ready: Vec<ProbeOf> => optional OneOrMore<Probe>,
         /// Steps that run once on its first node when all its nodes are ready, such as a migration.
         pub jobs: Vec<StepOf> => optional OneOrMore<StepOf>,
-        /// Probes that must succeed, in addition to `ready`, after all faults were removed.
-        pub healed: Vec<ProbeOf> => optional OneOrMore<Probe>,
-        /// A probe that succeeds only on the role's leader.
-        pub leader: Option<ProbeOf> => optional LeaderProbe,
-        /// Log files below the data directory, in addition to what the programs print.
-        pub logs: Vec<Template> => optional OneOrMore<Template>,
-        /// Commands that list, add and remove the role's members.
-        pub members: Option<Membership> => optional Membership,
-        /// Maintenance commands by name, which run on the role's nodes.
-        pub maintenance: BTreeMap<String, CommandOf> => optional Map<Command>,
     }
 }
 
@@ -163,6 +155,41 @@ section! {
 pub(super) const AS_NOBODY: [&str; 4] = ["unshare", "--user", "--map-user=65534", "--map-group=65534"];
 
 impl Definition {
+    /// The keys [`OF_NODES`] of this definition as those of a role of `whole`, whose folders and options they use.
+    pub(super) fn within(self, whole: &Definition) -> Definition {
+        Definition {
+            name: whole.name.clone(),
+            dir: whole.dir.clone(),
+            package: whole.package.clone(),
+            root: whole.root.clone(),
+            options: whole.options.clone(),
+            requires: Vec::new(),
+            version: None,
+            promises: Promises::default(),
+            supports: Vec::new(),
+            ipv6: false,
+            trouble: Vec::new(),
+            refuses: BTreeMap::new(),
+            client: ClientOf::default(),
+            ..self
+        }
+    }
+
+    /// The keys [`OF_NODES`] of this definition, and all others of `whole`.
+    pub(super) fn with_keys_of(&self, whole: &Definition) -> Definition {
+        let Definition { requires, version, promises, supports, ipv6, trouble, refuses, client, .. } =
+            whole.clone();
+        Definition { requires, version, promises, supports, ipv6, trouble, refuses, client, ..self.clone() }
+    }
+
+    /// This definition without the keys [`OF_NODES`], except for the ports, which clients need too.
+    pub(super) fn without_nodes(self) -> Definition {
+        let Definition { name, dir, package, root, options, ports, requires, version, .. } = self;
+        let Definition { promises, supports, ipv6, trouble, refuses, client, .. } = self;
+        let about_files = Definition { name, dir, package, root, options, ports, ..Definition::default() };
+        Definition { requires, version, promises, supports, ipv6, trouble, refuses, client, ..about_files }
+    }
+
     /// A command as a node runs it.
     pub(super) fn on_node(&self, command: &CommandOf, values: &BTreeMap<String, String>) -> Vec<String> {
         let before = if self.unprivileged { &AS_NOBODY[..] } else { &[] };
@@ -183,7 +210,8 @@ impl Definition {
 }
 
 /// A command: arguments, or a line for a shell.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum CommandOf {
     /// The executable and its arguments.
     Arguments(Vec<Template>),
@@ -208,7 +236,8 @@ impl CommandOf {
 }
 
 /// On which nodes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum On {
     /// On every node.
     #[default]
@@ -235,7 +264,7 @@ impl On {
 
 section! {
     /// A string with one part per node.
-    #[derive(Clone, Debug)]
+    #[derive(Clone, Debug, Serialize, Deserialize)]
     pub struct ListOf as "List" {
         /// The part for one node, with that node's placeholders.
         pub each: Template => required Template,
@@ -253,7 +282,7 @@ impl Default for ListOf {
 }
 
 /// The nodes of a list.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "Of", rename_all = "kebab-case")]
 pub enum Members {
     /// All nodes.
@@ -264,7 +293,7 @@ pub enum Members {
 }
 
 /// What the documentation claims: a model, or another where an option has a value.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Promises {
     /// Unless one of the others applies.
     pub default: String,
@@ -280,7 +309,7 @@ impl Default for Promises {
 
 section! {
     /// A program that runs on nodes.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct ProgramOf as "Program" {
         /// Name of the program and of its log.
         pub name: String => required Text,
@@ -311,7 +340,7 @@ section! {
 
 section! {
     /// A setup step on a node: writes files, then runs a command.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct StepOf as "Step" {
         /// The nodes where it runs; all by default.
         pub on: On => optional Nodes,
@@ -326,7 +355,7 @@ section! {
 
 section! {
     /// Something that the first node creates and the others need, such as a certificate or a join token.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct SharedOf as "Shared" {
         /// The `NAME` in `{shared.NAME}`.
         pub name: String,
@@ -340,7 +369,7 @@ section! {
 }
 
 /// The order in which nodes start.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Start {
     /// All at once.
@@ -352,7 +381,7 @@ pub enum Start {
 
 section! {
     /// A command that runs once after all nodes were started.
-    #[derive(Clone, Debug)]
+    #[derive(Clone, Debug, Serialize, Deserialize)]
     pub struct Bootstrap as "Bootstrap" {
         /// Runs on the first of these nodes; by default on the first node.
         pub on: On => optional Nodes,
@@ -371,7 +400,7 @@ impl Default for Bootstrap {
 
 section! {
     /// Commands that run on a member. `{member.name}`, `{member.address}` and `{member.id}` name the node to change.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct Membership as "Membership" {
         /// A command that prints the names of the current members, separated by spaces or commas.
         pub list: CommandOf => required MemberCommand,
@@ -405,7 +434,8 @@ section! {
 }
 
 /// A validated probe of a node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum ProbeOf {
     /// Whether this port takes connections.
     Port(u16),
@@ -431,7 +461,7 @@ pub enum ProbeOf {
 
 section! {
     /// A program in any language that speaks the client protocol.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     pub struct ClientOf as "Client" {
         /// Environment variables.
         pub env: BTreeMap<String, Template> => optional Map<Template>,

@@ -1,16 +1,18 @@
 //! The forms in which a description's values are written.
 //!
-//! A form is a marker type with a JSON Schema; the decoder has one function per form. This module is public only for
-//! squall's own decoder.
+//! A form is a marker type with a JSON Schema; the decoder has one function per form.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator};
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde_json::Value as Json;
 pub use squall_engine::help::DurationText as Timeout;
 
+use super::definition::OF_NODES;
 pub use super::definition::{FirstStart, Probe, RoleOf};
-use super::{ListOf, SharedOf, Template};
+use super::system::Setting;
+use super::{Definition, ListOf, SharedOf, Template};
 
 /// A map from names to values of the form `F`.
 pub type Map<F> = BTreeMap<String, F>;
@@ -93,7 +95,40 @@ pub struct Vary {
 #[schemars(untagged)]
 pub enum RoleOrSystem {
     System(String),
-    Role(Box<RoleOf>),
+    Role(WholeRole),
+}
+
+/// The keys of [`RoleOf`], and those of a [`Definition`] that are about nodes.
+#[derive(Debug)]
+pub struct WholeRole;
+
+impl JsonSchema for WholeRole {
+    fn schema_name() -> Cow<'static, str> {
+        RoleOf::schema_name()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let (mut role, definition) = (RoleOf::json_schema(generator), Definition::json_schema(generator));
+        if let Some(Json::Object(keys)) = role.get_mut("properties") {
+            keys.extend(
+                OF_NODES.map(|key| (key.to_owned(), definition.as_value()["properties"][key].clone())),
+            );
+        }
+        role
+    }
+}
+
+impl JsonSchema for Setting {
+    fn schema_name() -> Cow<'static, str> {
+        "Setting".into()
+    }
+
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "A single value. Options of a built-in target can also be lists and maps.",
+            "type": ["string", "number", "boolean", "array", "object"],
+        })
+    }
 }
 
 /// A number of nodes.

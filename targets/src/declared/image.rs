@@ -1,12 +1,13 @@
 //! The image of a role: what the description says, and what comes of it once the image is on this machine.
 
 use std::collections::{BTreeMap, HashMap};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use nix::errno::Errno;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use squall_cluster::container::{Container, ContainerRoot, Mount, MountSource};
 use squall_engine::Error;
 use squall_image::{Build, Cache, Image, Pull, Source};
@@ -18,8 +19,6 @@ use super::template::Template;
 /// Docker's defaults.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
-/// Linux follows this many links in a path.
-const LINKS: u32 = 40;
 
 static PROGRESS: OnceLock<fn(&str)> = OnceLock::new();
 
@@ -29,7 +28,7 @@ pub fn report_image_progress(report: fn(&str)) {
 }
 
 /// The image of a role, and how it is run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct ImageOf {
     pub name: Template,
@@ -61,7 +60,16 @@ pub struct ImageOf {
     pub no_health_check: bool,
     /// The port that tells whether a node is ready, if nothing else does.
     pub ready_port: Option<u16>,
+    #[serde(serialize_with = "write_obtained", deserialize_with = "read_obtained")]
     pub(super) obtained: OnceLock<Obtained>,
+}
+
+fn write_obtained<S: Serializer>(obtained: &OnceLock<Obtained>, to: S) -> Result<S::Ok, S::Error> {
+    obtained.get().map(Obtained::portable).serialize(to)
+}
+
+fn read_obtained<'de, D: Deserializer<'de>>(from: D) -> Result<OnceLock<Obtained>, D::Error> {
+    Ok(Option::<Obtained>::deserialize(from)?.map(OnceLock::from).unwrap_or_default())
 }
 
 /// What a role needs to know of its image.
@@ -247,7 +255,7 @@ impl ImageOf {
 
 impl Obtained {
     /// Without what depends on this machine or may be secret. An engine inside a simulation needs no more.
-    pub(super) fn portable(&self) -> Obtained {
+    fn portable(&self) -> Obtained {
         let root =
             ContainerRoot { hostname: self.container.root.hostname.clone(), ..ContainerRoot::default() };
         Obtained { container: Container { root, ..self.container.clone() }, ..self.clone() }
@@ -256,25 +264,13 @@ impl Obtained {
 
 /// Where an absolute path leads within an image. Its last names need not exist.
 fn without_links(root: &Path, path: &Path) -> Result<PathBuf, String> {
-    let names =
-        |path: &Path| -> Vec<PathBuf> { path.components().rev().map(|it| it.as_os_str().into()).collect() };
-    let (mut rest, mut found, mut links) = (names(path), PathBuf::new(), 0);
-    while let Some(name) = rest.pop() {
-        match name.components().next() {
-            Some(Component::RootDir) => found.clear(),
-            Some(Component::ParentDir) => drop(found.pop()),
-            Some(Component::Normal(_)) => match root.join(&found).join(&name).read_link() {
-                Ok(_) if links == LINKS => return Err(format!("{} has too many links", path.display())),
-                Ok(target) => {
-                    links += 1;
-                    rest.extend(names(&target));
-                }
-                Err(_) => found.push(name),
-            },
-            _ => {}
+    match squall_image::internal::resolve(root, path, |_| Ok(())) {
+        Ok(found) => Ok(Path::new("/").join(found)),
+        Err(e) if e.raw_os_error() == Some(Errno::ELOOP as i32) => {
+            Err(format!("{} has too many links", path.display()))
         }
+        Err(e) => Err(format!("cannot follow {} in the image: {e}", path.display())),
     }
-    Ok(Path::new("/").join(found))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! Derives the schema of a map in a description, and a visitor over its keys, from one struct definition.
 //!
 //! serde's derive does not fit: decoding a value needs the placeholders and ports of earlier keys, and errors need
-//! positions. This module is public only for squall's own decoder.
+//! positions.
 
 use schemars::{Schema, json_schema};
 use serde_json::Map;

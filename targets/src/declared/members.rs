@@ -10,14 +10,27 @@ use squall_engine::protocol::{Layout, Maintenance, Members, Via};
 
 use super::definition::{CommandOf, Membership};
 use super::excerpt::one_line;
-use super::target::Declared;
+use super::part::Part;
 
 /// Timeout for a membership command, close to the caller's own timeout.
 const LIMIT: Duration = Duration::from_secs(3);
 /// Timeout for a maintenance command, which can be slow.
 const MAINTENANCE_LIMIT: Duration = Duration::from_secs(20);
 
-impl Declared {
+impl Part {
+    /// How to change the members of this part, if that is known.
+    pub(super) fn own_members(&self) -> Option<&dyn Members> {
+        match &self.built_in {
+            Some(built_in) => built_in.target.members().map(|_| built_in as &dyn Members),
+            None => self.definition.members.as_ref().map(|_| self as &dyn Members),
+        }
+    }
+
+    /// The maintenance tasks of this part. There may be none.
+    pub(super) fn tasks(&self) -> &dyn Maintenance {
+        self.built_in.as_ref().map_or(self as &dyn Maintenance, |built_in| built_in)
+    }
+
     fn membership(&self) -> Result<&Membership, Error> {
         let none =
             || Error::Config(format!("`{}` has no `members` in its description", self.definition.name));
@@ -59,11 +72,11 @@ impl Declared {
 }
 
 #[async_trait]
-impl Members for Declared {
+impl Members for Part {
     async fn members(&self, ask: usize, via: Via<'_>) -> Result<Vec<String>, Error> {
         let said = self.change(&self.membership()?.list, ask, ask, via).await?;
         let words: Vec<&str> = said.split(|c: char| c.is_whitespace() || c == ',').collect();
-        let names = via.layout.nodes.iter().map(|n| n.name.clone());
+        let names = via.layout.nodes[self.group(via.layout.nodes.len())].iter().map(|n| n.name.clone());
         Ok(names.filter(|name| words.contains(&name.as_str())).collect())
     }
 
@@ -86,7 +99,7 @@ impl Members for Declared {
 }
 
 #[async_trait]
-impl Maintenance for Declared {
+impl Maintenance for Part {
     fn kinds(&self) -> Vec<String> {
         self.definition.maintenance.keys().cloned().collect()
     }
@@ -96,8 +109,8 @@ impl Maintenance for Declared {
         let command = self.definition.maintenance.get(kind).ok_or_else(none)?;
         let values = self.values(node, via.layout);
         let program = Program::new("maintenance", self.definition.on_node(command, &values));
-        let program = Program { env: self.image_env(&values), ..program };
-        let said = self.say(node, program, MAINTENANCE_LIMIT).await?;
+        let said =
+            self.say(node, Program { env: self.image_env(&values), ..program }, MAINTENANCE_LIMIT).await?;
         Ok(said.lines().next().unwrap_or("no output").trim().to_owned())
     }
 }

@@ -1,45 +1,59 @@
 //! Targets as data: a system described in YAML, without a line of Rust.
 //!
-//! This module defines the keys of a description and runs the system; parsing the file is left to the
-//! caller. Clients are programs that speak the protocol of [`crate::external`].
+//! This module defines the keys of a description and the model that they are read into (`system`), and runs the
+//! system (`target`, with a `part` for each role). Parsing the file is left to the caller.
+//! Clients are programs that speak the protocol of [`crate::external`].
 //!
 //! Invariants: every placeholder of every template is known before anything starts; commands run on nodes, never
 //! on this machine, but for the one that asks for the version.
 
+mod built_in;
 mod clients;
 mod commands;
 mod definition;
 mod excerpt;
-#[doc(hidden)]
-pub mod forms;
+mod forms;
 mod image;
-#[doc(hidden)]
-pub mod keys;
+mod installed;
+mod keys;
+mod leader;
 mod log_files;
 mod members;
 mod once;
 mod own;
+mod part;
 mod probe;
 mod properties;
 mod role_images;
 mod roles;
 mod shared;
 mod start;
+mod system;
 mod target;
 mod template;
 
-#[doc(hidden)]
-pub use commands::{Commands, ExitCodes, TestOf, Violations};
 pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,
     Promises, SharedOf, Start, StepOf,
 };
-#[doc(hidden)]
-pub use image::{ImageOf, report_image_progress, signal_number};
-#[doc(hidden)]
-pub use roles::{RoleDefinition, WithRoles, role_placeholders};
 pub use target::Declared;
 pub use template::{FIXED, Template};
+
+/// The model of a system, and what squall's decoder needs to build one. Not part of the stable API.
+pub mod internal {
+    pub use super::built_in::{BUILT_IN, ports_of_built_in};
+    pub use super::commands::{Commands, ExitCodes, TestOf, Violations};
+    pub use super::definition::OF_NODES;
+    pub use super::image::{ImageOf, report_image_progress, signal_number};
+    pub use super::keys::{Key, Section, Visit};
+    pub use super::roles::role_placeholders;
+    pub use super::system::{RoleDefinition, Setting, System};
+
+    /// The forms in which a description's values are written.
+    pub mod forms {
+        pub use crate::declared::forms::*;
+    }
+}
 
 #[cfg(test)]
 mod tests;

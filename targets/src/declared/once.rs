@@ -4,16 +4,16 @@ use std::time::{Duration, Instant};
 
 use squall_cluster::{Exit, Node, ProgramState};
 use squall_engine::described::Restart;
-use squall_engine::protocol::{Layout, NodeLayout, Target as _};
+use squall_engine::protocol::{Layout, NodeLayout};
 use squall_engine::{Deployment, Error, failed_start};
 
+use super::part::Part;
 use super::start::STEP_LIMIT;
-use super::target::Declared;
 
 const ASK_EVERY: Duration = Duration::from_millis(20);
 const RESTART_AFTER: Duration = Duration::from_millis(500);
 
-impl Declared {
+impl Part {
     /// Runs the role's program on its job host until it has succeeded.
     pub(super) async fn run_once(&self, restart: Restart, on: &Deployment) -> Result<(), Error> {
         let layout_of = |host: &std::sync::Arc<dyn Node>| NodeLayout {

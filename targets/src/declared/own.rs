@@ -13,7 +13,7 @@ use squall_engine::{Deployment, Error, Operation};
 use squall_history::{Event, Value};
 
 use super::clients::Clients;
-use super::target::Declared;
+use super::part::Part;
 use crate::external::{self, ExternalClient, Program, Question, Reply};
 
 /// The timeout of a request that does not reach the system.
@@ -68,7 +68,7 @@ async fn answer(reply: impl Future<Output = Reply>, limit: Duration) -> Result<V
     }
 }
 
-impl Declared {
+impl Part {
     /// A running program, and the workload that it declares.
     async fn workload(&self, via: Via<'_>) -> Result<(Arc<Program>, &external::OwnWorkload), Error> {
         let clients = self.clients()?;
@@ -128,7 +128,7 @@ impl Declared {
 
 /// Evaluates the checks of a program, and moves to the next node whenever one does not answer.
 struct Evaluator<'a> {
-    target: &'a Declared,
+    target: &'a Part,
     on: &'a Deployment,
     history: Vec<Json>,
     client: Option<ExternalClient>,
@@ -171,7 +171,7 @@ impl Evaluator<'_> {
 }
 
 #[async_trait]
-impl OwnWorkload for Declared {
+impl OwnWorkload for Part {
     async fn generate(&self, worker: usize, index: u64, seed: i64, via: Via<'_>) -> Result<Operation, Error> {
         let (clients, request) = (self.clients()?, json!({"worker": worker, "index": index, "seed": seed}));
         let mut why = String::new();

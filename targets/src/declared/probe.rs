@@ -11,7 +11,7 @@ use squall_engine::protocol::Via;
 
 use super::definition::ProbeOf;
 use super::excerpt::one_line;
-use super::target::Declared;
+use super::part::Part;
 use super::template::Template;
 use crate::http::Http;
 
@@ -20,13 +20,13 @@ use crate::http::Http;
 pub(super) const SIMULATED_PAUSE: Duration = Duration::from_millis(250);
 
 /// Whether the probe starts a program in virtual time.
-pub(super) fn is_simulated_command(target: &Declared, probe: &ProbeOf) -> bool {
+pub(super) fn is_simulated_command(target: &Part, probe: &ProbeOf) -> bool {
     let first = target.nodes.get().and_then(|nodes| nodes.first());
     matches!(probe, ProbeOf::Command { .. }) && first.is_some_and(|node| node.has_virtual_time())
 }
 
 /// Runs the probe once. The error says why it failed.
-pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
+pub(super) async fn ask(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
     let answer = answer(target, probe, node, via).await;
     // Callers repeat a probe that has failed.
     if answer.is_err() && is_simulated_command(target, probe) {
@@ -35,7 +35,7 @@ pub(super) async fn ask(target: &Declared, probe: &ProbeOf, node: usize, via: Vi
     answer
 }
 
-async fn answer(target: &Declared, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
+async fn answer(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
     let values = &target.values(node, via.layout);
     match probe {
         ProbeOf::Port(port) => {

@@ -1,25 +1,20 @@
-//! The images of all roles of a description: obtaining them, and passing them into a simulation.
+//! The images of all roles of a description.
 
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 
 use squall_cluster::container::Container;
 use squall_engine::Error;
 
-use super::image::{ImageOf, Obtained};
-use super::roles::RoleDefinition;
-use super::target::Declared;
-
-/// The file in a run's folder.
-const FILE: &str = "images.json";
+use super::image::ImageOf;
+use super::part::Part;
+use super::system::RoleDefinition;
 
 fn images(roles: &[RoleDefinition]) -> impl Iterator<Item = (&String, &Arc<ImageOf>)> {
     roles.iter().filter_map(|role| Some((&role.name, role.image.as_ref()?)))
 }
 
 /// Obtains those that are not here yet. `whole` is the description.
-pub(super) async fn obtain(roles: &[RoleDefinition], whole: &Declared) -> Result<(), Error> {
+pub(super) async fn obtain(roles: &[RoleDefinition], whole: &Part) -> Result<(), Error> {
     for (role, image) in images(roles).filter(|(_, image)| image.obtained.get().is_none()) {
         let (role, image, values, dir) =
             (role.clone(), image.clone(), whole.common(), whole.definition.dir.clone());
@@ -50,35 +45,10 @@ pub(super) fn container(role: &RoleDefinition, node: &str) -> Option<Container> 
 }
 
 /// Refuses an upgrade to options that name another image, because a node keeps its root directory.
-pub(super) fn check_unchanged(roles: &[RoleDefinition], old: &Declared, new: &Declared) -> Result<(), Error> {
-    let [old, new] = [old, new].map(Declared::common);
+pub(super) fn check_unchanged(roles: &[RoleDefinition], old: &Part, new: &Part) -> Result<(), Error> {
+    let [old, new] = [old, new].map(Part::common);
     match images(roles).find(|(_, image)| image.name.render(&old) != image.name.render(&new)) {
         Some((role, _)) => Err(Error::Config(format!("an upgrade cannot change the image of `{role}`"))),
         None => Ok(()),
     }
-}
-
-pub(super) fn export(roles: &[RoleDefinition], dir: &Path) -> Result<(), Error> {
-    let portable =
-        |(role, image): (&String, &Arc<ImageOf>)| Some((role.clone(), image.obtained.get()?.portable()));
-    let all: BTreeMap<String, Obtained> = images(roles).filter_map(portable).collect();
-    if all.is_empty() {
-        return Ok(());
-    }
-    let text = serde_json::to_string_pretty(&all).map_err(|e| Error::Broken(e.to_string()))?;
-    std::fs::write(dir.join(FILE), text + "\n").map_err(|e| Error::io(format!("writing {FILE}"), e))
-}
-
-pub(super) fn import(roles: &[RoleDefinition], dir: &Path) -> Result<(), Error> {
-    if images(roles).next().is_none() {
-        return Ok(());
-    }
-    let bytes = std::fs::read(dir.join(FILE)).map_err(|e| Error::io(format!("reading {FILE}"), e))?;
-    let mut all: BTreeMap<String, Obtained> =
-        serde_json::from_slice(&bytes).map_err(|e| Error::Broken(format!("reading {FILE}: {e}")))?;
-    for (role, image) in images(roles) {
-        let obtained = all.remove(role).ok_or_else(|| Error::Broken(format!("{FILE} lacks `{role}`")))?;
-        image.obtained.get_or_init(|| obtained);
-    }
-    Ok(())
 }

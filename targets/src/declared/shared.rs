@@ -7,8 +7,8 @@ use squall_cluster::Program;
 use squall_engine::{Deployment, Error};
 
 use super::definition::{SharedOf, StepOf};
+use super::part::Part;
 use super::start::output_of;
-use super::target::Declared;
 
 /// Providers cut the output of a command off here.
 const OUTPUT_MAX: usize = 1 << 20;
@@ -31,7 +31,7 @@ impl Shared {
     }
 }
 
-impl Declared {
+impl Part {
     /// Makes it on the first node, and brings its files to the others.
     pub(super) async fn share(&self, shared: &SharedOf, on: &Deployment) -> Result<(), Error> {
         let whole = |output: Vec<u8>| match output.len() < OUTPUT_MAX {

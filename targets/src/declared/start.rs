@@ -3,11 +3,10 @@
 use std::time::{Duration, Instant};
 
 use squall_cluster::{Exit, Program};
-use squall_engine::protocol::Target;
 use squall_engine::{Deployment, Error, failed_start};
 
 use super::definition::{ProbeOf, Start, StepOf};
-use super::target::{Declared, files, rendered};
+use super::part::{Part, files, rendered};
 use super::{excerpt, log_files, probe};
 
 /// How long a step of the set-up, or the bootstrap, may take.
@@ -16,7 +15,7 @@ pub(super) const STEP_LIMIT: Duration = Duration::from_secs(120);
 const TURN_LIMIT_MIN: Duration = Duration::from_secs(60);
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
-impl Declared {
+impl Part {
     /// Sets a node up and starts its programs. Called for each node in order.
     pub(super) async fn start_first_time(&self, node: usize, deployment: &Deployment) -> Result<(), Error> {
         let d = &self.definition;
@@ -48,6 +47,20 @@ impl Declared {
             Start::Together => Ok(()),
             Start::OneByOne => self.wait_for(None, node, deployment).await,
         }
+    }
+
+    /// Runs the `bootstrap` command, if there is one. All nodes of the part were started.
+    pub(super) async fn bootstrap(&self, on: &Deployment) -> Result<(), Error> {
+        let Some(bootstrap) = &self.definition.bootstrap else { return Ok(()) };
+        let group = self.group(on.nodes.len());
+        if let Some(after) = &bootstrap.after {
+            for node in group.clone() {
+                self.wait_for(Some(after), node, on).await?;
+            }
+        }
+        let node = group.clone().find(|n| self.selects(&bootstrap.on, *n, &on.name(*n)));
+        let step = StepOf { command: Some(bootstrap.command.clone()), ..StepOf::default() };
+        self.step("bootstrap", &step, node.unwrap_or(group.start), on).await.map(drop)
     }
 
     /// Does a step on a node, and gives what it printed.

@@ -1,9 +1,9 @@
 //! Texts with placeholders, `{address}`.
-//!
-//! Only a word in braces is a placeholder, so JSON, `awk '{print $1}'` and `${HOME}` stand as they are; a word
-//! that is meant literally is written `{{word}}`.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use squall_cluster::internal::{Piece, pieces};
 
 /// Placeholders that every description has, with what they stand for.
 pub const FIXED: [(&str, &str); 11] = [
@@ -21,48 +21,35 @@ pub const FIXED: [(&str, &str); 11] = [
 ];
 
 /// A text whose placeholders are all known.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
 pub struct Template {
     parts: Vec<Part>,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Part {
-    Text(String),
+    #[serde(rename = "placeholder")]
     Place(String),
+    #[serde(untagged)]
+    Text(String),
 }
 
 impl Template {
     /// Reads a text. The error says which placeholder is unknown.
     pub fn parse(text: &str, known: &BTreeSet<String>) -> Result<Self, String> {
         let mut parts = Vec::new();
-        let mut plain = String::new();
-        let mut rest = text;
-        while let Some(open) = rest.find('{') {
-            let (before, after) = rest.split_at(open);
-            plain.push_str(before);
-            let (word, taken) = match word(after) {
-                Some(found) => found,
-                None => {
-                    plain.push('{');
-                    rest = &after[1..];
-                    continue;
+        for piece in pieces(text, is_word) {
+            match (piece, parts.last_mut()) {
+                (Piece::Text(""), _) => {}
+                (Piece::Text(more), Some(Part::Text(text))) => text.push_str(more),
+                (Piece::Text(text), _) => parts.push(Part::Text(text.to_owned())),
+                (Piece::Placeholder(word), _) if known.contains(word) => {
+                    parts.push(Part::Place(word.to_owned()))
                 }
-            };
-            rest = &after[taken..];
-            let escaped = after.starts_with("{{");
-            if escaped || before.ends_with('$') {
-                plain.push_str(&format!("{{{word}}}"));
-            } else if known.contains(word) {
-                parts.push(Part::Text(std::mem::take(&mut plain)));
-                parts.push(Part::Place(word.to_owned()));
-            } else {
-                return Err(unknown(word, known));
+                (Piece::Placeholder(word), _) => return Err(unknown(word, known)),
             }
         }
-        plain.push_str(rest);
-        parts.push(Part::Text(plain));
-        parts.retain(|p| *p != Part::Text(String::new()));
         Ok(Template { parts })
     }
 
@@ -121,6 +108,11 @@ impl Template {
         self
     }
 
+    /// Whether it is one placeholder and nothing else.
+    pub(super) fn is_placeholder(&self) -> bool {
+        matches!(self.parts[..], [Part::Place(_)])
+    }
+
     /// Whether it has this placeholder.
     pub fn uses(&self, name: &str) -> bool {
         self.parts.iter().any(|p| matches!(p, Part::Place(n) if n == name))
@@ -132,16 +124,9 @@ pub(super) fn outer(name: &str) -> String {
     format!("outer:{name}")
 }
 
-/// The word of `{word}` or `{{word}}` at the beginning, and how many bytes that takes.
-fn word(text: &str) -> Option<(&str, usize)> {
-    let double = text.starts_with("{{");
-    let (open, close) = if double { ("{{", "}}") } else { ("{", "}") };
-    let inner = text.strip_prefix(open)?;
-    let end = inner.find(close)?;
-    let word = &inner[..end];
+fn is_word(word: &str) -> bool {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
-    let begins = word.starts_with(|c: char| c.is_ascii_alphabetic());
-    (begins && word.chars().all(fits)).then_some((word, open.len() + end + close.len()))
+    word.starts_with(|c: char| c.is_ascii_alphabetic()) && word.chars().all(fits)
 }
 
 fn unknown(word: &str, known: &BTreeSet<String>) -> String {

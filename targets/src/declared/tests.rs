@@ -98,10 +98,10 @@ fn a_first_start_can_have_a_command_of_its_own() {
     founded.programs[0].first_start = Some((On::First, CommandOf::Arguments(vec![template("/bin/found")])));
     let target = Declared::new(Arc::new(founded), &json!(null)).unwrap();
     let argv = |programs: Vec<squall_cluster::Program>| programs[0].argv[0].clone();
-    assert_eq!(argv(target.first_programs(0, &layout())), "/bin/found");
+    assert_eq!(argv(target.parts[0].first_programs(0, &layout())), "/bin/found");
     assert_eq!(argv(target.programs(0, &layout())), "/bin/db", "each later start");
-    assert_eq!(argv(target.first_programs(1, &layout())), "/bin/db", "the others");
-    assert_eq!(target.first_programs(0, &layout())[0].files, target.programs(0, &layout())[0].files);
+    assert_eq!(argv(target.parts[0].first_programs(1, &layout())), "/bin/db", "the others");
+    assert_eq!(target.parts[0].first_programs(0, &layout())[0].files, target.programs(0, &layout())[0].files);
 }
 
 #[test]

@@ -25,4 +25,4 @@ mod variations;
 mod watch;
 mod wire;
 
-pub(crate) use target::{Etcd, Options};
+pub(crate) use target::{CLIENT_PORT, Etcd, Options, PEER_PORT};

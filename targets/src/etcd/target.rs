@@ -26,8 +26,8 @@ use crate::http::{Answer, Http};
 use crate::on_path::find_on_path;
 use crate::recipes::is_known;
 
-pub(super) const CLIENT_PORT: u16 = 2379;
-pub(super) const PEER_PORT: u16 = 2380;
+pub(crate) const CLIENT_PORT: u16 = 2379;
+pub(crate) const PEER_PORT: u16 = 2380;
 
 /// How reads are done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

@@ -9,4 +9,4 @@ mod members;
 mod target;
 mod watch;
 
-pub(crate) use target::{Options, RaftKv};
+pub(crate) use target::{CLIENT_PORT, Options, PEER_PORT, RaftKv};

@@ -20,8 +20,8 @@ use super::client::{KvClient, Sessions};
 use crate::http::{Answer, Http};
 use crate::recipes::is_known;
 
-pub(super) const CLIENT_PORT: u16 = 7000;
-pub(super) const PEER_PORT: u16 = 7001;
+pub(crate) const CLIENT_PORT: u16 = 7000;
+pub(crate) const PEER_PORT: u16 = 7001;
 
 /// How reads are done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]

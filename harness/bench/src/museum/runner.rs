@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use squall_campaign::campaign::RunPlan;
+use squall_campaign::internal::plan_text;
 use squall_campaign::run::{Job, is_interrupted};
+use squall_campaign::yaml::{self, Source};
 use squall_campaign::{Refused, Registry};
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, Stop};
@@ -40,9 +42,9 @@ pub async fn run(
 
 /// Compares two plans in YAML, except for their warnings, whose wording differs between releases.
 fn is_same_plan(stored: &str, current: &str) -> bool {
-    let settings = |text| {
-        let mut plan: serde_json::Map<_, _> = serde_yaml::from_str(text).ok()?;
-        plan.remove("warnings");
+    let settings = |text: &str| {
+        let mut plan = yaml::to_json(Source { name: String::new(), text: text.to_owned() }).ok()?;
+        plan.as_object_mut()?.remove("warnings");
         Some(plan)
     };
     settings(stored).is_some_and(|stored| Some(stored) == settings(current))
@@ -88,7 +90,7 @@ fn runs(
     for seed in options.first_seed..options.first_seed.saturating_add(options.seeds) {
         for exhibit in exhibits {
             let plan = exhibit.plan(registry, seed)?;
-            let text = serde_yaml::to_string(&plan).context("the resolved run cannot be written as YAML")?;
+            let text = plan_text(&plan)?;
             let dir = Finding::dir(&store, &exhibit.bug, seed);
             runs.push(ExhibitRun { bug: exhibit.bug.clone(), seed, plan, text, dir });
         }

@@ -2,7 +2,8 @@
 
 use squall_cluster::Provider;
 use squall_cluster::connections::LOST_REPLY;
-use squall_cluster::interception::{self, refusal};
+use squall_cluster::interception::FAULTS;
+use squall_cluster::internal::support::refusal;
 
 use super::{ALL, Campaign, Choice};
 use crate::Registry;
@@ -24,10 +25,10 @@ impl Campaign {
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
             let had = |name: &str| match provider {
                 Some(provider) => refusal(provider, name).is_none(),
-                None if name == LOST_REPLY => own.make().is_ok_and(|p| p.sees_connections()),
-                None => {
-                    !interception::FAULTS.contains(&name) || own.make().is_ok_and(|p| p.intercepts_calls())
+                None if name == LOST_REPLY || FAULTS.contains(&name) => {
+                    own.make().is_ok_and(|provider| refusal(&*provider, name).is_none())
                 }
+                None => true,
             };
             *set = registry.faults().iter().filter(|k| had(k.name)).map(|k| named(k.name)).collect();
         }

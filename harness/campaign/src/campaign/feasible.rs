@@ -5,8 +5,9 @@ use squall_engine::protocol::Target;
 use squall_engine::seed::Seed;
 
 use super::{Campaign, Choice, RunPlan};
+use crate::internal::{Descriptions, descriptions};
 use crate::yaml::{Complaint, Node, Place, Tree};
-use crate::{Refused, Registry, declared};
+use crate::{Refused, Registry};
 
 /// A part of a run that cannot be carried out.
 pub(super) enum Infeasible {
@@ -28,14 +29,15 @@ impl RunPlan {
 
     /// The fewest nodes with which the target is still the same system, as far as its description shows.
     pub fn nodes_needed(&self) -> u32 {
-        if declared::is_path(&self.target.name) { declared::nodes_needed(&self.target) } else { 1 }
+        Descriptions::default().nodes_needed(&self.target)
     }
 
     pub(super) fn feasibility(&self, registry: &Registry, target: &dyn Target) -> Result<(), Infeasible> {
         let nodes = self.nodes as usize;
         // An attached cluster has its own node names, and nothing is started on it.
         if self.provider.name() != crate::providers::ATTACH.name {
-            declared::check_nodes(&self.target, nodes)
+            descriptions(registry)
+                .check_nodes(&self.target, nodes)
                 .map_err(|e| Infeasible::Choice(self.target.at, e.0))?;
         }
         let make = |choice: &Choice| self.provider.make_fault(registry, choice);

@@ -5,7 +5,8 @@ use std::path::{Component, Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::{Campaign, RunPlan};
-use crate::{declared, home};
+use crate::declared::stored::same_system;
+use crate::{declared, home, systems};
 
 impl Campaign {
     /// Resolves the campaign's paths, such as target descriptions, relative to its own `file`.
@@ -42,14 +43,28 @@ impl RunPlan {
     }
 
     /// Looks for the missing files of a plan that is stored in the folder `run`, because the project may have moved
-    /// together with its store. Adds a warning for each file that is taken from another place.
+    /// together with its store. A description counts only if it describes the same system, and a shipped system is
+    /// taken from this user's cache. Adds a warning for each file that is taken from another place.
     pub fn find_moved_files(&mut self, run: &Path) {
-        let mut warnings = Vec::new();
-        for path in self.paths().into_iter().filter(|path| !Path::new(path).exists()) {
-            if let Some(found) = find_moved(Path::new(path), run) {
-                warnings.push(format!("{path} does not exist; using {}", found.display()));
+        let (target, mut warnings) = (self.target.clone(), Vec::new());
+        for path in self.paths() {
+            let old = PathBuf::from(&*path);
+            // Another user's cache may exist and still be unreadable.
+            if old.is_dir() || std::fs::File::open(&old).is_ok() {
+                continue;
+            }
+            let is_same =
+                |found: &Path| *path != target.name || same_system(found, &target.options, run).is_some();
+            if let Some(found) = find_shipped(&old).or_else(|| find_moved(&old, run, &is_same)) {
+                if !is_same_version(&old, &found) {
+                    warnings.push(format!("{path} does not exist; using {}", found.display()));
+                }
                 *path = found.to_string_lossy().into_owned();
             }
+        }
+        if self.target.name != target.name && !warnings.is_empty() {
+            self.target.options =
+                same_system(Path::new(&self.target.name), &target.options, run).unwrap_or(target.options);
         }
         self.warnings.extend(warnings);
     }
@@ -79,18 +94,31 @@ fn is_executable(target: &str, option: &str, value: &str) -> bool {
     }
 }
 
-/// The longest end of `path` that exists below the working directory or a parent of `run`.
-fn find_moved(path: &Path, run: &Path) -> Option<PathBuf> {
+/// This user's copy of a file of a shipped system.
+fn find_shipped(path: &Path) -> Option<PathBuf> {
+    let system = systems::unpacked_in(path.parent()?)?;
+    Some(system.folder().ok()?.join(path.file_name()?)).filter(|found| found.is_file())
+}
+
+/// Whether two paths lead to a shipped system with the same files. The folder above it is named after their digest.
+fn is_same_version(a: &Path, b: &Path) -> bool {
+    a.parent().and_then(systems::unpacked_in).is_some() && a.iter().rev().take(3).eq(b.iter().rev().take(3))
+}
+
+/// The longest end of `path` that exists below the working directory or a parent of `run`, and that `fits`.
+fn find_moved(path: &Path, run: &Path, fits: &dyn Fn(&Path) -> bool) -> Option<PathBuf> {
     let parts: Vec<Component<'_>> = path.components().filter(|part| *part != Component::RootDir).collect();
     let bases: Vec<PathBuf> = run.ancestors().map(Path::to_owned).chain(std::env::current_dir()).collect();
     let mut ends = (0..parts.len()).map(|from| parts[from..].iter().collect::<PathBuf>());
-    ends.find_map(|end| bases.iter().map(|base| base.join(&end)).find(|found| found.is_file()))
+    ends.find_map(|end| bases.iter().map(|base| base.join(&end)).find(|found| found.is_file() && fits(found)))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::Registry;
+    use crate::campaign::Choice;
+    use crate::internal::Descriptions;
 
     fn plan(text: &str) -> RunPlan {
         Campaign::parse("c", text).unwrap().resolve(&Registry::default()).unwrap().remove(0)
@@ -118,14 +146,28 @@ mod tests {
         let project = tempfile::tempdir().unwrap();
         let (file, run) = (project.path().join("db/t.yaml"), project.path().join("store/c/time/run"));
         std::fs::create_dir(project.path().join("db")).unwrap();
+        let description = |name: &str| format!("name: {name}\nroles: {{a: {{command: a}}}}");
         for path in [&file, &project.path().join("t.yaml")] {
-            std::fs::write(path, "").unwrap();
+            std::fs::write(path, description("db")).unwrap();
         }
+        let target = Choice::named(file.to_str().unwrap());
+        std::fs::create_dir_all(&run).unwrap();
+        Descriptions::default().of(&target).unwrap().unwrap().store(None, &run).unwrap();
         for stored in ["/no/longer/here/db/t.yaml", "db/t.yaml"] {
             let mut plan = plan("nodes: 3");
             plan.target.name = stored.to_owned();
             plan.find_moved_files(&run);
             assert_eq!((Path::new(&plan.target.name), plan.warnings.len()), (&*file, 1));
         }
+        let found = || {
+            let mut plan = plan("nodes: 3");
+            plan.target.name = "/no/longer/here/db/t.yaml".to_owned();
+            plan.find_moved_files(&run);
+            PathBuf::from(plan.target.name)
+        };
+        std::fs::write(&file, description("another")).unwrap();
+        assert_eq!(found(), project.path().join("t.yaml"), "another system is passed over");
+        std::fs::remove_file(project.path().join("t.yaml")).unwrap();
+        assert_eq!(found(), Path::new("/no/longer/here/db/t.yaml"));
     }
 }

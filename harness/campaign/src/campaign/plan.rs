@@ -1,10 +1,12 @@
 //! The resolved settings of one run, and their conversion to the engine's specification.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
+use squall_engine::protocol::Target;
 use squall_engine::seed::Seed;
 use squall_engine::{RunSpec, units};
 use squall_nemesis::{Script, Storm, Together};
@@ -141,7 +143,16 @@ impl RunPlan {
 
     /// Builds a fresh engine specification for a run stored in `dir`.
     pub fn spec(&self, registry: &Registry, dir: PathBuf) -> anyhow::Result<RunSpec> {
-        let target = registry.make_target(&self.target.name, &self.target.options)?;
+        self.spec_of(registry.make_target(&self.target.name, &self.target.options)?, registry, dir)
+    }
+
+    /// Like [`RunPlan::spec`], with a target that is built already.
+    pub(crate) fn spec_of(
+        &self,
+        target: Arc<dyn Target>,
+        registry: &Registry,
+        dir: PathBuf,
+    ) -> anyhow::Result<RunSpec> {
         let workload = registry.make_workload(&self.workload.name, &self.workload.options)?;
         let faults = self.faults.iter().map(|f| self.provider.make_fault(registry, f));
         let faults = faults.collect::<Result<Vec<_>, _>>()?;

@@ -13,6 +13,7 @@ use squall_engine::protocol::{Kind, Target};
 use super::all_faults::DESTROY_DATA;
 use super::{ALL, DEFAULT_LANES};
 use super::{Campaign, Choice, Complaint, Override, Place, RunPlan, anomalies, is_everything, naming, swarm};
+use crate::internal::descriptions;
 use crate::registry::find;
 use crate::{Refused, Registry, declared};
 
@@ -251,8 +252,10 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
     if !declared::is_path(&choice.name) {
         return make("target", registry.targets(), choice);
     }
-    let build = declared::make(&choice.name, &choice.options).map_err(|e| Complaint::new(e.0, choice.at))?;
-    build().map_err(|e| Complaint::new(e.to_string(), choice.options_at.first().map(|o| o.1).or(choice.at)))
+    let loaded = descriptions(registry).load(&choice.name, &choice.options);
+    let target = loaded.map_err(|e| Complaint::new(e.0, choice.at))?.system.target(&choice.options);
+    let at = choice.options_at.first().map(|o| o.1).or(choice.at);
+    Ok(Arc::new(target.map_err(|e| Complaint::new(e.to_string(), at))?))
 }
 
 /// Builds the chosen kind. Errors point at the name or at the offending option.

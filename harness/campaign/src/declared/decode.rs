@@ -2,24 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use squall_engine::described::OWN;
-use squall_engine::vary::TargetVariations;
-use squall_targets::declared::keys::{Key, Section, Visit};
-use squall_targets::declared::{Definition, FIXED, RoleDefinition, Template, TestOf};
+use squall_targets::declared::internal::{Key, OF_NODES, RoleDefinition, Section, System, Visit};
+use squall_targets::declared::{Definition, FIXED, Template};
 
 use super::roles;
+use super::values::entries;
 use crate::yaml::{Complaint, Fields, Node};
-
-/// All that a description says.
-pub(super) struct Description {
-    pub definition: Definition,
-    pub variations: TargetVariations,
-    /// The role of the clients comes first.
-    pub roles: Vec<RoleDefinition>,
-    pub install: Option<Template>,
-    pub test: Option<TestOf>,
-}
 
 /// The context for decoding a key, including the placeholders and ports that earlier keys defined.
 #[derive(Clone)]
@@ -33,6 +24,30 @@ pub(super) struct Scope {
     pub test_host: Option<String>,
     /// Whether this is within a role that has a `system`.
     pub beside_system: bool,
+    /// Whether that system is a built-in target, whose options have types.
+    pub beside_built_in: bool,
+}
+
+impl Scope {
+    /// The scope at the top of the description `node` in the folder `dir`.
+    pub fn new(node: &Node, dir: &Path) -> Scope {
+        // `{root}` exists only if the key `root` is given.
+        let fixed = FIXED.iter().map(|(name, _)| (*name).to_owned()).filter(|name| name != "root");
+        Scope {
+            dir: dir.to_owned(),
+            placeholders: fixed.collect(),
+            ports: BTreeMap::new(),
+            roles: Vec::new(),
+            test_host: super::test::host(node),
+            beside_system: false,
+            beside_built_in: false,
+        }
+    }
+
+    pub fn set_ports(&mut self, ports: &BTreeMap<String, u16>) {
+        self.ports.clone_from(ports);
+        self.placeholders.extend(ports.keys().map(|name| format!("port.{name}")));
+    }
 }
 
 /// A decoder for one value syntax, such as a command or a port.
@@ -43,45 +58,86 @@ pub(super) trait Decode {
 }
 
 /// Decodes the description in the folder `dir`.
-pub(super) fn definition(node: &Node, dir: &Path) -> Result<Description, Complaint> {
-    // `{root}` exists only if the key `root` is given.
-    let placeholders =
-        FIXED.iter().map(|(name, _)| (*name).to_owned()).filter(|name| name != "root").collect();
-    let mut scope = Scope {
-        dir: dir.to_owned(),
-        placeholders,
-        ports: BTreeMap::new(),
-        roles: Vec::new(),
-        test_host: super::test::host(node),
-        beside_system: false,
+pub(super) fn system(node: &Node, dir: &Path) -> Result<System, Complaint> {
+    let mut scope = Scope::new(node, dir);
+    let Some(written) = node.child("roles") else {
+        let (definition, install) = top(node, Definition::default(), &mut scope)?;
+        return completed(node, System::plain(definition, install), &scope);
     };
-    let fields = Fields::of(node, "a target: a map with keys such as `programs` and `client`")?;
-    let roles = node.child("roles");
-    if let Some(roles) = roles {
-        roles::announce(node, roles, &mut scope)?;
+    roles::announce_all(written, &mut scope)?;
+    let (whole, install) = top(node, Definition::default(), &mut scope)?;
+    let roles = roles::decode(written, &whole, &scope)?;
+    completed(node, with_roles(whole, install, roles), &scope)
+}
+
+/// Decodes the keys at the top of a description into `known`, which has what comes from elsewhere. Also returns its
+/// `install`. The roles must be in the scope.
+pub(super) fn top(
+    node: &Node,
+    known: Definition,
+    scope: &mut Scope,
+) -> Result<(Definition, Option<Template>), Complaint> {
+    let mut definition = Definition { dir: scope.dir.clone(), supports: vec![OWN.to_owned()], ..known };
+    let (has_roles, has_name) = (!scope.roles.is_empty(), !definition.name.is_empty());
+    let mut reader = Reader::new(node, scope, "a target: a map with keys such as `programs` and `client`")?;
+    if let Some((key, _)) = entries(node)?.iter().find(|(key, _)| has_roles && OF_NODES.contains(&&*key.name))
+    {
+        let text = format!("a description with `roles` has `{}` within each role; move it there", key.name);
+        return Err(Complaint::new(text, Some(key.at)));
     }
-    let optional: &[&str] = if roles.is_some() { &["programs", "ready"] } else { &[] };
-    let mut reader = Reader { fields, scope: &mut scope, missing: None, optional };
-    let mut definition =
-        Definition { dir: dir.to_owned(), supports: vec![OWN.to_owned()], ..Definition::default() };
+    reader.optional = match (has_roles, has_name) {
+        (false, _) => &[],
+        (true, false) => &["programs", "ready"],
+        (true, true) => &["programs", "ready", "name"],
+    };
     definition.visit_keys(&mut reader)?;
-    let [_, _, vary, install] =
+    let [_, _, _, install] =
         ["roles", "test", "vary", "install"].map(|key| reader.fields.get(key).and(node.child(key)));
     reader.finish(node)?;
     if let Some(supports) = node.child("supports").filter(|_| !definition.has_client()) {
         return Err(supports
             .complain("`client` is missing: `supports` lists its operations; add it, or remove `supports`"));
     }
-    let install = install.map(|node| Template::decode(node, &mut scope)).transpose()?;
-    let roles = roles.map(|roles| roles::decode(roles, &definition, install.as_ref(), &scope)).transpose()?;
-    let variations = vary.map(|node| super::vary::decode(node, &definition)).transpose()?;
-    Ok(Description {
-        test: super::test::decode(node, &definition, roles.as_deref().unwrap_or_default(), &scope)?,
-        definition,
-        variations: variations.unwrap_or_default(),
-        roles: roles.unwrap_or_default(),
-        install,
-    })
+    Ok((definition, install.map(|node| Template::decode(node, scope)).transpose()?))
+}
+
+pub(super) fn with_roles(
+    whole: Definition,
+    install: Option<Template>,
+    mut roles: Vec<RoleDefinition>,
+) -> System {
+    for role in roles.iter_mut().filter(|role| role.system.is_none()) {
+        role.install.clone_from(&install);
+    }
+    System { whole: Arc::new(whole), roles, install, ..System::default() }
+}
+
+/// Adds the keys of the description `node` that refer to its roles and options: `vary` and `test`.
+pub(super) fn completed(node: &Node, mut system: System, scope: &Scope) -> Result<System, Complaint> {
+    if let Some(vary) = node.child("vary") {
+        system.variations = super::vary::decode(vary, &system)?;
+    }
+    system.test = super::test::decode(node, &system.whole, system.named_roles(), scope)?;
+    Ok(system)
+}
+
+/// Decodes a map that has the keys of `S` and those of a [`Definition`] that are about nodes.
+pub(super) fn with_node_keys<'a, S>(
+    node: &'a Node,
+    scope: &'a mut Scope,
+    expected: &str,
+) -> Result<(S, Definition), Complaint>
+where
+    S: Section<Reader<'a>, Complaint>,
+{
+    let (mut section, mut nodes) = (S::default(), Definition::default());
+    let mut reader =
+        Reader { only: Some(&OF_NODES), optional: &OF_NODES, ..Reader::new(node, scope, expected)? };
+    nodes.visit_keys(&mut reader)?;
+    reader.only = None;
+    section.visit_keys(&mut reader)?;
+    reader.finish(node)?;
+    Ok((section, nodes))
 }
 
 /// Decodes a map with fixed keys. `expected` describes the map, for the error if `node` is something else.
@@ -89,7 +145,7 @@ pub(super) fn section<'a, S>(node: &'a Node, scope: &'a mut Scope, expected: &st
 where
     S: Section<Reader<'a>, Complaint>,
 {
-    let mut reader = Reader { fields: Fields::of(node, expected)?, scope, missing: None, optional: &[] };
+    let mut reader = Reader::new(node, scope, expected)?;
     let mut section = S::default();
     section.visit_keys(&mut reader)?;
     reader.finish(node)?;
@@ -103,9 +159,15 @@ pub(super) struct Reader<'a> {
     missing: Option<Key>,
     /// Required keys that this map need not have.
     optional: &'static [&'static str],
+    /// The keys to read, if not all.
+    only: Option<&'static [&'static str]>,
 }
 
-impl Reader<'_> {
+impl<'a> Reader<'a> {
+    fn new(node: &'a Node, scope: &'a mut Scope, expected: &str) -> Result<Self, Complaint> {
+        Ok(Reader { fields: Fields::of(node, expected)?, scope, missing: None, optional: &[], only: None })
+    }
+
     /// Fails if the map `node` has an unknown key or lacks a required one.
     fn finish(self, node: &Node) -> Result<(), Complaint> {
         // Unknown keys are reported first, because a missing key is often a misspelled one.
@@ -120,6 +182,9 @@ impl Reader<'_> {
 // `From` lets a field be either the decoded value or an `Option` of it.
 impl<F: Decode, T: From<F::Value>> Visit<F, T, Complaint> for Reader<'_> {
     fn visit(&mut self, key: Key, field: &mut T) -> Result<(), Complaint> {
+        if self.only.is_some_and(|only| !only.contains(&key.name)) {
+            return Ok(());
+        }
         match self.fields.get(key.name) {
             Some(node) => *field = F::decode(node, self.scope)?.into(),
             None if key.required && !self.optional.contains(&key.name) => {

@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use squall_cluster::container::{Mount, MountSource};
-use squall_targets::declared::forms::{RoleOf, Signal, Volume};
-use squall_targets::declared::{CommandOf, ImageOf, signal_number};
+use squall_targets::declared::CommandOf;
+use squall_targets::declared::internal::forms::{RoleOf, Signal, Volume};
+use squall_targets::declared::internal::{ImageOf, signal_number};
 
 use super::decode::{Decode, Scope};
 use crate::yaml::{Complaint, Node, Tree, text};
@@ -13,7 +14,12 @@ use crate::yaml::{Complaint, Node, Tree, text};
 pub(super) const KEYS: [&str; 5] = ["entrypoint", "user", "working_dir", "stop_signal", "volumes"];
 
 /// The image of the role `of`. A role without a command gets an empty one, which stands for the image's.
-pub(super) fn decode(node: &Node, of: &mut RoleOf, runs_tests: bool) -> Result<Option<ImageOf>, Complaint> {
+pub(super) fn decode(
+    node: &Node,
+    of: &mut RoleOf,
+    has_programs: bool,
+    runs_tests: bool,
+) -> Result<Option<ImageOf>, Complaint> {
     let Some(name) = of.image.clone() else {
         return match KEYS.into_iter().find_map(|key| Some((key, node.child(key)?))) {
             Some((key, value)) => {
@@ -22,24 +28,30 @@ pub(super) fn decode(node: &Node, of: &mut RoleOf, runs_tests: bool) -> Result<O
             None => Ok(None),
         };
     };
-    if let Some(value) = node.child("unprivileged") {
-        return Err(value.complain("a role with an `image` cannot be `unprivileged`; use `user`"));
-    }
-    if let Some(value) = node.child("entrypoint").filter(|_| !of.programs.is_empty()) {
+    let mut image = blank(node, runs_tests)?;
+    if let Some(value) = node.child("entrypoint").filter(|_| has_programs) {
         return Err(
             value.complain("`programs` run without an entrypoint; use `command`, or remove `entrypoint`")
         );
     }
-    if of.programs.is_empty() {
+    if !has_programs {
         of.command.get_or_insert_with(CommandOf::default);
     }
-    let mut image = ImageOf::default();
-    (image.name, image.has_entrypoint, image.entrypoint) =
-        (name, of.programs.is_empty(), of.entrypoint.take());
+    (image.name, image.has_entrypoint, image.entrypoint) = (name, !has_programs, of.entrypoint.take());
     (image.user, image.working_dir) = (of.user.take(), of.working_dir.take().map(PathBuf::from));
     (image.stop_signal, image.mounts) = (of.stop_signal, std::mem::take(&mut of.volumes));
-    (image.env, image.shows_dir) = (of.env.clone(), runs_tests || names_dir(node));
+    image.env.clone_from(&of.env);
     Ok(Some(image))
+}
+
+/// An image that has only what follows from the other keys of its role `node`.
+pub(super) fn blank(node: &Node, runs_tests: bool) -> Result<ImageOf, Complaint> {
+    if let Some(value) = node.child("unprivileged") {
+        return Err(value.complain("a role with an `image` cannot be `unprivileged`; use `user`"));
+    }
+    let mut image = ImageOf::default();
+    image.shows_dir = runs_tests || names_dir(node);
+    Ok(image)
 }
 
 fn names_dir(node: &Node) -> bool {

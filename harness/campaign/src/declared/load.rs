@@ -1,20 +1,22 @@
-//! Loads a target description from a file.
+//! Reads each description once, into a [`System`].
 
-use std::path::Path;
-use std::sync::Arc;
+use std::collections::HashMap;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value as Json;
-use squall_engine::Error;
-use squall_engine::protocol::Target;
-use squall_targets::declared::{Declared, Definition, WithRoles};
+use squall_compose::internal::{Snapshot, is_compose_file};
+use squall_targets::declared::Definition;
+use squall_targets::declared::internal::System;
 
-use super::compose;
-use super::decode::{Description, definition};
+use super::secrets::Secret;
+use super::{compose, decode};
 use crate::Refused;
+use crate::campaign::Choice;
 use crate::yaml::{Node, Source};
 
 /// A larger file is probably not a description.
-const MAX_BYTES: u64 = 1 << 20;
+const MAX_BYTES: usize = 1 << 20;
 
 /// Whether a target's name is the path of a description.
 pub(crate) fn is_path(name: &str) -> bool {
@@ -31,52 +33,80 @@ pub(crate) fn label(path: &str) -> String {
     if stem == "target" { folder.unwrap_or(stem) } else { stem }
 }
 
+/// A description as it was read.
+#[derive(Debug)]
+pub struct Loaded {
+    pub system: System,
+    /// Values in the system that must not be stored, beside those that their place or their name gives away.
+    pub(super) secrets: Vec<Secret>,
+    /// What squall makes of a Compose file, for people.
+    pub summary: Option<String>,
+}
+
+/// A path, and for a Compose file the variables with which it was read.
+type Key = (PathBuf, Option<String>);
+
+/// The descriptions that were read. None is read twice, so saving a file changes nothing for the runs that follow.
+#[derive(Debug, Default)]
+pub struct Descriptions {
+    pub(super) files: Arc<Snapshot>,
+    loaded: Mutex<HashMap<Key, Arc<Loaded>>>,
+}
+
+impl Descriptions {
+    /// The description of a target, or `None` if its name is not a path.
+    pub fn of(&self, target: &Choice) -> Result<Option<Arc<Loaded>>, Refused> {
+        is_path(&target.name).then(|| self.load(&target.name, &target.options)).transpose()
+    }
+
+    /// Whether a file is a Compose file or has a key that only descriptions have, as opposed to a campaign.
+    pub fn describes_a_system(&self, path: &Path) -> bool {
+        let text = self.files.text(path).unwrap_or_default();
+        let document = Node::parse(&Arc::new(Source { name: String::new(), text: text.clone() }));
+        // A file with a syntax error is judged by its lines, so that the right reader reports the error.
+        let has = |key: &str| match &document {
+            Ok(document) => document.child(key).is_some(),
+            Err(_) => text.lines().any(|line| line.split_once(':').is_some_and(|(first, _)| first == key)),
+        };
+        is_compose_file(path, &self.files)
+            || ["programs", "client", "supports", "ports", "roles"].into_iter().any(has)
+    }
+
+    /// Only the reading of a Compose file depends on the target's `options`.
+    pub(crate) fn load(&self, path: &str, options: &Json) -> Result<Arc<Loaded>, Refused> {
+        let unreadable = |why: String| Refused(format!("cannot read the target {path}: {why}"));
+        let absolute = std::path::absolute(path).map_err(|e| unreadable(e.to_string()))?;
+        let mut all = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        let [plain, with_variables] =
+            [None, Some(options.to_string())].map(|options| (absolute.clone(), options));
+        if let Some(loaded) = all.get(&plain).or(all.get(&with_variables)) {
+            return Ok(loaded.clone());
+        }
+        let (key, loaded) = if is_compose_file(Path::new(path), &self.files) {
+            (with_variables, compose::load(path, options, &self.files)?)
+        } else {
+            let text = self.files.text(Path::new(path)).map_err(unreadable)?;
+            if text.len() > MAX_BYTES {
+                return Err(Refused(format!(
+                    "{path} is too large for a target description: the limit is 1 MiB"
+                )));
+            }
+            let dir = absolute.parent().unwrap_or(Path::new("/"));
+            let system = parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned()))?;
+            (plain, Loaded { system, secrets: Vec::new(), summary: None })
+        };
+        Ok(all.entry(key).or_insert(Arc::new(loaded)).clone())
+    }
+}
+
 /// Loads a target description. Parse errors include their position in the file.
 pub fn load(path: &str) -> Result<Arc<Definition>, Refused> {
-    Ok(Arc::new(load_whole(path, &Json::Null)?.definition))
-}
-
-/// Loads a description. The function that it returns builds its target, and fails if the options do not fit.
-pub(crate) fn make<'a>(
-    path: &str,
-    options: &'a Json,
-) -> Result<impl FnOnce() -> Result<Arc<dyn Target>, Error> + use<'a>, Refused> {
-    let Description { definition, roles, install, test, .. } = load_whole(path, options)?;
-    Ok(move || {
-        let declared = Declared::new(Arc::new(definition), options)?.installed_by(install).tested_by(test);
-        Ok(match roles.is_empty() {
-            true => Arc::new(declared) as Arc<dyn Target>,
-            false => Arc::new(WithRoles::new(declared, roles)?),
-        })
-    })
-}
-
-/// Only the reading of a Compose file depends on the target's `options`.
-pub(super) fn load_whole(path: &str, options: &Json) -> Result<Description, Refused> {
-    if compose::is_compose(Path::new(path)) {
-        return compose::load(path, options);
-    }
-    let unreadable = |e: std::io::Error| Refused(format!("cannot read the target {path}: {e}"));
-    let length = std::fs::metadata(path).map_err(unreadable)?.len();
-    if length > MAX_BYTES {
-        return Err(Refused(format!("{path} is too large for a target description: the limit is 1 MiB")));
-    }
-    let bytes = std::fs::read(path).map_err(unreadable)?;
-    let text = String::from_utf8(bytes).map_err(|e| {
-        Refused(format!(
-            "{path} is not a target description: byte {} is not UTF-8",
-            e.utf8_error().valid_up_to()
-        ))
-    })?;
-    let dir = std::path::absolute(path).map_err(unreadable)?;
-    let dir = dir.parent().unwrap_or(Path::new("/")).to_owned();
-    let dir = dir.canonicalize().unwrap_or(dir);
-    parse(path, text, &dir)
+    Ok(Descriptions::default().load(path, &Json::Null)?.system.definition())
 }
 
 /// Decodes the text of a description whose files are in `dir`. Errors call it `name`.
-pub(super) fn parse(name: &str, text: String, dir: &Path) -> Result<Description, Refused> {
+pub(super) fn parse(name: &str, text: String, dir: &Path) -> Result<System, Refused> {
     let source = Arc::new(Source { name: name.to_owned(), text });
-    let read = Node::parse(&source).and_then(|node| definition(&node, dir));
+    let read = Node::parse(&source).and_then(|node| decode::system(&node, dir));
     read.map_err(|c| c.within(Some(&source)).into())
 }

@@ -1,26 +1,34 @@
 //! Reads target descriptions from YAML files. Errors point at the line and column.
 //!
-//! `squall_targets::declared` defines the keys. A target name that ends in `.yaml` or `.yml` is the path of a
+//! `squall_targets::declared` defines the keys, and the model that every format is read into. A target name that ends in `.yaml` or `.yml` is the path of a
 //! description or of a Compose file.
 
+mod cast;
 mod compose;
 mod decode;
 mod image;
 mod load;
 mod nodes;
 mod roles;
+pub(crate) mod secrets;
 mod sections;
+pub(crate) mod stored;
 mod test;
 mod values;
 mod vary;
 
+pub(crate) use compose::PROJECT_NAME;
 pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
-pub(crate) use compose::{hidden_variables, use_variables};
 pub use load::load;
-pub(crate) use load::{is_path, label, make};
+pub(crate) use load::{is_path, label};
 pub use nodes::check_nodes;
-pub(crate) use nodes::nodes_needed;
 pub use vary::variations;
+
+/// What `crate::internal` exports of this module.
+pub(crate) mod internal {
+    pub use super::load::{Descriptions, Loaded};
+    pub use super::stored::description_changes;
+}
 
 #[cfg(test)]
 mod tests;

@@ -1,23 +1,37 @@
 //! Compares the nodes that a description names with those of a cluster.
 
+use serde_json::{Value as Json, json};
+use squall_targets::declared::internal::System;
 use squall_targets::declared::{Definition, On};
 
-use super::load::{is_path, load_whole};
+use super::load::Descriptions;
 use crate::Refused;
 use crate::campaign::Choice;
 
 /// Fails if an `on` in the target's description names a node that a cluster of `nodes` nodes lacks, so that a program
 /// or a step would be left out. Targets without a description always pass.
 pub fn check_nodes(target: &Choice, nodes: usize) -> Result<(), Refused> {
-    if !is_path(&target.name) {
-        return Ok(());
-    }
-    check(&load_whole(&target.name, &target.options)?.definition, nodes)
-        .map_err(|why| Refused(format!("{}: {why}", target.name)))
+    Descriptions::default().check_nodes(target, nodes)
 }
 
-fn check(definition: &Definition, nodes: usize) -> Result<(), String> {
-    check_named(definition, (1..=nodes).map(|number| format!("n{number}")).collect())
+impl Descriptions {
+    /// See [`check_nodes`].
+    pub fn check_nodes(&self, target: &Choice, nodes: usize) -> Result<(), Refused> {
+        // Named roles were checked against their `count` when they were read.
+        let Some(loaded) = self.of(target)?.filter(|loaded| loaded.system.named_roles().is_empty()) else {
+            return Ok(());
+        };
+        check_named(
+            &loaded.system.roles[0].definition,
+            (1..=nodes).map(|number| format!("n{number}")).collect(),
+        )
+        .map_err(|why| Refused(format!("{}: {why}", target.name)))
+    }
+
+    /// The fewest nodes with which the target is still the same system, as far as its description shows.
+    pub fn nodes_needed(&self, target: &Choice) -> u32 {
+        self.of(target).ok().flatten().map_or(1, |loaded| nodes_needed(&loaded.system, &target.options))
+    }
 }
 
 /// Checks every `on` against nodes with these names. `n1` means the first of them, whatever its name.
@@ -71,22 +85,42 @@ fn placements(definition: &Definition) -> Vec<(String, &On)> {
     all
 }
 
-/// The highest node that a description or its options mention, in an `on` or as a host name. At least 2 if something
-/// runs only on the `rest`. With roles, all of their nodes.
-pub(crate) fn nodes_needed(target: &Choice) -> u32 {
-    let description = load_whole(&target.name, &target.options).ok();
-    if let Some(description) = description.as_ref().filter(|description| !description.roles.is_empty()) {
-        return description.roles.iter().filter(|role| !role.once).map(|role| role.count as u32).sum();
+/// The highest node that a system or these `options` mention, in an `on` or as a host name. At least 2 if something runs
+/// only on the `rest`. With named roles, all of their nodes.
+pub(super) fn nodes_needed(system: &System, options: &Json) -> u32 {
+    if let roles @ [_, ..] = system.named_roles() {
+        return roles.iter().filter(|role| !role.once).map(|role| role.count as u32).sum();
     }
-    let has_rest =
-        description.is_some_and(|d| placements(&d.definition).iter().any(|(_, on)| **on == On::Rest));
-    let text = std::fs::read_to_string(&target.name).unwrap_or_default();
-    nodes_mentioned(&format!("{text}\n{}", target.options)).max(1 + u32::from(has_rest))
+    let has_rest = placements(&system.roles[0].definition).iter().any(|(_, on)| **on == On::Rest);
+    fewest_nodes(system).max(highest_in(options)).max(1 + u32::from(has_rest))
+}
+
+/// The highest node that the commands, files, options and placements of a plain description mention, at least 1.
+pub(super) fn fewest_nodes(system: &System) -> u32 {
+    let unnamed = Definition {
+        name: String::new(),
+        dir: "".into(),
+        root: None,
+        package: None,
+        ..Definition::clone(&system.roles[0].definition)
+    };
+    highest_in(&json!([unnamed, system.whole.client, system.test, system.variations.options]))
+}
+
+fn highest_in(value: &Json) -> u32 {
+    match value {
+        Json::String(text) => nodes_mentioned(text),
+        Json::Array(items) => items.iter().map(highest_in).max().unwrap_or(1),
+        Json::Object(entries) => entries.values().map(highest_in).max().unwrap_or(1),
+        _ => 1,
+    }
 }
 
 /// The highest number of a node that a text names, at least 1.
-pub(super) fn nodes_mentioned(text: &str) -> u32 {
+fn nodes_mentioned(text: &str) -> u32 {
+    // Scripts and configuration files have comments of their own.
     let lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+    let lines = lines.map(|line| line.split_once(" # ").map_or(line, |(before, _)| before));
     // A hyphen belongs to the word, so that a flag such as `head -n5` names no node.
     let words = lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '-' && c != '_'));
     words.filter_map(number).max().unwrap_or(1)
@@ -146,11 +180,20 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         for (keys, programs, needed) in [
             ("# n5 is only a comment", "{name: p, command: 'head -n7'}", 1),
+            (
+                "package: n8 # tried on n9\nrefuses: {clock: it broke n6}",
+                "{name: p, command: 'p # not n5'}",
+                1,
+            ),
             ("", "{name: p, on: rest, command: [p]}", 2),
             ("", "{name: p, on: [n3], command: [p]}", 3),
             ("setup: {command: 'join n4:7000'}", "", 4),
         ] {
-            assert_eq!(nodes_needed(&described(&dir, keys, programs)), needed, "{keys} {programs}");
+            assert_eq!(
+                Descriptions::default().nodes_needed(&described(&dir, keys, programs)),
+                needed,
+                "{keys} {programs}"
+            );
         }
     }
 }

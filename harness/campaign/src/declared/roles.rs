@@ -1,143 +1,174 @@
 //! Decodes the key `roles` of a description.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use squall_targets::declared::forms::{NodeCount, Ports, RoleName, RoleOf};
-use squall_targets::declared::{
-    ClientOf, Definition, On, ProgramOf, RoleDefinition, StepOf, Template, role_placeholders,
-};
+use squall_targets::declared::internal::forms::{NodeCount, Ports, RoleName, RoleOf};
+use squall_targets::declared::internal::{BUILT_IN, ImageOf, RoleDefinition, System, ports_of_built_in};
+use squall_targets::declared::{ClientOf, Definition, On, ProgramOf, StepOf, Template};
 
-use super::decode::{Decode, Description, Scope, section};
+use super::cast::{self, Mismatch};
+use super::decode::{Decode, Scope, with_node_keys};
 use super::image;
 use super::load::parse;
-use super::nodes::{check_named, nodes_mentioned};
+use super::nodes::{check_named, fewest_nodes};
 use super::values::entries;
 use crate::campaign::MAX_NODES;
 use crate::suggest::hint;
-use crate::systems::{self, System};
+use crate::systems;
 use crate::yaml::{Complaint, Key, Node, Tree, text, whole};
 
-/// Keys about nodes, which a description with roles has only within a role.
-const OF_NODES: [&str; 12] = [
-    "ports",
-    "lists",
-    "unprivileged",
-    "shared",
-    "setup",
-    "programs",
-    "start",
-    "bootstrap",
-    "ready",
-    "healed",
-    "leader",
-    "logs",
-];
-/// Keys that a description with roles cannot have at all.
-const UNSUPPORTED: [&str; 2] = ["members", "maintenance"];
-/// The keys of a role that runs a shipped system.
+/// The keys of a role that has a `system`.
 const WITH_SYSTEM: [&str; 8] =
     ["system", "options", "count", "clients", "depends_on", "restart", "jobs", "healed"];
 /// The keys of a role that runs once, beside those of an image.
 const WITH_ONCE: [&str; 6] = ["once", "image", "command", "env", "depends_on", "restart"];
-/// Words that placeholders and selectors use for something else.
-pub(super) const RESERVED: [&str; 9] =
-    ["all", "clients", "first", "localhost", "member", "option", "port", "shared", "writer"];
 
 fn at(key: &Key, text: String) -> Complaint {
     Complaint::new(text, Some(key.at))
 }
 
-/// The shipped system that a role names, with its description.
-fn system(role: &Node, scope: &Scope) -> Result<Option<(&'static System, Description)>, Complaint> {
+/// The name and the model of the shipped system or built-in target that a role names.
+fn system(role: &Node, scope: &Scope) -> Result<Option<(String, System)>, Complaint> {
     let named = if let Tree::Text(_) = role.tree { Some(role) } else { role.child("system") };
     let Some(node) = named else { return Ok(None) };
     let name = text(node)?;
-    let names = systems::all().iter().map(|system| system.name);
-    let system = systems::find(&name)
-        .ok_or_else(|| node.complain(format!("no system is named `{name}`; {}", hint(&name, names))))?;
-    // Without files of its own a system needs no folder, and a simulation then does not depend on where the cache is.
-    let dir = match system.description().contains("{dir}") {
-        true => system.folder().map_err(|e| node.complain(e.0))?,
+    if let Some(ports) = ports_of_built_in(&name) {
+        // The target makes the command itself; faults and probes need only the name of its program.
+        let programs = vec![ProgramOf { name: name.clone(), ..ProgramOf::default() }];
+        let definition = Definition {
+            name: name.clone(),
+            dir: scope.dir.clone(),
+            ports,
+            programs,
+            ..Definition::default()
+        };
+        return Ok(Some((name, System::plain(definition, None))));
+    }
+    let names = systems::all().iter().map(|system| system.name).chain(BUILT_IN);
+    let shipped = systems::find(&name).ok_or_else(|| {
+        node.complain(format!("no system that can be a role is named `{name}`; {}", hint(&name, names)))
+    })?;
+    // Without files of its own a system needs no folder, so it also runs where the cache cannot be written.
+    let dir = match shipped.description().contains("{dir}") {
+        true => shipped.folder().map_err(|e| node.complain(e.0))?,
         false => scope.dir.clone(),
     };
-    let description = parse(&name, system.description().to_owned(), &dir).map_err(|e| node.complain(e.0))?;
-    if !description.roles.is_empty() {
+    let system = parse(&name, shipped.description().to_owned(), &dir).map_err(|e| node.complain(e.0))?;
+    if !system.named_roles().is_empty() {
         return Err(node.complain(format!(
             "`{name}` has roles of its own, so it cannot be a role; copy them from `squall new-target copy --from {name}`"
         )));
     }
-    Ok(Some((system, description)))
+    Ok(Some((name, system)))
 }
 
-/// Adds the names and the placeholders of the `roles` to the scope, before anything that may use them is decoded.
-pub(super) fn announce(description: &Node, roles: &Node, scope: &mut Scope) -> Result<(), Complaint> {
-    for (key, _) in entries(description)? {
-        if OF_NODES.contains(&&*key.name) {
-            return Err(at(
-                key,
-                format!("a description with `roles` has `{}` within each role; move it there", key.name),
-            ));
-        } else if UNSUPPORTED.contains(&&*key.name) {
-            return Err(at(key, format!("a description with `roles` cannot have `{}`", key.name)));
-        }
+/// Adds the names and the placeholders of the `roles` to the scope.
+pub(super) fn announce_all(roles: &Node, scope: &mut Scope) -> Result<(), Complaint> {
+    if entries(roles)?.is_empty() {
+        return Err(roles.complain(format!("the roles must have 1 to {MAX_NODES} nodes in all, not 0")));
     }
     for (key, role) in entries(roles)? {
-        let name = &key.name;
-        let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
-        if !name.starts_with(|c: char| c.is_ascii_lowercase()) || !name.chars().all(fits) || name.len() > 40 {
-            let rule = "up to 40 lowercase letters, digits, `-` and `_`, beginning with a letter";
-            return Err(at(key, format!("a role's name is a host name, so it must be {rule}, not `{name}`")));
-        } else if RESERVED.contains(&&**name) {
-            return Err(at(key, format!("`{name}` is reserved; give the role another name")));
-        }
-        let ports = match (system(role, scope)?, role.child("ports")) {
-            (Some((_, system)), _) => system.definition.ports,
-            (None, Some(ports)) => Ports::decode(ports, &mut scope.clone())?,
-            (None, None) => BTreeMap::new(),
+        let ports = match system(role, scope)? {
+            Some((_, system)) => system.whole.ports.clone(),
+            None => ports(role, scope)?.unwrap_or_default(),
         };
-        scope.placeholders.extend(role_placeholders(name, ports.keys()));
-        scope.roles.push(name.clone());
+        cast::announce(&key.name, &ports, scope).map_err(|text| at(key, text))?;
     }
     Ok(())
+}
+
+/// The key `ports` of a role.
+pub(super) fn ports(role: &Node, scope: &Scope) -> Result<Option<BTreeMap<String, u16>>, Complaint> {
+    role.child("ports").map(|ports| Ports::decode(ports, &mut scope.clone())).transpose()
 }
 
 /// Decodes the roles of the description `whole`. The role that clients connect to comes first.
 pub(super) fn decode(
     node: &Node,
     whole: &Definition,
-    install: Option<&Template>,
     scope: &Scope,
 ) -> Result<Vec<RoleDefinition>, Complaint> {
-    let (mut roles, mut chosen, mut hosts) = (Vec::new(), Vec::new(), BTreeSet::new());
-    for (key, value) in entries(node)? {
-        let (mut role, has_clients) = role(key, value, whole, scope)?;
-        if role.system_options.is_none() {
-            role.install = install.cloned();
+    let written = entries(node)?;
+    let roles =
+        written.iter().map(|(key, value)| role(key, value, whole, scope)).collect::<Result<_, _>>()?;
+    cast::arrange(roles, whole).map_err(|mismatch| match mismatch {
+        Mismatch::Role(name, text) => {
+            Complaint::new(text, written.iter().find(|(key, _)| key.name == name).map(|(key, _)| key.at))
         }
-        let numbered =
-            (1..=role.count).filter(|_| role.count > 1).map(|number| format!("{}{number}", role.name));
-        if let Some(twice) = numbered.chain([role.name.clone()]).find(|host| !hosts.insert(host.clone())) {
-            return Err(at(key, format!("two roles have a host named `{twice}`; rename one")));
+        Mismatch::Dependencies(name, text) => {
+            node.child(&name).and_then(|role| role.child("depends_on")).unwrap_or(node).complain(text)
         }
-        chosen.extend(has_clients.then_some(roles.len()));
-        roles.push(role);
+        Mismatch::All(text) => node.complain(text),
+    })
+}
+
+/// The keys of a role, or of a Compose service.
+#[derive(Default)]
+pub(super) struct Written {
+    pub of: RoleOf,
+    /// The keys about its nodes.
+    pub nodes: Definition,
+    pub image: Option<ImageOf>,
+}
+
+impl Written {
+    pub fn decode(node: &Node, scope: &mut Scope) -> Result<Written, Complaint> {
+        let expected = "a role: the name of a system, or a map with keys such as `command` and `count`";
+        let (of, nodes): (RoleOf, _) = with_node_keys(node, scope, expected)?;
+        if let Some(job) = node.child("jobs").filter(|_| of.jobs.iter().any(|job| job.on != On::All)) {
+            return Err(
+                job.complain("a job runs once, on the role's first node; remove `on`, or use `setup`")
+            );
+        }
+        Ok(Written { of, nodes, image: None })
     }
-    let nodes: usize = roles.iter().map(|role| role.count).sum();
-    if !(1..=MAX_NODES as usize).contains(&nodes) {
-        return Err(node.complain(format!("the roles must have 1 to {MAX_NODES} nodes in all, not {nodes}")));
+
+    /// The role `name` of `whole`, and whether it says `clients: true`. `system` is what it runs, if it names one.
+    pub fn into_role(
+        self,
+        name: &str,
+        whole: &Definition,
+        system: Option<(String, System)>,
+    ) -> Result<(RoleDefinition, bool), String> {
+        let Written { mut of, mut nodes, image } = self;
+        if let Some(command) = of.command {
+            nodes.programs.push(ProgramOf { name: name.to_owned(), command, ..ProgramOf::default() });
+        }
+        let with_env = |own: &mut BTreeMap<String, Template>| {
+            *own = of.env.clone().into_iter().chain(own.clone()).collect()
+        };
+        nodes.setup.iter_mut().chain(&mut of.jobs).for_each(|StepOf { env, .. }| with_env(env));
+        let joining = nodes.members.iter_mut().flat_map(|members| &mut members.joining);
+        nodes.programs.iter_mut().chain(joining).for_each(|program| with_env(&mut program.env));
+        let base = match system {
+            None => RoleDefinition::of(whole, nodes),
+            Some((name, system)) => {
+                let mut definition =
+                    Definition { client: ClientOf::default(), ..Definition::clone(&system.definition()) };
+                definition.healed.extend(nodes.healed);
+                RoleDefinition {
+                    definition: Arc::new(definition),
+                    system: Some(name),
+                    system_options: of.options,
+                    install: system.install,
+                    ..RoleDefinition::default()
+                }
+            }
+        };
+        let role = RoleDefinition {
+            name: name.to_owned(),
+            count: of.count.unwrap_or(1),
+            depends_on: of.depends_on,
+            once: of.once,
+            image: image.map(Arc::new),
+            jobs: of.jobs,
+            restart: of.restart,
+            ..base
+        };
+        check_named(&role.definition, (1..=role.count).map(|number| format!("{name}{number}")).collect())?;
+        Ok((role, of.clients))
     }
-    check_cycles(node, &roles)?;
-    if roles.iter().all(|role| role.once) {
-        return Err(node.complain("every role has `once`, so nothing would be left to test"));
-    }
-    let first = match role_of_clients(&roles, chosen) {
-        Err(text) if whole.has_client() => return Err(node.complain(text)),
-        first => first.unwrap_or(0),
-    };
-    roles[..=first].rotate_right(1);
-    roles.sort_by_key(|role| role.once);
-    Ok(roles)
 }
 
 /// Decodes one role, and returns whether it says `clients: true`.
@@ -149,53 +180,37 @@ fn role(
 ) -> Result<(RoleDefinition, bool), Complaint> {
     let system = system(node, scope)?;
     let mut scope = scope.clone();
-    if let Some((_, system)) = &system {
-        scope.beside_system = true;
-        scope.ports.clone_from(&system.definition.ports);
-        scope.placeholders.extend(scope.ports.keys().map(|name| format!("port.{name}")));
+    if let Some((name, system)) = &system {
+        (scope.beside_system, scope.beside_built_in) = (true, BUILT_IN.contains(&&**name));
+        scope.set_ports(&system.whole.ports);
     }
-    let mut of: RoleOf = match node.tree {
-        Tree::Text(_) => RoleOf::default(),
-        _ => section(
-            node,
-            &mut scope,
-            "a role: the name of a system, or a map with keys such as `command` and `count`",
-        )?,
+    let mut written = match node.tree {
+        Tree::Text(_) => Written::default(),
+        _ => Written::decode(node, &mut scope)?,
     };
-    if let Some(job) = node.child("jobs").filter(|_| of.jobs.iter().any(|job| job.on != On::All)) {
-        return Err(job.complain("a job runs once, on the role's first node; remove `on`, or use `setup`"));
+    if written.of.once {
+        check_once(node)?;
     }
-    let with_env =
-        |own: &mut BTreeMap<String, Template>| *own = of.env.clone().into_iter().chain(own.clone()).collect();
-    of.setup.iter_mut().chain(&mut of.jobs).for_each(|StepOf { env, .. }| with_env(env));
-    let mut role = RoleDefinition::default();
-    (role.name, role.count, role.restart) = (key.name.clone(), of.count.unwrap_or(1), of.restart);
-    (role.depends_on, role.jobs) = (of.depends_on.clone(), of.jobs.clone());
-    role.once = of.once;
-    check_once(node, &of)?;
-    role.image = image::decode(node, &mut of, scope.test_host.as_ref() == Some(&key.name))?.map(Arc::new);
-    let has_clients = of.clients;
-    let definition = match system {
-        Some((system, description)) => {
-            check_system(node, system, &description.definition, role.count)?;
-            (role.system_options, role.install) = (Some(of.options), description.install);
-            let healed = [description.definition.healed.clone(), of.healed].concat();
-            let (client, maintenance) = (ClientOf::default(), BTreeMap::new());
-            Definition { client, healed, members: None, maintenance, ..description.definition }
+    let (has_programs, runs_tests) =
+        (!written.nodes.programs.is_empty(), scope.test_host.as_ref() == Some(&key.name));
+    written.image = image::decode(node, &mut written.of, has_programs, runs_tests)?;
+    if let Some((name, system)) = &system {
+        check_system(node, name, system, written.of.count.unwrap_or(1))?;
+    } else {
+        check_no_options(node)?;
+        let has_command = written.of.command.is_some();
+        if has_command == has_programs && (has_command || !runs_tests) {
+            let text = "a role needs exactly one of `command`, `programs` and `system`, or an `image`";
+            return Err(at(key, text.to_owned()));
         }
-        None => own_definition(key, node, of, whole, &scope)?,
-    };
-    let names = (1..=role.count).map(|number| format!("{}{number}", role.name));
-    check_named(&definition, names.collect()).map_err(|text| at(key, text))?;
-    role.definition = Arc::new(definition);
-    Ok((role, has_clients))
+    }
+    written.into_role(&key.name, whole, system).map_err(|text| at(key, text))
 }
 
 /// A role with `once` has one command and nothing that is about a running node.
-fn check_once(node: &Node, of: &RoleOf) -> Result<(), Complaint> {
-    let keys = if of.once { entries(node)? } else { &[] };
-    match keys.iter().find(|(key, _)| !WITH_ONCE.contains(&&*key.name) && !image::KEYS.contains(&&*key.name))
-    {
+pub(super) fn check_once(node: &Node) -> Result<(), Complaint> {
+    let is_allowed = |name: &str| WITH_ONCE.contains(&name) || image::KEYS.contains(&name);
+    match entries(node)?.iter().find(|(key, _)| !is_allowed(&key.name)) {
         Some((key, _)) => {
             Err(at(key, format!("a role with `once` cannot have `{}`; remove one of them", key.name)))
         }
@@ -203,13 +218,13 @@ fn check_once(node: &Node, of: &RoleOf) -> Result<(), Complaint> {
     }
 }
 
-fn check_system(
-    node: &Node,
-    system: &System,
-    definition: &Definition,
-    count: usize,
-) -> Result<(), Complaint> {
-    let name = system.name;
+/// A role without a `system` has no `options`.
+pub(super) fn check_no_options(node: &Node) -> Result<(), Complaint> {
+    let text = "`options` of a role are for its `system`; put your own at the top of the file";
+    node.child("options").map_or(Ok(()), |options| Err(options.complain(text)))
+}
+
+fn check_system(node: &Node, name: &str, system: &System, count: usize) -> Result<(), Complaint> {
     if let Some((key, _)) =
         entries(node).unwrap_or_default().iter().find(|(key, _)| !WITH_SYSTEM.contains(&&*key.name))
     {
@@ -222,108 +237,16 @@ fn check_system(
             ),
         ));
     }
-    let options = node.child("options").map(entries).transpose()?.unwrap_or_default();
-    if let Some((key, _)) = options.iter().find(|(key, _)| !definition.options.contains_key(&key.name)) {
-        let hint = hint(&key.name, definition.options.keys().map(String::as_str));
+    // A built-in target checks its options itself, once they are filled in.
+    let options = node.child("options").filter(|_| !BUILT_IN.contains(&name));
+    let (options, known) = (options.map(entries).transpose()?.unwrap_or_default(), &system.whole.options);
+    if let Some((key, _)) = options.iter().find(|(key, _)| !known.contains_key(&key.name)) {
+        let hint = hint(&key.name, known.keys().map(String::as_str));
         return Err(at(key, format!("`{name}` has no option `{}`; {hint}", key.name)));
     }
-    match nodes_mentioned(system.description()) as usize {
+    match fewest_nodes(system) as usize {
         needed if needed > count => Err(node.complain(format!("`{name}` needs `count: {needed}` or more"))),
         _ => Ok(()),
-    }
-}
-
-fn own_definition(
-    key: &Key,
-    node: &Node,
-    of: RoleOf,
-    whole: &Definition,
-    scope: &Scope,
-) -> Result<Definition, Complaint> {
-    if let Some(options) = node.child("options") {
-        return Err(
-            options.complain("`options` of a role are for its `system`; put your own at the top of the file")
-        );
-    }
-    let mut programs = match (of.command, of.programs.is_empty()) {
-        (Some(command), true) => vec![ProgramOf { name: key.name.clone(), command, ..ProgramOf::default() }],
-        (None, false) => of.programs,
-        (None, true) if scope.test_host.as_ref() == Some(&key.name) => Vec::new(),
-        _ => {
-            return Err(at(
-                key,
-                "a role needs exactly one of `command`, `programs` and `system`, or an `image`".to_owned(),
-            ));
-        }
-    };
-    for program in &mut programs {
-        program.env = of.env.clone().into_iter().chain(program.env.clone()).collect();
-    }
-    Ok(Definition {
-        name: whole.name.clone(),
-        dir: whole.dir.clone(),
-        package: whole.package.clone(),
-        root: whole.root.clone(),
-        options: whole.options.clone(),
-        ports: of.ports,
-        lists: of.lists,
-        unprivileged: of.unprivileged,
-        shared: of.shared,
-        setup: of.setup,
-        programs,
-        start: of.start,
-        bootstrap: of.bootstrap,
-        ready: of.ready,
-        healed: of.healed,
-        leader: of.leader,
-        logs: of.logs,
-        members: of.members,
-        maintenance: of.maintenance,
-        ..Definition::default()
-    })
-}
-
-fn check_cycles(node: &Node, roles: &[RoleDefinition]) -> Result<(), Complaint> {
-    let mut waiting: Vec<&RoleDefinition> = roles.iter().collect();
-    loop {
-        let is_waiting = |name: &String| waiting.iter().any(|role| role.name == *name);
-        let blocked: Vec<_> =
-            waiting.iter().copied().filter(|role| role.depends_on.iter().any(is_waiting)).collect();
-        let Some(first) = blocked.first() else { return Ok(()) };
-        if blocked.len() == waiting.len() {
-            let names: Vec<&str> = blocked.iter().map(|role| &*role.name).collect();
-            let place = node.child(&first.name).and_then(|role| role.child("depends_on")).unwrap_or(node);
-            return Err(place.complain(format!(
-                "`depends_on` has a cycle, so these roles can never start: {}",
-                names.join(", ")
-            )));
-        }
-        waiting = blocked;
-    }
-}
-
-/// `chosen` are the roles that say `clients: true`. A role of the user's own takes precedence over a shipped system.
-fn role_of_clients(roles: &[RoleDefinition], chosen: Vec<usize>) -> Result<usize, String> {
-    let with_port = |own: bool| -> Vec<usize> {
-        let fits = |role: &RoleDefinition| {
-            role.system_options.is_none() == own && role.definition.ports.contains_key("client")
-        };
-        (0..roles.len()).filter(|at| fits(&roles[*at])).collect()
-    };
-    let found = [chosen, with_port(true), with_port(false)].into_iter().find(|found| !found.is_empty());
-    match found.unwrap_or_default()[..] {
-        [one] => Ok(one),
-        [] => Err(
-            "no role has a port `client`; add one, or mark the role that clients use with `clients: true`"
-                .to_owned(),
-        ),
-        ref several => {
-            let names: Vec<&str> = several.iter().map(|at| &*roles[*at].name).collect();
-            Err(format!(
-                "clients could connect to any of {}; mark exactly one with `clients: true`",
-                names.join(", ")
-            ))
-        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use squall_targets::declared::forms::{FirstStart, LeaderProbe, Lists, Map, Probe, SharedItems};
+use squall_targets::declared::internal::forms::{FirstStart, LeaderProbe, Lists, Map, Probe, SharedItems};
 use squall_targets::declared::{
     Bootstrap, ClientOf, CommandOf, ListOf, Membership, On, ProbeOf, ProgramOf, SharedOf, StepOf,
 };

@@ -1,9 +1,8 @@
 //! Decodes the key `test` of a description.
 
-use squall_targets::declared::forms::{Command, Map};
-use squall_targets::declared::{
-    CommandOf, Commands, Definition, ExitCodes, RoleDefinition, Template, TestOf, Violations,
-};
+use squall_targets::declared::internal::forms::{Command, Map};
+use squall_targets::declared::internal::{Commands, ExitCodes, RoleDefinition, TestOf, Violations};
+use squall_targets::declared::{CommandOf, Definition, Template};
 
 use super::decode::{Decode, Scope, section};
 use crate::suggest::hint;
@@ -29,7 +28,7 @@ pub(super) fn decode(
     let mut scope = scope.clone();
     // Beside the nodes, commands have the placeholders of a node of the first role.
     if let Some(of) = role.or(roles.first()) {
-        scope.beside_system = of.system_options.is_some();
+        scope.beside_system = of.system.is_some();
         scope.placeholders.extend(of.definition.ports.keys().map(|name| format!("port.{name}")));
         scope.placeholders.extend(of.definition.lists.keys().cloned());
         let shared = of.definition.shared.iter().filter(|item| item.command.is_some());

@@ -8,7 +8,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use squall_checkers::consistency;
 use squall_engine::help::Variants;
-use squall_targets::declared::forms::{
+use squall_targets::declared::internal::Setting;
+use squall_targets::declared::internal::forms::{
     Command, DataPath, Files, Map, MemberCommand, Models, Nodes, OneOrMore, Options, Port, PortNumber, Ports,
     RefusedFaults, Root, Separator, Text, Timeout, Word,
 };
@@ -129,6 +130,23 @@ impl Decode for Template {
     }
 }
 
+impl Decode for Setting {
+    type Value = Setting;
+
+    fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
+        match &node.tree {
+            Tree::Number(_) | Tree::Bool(_) if scope.beside_built_in => Ok(Setting::Plain(node.to_json())),
+            Tree::Map(_) if scope.beside_built_in => Map::<Setting>::decode(node, scope).map(Setting::Map),
+            Tree::List(items) if scope.beside_built_in => items
+                .iter()
+                .map(|item| Setting::decode(item, scope))
+                .collect::<Result<_, _>>()
+                .map(Setting::List),
+            _ => Template::decode(node, scope).map(Setting::Text),
+        }
+    }
+}
+
 impl Decode for Command {
     type Value = CommandOf;
 
@@ -192,9 +210,9 @@ impl Decode for Ports {
     type Value = BTreeMap<String, u16>;
 
     fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
-        scope.ports = Map::<PortNumber>::decode(node, scope)?;
-        scope.placeholders.extend(scope.ports.keys().map(|name| format!("port.{name}")));
-        Ok(scope.ports.clone())
+        let ports = Map::<PortNumber>::decode(node, scope)?;
+        scope.set_ports(&ports);
+        Ok(ports)
     }
 }
 

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value as Json;
 use squall_engine::vary::{LeftOut, TargetVariations, Varied};
 use squall_targets::declared::Definition;
+use squall_targets::declared::internal::System;
 
-use super::decode::Description;
-use super::load::{is_path, load_whole};
+use super::load::Descriptions;
 use super::nodes::nodes_needed;
 use super::values::entries;
 use crate::Refused;
@@ -17,20 +17,23 @@ use crate::yaml::{Complaint, Fields, Key, Node, Tree, list, text, whole};
 
 /// What a hunt may vary about a described target, or `None` if the target has no description.
 pub fn variations(target: &Choice) -> Result<Option<TargetVariations>, Refused> {
-    if !is_path(&target.name) {
-        return Ok(None);
+    Descriptions::default().variations(target)
+}
+
+impl Descriptions {
+    /// See [`variations`].
+    pub fn variations(&self, target: &Choice) -> Result<Option<TargetVariations>, Refused> {
+        Ok(self.of(target)?.map(|loaded| with_defaults(&loaded.system, target)))
     }
-    let Description { definition, mut variations, roles, .. } = load_whole(&target.name, &target.options)?;
-    if !roles.is_empty() {
-        if !variations.nodes.is_empty() {
-            return Err(Refused(format!(
-                "{}: the roles decide the number of nodes; remove `nodes` from `vary`",
-                target.name
-            )));
-        }
-        variations.nodes = vec![nodes_needed(target)];
+}
+
+fn with_defaults(system: &System, target: &Choice) -> TargetVariations {
+    let (definition, mut variations) = (&system.whole, system.variations.clone());
+    let needed = nodes_needed(system, &target.options);
+    if !system.named_roles().is_empty() {
+        variations.nodes = vec![needed];
     } else if variations.nodes.is_empty() {
-        variations.nodes = match nodes_needed(target) {
+        variations.nodes = match needed {
             1 => Vec::new(),
             2 => vec![3, 3, 3, 5],
             // A description that names this many nodes may list all of them.
@@ -47,10 +50,14 @@ pub fn variations(target: &Choice) -> Result<Option<TargetVariations>, Refused> 
             left_out.when = None;
         }
     }
-    Ok(Some(variations))
+    variations
 }
 
-pub(super) fn decode(node: &Node, definition: &Definition) -> Result<TargetVariations, Complaint> {
+pub(super) fn decode(node: &Node, system: &System) -> Result<TargetVariations, Complaint> {
+    if let Some(nodes) = node.child("nodes").filter(|_| !system.named_roles().is_empty()) {
+        return Err(nodes.complain("the roles decide the number of nodes; remove `nodes` from `vary`"));
+    }
+    let definition = &system.whole;
     let mut fields = Fields::of(node, "a map such as `{nodes: [3, 5], options: {batch: [1, 100]}}`")?;
     let (f, mut all) = (&mut fields, TargetVariations::default());
     f.set("nodes", &mut all.nodes, |n| list(n, |n| Ok(whole(n, 1, MAX_NODES as u64)? as u32)))?;

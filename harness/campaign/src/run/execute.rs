@@ -14,6 +14,7 @@ use squall_history::runlog::read_log_file;
 use squall_history::{History, RunHeader, Skipped};
 use squall_reports::{Facts, RunResult};
 
+use super::described::Described;
 use super::ending::{Ending, fault_kinds};
 use super::gaps::Simulated;
 use super::judge::judge;
@@ -30,6 +31,7 @@ const TRY_JUDGE_LIMIT: Duration = Duration::from_secs(30);
 /// returned only if nothing can be checked.
 pub(crate) async fn run(
     spec: RunSpec,
+    described: Option<Described>,
     options: &JudgeOptions,
     provider: &dyn Provider,
     stop: Stop,
@@ -48,14 +50,14 @@ pub(crate) async fn run(
     let _warnings = crate::warnings::RunWarnings::of(&dir);
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
     store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
-    let exported = match target.described().filter(|_| provider.found().is_none()) {
-        Some(described) => described.export_images(&dir).await,
+    let stored = match &described {
+        Some(described) => described.store(&dir).await,
         None => Ok(()),
     };
-    let ended = if exported.is_err() {
-        exported
+    let ended = if stored.is_err() {
+        stored
     } else if provider.runs_in_simulator() {
-        simulation::run(spec, options.stop_on_anomaly, stop).await
+        simulation::run(spec, described, options.stop_on_anomaly, stop).await
     } else {
         let watcher =
             options.stop_on_anomaly.then(|| watch::watcher(workload.live(&spec.consistency), stop.clone()));

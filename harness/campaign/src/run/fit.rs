@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use squall_cluster::Provider;
+use squall_cluster::internal::support::failed_probes;
+use squall_cluster::{Probe, Provider};
 
-use super::simulation;
 use crate::Registry;
 use crate::campaign::{Campaign, Choice, Dropped, RunPlan, check_capacity};
 
@@ -20,16 +20,31 @@ pub struct Fitted {
 
 /// Resolves a campaign for its provider. Unsupported settings are rejected before any run starts.
 pub async fn fit(registry: &Registry, campaign: &mut Campaign) -> anyhow::Result<Fitted> {
-    // Resolve before probing the machine, so that errors in the file come first.
+    // Errors in the file come before those of the machine.
+    let provider = check(registry, &mut campaign.clone())?.provider;
+    let fitted = compare(registry, campaign, provider.clone(), &provider.probe().await)?;
+    require_a_target(registry, &*provider, &fitted.plans).await?;
+    Ok(fitted)
+}
+
+/// Like [`fit`], but refuses only what no machine could run, so it looks at neither this machine nor any host.
+pub fn check(registry: &Registry, campaign: &mut Campaign) -> anyhow::Result<Fitted> {
     campaign.resolve(registry)?;
     let provider = campaign.make_provider()?;
+    compare(registry, campaign, provider.clone(), &failed_probes(&*provider))
+}
+
+pub(crate) fn compare(
+    registry: &Registry,
+    campaign: &mut Campaign,
+    provider: Arc<dyn Provider>,
+    probes: &[Probe],
+) -> anyhow::Result<Fitted> {
     campaign.spell_out(registry, Some(&*provider));
     campaign.refuse_by(registry, &*provider)?;
-    let dropped = campaign.fit_to(registry, &provider.probe().await)?;
+    let dropped = campaign.fit_to(registry, probes)?;
     let plans = campaign.resolve(registry)?;
     check_capacity(&*provider, &plans, campaign.parallel)?;
-    simulation::refuse(&*provider, &plans)?;
-    require_a_target(registry, &*provider, &plans).await?;
     Ok(Fitted { provider, plans, dropped })
 }
 

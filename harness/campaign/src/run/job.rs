@@ -2,20 +2,22 @@
 
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context as _;
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::{History, RunHeader};
 use squall_reports::{Expected, Facts, RunResult};
 
+use super::described::Described;
 use super::execute;
 use super::options::JudgeOptions;
 use super::watch::FOUND;
 use crate::Registry;
 use crate::campaign::{Liveness, RunPlan};
+use crate::internal::plan_text;
 use crate::store::{self, RESULTS, resume};
 
 /// A run that owns its specification, options and provider, so that it can be moved to a task.
@@ -23,6 +25,7 @@ pub struct Job {
     /// The run's name.
     pub name: String,
     spec: RunSpec,
+    described: Option<Described>,
     options: JudgeOptions,
     provider: Arc<dyn Provider>,
 }
@@ -44,9 +47,14 @@ impl Job {
     ) -> anyhow::Result<Job> {
         let plan = &plan.with_absolute_paths();
         let reproduce = Some(plan.reproduce(&dir));
+        let described = Described::of(registry, &plan.target)?;
         Ok(Job {
             name: plan.name.clone(),
-            spec: plan.spec(registry, dir)?,
+            spec: match &described {
+                Some(described) => plan.spec_of(described.target.clone(), registry, dir)?,
+                None => plan.spec(registry, dir)?,
+            },
+            described,
             options: JudgeOptions {
                 faults: plan.kinds(),
                 checks: registry.checks().to_vec(),
@@ -54,7 +62,7 @@ impl Job {
                 liveness_is_warning: plan.liveness == Liveness::Warn,
                 reproduce,
                 stop_on_anomaly,
-                plan: serde_yaml::to_string(plan).context("the resolved run cannot be written as YAML")?,
+                plan: plan_text(plan)?,
                 result_only: false,
             },
             provider,
@@ -101,6 +109,16 @@ impl Job {
 
     /// Executes the run. An error becomes a result too, and is stored if possible.
     pub async fn run(self, stop: Stop, progress: Progress) -> RunResult {
+        self.boxed(stop, progress).await
+    }
+
+    /// Keeps the code of a run out of the crates that await [`Job::run`], which would each compile it.
+    #[inline(never)]
+    fn boxed(self, stop: Stop, progress: Progress) -> Pin<Box<dyn Future<Output = RunResult> + Send>> {
+        Box::pin(self.execute(stop, progress))
+    }
+
+    async fn execute(self, stop: Stop, progress: Progress) -> RunResult {
         let header = RunHeader {
             name: self.name,
             target: self.spec.target.name().to_owned(),
@@ -109,7 +127,9 @@ impl Job {
             ..RunHeader::default()
         };
         let (expected, dir) = (self.options.expected.clone(), self.spec.dir.clone());
-        let ended = execute::run(self.spec, &self.options, &*self.provider, stop.clone(), progress).await;
+        let ended =
+            execute::run(self.spec, self.described, &self.options, &*self.provider, stop.clone(), progress)
+                .await;
         let ended = ended.unwrap_or_else(|e| broken(header, expected, e, &dir));
         // A run that was stopped from outside stays marked, so that resuming repeats it.
         if stop.reason().is_none_or(|why| why == FOUND) {

@@ -1,10 +1,12 @@
 //! Executes and checks runs. Each run is checked and stored as soon as it ends.
 
 mod analyze;
+mod described;
 mod ending;
 mod execute;
-mod fit;
+pub(crate) mod fit;
 mod gaps;
+mod handover;
 mod job;
 mod judge;
 mod logs;

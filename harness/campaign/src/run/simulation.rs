@@ -1,8 +1,8 @@
 //! Simulated runs. The engine runs inside the simulation too, as a second instance of this executable that reads its
-//! plan from the run's folder.
+//! plan and its system from the run's folder.
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context as _;
@@ -10,74 +10,48 @@ use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
-use squall_simulated::{CLIENTS, FOLDER, Named, show_containers};
+use squall_simulated::{FOLDER, Named, show_containers};
+use squall_targets::declared::internal::System;
 
+use super::described::Described;
+use super::handover::Handover;
 use super::watch;
 use crate::campaign::RunPlan;
+use crate::internal::parse_plan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
-use crate::{Exit, Refused, Registry, declared, store, systems};
+use crate::{Exit, Refused, Registry, store};
 
 /// The hidden command that runs the engine inside the simulator.
 pub const ENGINE: &str = "simulated-engine";
-/// The plan that the simulated engine reads, in the run's folder.
-const ENGINE_PLAN: &str = "engine.yaml";
 /// What the runs near a failure showed, in its folder.
 const NEARBY: &str = "nearby.json";
-const CACHE: &str = "--cache";
-const VARIABLE: &str = "--variable";
-const STOP_ON_ANOMALY: &str = "--stop-on-anomaly";
-
-/// Rejects plans that cannot be simulated. Faults and node counts are checked elsewhere, for all providers.
-pub(super) fn refuse(provider: &dyn Provider, plans: &[RunPlan]) -> Result<(), Refused> {
-    if !provider.runs_in_simulator() {
-        return Ok(());
-    }
-    for plan in plans {
-        let workers = plan.workers as usize;
-        let why = if plan.pcap {
-            "cannot capture packets: `pcap` must be false".to_owned()
-        } else if workers > CLIENTS {
-            format!("supports at most {CLIENTS} processes, but the run {} has {workers}", plan.name)
-        } else {
-            continue;
-        };
-        return Err(Refused::new(format!("the provider `{}` {why}", provider.name())));
-    }
-    Ok(())
-}
 
 /// Simulates the run whose `run.yaml` is in its folder already.
-pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Result<(), Error> {
+pub(super) async fn run(
+    spec: RunSpec,
+    described: Option<Described>,
+    stop_on_anomaly: bool,
+    stop: Stop,
+) -> Result<(), Error> {
     // Validate outside the simulator, where the error keeps its type.
     squall_engine::run::check(&spec)?;
-    if let Some(described) = spec.target.described() {
-        show_containers(&spec.dir, &described.hosts()).map_err(|e| Error::io("preparing the images", e))?;
-    }
-    let mut engine: Vec<OsString> = vec!["/proc/self/exe".into(), ENGINE.into()];
-    engine.extend(stop_on_anomaly.then(|| STOP_ON_ANOMALY.into()));
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
-    // Roles can have files in the cache, which the engine cannot find from its environment.
-    let own_folder = Path::new(&plan.target.name).parent();
-    let is_used = |cache: &PathBuf| {
-        spec.target
-            .uses()
-            .iter()
-            .any(|path| path.starts_with(cache) && own_folder.is_none_or(|own| !path.starts_with(own)))
-    };
-    engine
-        .extend(systems::cache().filter(is_used).into_iter().flat_map(|cache| [CACHE.into(), cache.into()]));
-    let variables =
-        declared::hidden_variables(&plan.target, spec.target.name()).map_err(|e| Error::Config(e.0))?;
-    engine.extend(variables.into_iter().flat_map(|variable| [VARIABLE.into(), variable.into()]));
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
     plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
     // Nor the warnings, which say for example where a moved file was found.
     plan.warnings.clear();
-    super::target_folder::fix(&mut plan, &spec.dir)?;
-    let text = serde_yaml::to_string(&plan).map_err(|e| Error::Broken(e.to_string()))?;
-    store::write(&spec.dir.join(ENGINE_PLAN), text.as_bytes())?;
+    let mut handover = Handover { plan, system: None, stop_on_anomaly };
+    if let Some(hosts) = spec.target.described().map(|described| described.hosts()) {
+        show_containers(&spec.dir, &hosts).map_err(|e| Error::io("preparing the images", e))?;
+    }
+    if let Some(described) = &described {
+        let system = System::with_images(&described.target).await?;
+        handover.system = Some(super::target_folder::show(system, &mut handover.plan, &spec.dir)?);
+    }
+    let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
+    let engine = ["/proc/self/exe", ENGINE].into_iter().map(OsString::from).chain(secrets).collect();
     squall_simulated::run_with(engine, spec.dir, spec.seed, options.controls(), move || stop.is_stopped())
         .await?;
     Ok(())
@@ -85,7 +59,7 @@ pub(super) async fn run(spec: RunSpec, stop_on_anomaly: bool, stop: Stop) -> Res
 
 pub(super) fn read_plan(file: &Path) -> anyhow::Result<RunPlan> {
     let context = || format!("{} cannot be read", file.display());
-    serde_yaml::from_str(&std::fs::read_to_string(file).with_context(context)?).with_context(context)
+    parse_plan(&std::fs::read_to_string(file).with_context(context)?).with_context(context)
 }
 
 /// The provider as the simulated engine uses it. Maelstrom nodes get their network, and count from `n0` as in Maelstrom.
@@ -123,21 +97,19 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
     let _warnings = RunWarnings::of(dir);
-    if let Some(cache) = args.iter().skip_while(|arg| *arg != CACHE).nth(1) {
-        systems::use_cache(cache.into());
-    }
-    declared::use_variables(
-        args.windows(2).filter(|pair| pair[0] == VARIABLE).filter_map(|pair| pair[1].to_str()),
-    );
-    let plan = read_plan(&dir.join(ENGINE_PLAN))?;
-    let mut spec = plan.spec(registry, dir.to_owned())?;
-    spec.target.described().map_or(Ok(()), |described| described.import_images(dir))?;
+    let Handover { plan, system, stop_on_anomaly } = Handover::read(dir, args)?;
+    let mut spec = match system {
+        Some(system) => {
+            plan.spec_of(Arc::new(system.target(&plan.target.options)?), registry, dir.to_owned())?
+        }
+        None => plan.spec(registry, dir.to_owned())?,
+    };
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();
     let provider = provider_inside(&plan)?;
     let stop = Stop::default();
-    let watched = args.iter().any(|arg| arg == STOP_ON_ANOMALY);
-    let watcher = watched.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));
+    let watcher =
+        stop_on_anomaly.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));
     // The simulator runs one thread at a time, so more would not help.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)

@@ -13,7 +13,7 @@ use crate::campaign::{Choice, MAX_NODES, ProviderChoice, Shard};
 #[derive(Clone, Debug, Args)]
 #[command(args = MoreHuntArgs::flags())]
 pub struct HuntArgs {
-    /// A target's name, a target's description (YAML), or a campaign file; `-` reads a campaign from standard input
+    /// A campaign, description or Compose file, a folder with one, or a target such as etcd; `-` reads a campaign from standard input
     #[arg(value_name = "TARGET")]
     pub file: Option<PathBuf>,
     /// System under test, by name or with options. Repeat for several, used in rotation

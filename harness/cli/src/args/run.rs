@@ -12,7 +12,7 @@ use crate::campaign::{Choice, Concurrency, MAX_NODES, MAX_REPEAT, ProviderChoice
 /// Flags of `run`.
 #[derive(Clone, Debug, Default, Args)]
 pub struct RunArgs {
-    /// The campaign file (YAML), `-` for standard input; or the name of a target, such as etcd
+    /// A campaign, description or Compose file, a folder with one, or a target such as etcd; `-` reads a campaign from standard input
     #[arg(value_name = "FILE")]
     pub file: Option<PathBuf>,
     /// System under test, by name or with options: etcd, '{etcd: {version: system}}'. Repeat for several

@@ -43,7 +43,7 @@ pub enum Listed {
 #[derive(Clone, Debug, Args)]
 #[command(arg(doctor_nodes()))]
 pub struct DoctorArgs {
-    /// Start this target once, by name or by the path of its description, instead of checking the machine
+    /// Start a system once instead of checking the machine: a campaign, description or Compose file, a folder with one, or a target such as etcd
     #[arg(value_name = "TARGET")]
     pub target: Option<Choice>,
     /// Check this provider instead of this machine, by name or with options; a TARGET runs on `local` or `simulated`

@@ -5,12 +5,11 @@ use std::path::Path;
 
 use anyhow::Context;
 use squall_campaign::campaign::{Campaign, Choice, Complaint, Expect, set_of_faults};
-use squall_campaign::declared::{is_compose, read_compose_variables};
-use squall_campaign::systems;
+use squall_campaign::internal::descriptions;
 
 use crate::args::RunArgs;
 use crate::output::say;
-use crate::{Refused, Registry, home, suggest};
+use crate::{Refused, Registry, home};
 
 /// The maximum size of a campaign file.
 const MAX_BYTES: u64 = 1 << 20;
@@ -19,17 +18,20 @@ const MAX_BYTES: u64 = 1 << 20;
 pub(crate) fn load(args: &RunArgs, built_in: fn() -> Campaign) -> anyhow::Result<Campaign> {
     let mut campaign = match &args.file {
         None => built_in(),
-        Some(path) => {
-            let (name, text) = read(path)?;
-            let mut campaign = Campaign::parse(&name, &text).map_err(Refused::from)?;
-            campaign.resolve_paths(path);
-            campaign
-        }
+        Some(path) => read_campaign(path)?,
     };
     apply_flags(&mut campaign, args).map_err(Refused::from)?;
     campaign.select_maelstrom_provider();
     campaign.nodes_said |= args.nodes.is_some();
     campaign.count_nodes(campaign.nodes_said)?;
+    Ok(campaign)
+}
+
+/// The campaign in a file, without flags.
+pub(crate) fn read_campaign(path: &Path) -> anyhow::Result<Campaign> {
+    let (name, text) = read(path)?;
+    let mut campaign = Campaign::parse(&name, &text).map_err(Refused::from)?;
+    campaign.resolve_paths(path);
     Ok(campaign)
 }
 
@@ -41,7 +43,7 @@ pub(crate) fn load_for(
 ) -> anyhow::Result<Campaign> {
     let mut campaign = load(args, built_in)?;
     campaign.locate_systems(registry)?;
-    campaign.targets.iter_mut().try_for_each(prepare_target)?;
+    campaign.targets.iter_mut().try_for_each(|target| prepare_target(registry, target))?;
     let is_default = args.workload.is_empty() && args.consistency.is_none();
     if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
         campaign.choose_workload(registry);
@@ -51,9 +53,12 @@ pub(crate) fn load_for(
 }
 
 /// Gives a Compose file its variables, and lets the user know of its warnings and of work on images.
-pub(crate) fn prepare_target(target: &mut Choice) -> Result<(), Refused> {
-    squall_targets::declared::report_image_progress(say);
-    read_compose_variables(target)?.iter().for_each(|warning| say(&format!("warning: {warning}")));
+pub(crate) fn prepare_target(registry: &Registry, target: &mut Choice) -> Result<(), Refused> {
+    squall_targets::declared::internal::report_image_progress(say);
+    descriptions(registry)
+        .read_compose_variables(target)?
+        .iter()
+        .for_each(|warning| say(&format!("warning: {warning}")));
     Ok(())
 }
 
@@ -117,42 +122,6 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
         return Err(flag("--repeat", text));
     }
     Ok(())
-}
-
-/// Treats the file argument as a name if no such file exists: a target as in `squall run etcd`, or a shipped system with
-/// its campaigns as in `squall run postgresql` and `squall run postgresql/read-committed`. A Compose
-/// file is a target too.
-pub(crate) fn with_named_target(registry: &Registry, args: &RunArgs) -> anyhow::Result<RunArgs> {
-    let mut args = args.clone();
-    if let Some(file) = args.file.take_if(|file| args.target.is_empty() && is_compose(file)) {
-        args.target = vec![Choice::named(&file.to_string_lossy())];
-    }
-    let Some(name) = args.file.as_deref().filter(|file| !file.exists()).and_then(Path::to_str) else {
-        return Ok(args);
-    };
-    let (first, campaign) = name.split_once('/').map_or((name, None), |(first, rest)| (first, Some(rest)));
-    if let Some(system) =
-        systems::find_beside(registry, first).filter(|_| !Path::new(first).exists() && !name.contains('.'))
-    {
-        let campaign = campaign.unwrap_or(system.campaign);
-        if !system.campaigns().any(|known| known == campaign) {
-            let hint = suggest::hint(campaign, system.campaigns());
-            return Err(Refused(format!("`{first}` has no campaign `{campaign}`; {hint}")).into());
-        }
-        args.file = Some(system.folder()?.join(format!("{campaign}.yaml")));
-        return Ok(args);
-    } else if name == "-" || name.contains(['/', '.']) {
-        return Ok(args);
-    }
-    let targets = registry.targets().iter().map(|kind| kind.name);
-    if !targets.clone().any(|target| target == name) {
-        let hint = suggest::hint(name, targets.chain(systems::all().iter().map(|system| system.name)));
-        let text = format!("`{name}` is neither a campaign file nor a target; {hint}");
-        return Err(Refused(text).into());
-    }
-    args.target = vec![Choice::named(name)];
-    args.file = None;
-    Ok(args)
 }
 
 fn read(path: &Path) -> anyhow::Result<(String, String)> {

@@ -5,6 +5,7 @@
 
 mod facade;
 mod load;
+mod subject;
 
 #[cfg(test)]
 mod tests;
@@ -16,8 +17,9 @@ pub use squall_campaign::campaign::{
     StepPlan, Timing, Trigger,
 };
 
-pub(crate) use load::{load_for, prepare_target, with_named_target};
+pub(crate) use load::{load_for, prepare_target, read_campaign};
 pub(crate) use squall_campaign::campaign::{ALL, MAX_NODES, MAX_REPEAT, NONE, OWN};
+pub(crate) use subject::{Prefer, Subject, subject, with_subject};
 
 /// The earlier name of [`Choice`].
 pub type Cell = Choice;

@@ -14,4 +14,4 @@ pub use list::list;
 pub use manual::{completions, man};
 pub use schema::schema;
 pub use trial::trial;
-pub(crate) use trial::trial_on;
+pub(crate) use trial::trial_of;

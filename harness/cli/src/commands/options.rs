@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use serde_json::Value as Json;
+use squall_campaign::yaml::{Source, to_json};
 use squall_engine::help::Help;
 
 use crate::Registry;
@@ -47,8 +48,8 @@ fn phrase(comment: &str) -> String {
 /// A value as YAML on one line, with quotes only where they are needed.
 fn yaml(value: &Json) -> String {
     let reads_back = |text: &str| {
-        serde_yaml::from_str::<Vec<Json>>(&format!("[{text}]"))
-            .is_ok_and(|read| read == std::slice::from_ref(value))
+        to_json(Source { name: String::new(), text: format!("[{text}]") })
+            .is_ok_and(|read| read == Json::from([value.clone()]))
     };
     match value {
         Json::Array(items) => format!("[{}]", items.iter().map(yaml).collect::<Vec<_>>().join(", ")),

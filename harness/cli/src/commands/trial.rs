@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use serde::Serialize;
 use serde_json::Value as Json;
-use squall_campaign::declared::check_nodes;
+use squall_campaign::internal::descriptions;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
@@ -23,7 +23,7 @@ use squall_reports::RunOutcome;
 use squall_reports::text::{counted, inert_lines};
 
 use crate::args::{DoctorArgs, Format};
-use crate::campaign::{Campaign, Cell};
+use crate::campaign::{Campaign, Cell, Prefer, Subject, read_campaign, subject};
 use crate::output::{print, print_json, say};
 use crate::registry::suits;
 use crate::{Exit, Refused, Registry};
@@ -64,16 +64,47 @@ pub fn trial(registry: &Registry, cell: &Cell, args: &DoctorArgs) -> anyhow::Res
     trial_on(registry, cell, args, None)
 }
 
-/// Like [`trial`], with the value of `--nodes`.
-pub(crate) fn trial_on(
+/// Tries the target that the argument of `doctor` stands for, or each target of a campaign. `nodes` is `--nodes`.
+pub(crate) fn trial_of(
     registry: &Registry,
-    cell: &Cell,
+    argument: &Cell,
     args: &DoctorArgs,
     nodes: Option<u32>,
 ) -> anyhow::Result<Exit> {
+    let file = match argument
+        .options
+        .is_null()
+        .then(|| subject(registry, Path::new(&argument.name), Prefer::Target))
+    {
+        None => return trial_on(registry, argument, args, nodes),
+        Some(subject) => match subject? {
+            Subject::Target(target) => return trial_on(registry, &target, args, nodes),
+            Subject::Campaign(file) => file,
+        },
+    };
+    let campaign = read_campaign(&file)?;
+    if let ([_, _, ..], Format::Json) = (&campaign.targets[..], args.format) {
+        let (file, count) = (file.display(), campaign.targets.len());
+        return Err(Refused(format!(
+            "{file} has {count} targets, but the JSON document is about one; name that one"
+        ))
+        .into());
+    }
+    let mut exit = Exit::Valid;
+    for target in &campaign.targets {
+        match trial_on(registry, target, args, nodes.or(campaign.nodes_said.then_some(campaign.nodes)))? {
+            Exit::Valid => {}
+            Exit::Interrupted => return Ok(Exit::Interrupted),
+            other => exit = other,
+        }
+    }
+    Ok(exit)
+}
+
+fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u32>) -> anyhow::Result<Exit> {
     let cell = &mut cell.clone();
     squall_campaign::systems::locate(registry, &mut cell.name)?;
-    crate::campaign::prepare_target(cell)?;
+    crate::campaign::prepare_target(registry, cell)?;
     let simulated = match args.provider.as_ref().map(|provider| provider.name()) {
         None | Some("local") => None,
         Some("simulated") => args.provider.clone(),
@@ -86,7 +117,7 @@ pub(crate) fn trial_on(
     let target = registry.make_target(&cell.name, &cell.options)?;
     let nodes =
         nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
-    check_nodes(cell, nodes)?;
+    descriptions(registry).check_nodes(cell, nodes)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
         let made = (kind.build)(&Json::Null);
         made.is_ok_and(|workload| suits(&*target, &*workload))

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-use squall_campaign::campaign::{Campaign, Choice};
-use squall_campaign::declared::compose_file_in;
+use squall_campaign::campaign::Campaign;
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, Shrinking, annotations, commands, job_summary};
@@ -13,10 +12,10 @@ use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 use super::conclude::report_to_github;
 use super::{Console, interruptible};
 use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
-use crate::campaign::{load_for, with_named_target};
+use crate::campaign::{Prefer, load_for, with_subject};
 use crate::look::note;
 use crate::output::{print_json, say};
-use crate::{Exit, Refused, Registry};
+use crate::{Exit, Registry};
 
 /// Tries seeds until one fails.
 pub fn hunt(registry: &Registry, args: &HuntArgs) -> anyhow::Result<Exit> {
@@ -35,7 +34,10 @@ pub(crate) fn hunt_with(registry: &Registry, args: &HuntArgs, more: &MoreHuntArg
     if !more.merge.is_empty() {
         return conclude(merge_hunts(&more.merge, &options, &Console)?);
     }
-    let run_args = RunArgs { provider: more.provider.clone(), ..with_target(registry, args.of_runs())? };
+    let run_args = RunArgs {
+        provider: more.provider.clone(),
+        ..with_subject(registry, args.of_runs(), Prefer::Target)?
+    };
     let campaign = load_for(registry, &run_args, Campaign::to_hunt)?;
     let flags = [
         ("workloads", !args.workload.is_empty()),
@@ -68,42 +70,6 @@ fn options(args: &HuntArgs, more: &MoreHuntArgs) -> HuntOptions {
     options.from.clone_from(&more.from);
     options.shard = more.shard;
     options
-}
-
-/// Moves the positional argument to the targets, unless it is a campaign.
-fn with_target(registry: &Registry, args: RunArgs) -> anyhow::Result<RunArgs> {
-    let Some(path) = &args.file else { return Ok(args) };
-    let text = path.to_string_lossy();
-    let in_folder =
-        Some(path.join("target.yaml")).filter(|file| file.is_file()).or_else(|| compose_file_in(path));
-    let is_name = registry.targets().iter().any(|kind| kind.name == text);
-    let is_system = squall_campaign::systems::find(&text).is_some() && !path.exists();
-    let target = if is_name && !path.is_file() || is_system {
-        Choice::named(&text)
-    } else if let Some(file) = in_folder.or_else(|| is_description(path).then(|| path.clone())) {
-        Choice::named(&file.to_string_lossy())
-    } else if text.starts_with('{') && !path.exists() {
-        text.parse().map_err(|why| Refused(format!("`{text}` is not a target with options: {why}")))?
-    } else {
-        return with_named_target(registry, &args);
-    };
-    if !args.target.is_empty() {
-        return Err(Refused(format!(
-            "`{text}` is a target, and --target names another; use --target for each"
-        ))
-        .into());
-    }
-    Ok(RunArgs { file: None, target: vec![target], ..args })
-}
-
-/// Whether a YAML file has a key that only descriptions of targets have.
-fn is_description(path: &Path) -> bool {
-    let text = if path.is_file() { std::fs::read_to_string(path).unwrap_or_default() } else { String::new() };
-    let document: serde_json::Value = serde_yaml::from_str(&text).unwrap_or_default();
-    let has = |key: &&str| {
-        document.get(key).is_some() || text.lines().any(|line| line.starts_with(&format!("{key}:")))
-    };
-    ["programs", "client", "supports", "ports", "roles"].iter().any(has)
 }
 
 /// Announces a finding while the hunt goes on.

@@ -5,11 +5,12 @@ use std::time::Duration;
 
 use serde::Serialize;
 use squall_campaign::campaign::{Campaign, RunPlan};
-use squall_campaign::declared::compose_summary;
+use squall_campaign::internal::descriptions;
 use squall_engine::described::{COMMANDS, HEALTH};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
+use crate::Registry;
 use crate::args::Format;
 use crate::output::{print, print_json};
 
@@ -39,7 +40,12 @@ pub(super) fn about(time: Duration) -> String {
 }
 
 /// Prints the runs.
-pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) -> std::io::Result<()> {
+pub(super) fn preview(
+    registry: &Registry,
+    campaign: &Campaign,
+    plans: &[RunPlan],
+    format: Format,
+) -> std::io::Result<()> {
     let time = estimate(plans, campaign.parallel);
     if format == Format::Json {
         let document = Document { schema_version: SCHEMA_VERSION, seconds: time.as_secs_f64(), runs: plans };
@@ -72,7 +78,9 @@ pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) ->
         }
     }
     for target in &campaign.targets {
-        if let Ok(Some(summary)) = compose_summary(target) {
+        if let Some(summary) =
+            descriptions(registry).of(target).ok().flatten().and_then(|it| it.summary.clone())
+        {
             let _ = write!(out, "\n{summary}");
         }
     }
@@ -82,7 +90,6 @@ pub(super) fn preview(campaign: &Campaign, plans: &[RunPlan], format: Format) ->
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Registry;
 
     #[test]
     fn runs_at_once_take_less_time() {

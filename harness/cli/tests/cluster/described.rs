@@ -436,7 +436,8 @@ pub fn a_target_that_fills_its_disk_is_stopped() {
     let kept = dir.path().join("small-kept/runs");
     let log = walk(&kept).into_iter().find(|file| file.ends_with("history.jsonl.zst")).expect("its history");
     let again = finish(squall().arg("analyze").arg(log.parent().expect("a run")).args(["--format", "json"]));
-    assert!(matches!(again.code, Some(0 | 2)), "{}\n{}", again.json, again.stderr);
+    refused(&again, &["nearly full"]);
+    assert!(again.stderr.contains(" ok, 0 fail"), "its operations are read: {}", again.stderr);
 }
 
 /// Every file below a folder.

@@ -27,6 +27,7 @@ pub fn tests() -> Vec<Test> {
     }
     tests.extend(real);
     tests.extend(crate::assertions::tests());
+    tests.extend(crate::one_system::tests());
     tests
 }
 

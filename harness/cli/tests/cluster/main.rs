@@ -26,6 +26,7 @@ mod maelstrom;
 mod measured;
 mod needs;
 mod nightly;
+mod one_system;
 mod operations;
 mod planted;
 mod postgresql;

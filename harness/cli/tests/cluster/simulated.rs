@@ -170,7 +170,7 @@ pub fn what_is_not_simulated_is_refused() {
         "has no connections",
     );
     refused(&["--faults", "cpu"], "the fault `cpu` is not available here");
-    refused(&["--faults", "stale-read"], "simulated disks have no stale reads");
+    refused(&["--faults", "stale-read"], "`simulated` has no stale reads");
     refused(&["--nodes", "33"], "the provider has 32 nodes");
     refused(&["--concurrency", "128"], "at most 127 processes");
     assert!(std::fs::read_dir(store.path()).expect("the store").next().is_none(), "nothing was started");

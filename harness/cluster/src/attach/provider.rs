@@ -14,6 +14,7 @@ use super::command::Commands;
 use super::definition::{AttachFile, NodeOf, endpoint};
 use super::node::AttachedNode;
 use super::template::Values;
+use crate::support::{self, Lack};
 use crate::{Capability, ClientNet, Cluster, ClusterSpec, Error, Found, Node, Probe, Provider, Teardown};
 
 /// Provides a cluster that runs already.
@@ -53,15 +54,7 @@ impl Provider for AttachProvider {
             finding: format!("a running cluster of {nodes} nodes"),
             remedies: Vec::new(),
         };
-        use Capability::{Clock, CpuLimit, Disk, LinkQuality, Links, MemoryLimit};
-        let lacking = [Links, LinkQuality, Clock, Disk, CpuLimit, MemoryLimit].map(|capability| Probe {
-            capability,
-            available: false,
-            finding: "a running cluster supports only the faults that its cluster file has commands for"
-                .into(),
-            remedies: vec!["describe it under `faults` of the cluster file: `begin`, `end`, `prove`".into()],
-        });
-        [there].into_iter().chain(lacking).collect()
+        [there].into_iter().chain(support::failed_probes(self)).collect()
     }
 
     fn found(&self) -> Option<Found> {
@@ -76,6 +69,10 @@ impl Provider for AttachProvider {
         Some(Found { nodes: self.file.nodes.len(), version: self.file.version.clone(), only_once })
     }
 
+    fn lacks(&self) -> Vec<Lack> {
+        support::ATTACH.to_vec()
+    }
+
     fn refuses(&self, fault: &str) -> Option<String> {
         let p = &self.file.programs;
         let needed: &[(&str, &Option<String>)] = match fault {
@@ -83,12 +80,7 @@ impl Provider for AttachProvider {
             "stop" | "rolling-restart" => &[("stop", &p.stop)],
             "pause" => &[("pause", &p.pause)],
             "rotate" => &[("kill", &p.kill), ("stop", &p.stop), ("pause", &p.pause)],
-            "membership" | "upgrade" => {
-                return Some(
-                    "it starts new programs on the nodes, which the provider `attach` cannot do".into(),
-                );
-            }
-            _ => &[],
+            _ => return support::lacks_fault(self, fault),
         };
         let (lacking, _) = needed.iter().find(|(_, command)| command.is_none())?;
         Some(format!(

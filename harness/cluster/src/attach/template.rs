@@ -1,10 +1,10 @@
 //! Commands with placeholders, `{node}`.
 //!
-//! Only a word in braces is a placeholder, so JSON, `awk '{print $1}'` and `${HOME}` stand as they are; a word that
-//! is meant literally is written `{{word}}`. Values are quoted for the shell where they need it.
+//! Values are quoted for the shell where they need it.
 
 use std::collections::BTreeMap;
 
+use crate::placeholders::Piece;
 use crate::shell_word;
 
 /// What placeholders stand for.
@@ -13,42 +13,16 @@ pub type Values = BTreeMap<&'static str, String>;
 /// The placeholder of a whole command.
 pub(super) const COMMAND: &str = "command";
 
-/// A word in braces at the beginning of a text: the word, its length with all braces, whether they are doubled.
-fn word(text: &str) -> Option<(&str, usize, bool)> {
-    let depth = if text.starts_with("{{") { 2 } else { 1 };
-    let inner = text.strip_prefix(&"{{"[..depth])?;
-    let end = inner.find(|c: char| !c.is_ascii_lowercase() && c != '_').filter(|end| *end > 0)?;
-    inner[end..].starts_with(&"}}"[..depth]).then(|| (&inner[..end], end + 2 * depth, depth == 2))
-}
-
-/// Passes over a text piece by piece: what stands as it is, and what is a placeholder.
-fn pieces<'a>(text: &'a str, mut plain: impl FnMut(&'a str), mut place: impl FnMut(&'a str)) {
-    let (mut from, mut at) = (0, 0);
-    while let Some(open) = text[at..].find('{').map(|open| at + open) {
-        let Some((name, length, doubled)) = word(&text[open..]) else {
-            at = open + 1;
-            continue;
-        };
-        at = open + length;
-        if doubled {
-            plain(&text[from..=open]);
-            plain(name);
-            plain("}");
-            from = at;
-        } else if !text[..open].ends_with('$') {
-            plain(&text[from..open]);
-            place(name);
-            from = at;
-        }
-    }
-    plain(&text[from..]);
+fn pieces(text: &str) -> Vec<Piece<'_>> {
+    crate::placeholders::pieces(text, |word| {
+        !word.is_empty() && word.chars().all(|c| c.is_ascii_lowercase() || c == '_')
+    })
 }
 
 /// The placeholders of a text, in order.
 pub fn placeholders(text: &str) -> Vec<&str> {
-    let mut found = Vec::new();
-    pieces(text, |_| {}, |name| found.push(name));
-    found
+    let name = |piece| if let Piece::Placeholder(name) = piece { Some(name) } else { None };
+    pieces(text).into_iter().filter_map(name).collect()
 }
 
 /// The first placeholder that is not among those known.
@@ -58,18 +32,16 @@ pub fn missing<'a>(text: &'a str, known: &[&str]) -> Option<&'a str> {
 
 /// The text with its placeholders filled in. One that has no value stays: files are checked when they are read.
 pub fn render(text: &str, values: &Values) -> String {
-    let filled = std::cell::RefCell::new(String::new());
-    pieces(
-        text,
-        |plain| filled.borrow_mut().push_str(plain),
-        |name| match values.get(name) {
+    let filled = |piece| match piece {
+        Piece::Text(text) => text.to_owned(),
+        Piece::Placeholder(name) => match values.get(name) {
             // Words of a shell already: quoted once more they would be one.
-            Some(value) if name == COMMAND => filled.borrow_mut().push_str(value),
-            Some(value) => filled.borrow_mut().push_str(&shell_word(value)),
-            None => filled.borrow_mut().push_str(&format!("{{{name}}}")),
+            Some(value) if name == COMMAND => value.clone(),
+            Some(value) => shell_word(value).to_string(),
+            None => format!("{{{name}}}"),
         },
-    );
-    filled.into_inner()
+    };
+    pieces(text).into_iter().map(filled).collect()
 }
 
 #[cfg(test)]

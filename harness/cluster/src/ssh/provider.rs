@@ -24,6 +24,7 @@ use super::sides::View;
 use super::survey::{self, Survey};
 use super::wire::{Hello, Request};
 use crate::attach::client_host::ClientHost;
+use crate::support::{self, Lack, Need};
 use crate::{
     Capability, Clock, Cluster, ClusterSpec, Error, Links, Node, NodeName, Probe, Provider, Teardown,
 };
@@ -68,13 +69,13 @@ impl Provider for SshProvider {
         }
     }
 
+    fn lacks(&self) -> Vec<Lack> {
+        let has_ipv4 = self.inventory.hosts.iter().any(|host| host.cluster_address.is_ipv4());
+        [support::SSH, if has_ipv4 { support::ON_IPV4_HOSTS } else { &[] }].concat()
+    }
+
     fn refuses(&self, fault: &str) -> Option<String> {
-        let why = match fault {
-            "duplicate" | "reorder" | "corrupt" | "bandwidth" => "netem has no counter to prove this fault",
-            "half-open" => "a host's firewall cannot tell old connections from new ones during this fault",
-            _ => return None,
-        };
-        Some(why.to_owned())
+        support::lacks_fault(self, fault)
     }
 
     fn most_nodes(&self) -> Option<usize> {
@@ -86,11 +87,10 @@ impl Provider for SshProvider {
     }
 
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
-        if let Some(node) = names.iter().find(|name| name.container.is_some()) {
-            return Err(Error::Unavailable(format!(
-                "the provider `ssh` cannot run images, but {} has one; use `local` or `simulated`",
-                node.name
-            )));
+        if let Some(why) =
+            support::lack(self, Need::Images).filter(|_| names.iter().any(|n| n.container.is_some()))
+        {
+            return Err(Error::Unavailable(why));
         }
         let busy = self.busy.clone().lock_owned().await;
         let there = self.inventory.hosts.len();

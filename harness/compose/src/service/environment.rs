@@ -33,7 +33,9 @@ impl Decoder<'_> {
         let mut read = Vec::new();
         for file in self.node.list_at("env_file")? {
             let path = PathBuf::from(file.required("path")?.text()?);
-            if read.contains(&path) || (!path.exists() && !file.flag_at("required", true)?) {
+            if read.contains(&path)
+                || (!self.variables.log.snapshot.exists(&path) && !file.flag_at("required", true)?)
+            {
                 continue;
             }
             let text = self.variables.log.read(&path, Some(&file.at))?;
@@ -45,6 +47,7 @@ impl Decoder<'_> {
             all.extend(values);
             read.push(path);
         }
+        self.variables.log.from_env_files.borrow_mut().extend(all.clone());
         all.extend(own);
         all.retain(|name, _| !unset.contains(name));
         Ok((all, unset))

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use squall_campaign::internal::description_changes;
 use squall_reports::text::inert;
 use squall_simulated::internal::{Differences, Listings, hardware_random};
 use squall_simulated::{Gaps, Inputs, Summary, calls};
@@ -16,7 +17,7 @@ pub(super) struct Comparison {
     pub same: bool,
     /// Where the system calls differ, as a sentence.
     pub text: String,
-    /// The files that differ. None if the stored run has no digests.
+    /// The keys of the description and the files that differ. None if the stored run has no digests.
     pub changes: Option<Vec<String>>,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
@@ -41,10 +42,15 @@ impl Comparison {
                 }
             }
         };
+        let keys = description_changes(stored, again);
+        let described =
+            (!keys.is_empty()).then(|| format!("the description has changed in `{}`", keys.join("`, `")));
         Some(Comparison {
             same: before == now,
             text,
-            changes: inputs.as_ref().map(|(before, now)| before.changes(now)),
+            changes: inputs
+                .as_ref()
+                .map(|(before, now)| described.into_iter().chain(before.changes(now)).collect()),
             differences: inputs
                 .as_ref()
                 .map(|(before, now)| Differences::between(before, now))

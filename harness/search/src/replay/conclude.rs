@@ -4,6 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use squall_campaign::campaign::RunPlan;
+use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
 use squall_reports::RunOutcome;
 use squall_reports::text::counted;
@@ -44,7 +45,7 @@ impl Replay<'_> {
         // Only the plan of the replay has the listings that its nearby runs need.
         let run =
             if unchanged && !self.lists_as_stored { self.stored.dir.clone() } else { self.runs.latest() };
-        let command = command(&run);
+        let command = command(if unchanged { &self.stored.dir } else { &run });
         if self.options.nearby.is_none() {
             return Ok(match &self.summary.before {
                 Some(_) => "still fails".to_owned(),
@@ -59,6 +60,9 @@ impl Replay<'_> {
         let Some(nearby) = study(self.registry, &run, &self.runs.dir, &budget, self.stop).await? else {
             return Ok("still fails".to_owned());
         };
+        if unchanged && self.lists_as_stored {
+            keep_nearby(&self.stored.dir, &nearby)?;
+        }
         let mut lines = vec!["still fails".to_owned()];
         for rate in &nearby.rates {
             let from = match rate.at_nanos {

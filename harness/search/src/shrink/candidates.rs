@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::json;
 use squall_campaign::Registry;
 use squall_campaign::campaign::{RunPlan, StepPlan};
+use squall_campaign::internal::descriptions;
 use squall_nemesis::internal::for_fewer_nodes;
 
 /// A smaller run and a description of the change.
@@ -27,7 +28,7 @@ pub(crate) fn candidates(plan: &RunPlan, registry: &Registry) -> Vec<Candidate> 
     let mut all = Vec::new();
     fewer_faults(plan, &mut all);
     less_time(plan, &mut all);
-    fewer_nodes(plan, &mut all);
+    fewer_nodes(plan, registry, &mut all);
     fewer_clients(plan, &mut all);
     fewer_keys(plan, &mut all);
     shorter_faults(plan, &mut all);
@@ -83,8 +84,8 @@ fn less_time(plan: &RunPlan, all: &mut Vec<Candidate>) {
     }
 }
 
-fn fewer_nodes(plan: &RunPlan, all: &mut Vec<Candidate>) {
-    let allowed = plan.nodes_needed()..plan.nodes;
+fn fewer_nodes(plan: &RunPlan, registry: &Registry, all: &mut Vec<Candidate>) {
+    let allowed = descriptions(registry).nodes_needed(&plan.target)..plan.nodes;
     for nodes in [1, 3, 5, 7].into_iter().filter(|nodes| allowed.contains(nodes)) {
         let schedule: Option<Vec<StepPlan>> =
             plan.schedule.iter().map(|s| fitted(s, nodes as usize)).collect();

@@ -14,6 +14,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use squall_cluster::internal::support::{self, Lack};
 use squall_cluster::{
     Capability, ClientNet, Cluster, ClusterSpec, Error, Node, NodeName, Probe, Provider, Teardown,
 };
@@ -48,29 +49,22 @@ impl Provider for Simulated {
         } else {
             (!is_inside() && !fence::is_possible()).then_some(fence::MISSING)
         };
-        let all =
-            [C::Nodes, C::Links, C::LinkQuality, C::Clock, C::Disk, C::Damage, C::CpuLimit, C::MemoryLimit];
-        all.map(|capability| match (capability, missing) {
-            (C::CpuLimit | C::MemoryLimit, _) => {
-                lacking(capability, format!("the provider `{PROVIDER}` does not simulate it"))
-            }
-            (_, None) => Probe {
-                capability,
-                available: true,
-                finding: "simulated, in virtual time".to_owned(),
-                remedies: Vec::new(),
-            },
-            (_, Some(missing)) => lacking(capability, missing.to_owned()),
-        })
-        .to_vec()
+        let probe = |capability| Probe {
+            capability,
+            available: missing.is_none(),
+            finding: missing.unwrap_or("simulated, in virtual time").to_owned(),
+            remedies: Vec::new(),
+        };
+        let offered = [C::Nodes, C::Links, C::LinkQuality, C::Clock, C::Disk, C::Damage].map(probe);
+        offered.into_iter().chain(support::failed_probes(self)).collect()
     }
 
     fn refuses(&self, fault: &str) -> Option<String> {
-        (fault == "stale-read").then(|| "simulated disks have no stale reads".to_owned())
+        support::lacks_fault(self, fault)
     }
 
-    fn intercepts_calls(&self) -> bool {
-        true
+    fn lacks(&self) -> Vec<Lack> {
+        support::SIMULATED.to_vec()
     }
 
     fn is_deterministic(&self) -> bool {
@@ -87,10 +81,6 @@ impl Provider for Simulated {
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {
         provision(spec, &NodeName::numbered(spec.nodes))
-    }
-
-    fn sees_connections(&self) -> bool {
-        true
     }
 
     async fn provision_named(&self, spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
@@ -130,10 +120,6 @@ fn provision(spec: &ClusterSpec, names: &[NodeName]) -> Result<Cluster, Error> {
 /// Whether this program is simulated: any call would do that only the simulated kernel knows.
 fn is_inside() -> bool {
     within::read_link(0, 0).is_ok()
-}
-
-fn lacking(capability: Capability, finding: String) -> Probe {
-    Probe { capability, available: false, finding, remedies: vec!["use the provider `local`".to_owned()] }
 }
 
 /// Ends the nodes' programs. Whatever is left ends with the simulation.

@@ -1,6 +1,7 @@
 //! Simulated hosts with other names than `n1`, `n2` and so on.
 
 use async_trait::async_trait;
+use squall_cluster::internal::support::{self, Lack};
 use squall_cluster::{Cluster, ClusterSpec, Error, NodeName, Probe, Provider};
 
 use super::Simulated;
@@ -31,12 +32,8 @@ impl Provider for Named {
         true
     }
 
-    fn intercepts_calls(&self) -> bool {
-        Simulated.intercepts_calls()
-    }
-
-    fn sees_connections(&self) -> bool {
-        Simulated.sees_connections()
+    fn lacks(&self) -> Vec<Lack> {
+        [support::SIMULATED, support::WITH_NAMES].concat()
     }
 
     async fn provision(&self, spec: &ClusterSpec) -> Result<Cluster, Error> {

@@ -14,8 +14,9 @@ use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 use super::plan::TestCommand;
 use super::settings::TestOf;
 use crate::declared::excerpt::{end_of, last_chars};
-use crate::declared::target::{Declared, rendered};
-use crate::declared::{CommandOf, Definition, ImageOf, Template};
+use crate::declared::image::ImageOf;
+use crate::declared::part::{Part, rendered};
+use crate::declared::{CommandOf, Definition, Template};
 
 /// The interval between looks for a node that no fault keeps down or paused.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
@@ -64,7 +65,7 @@ pub(super) struct Executor<'a> {
     pub on: Arc<Deployment>,
     pub seed: Seed,
     /// The part of the description whose nodes run the commands, or give them their placeholders.
-    host: &'a Declared,
+    host: &'a Part,
     /// The description that has the test. A role with a `system` has another folder.
     whole: &'a Definition,
     /// The number of executions of each slot. The last slot is that of `anytime_` commands.
@@ -75,7 +76,7 @@ impl<'a> Executor<'a> {
     pub fn new(
         test: &'a TestOf,
         whole: &'a Definition,
-        host: &'a Declared,
+        host: &'a Part,
         on: Arc<Deployment>,
         seed: Seed,
     ) -> Self {

@@ -18,26 +18,18 @@ use squall_engine::described::{COMMANDS, HEALTH, TestCommands};
 use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error};
 
-use super::target::Declared;
+use super::part::Part;
 pub(super) use discover::{Found, files_in_image};
 pub use settings::{Commands, ExitCodes, TestOf, Violations};
 
-impl Declared {
-    /// Sets the test commands. With roles, this is called on the description's own keys, before `WithRoles::new`.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn tested_by(mut self, test: Option<TestOf>) -> Self {
-        self.test = test;
-        self
-    }
-
+impl Part {
     /// The only workload of a description without a client.
     pub(super) fn workload_without_client(&self) -> Option<&'static str> {
         (!self.definition.has_client()).then_some(if self.test.is_some() { COMMANDS } else { HEALTH })
     }
 
     /// Whether random faults spare `host`, the role that runs the test commands of this description.
-    pub(super) fn spares(&self, host: &Declared) -> bool {
+    pub(super) fn spares(&self, host: &Part) -> bool {
         let programs = host.definition.programs.iter().map(|program| host.argv(program, &host.common()));
         self.test.as_ref().is_some_and(|test| test.spares(programs))
     }
@@ -45,7 +37,7 @@ impl Declared {
     /// Prepares the test commands of this description. `host` is the part whose nodes they use.
     pub(super) async fn commands_on<'a>(
         &'a self,
-        host: &'a Declared,
+        host: &'a Part,
         on: &Arc<Deployment>,
         seed: Seed,
     ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use crate::declared::forms::{Command, Map, NodeCount, OneOrMore, Text, Timeout};
 use crate::declared::keys::section;
@@ -11,7 +12,7 @@ use crate::declared::{CommandOf, Template};
 
 section! {
     /// Commands that test the system. Without `workload`, `eventually` and `finally`, they come from test templates.
-    #[derive(Clone, Debug, Default)]
+    #[derive(Clone, Debug, Default, Serialize, Deserialize)]
     #[non_exhaustive]
     pub struct TestOf as "Test" {
         /// The role on whose nodes the commands run; without roles `first` or `all`. By default they run beside the nodes, in the folder of this file.
@@ -58,7 +59,8 @@ pub enum ExitCodes {
 }
 
 /// The failures of a command that are violations even during faults.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Violations {
     /// Every exit code but 0, and every signal that no fault has sent.
     Any,

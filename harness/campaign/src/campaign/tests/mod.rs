@@ -4,3 +4,4 @@ mod bad;
 mod fake;
 mod matrix;
 mod plans;
+mod support;

@@ -1,52 +1,93 @@
-//! Fills in a role from the keys of its service.
+//! Makes a role from the keys of its service.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use squall_cluster::container::{Mount, MountSource};
 use squall_compose::{
     self as compose, Condition, Content, HealthTest, Healthcheck, Project, PullPolicy, Service,
 };
+use squall_engine::described::Restart;
 use squall_image::{Build, Pull, Source};
-use squall_targets::declared::{CommandOf, ImageOf, ProbeOf, RoleDefinition, Template, signal_number};
+use squall_targets::declared::internal::{ImageOf, RoleDefinition, signal_number};
+use squall_targets::declared::{CommandOf, Definition, ProbeOf, Template};
 
 use super::role_name;
+use crate::declared::decode::Scope;
+use crate::declared::image::blank;
+use crate::declared::roles::{self, Written};
+use crate::yaml::{Complaint, Node, Tree};
 
 /// Docker's default.
 const HEALTH_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Completes the service's role among `roles`, which were decoded from the outline.
-pub(super) fn complete(
+/// Whether the service runs to its end while the cluster starts. `own` is its `x-squall`.
+fn runs_once(service: &Service, project: &Project, own: &Node) -> bool {
+    let mut awaited = project.services.iter().flat_map(|other| &other.depends_on);
+    awaited.any(|it| it.service == service.name && it.condition == Condition::Completed)
+        || own.child("once").is_some_and(|once| matches!(once.tree, Tree::Bool(true)))
+}
+
+/// The named ports of a service: those of its `x-squall`, or else its first one as `client`.
+pub(super) fn ports(
     service: &Service,
     project: &Project,
-    roles: &mut [RoleDefinition],
-) -> Result<(), String> {
-    let name = role_name(&service.name);
-    let role = roles.iter_mut().find(|role| role.name == name).ok_or("its role is missing")?;
-    let text = |text: &String| template(text, project);
-    let env: BTreeMap<String, Template> =
-        service.environment.iter().map(|(name, value)| (name.clone(), text(value))).collect();
+    own: &Node,
+    scope: &Scope,
+) -> Result<BTreeMap<String, u16>, Complaint> {
+    let first = service.ports.first().filter(|_| !runs_once(service, project, own));
+    Ok(roles::ports(own, scope)?
+        .unwrap_or_else(|| first.map(|port| ("client".to_owned(), *port)).into_iter().collect()))
+}
 
-    let definition = Arc::make_mut(&mut role.definition);
-    for program in &mut definition.programs {
-        program.command = CommandOf::Arguments(service.command.iter().flatten().map(text).collect());
-        program.env.clone_from(&env);
+/// The role of a service, and whether its `x-squall`, `own`, says `clients: true`. An error without a position is about
+/// the service.
+pub(super) fn role(
+    service: &Service,
+    project: &Project,
+    own: &Node,
+    ports: BTreeMap<String, u16>,
+    whole: &Definition,
+    scope: &Scope,
+) -> Result<(RoleDefinition, bool), Complaint> {
+    let of_service = |text: String| Complaint::new(text, None);
+    let (name, mut scope) = (role_name(&service.name), scope.clone());
+    scope.set_ports(&ports);
+    let Written { mut of, mut nodes, .. } = Written::decode(own, &mut scope)?;
+    roles::check_no_options(own)?;
+    (of.once, of.count) = (runs_once(service, project, own), Some(service.replicas as usize));
+    if of.once {
+        roles::check_once(own)?;
+        if service.replicas > 1 {
+            let text = format!("a service that runs once cannot have {} replicas; use 1", service.replicas);
+            return Err(of_service(text));
+        }
     }
-    for step in definition.setup.iter_mut().chain(&mut role.jobs) {
-        step.env = env.clone().into_iter().chain(std::mem::take(&mut step.env)).collect();
-    }
-    if let (Healthcheck::Test { test, timeout }, []) = (&service.healthcheck, &definition.ready[..]) {
+    of.restart = match service.restart {
+        compose::Restart::No => Restart::Never,
+        compose::Restart::Always => Restart::Always,
+        compose::Restart::OnFailure { .. } => Restart::OnFailure,
+    };
+    let text = |text: &String| template(text, project);
+    of.env = service.environment.iter().map(|(name, value)| (name.clone(), text(value))).collect();
+    of.command = Some(CommandOf::Arguments(service.command.iter().flatten().map(text).collect()));
+    if let (Healthcheck::Test { test, timeout }, []) = (&service.healthcheck, &nodes.ready[..]) {
         let command = match test {
             HealthTest::Exec(words) => CommandOf::Arguments(words.iter().map(text).collect()),
             HealthTest::Shell(line) => CommandOf::Shell(text(line)),
         };
         let limit = timeout.unwrap_or(HEALTH_TIMEOUT);
-        definition.ready.push(ProbeOf::Command { command, contains: String::new(), limit });
+        nodes.ready.push(ProbeOf::Command { command, contains: String::new(), limit });
     }
+    let blank = blank(own, scope.test_host.as_ref() == Some(&name))?;
+    let mut image = image(service, project, blank).map_err(of_service)?;
+    (image.ready_port, image.env) = (ports.get("client").copied(), of.env.clone());
+    nodes.ports = ports;
 
+    let written = Written { of, nodes, image: Some(image) };
+    let (mut role, has_clients) = written.into_role(&name, whole, None).map_err(of_service)?;
     for dependency in &service.depends_on {
         let list =
             if dependency.condition == Condition::Started { &mut role.after } else { &mut role.depends_on };
@@ -56,13 +97,7 @@ pub(super) fn complete(
     let by_address = others.filter(|(_, address)| has_address(service, *address)).map(|(host, _)| host);
     role.aliases = [&service.name].into_iter().chain(&service.aliases).chain(by_address).cloned().collect();
     role.aliases.retain(|alias| *alias != name);
-
-    let mut image = image(service, project)?;
-    image.shows_dir = role.image.as_ref().is_some_and(|outlined| outlined.shows_dir);
-    image.ready_port = definition.ports.get("client").copied();
-    image.env = env;
-    role.image = Some(Arc::new(image));
-    Ok(())
+    Ok((role, has_clients))
 }
 
 fn has_address(service: &Service, address: IpAddr) -> bool {
@@ -81,11 +116,12 @@ fn template(text: &str, project: &Project) -> Template {
     template
 }
 
-fn image(service: &Service, project: &Project) -> Result<ImageOf, String> {
+/// Fills in a `blank` image.
+fn image(service: &Service, project: &Project, blank: ImageOf) -> Result<ImageOf, String> {
     let name =
         service.image.clone().unwrap_or_else(|| format!("{}-{}", project.name, service.name).to_lowercase());
     Source::parse(&name, &project.dir).map_err(|e| e.to_string())?;
-    let mut image = ImageOf::default();
+    let mut image = blank;
     image.name = Template::literal(&name);
     image.build = service.build.as_ref().map(|build| Build {
         context: build.context.clone().into(),

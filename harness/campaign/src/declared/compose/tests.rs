@@ -1,5 +1,6 @@
 use serde_json::json;
-use squall_targets::declared::{CommandOf, RoleDefinition};
+use squall_targets::declared::CommandOf;
+use squall_targets::declared::internal::RoleDefinition;
 
 use super::*;
 
@@ -7,7 +8,7 @@ fn loaded(text: &str, options: &Json) -> Result<Vec<RoleDefinition>, String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("compose.yaml");
     std::fs::write(&path, text).unwrap();
-    load(path.to_str().unwrap(), options).map(|description| description.roles).map_err(|e| e.0)
+    load(path.to_str().unwrap(), options, &Arc::default()).map(|loaded| loaded.system.roles).map_err(|e| e.0)
 }
 
 fn command(role: &RoleDefinition, values: &[(&str, &str)]) -> Vec<String> {
@@ -77,5 +78,9 @@ fn the_environment_is_copied_into_the_campaign_without_secrets() {
     let target = &mut Choice::named(path.to_str().unwrap());
     read_compose_variables(target).unwrap();
     assert_eq!(target.options, json!({plain: env!("CARGO_PKG_NAME"), secret: null}));
-    assert_eq!(hidden_variables(target, "x").unwrap()[0], format!("{secret}={}", env!("CARGO_PKG_VERSION")));
+    let stored = Descriptions::default().of(target).unwrap().unwrap().stored_json(None).unwrap().to_string();
+    assert!(
+        stored.contains(env!("CARGO_PKG_NAME")) && !stored.contains(env!("CARGO_PKG_VERSION")),
+        "{stored}"
+    );
 }

@@ -5,43 +5,44 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::OnceLock;
 
 use serde_json::Value as Json;
-use squall_compose::Options;
+use squall_compose::{Options, internal};
 
-use super::is_compose;
 use crate::Refused;
 use crate::campaign::Choice;
+use crate::declared::load::Descriptions;
 
 /// The option with the files that are merged into the first. All other options are variables.
 pub(super) const OVERRIDES: &str = "overrides";
-const PROJECT_NAME: &str = "COMPOSE_PROJECT_NAME";
-
-/// The variables of a simulated engine, which has no environment.
-static GIVEN: OnceLock<BTreeMap<String, String>> = OnceLock::new();
 
 /// If the target is a Compose file, copies the variables that it uses from the environment into the target's options.
 /// Returns the warnings about the file.
 pub fn read_compose_variables(target: &mut Choice) -> Result<Vec<String>, Refused> {
-    if !is_compose(Path::new(&target.name)) {
-        return Ok(Vec::new());
-    }
-    let options = Options { process_env: None, ..options(&target.name, &target.options)? };
-    let project =
-        squall_compose::load(Path::new(&target.name), &options).map_err(|e| Refused(e.to_string()))?;
-    for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
-        if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {
-            target.options[&variable.name] = (!variable.is_sensitive()).then(|| value.clone()).into();
+    Descriptions::default().read_compose_variables(target)
+}
+
+impl Descriptions {
+    /// See [`read_compose_variables`].
+    pub fn read_compose_variables(&self, target: &mut Choice) -> Result<Vec<String>, Refused> {
+        let path = Path::new(&target.name);
+        if !internal::is_compose_file(path, &self.files) {
+            return Ok(Vec::new());
         }
+        let options = Options { process_env: None, ..options(&target.name, &target.options)? };
+        let (project, _) = internal::load(path, &options, &self.files).map_err(|e| Refused(e.to_string()))?;
+        for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
+            if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {
+                target.options[&variable.name] = (!variable.is_sensitive()).then(|| value.clone()).into();
+            }
+        }
+        Ok(project.warnings.iter().map(ToString::to_string).collect())
     }
-    Ok(project.warnings.iter().map(ToString::to_string).collect())
 }
 
 /// How to read the Compose file `path` for a target with these options.
 pub(super) fn options(path: &str, given: &Json) -> Result<Options, Refused> {
-    let mut options =
-        Options { process_env: Some(GIVEN.get().cloned().unwrap_or_default()), ..Options::default() };
+    let mut options = Options { process_env: Some(BTreeMap::new()), ..Options::default() };
     let folder = Path::new(path).parent().unwrap_or(Path::new(""));
     let plain = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     for (name, value) in given.as_object().into_iter().flatten() {
@@ -63,24 +64,7 @@ pub(super) fn options(path: &str, given: &Json) -> Result<Options, Refused> {
 }
 
 fn secret(path: &str, name: &str) -> Result<String, Refused> {
-    let given = GIVEN.get().and_then(|given| given.get(name).cloned());
-    given.or_else(|| std::env::var(name).ok()).ok_or_else(|| {
+    std::env::var(name).map_err(|_| {
         Refused(format!("{path} needs the variable `{name}`, whose value is not stored with runs; set it in the environment"))
     })
-}
-
-/// What a simulated engine needs beside the target's options: its secrets, and its name, which may be that of its folder.
-pub(crate) fn hidden_variables(target: &Choice, name: &str) -> Result<Vec<String>, Refused> {
-    if !is_compose(Path::new(&target.name)) {
-        return Ok(Vec::new());
-    }
-    let secrets = target.options.as_object().into_iter().flatten().filter(|(_, value)| value.is_null());
-    let secrets = secrets.map(|(variable, _)| Ok(format!("{variable}={}", secret(&target.name, variable)?)));
-    secrets.chain([Ok(format!("{PROJECT_NAME}={name}"))]).collect()
-}
-
-/// Gives a simulated engine the results of [`hidden_variables`].
-pub(crate) fn use_variables<'a>(variables: impl Iterator<Item = &'a str>) {
-    let pairs = variables.filter_map(|variable| variable.split_once('='));
-    GIVEN.get_or_init(|| pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect());
 }

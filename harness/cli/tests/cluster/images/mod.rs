@@ -167,7 +167,10 @@ fn is_checked_without_images() {
 
 fn repeats_with_another_cache() {
     let project = Project::new();
+    // The project is then named after its folder, and later found in the working directory.
+    shell(project.0.path(), "sed -i /^name:/d app/compose.yaml");
     let run = project.run("simulated", None, STOP_AND_CLOCK);
+    shell(project.0.path(), "mv app/* .; rmdir app");
     let done = project.squall(
         "a-home-with-a-longer-name",
         None,

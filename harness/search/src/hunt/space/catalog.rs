@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value as Json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::Choice;
-use squall_cluster::{Capability, Provider, interception};
+use squall_cluster::internal::support::refusal;
+use squall_cluster::{Capability, Provider};
 use squall_engine::described::nodes_of_roles;
 use squall_engine::protocol::Target;
 use squall_engine::seed::Seed;
@@ -67,7 +68,7 @@ impl Catalog<'_> {
         // A fault that never strikes would leave its run without a verdict.
         if fault.variations.needs_load && !self.has_load
             || fault.variations.needs_retries && !self.has_retries
-            || interception::refusal(self.provider, name).is_some()
+            || refusal(self.provider, name).is_some()
             || fault.harms().any(|harm| self.target.refuses(harm).is_some())
         {
             return None;

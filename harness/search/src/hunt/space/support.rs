@@ -5,7 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
-use squall_campaign::{Refused, Registry, declared};
+use squall_campaign::internal::descriptions;
+use squall_campaign::{Refused, Registry};
 use squall_cluster::{Capability, Provider};
 use squall_engine::described::{client_nodes, roles};
 use squall_engine::protocol::Target;
@@ -52,7 +53,7 @@ impl Support {
     /// Asks the target what it supports. The faults are added once the provider is known.
     pub fn of(registry: &Registry, choice: &Choice, open: &Open) -> anyhow::Result<Support> {
         let target = registry.make_target(&choice.name, &choice.options)?;
-        let declared = match declared::variations(choice)? {
+        let declared = match descriptions(registry).variations(choice)? {
             Some(declared) => declared,
             None if open.has("options") => target.variations(),
             None => TargetVariations::default(),

@@ -1,0 +1,176 @@
+//! Takes secrets out of a system that is to be stored, and puts them back for the engine.
+//!
+//! Each is replaced with `<secret NAME>`. That can be undone exactly, so hiding too much does no harm.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde_json::Value as Json;
+use squall_compose::internal::suggests_secret;
+
+use super::load::Loaded;
+
+const OPEN: &str = "<secret ";
+const CLOSE: char = '>';
+/// A shorter value from a file of variables, such as `1` or `db`, is hidden only where it is a whole word.
+const WORD_CHARS_MAX: usize = 5;
+
+/// A value that must not be stored.
+#[derive(Clone, Debug)]
+pub(super) struct Secret {
+    name: String,
+    value: String,
+    /// Whether it is hidden within a longer word too, as in `-pPASSWORD`.
+    within_words: bool,
+}
+
+impl Secret {
+    /// The value of a variable. `sensitive` says that it is a secret whatever its name.
+    pub fn new(name: &str, value: &str, sensitive: bool) -> Secret {
+        let within_words = sensitive || suggests_secret(name) || value.len() > WORD_CHARS_MAX;
+        Secret { name: name.replace([CLOSE, '='], "_"), value: value.to_owned(), within_words }
+    }
+
+    fn is_at(&self, text: &str, at: usize) -> bool {
+        let Some(after) = text[at..].strip_prefix(&self.value) else { return false };
+        self.within_words
+            || !text[..at].ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
+    }
+}
+
+impl Loaded {
+    /// Replaces the secrets in `json`, which is made from this description. Returns their values by name.
+    pub(crate) fn hide_secrets(&self, json: &mut Json) -> BTreeMap<String, String> {
+        hide(json, self.secrets.clone())
+    }
+}
+
+fn hide(json: &mut Json, mut secrets: Vec<Secret>) -> BTreeMap<String, String> {
+    find(json, "", &mut secrets);
+    // A text that looks like a replacement is replaced itself, so that it comes back as it was.
+    secrets.push(Secret::new("marker", OPEN, true));
+    secrets.retain(|secret| !secret.value.is_empty());
+    secrets.sort_by_key(|secret| Reverse(secret.value.len()));
+    let mut hidden = BTreeMap::new();
+    for_each_text(json, &mut |text| {
+        let (mut out, mut at) = (String::new(), 0);
+        while let Some(next) = text[at..].chars().next() {
+            let Some(secret) = secrets.iter().find(|secret| secret.is_at(text, at)) else {
+                out.push(next);
+                at += next.len_utf8();
+                continue;
+            };
+            // Services can give one variable different values.
+            let mut name = secret.name.clone();
+            while *hidden.entry(name.clone()).or_insert_with(|| secret.value.clone()) != secret.value {
+                name.push('\'');
+            }
+            out.push_str(&format!("{OPEN}{name}{CLOSE}"));
+            at += secret.value.len();
+        }
+        *text = out;
+    });
+    hidden
+}
+
+/// Undoes [`Loaded::hide_secrets`].
+pub(crate) fn reveal(json: &mut Json, hidden: &BTreeMap<&str, &str>) {
+    for_each_text(json, &mut |text| {
+        let mut pieces = text.split(OPEN);
+        let first = pieces.next().unwrap_or_default();
+        let revealed = pieces.flat_map(|piece| {
+            let (name, rest) = piece.split_once(CLOSE).unwrap_or((piece, ""));
+            [hidden.get(name).copied().unwrap_or(name), rest]
+        });
+        *text = [first].into_iter().chain(revealed).collect();
+    });
+}
+
+/// Adds the secrets that the description itself gives away: the values of variables and options whose names suggest
+/// one, and the passwords in URLs. `name` is that of the variable that `json` belongs to, if any.
+fn find(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
+    match json {
+        Json::String(text) => {
+            secrets.extend(suggests_secret(name).then(|| Secret::new(name, text, true)));
+            secrets.extend(passwords(text).map(|password| Secret::new("password", password, true)));
+        }
+        Json::Array(items) => items.iter().for_each(|item| find(item, name, secrets)),
+        Json::Object(entries) => {
+            for (key, value) in entries {
+                match value {
+                    Json::Object(variables) if ["env", "options", "system_options"].contains(&&**key) => {
+                        variables.iter().for_each(|(name, value)| find(value, name, secrets));
+                    }
+                    Json::Array(pairs) if key == "args" => {
+                        pairs.iter().for_each(|pair| find(&pair[1], pair[0].as_str().unwrap_or(""), secrets));
+                    }
+                    _ if key == "placeholder" => {}
+                    _ => find(value, name, secrets),
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// The passwords in a text: of URLs, and settings such as `password=…` in a query, a connection string or a flag.
+fn passwords(text: &str) -> impl Iterator<Item = &str> {
+    let of_urls = text.split("://").skip(1).filter_map(|rest| {
+        // People do not always escape a `/` or an `@` in a password.
+        let (user, password) = rest.split(char::is_whitespace).next()?.rsplit_once('@')?.0.split_once(':')?;
+        (!user.contains('/')).then_some(password)
+    });
+    let settings =
+        text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
+            let (name, value) = word.split_once('=')?;
+            suggests_secret(name).then(|| value.trim_matches(['"', '\'']))
+        });
+    of_urls.chain(settings)
+}
+
+fn for_each_text(json: &mut Json, change: &mut dyn FnMut(&mut String)) {
+    match json {
+        Json::String(text) => change(text),
+        Json::Array(items) => items.iter_mut().for_each(|item| for_each_text(item, change)),
+        Json::Object(entries) => entries.values_mut().for_each(|value| for_each_text(value, change)),
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn secrets_are_hidden_wherever_they_stand_and_come_back() {
+        let whole = json!({
+            "command": ["mysql -pabc --db=db1 db", "redis://me:p@ss@host/0", "<secret PW> ä"],
+            "urls": ["jdbc:pg://h/d?user=a&password=in-query&x=1", "host=db password='in-dsn'", "pg://a:with/slash@h/d"],
+            "a": {"env": {"API_TOKEN": ["t0k", {"placeholder": "name"}], "MODE": ["fast"]}},
+            "b": {"env": {"API_TOKEN": ["other"]}, "args": [["NPM_TOKEN", "npm-1"]]},
+        });
+        let mut json = whole.clone();
+        let hidden =
+            hide(&mut json, vec![Secret::new("DB_PASSWORD", "abc", false), Secret::new("HOST", "db", false)]);
+        assert_eq!(
+            json["command"],
+            json!([
+                "mysql -p<secret DB_PASSWORD> --<secret HOST>=db1 <secret HOST>",
+                "redis://me:<secret password>@host/0",
+                "<secret marker>PW> ä"
+            ])
+        );
+        let text = json.to_string();
+        assert!(
+            ["t0k", "other", "npm-1", "in-query", "in-dsn", "with/slash"]
+                .iter()
+                .all(|secret| !text.contains(secret)),
+            "{text}"
+        );
+        assert!(text.contains("fast") && text.contains("\"name\""), "{text}");
+        reveal(&mut json, &hidden.iter().map(|(name, value)| (&**name, &**value)).collect());
+        assert_eq!(json, whole);
+    }
+}

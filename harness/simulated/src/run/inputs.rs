@@ -94,10 +94,15 @@ impl Recorder {
         })
     }
 
+    /// A running executable cannot be written, so its inode identifies it. Its time of change moves with each new link.
+    fn is_squall(&self, about: &Metadata) -> bool {
+        self.squall.is_some_and(|(file, _)| file == version(about).0)
+    }
+
     /// Records the executable of a process that has just started, and its dynamic loader.
     pub fn started(&mut self, pid: u32, on_node: bool) {
         let exe = PathBuf::from(format!("/proc/{pid}/exe"));
-        if on_node || std::fs::metadata(&exe).ok().as_ref().map(version) != self.squall {
+        if on_node || !std::fs::metadata(&exe).is_ok_and(|about| self.is_squall(&about)) {
             self.follow(&exe);
         }
         let maps = std::fs::read_to_string(format!("/proc/{pid}/maps")).unwrap_or_default();
@@ -140,11 +145,7 @@ impl Recorder {
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
-            if is_new
-                && self.is_exposed
-                && Some(version(&about)) != self.squall
-                && can_draw(&path, through, &about)
-            {
+            if is_new && self.is_exposed && !self.is_squall(&about) && can_draw(&path, through, &about) {
                 self.inputs.hardware_random.push(name);
             }
         }
@@ -206,6 +207,16 @@ mod tests {
         let now = inputs(&[("/me/server", "5"), ("/me/client", "2"), ("/lib/c", "4"), ("/lib/a", "6")]);
         assert_eq!(before.changes(&now), ["/lib/c changed", "/me/server changed", "/lib/a is new"]);
         assert_eq!(before.changes(&before), [""; 0]);
+    }
+
+    #[test]
+    fn a_new_link_to_squall_does_not_make_it_an_input() {
+        let own = std::env::current_exe().unwrap();
+        let dir = tempfile::tempdir_in(own.parent().unwrap()).unwrap();
+        let mut recorder = Recorder::new(dir.path()).unwrap();
+        std::fs::hard_link(&own, dir.path().join("link")).unwrap();
+        recorder.started(std::process::id(), false);
+        assert!(!recorder.inputs.files.contains_key(own.to_str().unwrap()), "{:?}", recorder.inputs.files);
     }
 
     #[test]

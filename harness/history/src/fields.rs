@@ -44,6 +44,8 @@ pub(crate) enum Field {
     Commit,
     /// For people, or for other tools.
     Beside,
+    /// An unknown name with a unit of time. It is for people, unless the operation lacks its end.
+    Measurement,
     Unknown,
 }
 
@@ -111,9 +113,14 @@ fn spelled(name: &str) -> (Field, u64) {
     let is_time = known.is_time() || matches!(known, Field::Call | Field::Return);
     match (stem.len() == plain.len(), is_time) {
         (true, _) => (known, 1),
+        (false, true) if known == Field::Return => (Field::End, nanos),
         (false, true) => (known, nanos),
+        // Without a unit, these words may be flags.
+        (false, false) if stem == "invoke" => (Field::Start, nanos),
+        (false, false) if ["complete", "completion", "done"].contains(&stem) => (Field::End, nanos),
         // A unit that stands behind anything else is part of a measurement.
-        (false, false) if matches!(known, Field::Unknown | Field::Beside) => (Field::Beside, 1),
+        (false, false) if known == Field::Unknown => (Field::Measurement, 1),
+        (false, false) if known == Field::Beside => (Field::Beside, 1),
         (false, false) => (Field::Unknown, 1),
     }
 }
@@ -262,7 +269,8 @@ mod tests {
             ("start_ms", (Field::Start, 1_000_000)),
             ("endTime", (Field::End, 1)),
             ("duration_us", (Field::Duration, 1_000)),
-            ("poll-ms", (Field::Beside, 1)),
+            ("poll-ms", (Field::Measurement, 1)),
+            ("complete_ns", (Field::End, 1)),
             ("my.client/thing", (Field::Beside, 1)),
             ("_private", (Field::Beside, 1)),
             (":value", (Field::Value, 1)),

@@ -59,7 +59,9 @@ pub(crate) struct Object<'a> {
     pub other: Others<'a>,
     /// Unrecognized field names.
     pub unknown: Vec<String>,
-    /// The first of them that has a list of objects, which may be the history.
+    /// An unrecognized name with a unit of time.
+    pub measurement: Option<String>,
+    /// The first unrecognized field that has a list of objects, which may be the history.
     pub list: Option<String>,
 }
 
@@ -127,6 +129,10 @@ pub(crate) fn read<'a, 'v>(
                 o.other.returned = time(json, nanos, "a time").unwrap_or_default();
                 json.cursor.at = from;
                 o.other.answer = Some(json.value(None)?);
+            }
+            Field::Measurement => {
+                o.measurement = Some(name.to_string());
+                json.skip()?;
             }
             Field::Key => once(&mut o.key, json.value(None)?, json.cursor.at, "key")?,
             Field::Value => {

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use squall_campaign::memory::{peak_bytes, reset_peak};
-use squall_checkers::{Budget, Certificate, Verdict};
+use squall_checkers::{Budget, Certificate, Valid, Verdict};
 use squall_history::SCHEMA_VERSION;
 use squall_history::import::{ImportError, Imported, Keyed, Options, Recognized};
 
@@ -147,7 +147,11 @@ fn judge(
     let operations = history.len() as u64;
     let read = (begun, Instant::now());
     let case = Case { path, format, args, budget: &limits.remaining() };
-    let (by, verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
+    let untested = read::untested(&history);
+    let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
+    if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {
+        verdict = Verdict::unknown(&verdict.check, why);
+    }
     Ok(answer(path, Some(&by), verdict, Read { format: Some(format_name), operations, warnings, read }))
 }
 

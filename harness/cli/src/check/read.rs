@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use squall_history::import::{FIELDS, Held, ImportError, Options, Reader, Recognized, UnknownField};
-use squall_history::{plain_name, usual_name};
+use squall_history::{Outcome, plain_name, usual_name};
 
 use super::folder::history_in;
 use super::limits::Limits;
@@ -53,6 +53,29 @@ pub(super) fn without_values(history: &Held) -> Option<String> {
     Some(format!(
         "no operation has a value, but `{f}` needs one: put it in the field `value`, or in `input` and `output`"
     ))
+}
+
+/// Why a history would pass any check: nothing in it was answered, or nothing that could have shown a violation.
+pub(super) fn untested(history: &Held) -> Option<&'static str> {
+    const NONE_OK: &str = "no operation is `ok`, so nothing was judged; if some were answered, give them an `end` or a completion";
+    const NO_READ_OK: &str = "writes are `ok`, but none of the reads is, so nothing was judged";
+    let history = match history {
+        Held::Columns(all) => {
+            return (0..all.len()).all(|at| all.outcome(at) != Outcome::Ok).then_some(NONE_OK);
+        }
+        Held::General(history) => history,
+    };
+    let observes = |f: &str| {
+        let plain = plain_name(f);
+        !["write", "add", "append", "enqueue", "broadcast"].contains(&usual_name(&plain).unwrap_or(&plain))
+    };
+    let observes: Vec<bool> = history.functions().iter().map(|f| observes(f)).collect();
+    let mut answered = history.ops().filter(|op| op.outcome == Outcome::Ok).peekable();
+    if answered.peek().is_none() {
+        return Some(NONE_OK);
+    }
+    let was_tried = || history.ops().any(|op| observes[op.f_id as usize]);
+    (!answered.any(|op| observes[op.f_id as usize]) && was_tried()).then_some(NO_READ_OK)
 }
 
 /// The error for the first unknown field that could hold data the check needs.

@@ -80,6 +80,10 @@ impl Spans {
     /// Adds the operation that begins at `object.from` in the window. [`Spans::note_line`] must follow.
     pub fn push(&mut self, object: Object<'_>, window: &Window<'_>) -> Result<(), ImportError> {
         self.unknown.note(&object.unknown, true, || window.line(object.from));
+        let says_end = object.end.or(object.duration).or(object.other.returned).is_some() || object.endless;
+        if !says_end && object.kind.as_deref().and_then(crate::fields::kind).is_none() {
+            self.unknown.note(object.measurement.as_slice(), true, || window.line(object.from));
+        }
         self.add(object).map_err(|stop| window.error(stop))
     }
 
@@ -122,6 +126,14 @@ impl Spans {
             }
             (Some("ok"), Some(_)) | (None, Some(_)) => Outcome::Ok,
             (Some("fail"), Some(_)) => Outcome::Fail,
+            (None, None)
+                if !o.endless && o.error.is_none() && o.output.as_ref().is_some_and(|it| !it.is_nil()) =>
+            {
+                return Stop::bad(
+                    at,
+                    "an `end` for an operation with an answer (`return` is a time only beside `call`)",
+                );
+            }
             (Some("info"), _) | (None, None) => Outcome::Info,
             (Some("ok" | "fail"), None) => {
                 return Stop::bad(at, "an `end`, which ok and fail operations must have");

@@ -12,6 +12,7 @@ version: ["{option.bin}/postgres", --version]
 ports: {client: 5432}
 promises: {default: strict-serializable, isolation=repeatable read: snapshot-isolation, isolation=read committed: read-committed}
 supports: [append.txn]
+vary: {nodes: 1}                 # standbys are asynchronous, so they do not keep the promises: see standbys.yaml
 
 setup:
   - on: first

@@ -237,15 +237,15 @@ fn reason(
     if recovery_failed {
         parts.push("the cluster did not recover after healing".into());
     }
-    // If the run broke, its error already explains the unknown verdict.
-    if valid == Valid::Unknown && facts.error.is_none() {
+    // An error or a failed recovery already explains the unknown verdict.
+    if valid == Valid::Unknown && facts.error.is_none() && !recovery_failed {
         let unknown = safety.iter().filter(|v| v.valid == Valid::Unknown);
         parts.extend(unknown.map(|v| format!("{}: {}", v.check, v.reason.as_deref().unwrap_or("undecided"))));
         if safety.is_empty() {
             parts.push("nothing was checked".into());
         }
     }
-    if valid == Valid::Yes {
+    if valid == Valid::Yes && !recovery_failed {
         // A check for the strongest model reports its result in its reason.
         let mapped = safety.iter().filter(|v| v.details.contains_key("weakest_violated"));
         let told: Vec<&str> = mapped.filter_map(|v| v.reason.as_deref()).collect();

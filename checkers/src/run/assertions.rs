@@ -17,7 +17,8 @@ const QUOTED_CHARS: usize = 240;
 const RECENT: u64 = 10_000_000_000;
 
 /// The check `assertions`: `invalid` if an `always` was false or an `unreachable` was reached, otherwise `unknown` if
-/// output was lost. What a run did not reach says nothing against it. Figure: `assertions`, a list of [`Asserted`].
+/// output was lost, or if a run without a client reached no assertion although an `always` was declared. Any other `always`
+/// that was not reached is a warning, because one run cannot reach everything. Figure: `assertions`, a list of [`Asserted`].
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Assertions;
@@ -169,6 +170,17 @@ fn anomaly(history: &History, property: &Asserted<'_>) -> Option<Anomaly> {
     Some(anomaly)
 }
 
+/// Names the `always` assertions that were declared and never evaluated, if there are any.
+fn unreached(all: &[Asserted<'_>]) -> Option<String> {
+    let unreached = all.iter().filter(|it| it.kind == "always" && it.state == AssertedState::NeverReached);
+    let mut names: Vec<String> = unreached.map(|it| format!("`{}`", it.name)).collect();
+    if names.len() > MORE_MAX {
+        let more = names.split_off(MORE_MAX).len();
+        names.push(format!("and {more} more"));
+    }
+    (!names.is_empty()).then(|| format!("never evaluated: {}", names.join(", ")))
+}
+
 impl Check for Assertions {
     fn name(&self) -> &str {
         Self::NAME
@@ -179,11 +191,21 @@ impl Check for Assertions {
         let mut anomalies: Vec<_> = all.iter().filter_map(|property| anomaly(history, property)).collect();
         // The earliest violation is the likeliest cause of the others.
         anomalies.sort_by_key(|anomaly| anomaly.details["time"].as_u64());
+        let unreached = unreached(&all);
+        let has_no_client =
+            history.run.as_ref().is_some_and(|run| ["commands", "health"].contains(&&*run.workload));
+        let is_untested = has_no_client && all.iter().all(|property| property.time.is_none());
         let verdict = match history.notes.iter().find(|note| note.kind == Self::LOST) {
             Some(lost) if anomalies.is_empty() => {
                 Verdict::unknown(Self::NAME, format!("a violation may have been lost: {}", lost.text))
             }
-            _ => Verdict::from_anomalies(Self::NAME, anomalies),
+            _ => match unreached {
+                Some(unreached) if is_untested => Verdict::unknown(Self::NAME, unreached),
+                _ => Verdict {
+                    warnings: Vec::from_iter(unreached),
+                    ..Verdict::from_anomalies(Self::NAME, anomalies)
+                },
+            },
         };
         verdict.with("assertions", json!(all))
     }

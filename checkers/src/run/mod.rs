@@ -31,6 +31,13 @@ mod windows;
 #[cfg(test)]
 mod testing;
 
+/// What squall's other crates need beyond the stable API.
+pub mod internal {
+    /// The kind of the note with the `packets` that a test has sent to the nodes since the first fault, or in a run
+    /// without faults at all.
+    pub const TRAFFIC: &str = "traffic";
+}
+
 #[doc(hidden)]
 pub use assertions::{Asserted, AssertedState, Assertions};
 pub use availability::Availability;

@@ -4,7 +4,7 @@
 //! run interrupted before healing does not count against the target.
 
 use serde_json::{Map, Value as Json};
-use squall_history::{History, Outcome};
+use squall_history::{History, Note, Outcome};
 
 use super::windows::{node_of, seconds};
 use crate::{Anomaly, Budget, Check, Valid, Verdict};
@@ -14,7 +14,7 @@ use crate::{Anomaly, Budget, Check, Valid, Verdict};
 ///
 /// Figures: `recovered` (null if it was not observed), `recovery_seconds`, `first_ok_seconds` (per node,
 /// since the healing; null where nothing was `ok`). Details of the anomaly: `unready`, each `node` that did not recover
-/// with what its probe last `said`.
+/// with what its probe last `said`; and the `cause` if the probes passed.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Recovery;
 
@@ -26,8 +26,16 @@ impl Check for Recovery {
     fn check(&self, history: &History, _: &Budget) -> Verdict {
         let healed = history.phase_start("heal");
         let nodes = healed.map(|healed| first_ok(history, healed)).unwrap_or_default();
-        let (verdict, recovered, took) = match (noted(history), healed) {
-            (Some((recovered, took)), _) => (judge(history, recovered), Some(recovered), took),
+        let note = history.notes.iter().rev().find(|n| n.kind == "recovery");
+        let (verdict, recovered, took) = match (note.and_then(noted), healed) {
+            // The check `properties` reports that command.
+            (Some((true, _)), _) if history.notes.iter().any(is_stuck_command) => {
+                (Verdict::valid("recovery"), None, None)
+            }
+            (Some((recovered, took)), _) => (judge(history, note, recovered), Some(recovered), took),
+            (None, _) if note.is_some() => {
+                (Verdict::unknown("recovery", note.map_or("", |note| &note.text)), None, None)
+            }
             (None, None) => {
                 let mut verdict = Verdict::valid("recovery");
                 verdict.warnings.push("the log has no heal phase, so recovery was not observed".into());
@@ -50,30 +58,35 @@ impl Check for Recovery {
     }
 }
 
-fn noted(history: &History) -> Option<(bool, Option<f64>)> {
-    let note = history.notes.iter().rev().find(|n| n.kind == "recovery")?;
+/// Whether the note says that a test command which had passed does not pass after the faults.
+fn is_stuck_command(note: &Note) -> bool {
+    note.data.get("kind").is_some_and(|kind| kind == "repeated-command")
+        && note.data.get("holds") == Some(&Json::Bool(false))
+}
+
+fn noted(note: &Note) -> Option<(bool, Option<f64>)> {
     let took = note.data.get("seconds").and_then(Json::as_f64);
     Some((note.data.get("recovered")?.as_bool()?, took))
 }
 
-fn judge(history: &History, recovered: bool) -> Verdict {
+fn judge(history: &History, note: Option<&Note>, recovered: bool) -> Verdict {
     if recovered {
         return Verdict::valid("recovery");
     }
     let target = history.run.as_ref().map_or("", |r| r.target.as_str());
-    let note = history.notes.iter().rev().find(|n| n.kind == "recovery");
-    let unready = note.and_then(|note| note.data.get_key_value("unready"));
+    let detail = |key: &str| Some((key.to_owned(), note?.data.get(key).filter(|it| !it.is_null())?.clone()));
+    let details = ["unready", "cause"].into_iter().filter_map(detail).collect();
     let note = note.map_or("", |n| n.text.as_str());
     let explanation = format!(
-        "After every fault was healed, the cluster did not recover.{}{note}",
-        if note.is_empty() { "" } else { " " }
+        "After every fault was healed, the cluster did not recover{}{note}",
+        if note.is_empty() { "." } else { ": " }
     );
     let anomaly = Anomaly {
         kind: "not-recovered".into(),
         signature: format!("recovery/not-recovered/{target}"),
         explanation,
         operations: Vec::new(),
-        details: unready.map(|(key, nodes)| (key.clone(), nodes.clone())).into_iter().collect(),
+        details,
     };
     Verdict {
         reason: Some("the cluster did not recover after healing".into()),

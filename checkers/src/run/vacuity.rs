@@ -5,12 +5,14 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value as Json, json};
 use squall_history::{History, Outcome};
 
+use super::internal::TRAFFIC;
 use super::windows::{Window, seconds, windows};
 use crate::{Budget, Check, Verdict};
 
 /// The check `vacuity`: `unknown`, with the reasons, if
 /// - fewer operations of a required function were `ok` in the main phase than its floor, or
 /// - a fault was asked for and no operation was invoked while any fault was on, or
+/// - the test sent nothing to any node once the faults had begun, or
 /// - the run ended for want of room on the disk that keeps it, or
 /// - of some kind of fault that was asked for no injection is proven to have taken effect, or none of any kind is.
 ///
@@ -57,6 +59,15 @@ impl Check for Vacuity {
         }
         let any = kinds.values().any(|(_, effective)| *effective > 0) || windows.iter().any(cut_idle_links);
         let mut warnings = Vec::new();
+        if history.notes.iter().any(|n| n.kind == TRAFFIC && n.data.get("packets") == Some(&json!(0))) {
+            let advice = "check that it uses the nodes' addresses, and does not cache or skip its work";
+            match windows.is_empty() {
+                true => warnings.push(format!("the test sent nothing to any node; {advice}")),
+                false => {
+                    reasons.push(format!("the test sent nothing to any node after the first fault; {advice}"))
+                }
+            }
+        }
         for (kind, (all, effective)) in &kinds {
             let asked = has_clients && self.faults.iter().any(|f| f == kind);
             match (all, effective) {

@@ -127,6 +127,9 @@ fn networks(pairs: &[Pair], findings: &mut Findings) {
             } else if !pairs.iter().any(|(service, _)| mentions(service, &address)) {
                 let key = format!("networks.{}.ipv4_address", network.name);
                 findings.note(Some(entry), &key, &node.at, ONE_NETWORK_REASON);
+                findings.warn(&node.at, unreachable(&address));
+            } else if pairs.iter().any(|(service, _)| has_files(service)) {
+                findings.warn(&node.at, unreachable(&address));
             }
         }
         for server in entry.node.get("dns").map_or(&[][..], Node::one_or_more) {
@@ -138,6 +141,19 @@ fn networks(pairs: &[Pair], findings: &mut Findings) {
             }
         }
     }
+}
+
+fn unreachable(address: &str) -> String {
+    format!(
+        "squall chooses the addresses, so {address} reaches nothing where an image or a mounted file names it; use the \
+         service's name there"
+    )
+}
+
+/// Whether a service is given files, in which no address is replaced.
+fn has_files(service: &Service) -> bool {
+    !service.configs.is_empty()
+        || service.mounts.iter().any(|mount| matches!(mount.source, MountSource::Bind(_)))
 }
 
 /// Whether an address occurs in a service's environment, commands or hosts, other than as a part of a longer one.

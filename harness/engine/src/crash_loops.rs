@@ -1,49 +1,70 @@
-//! Programs that fail again and again, and that their role restarts each time. One probe may catch such a program alive,
+//! Programs that fail again and again, and that are restarted each time. One probe may catch such a program alive,
 //! so it must stay up for a while before its node counts as recovered.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::Deployment;
+use squall_cluster::Exit;
 
-/// How long the programs must go without a failure.
-const STAY_UP: Duration = Duration::from_secs(3);
+use crate::Deployment;
+use crate::failed_start::end_of_log;
+
+/// How long the programs must go without a failure: half as long again as between the last two exits, within these bounds.
+const STAY_UP: (Duration, Duration) = (Duration::from_secs(3), Duration::from_secs(20));
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// The latest failure on each node, with its time. Cheap to clone.
+#[derive(Debug)]
+struct Failure {
+    at: Instant,
+    /// How long after this one another would continue the loop.
+    period: Duration,
+    program: String,
+    exit: Exit,
+}
+
+/// The latest failure on each node. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct CrashLoops(Arc<Mutex<BTreeMap<usize, (Instant, String)>>>);
+pub(crate) struct CrashLoops(Arc<Mutex<BTreeMap<usize, Failure>>>);
 
 impl CrashLoops {
-    fn failures(&self) -> MutexGuard<'_, BTreeMap<usize, (Instant, String)>> {
+    fn failures(&self) -> MutexGuard<'_, BTreeMap<usize, Failure>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Notes that a program of this node has failed and will be restarted.
-    pub fn failed(&self, node: usize, program: &str, exit: squall_cluster::Exit) {
-        let text = format!("`{program}` keeps ending with {exit}, and is restarted each time");
-        self.failures().insert(node, (Instant::now(), text));
+    /// Notes that a program of this node has failed and will be restarted. The node's `previous` exit, for any reason, was
+    /// so long ago.
+    pub fn failed(&self, node: usize, program: &str, exit: Exit, previous: Duration) {
+        let period = (previous * 3 / 2).clamp(STAY_UP.0, STAY_UP.1);
+        self.failures()
+            .insert(node, Failure { at: Instant::now(), period, program: program.to_owned(), exit });
+    }
+
+    /// The loop that a node is in now, with the end of the program's log.
+    pub fn describe(&self, deployment: &Deployment, node: usize) -> Option<String> {
+        let failures = self.failures();
+        let Failure { program, exit, .. } = failures.get(&node).filter(|it| it.at.elapsed() < it.period)?;
+        let log = end_of_log(&*deployment.nodes[node], program);
+        Some(format!("`{program}` keeps ending with {exit}, and is restarted each time{log}"))
     }
 
     /// Watches a cluster whose probes have just passed, if a program has failed before or `always`. Returns the nodes on
-    /// which one fails meanwhile, and stores the reasons in `last`.
-    pub async fn watch(&self, deployment: &Deployment, always: bool, last: &mut [String]) -> Vec<usize> {
+    /// which one fails meanwhile.
+    pub async fn watch(&self, deployment: &Deployment, always: bool) -> Vec<usize> {
         let begun = Instant::now();
-        if !always && self.failures().is_empty() {
-            return Vec::new();
-        }
+        let calm_from = self.failures().values().map(|failure| failure.at + failure.period).max();
+        let Some(end) = calm_from.or(always.then_some(begun)) else { return Vec::new() };
         // A node may refuse to run with corrupted data, or after its removal.
-        let counts = |node: usize| !deployment.excuses.is_spoilt(node) && !deployment.roll.is_out(node);
+        let counts = |node: &usize| !deployment.excuses.is_spoilt(*node) && !deployment.roll.is_out(*node);
         let mut failing = Vec::new();
-        while failing.is_empty() && begun.elapsed() < STAY_UP && !deployment.stop.is_stopped() {
+        while failing.is_empty()
+            && Instant::now() < end.max(begun + STAY_UP.0)
+            && !deployment.stop.is_stopped()
+        {
             tokio::time::sleep(LOOK_EVERY).await;
-            for (&node, (_, why)) in
-                self.failures().iter().filter(|(node, (at, _))| *at >= begun && counts(**node))
-            {
-                last[node].clone_from(why);
-                failing.push(node);
-            }
+            failing.extend(
+                self.failures().iter().filter(|(_, it)| it.at >= begun).map(|(node, _)| *node).filter(counts),
+            );
         }
         failing
     }

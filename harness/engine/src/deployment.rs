@@ -5,7 +5,7 @@
 //! the last fault that holds it down releases it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
@@ -63,7 +63,9 @@ pub struct Deployment {
     // Single programs that faults keep down: the fault's id, the node and the program.
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
-    harmed: AtomicBool,
+    /// Set when the first fault begins: the packets that the test had sent by then.
+    pub(crate) sent_before_harm: std::sync::OnceLock<u64>,
+    pub(crate) duties: crate::duties::Duties,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
     awaited: Mutex<Option<String>>,
@@ -125,7 +127,8 @@ impl Deployment {
             job_hosts: Vec::new(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
-            harmed: AtomicBool::default(),
+            sent_before_harm: Default::default(),
+            duties: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
             nodes,
@@ -529,18 +532,20 @@ impl Deployment {
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {
-        self.harmed.store(true, Ordering::Relaxed);
+        self.sent_before_harm.get_or_init(|| crate::traffic::sent(self).unwrap_or(0));
     }
 
     /// Whether any fault has begun in this run.
     #[doc(hidden)]
     pub fn was_harmed(&self) -> bool {
-        self.harmed.load(Ordering::Relaxed)
+        self.sent_before_harm.get().is_some()
     }
 
     /// Marks a fault as active, or as ended if `description` is `None`.
     pub fn set_active(&self, id: u32, description: Option<String>) {
-        self.harmed.fetch_or(description.is_some(), Ordering::Relaxed);
+        if description.is_some() {
+            self.announce_harm();
+        }
         let mut active = self.active.write().unwrap_or_else(PoisonError::into_inner);
         match description {
             Some(description) => active.insert(id, description),

@@ -127,6 +127,12 @@ pub trait Described: Send + Sync {
     fn spared(&self) -> Range<usize> {
         0..0
     }
+
+    /// The nodes that send the test's traffic, beside the clients' host. `None` if the test needs no network, because it
+    /// runs on the nodes that it tests.
+    fn test_hosts(&self) -> Option<Range<usize>> {
+        None
+    }
 }
 
 /// The test commands of one run. They record their own operations and results; an error ends the run.

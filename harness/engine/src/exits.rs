@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use squall_cluster::ExitEvent;
 use squall_history::{Entry, Note};
@@ -44,7 +44,9 @@ impl Watched {
         let node = &deployment.nodes[index];
         let restart = role_of(&*deployment.target, index).map(|role| role.restart).unwrap_or_default();
         let (mut restarts, mut warned) = (JoinSet::new(), false);
+        let mut last_exit = Instant::now();
         while let Ok(event) = exits.recv().await {
+            let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
             let watchdog = watchdog.or(restart.after(event.exit));
             let serves = served.load(Ordering::Relaxed);
             // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
@@ -61,11 +63,11 @@ impl Watched {
             // Many services exit until those that they need are up, and rely on their restart policy.
             let delay = if serves { watchdog } else { restart.after(event.exit) };
             if let Some(after) = delay.filter(|_| !event.expected) {
-                let failed = restart.after(event.exit).and(Restart::OnFailure.after(event.exit)).is_some();
+                let failed = Restart::OnFailure.after(event.exit).is_some();
                 if serves && failed {
-                    crash_loops.failed(index, &event.program, event.exit);
+                    crash_loops.failed(index, &event.program, event.exit, previous);
                 }
-                if serves && failed && !std::mem::replace(&mut warned, true) {
+                if serves && restart.after(event.exit).is_some() && !std::mem::replace(&mut warned, true) {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",
                         event.program,

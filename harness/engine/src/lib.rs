@@ -24,6 +24,7 @@ pub mod vary;
 mod calm;
 mod crash_loops;
 mod deployment;
+mod duties;
 mod error;
 mod excuses;
 mod exits;
@@ -43,6 +44,7 @@ mod room;
 mod sparse;
 mod stop;
 mod timer;
+mod traffic;
 
 pub use deployment::{Deployment, Injection, Undo};
 pub use error::Error;

@@ -4,6 +4,8 @@
 //! Whatever happens on the way, the cluster is taken down and the log is closed. Judging is not done here:
 //! it works on the log alone, so that a stored run can be judged again.
 
+mod recovery;
+
 use std::path::PathBuf;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -19,7 +21,7 @@ use tokio::task::JoinSet;
 use crate::calm::Calm;
 use crate::crash_loops::CrashLoops;
 use crate::deployment::Deployment;
-use crate::described::{self, OWN, Restart, TestCommands, client_nodes, needs_no_client};
+use crate::described::{self, OWN, TestCommands, client_nodes, needs_no_client};
 use crate::final_phase::{FinalPhase, Limits};
 use crate::floors::Floors;
 use crate::generator::{Context, Generator, Rate};
@@ -29,11 +31,12 @@ use crate::progress::{Progress, Watched};
 use crate::protocol::{Layout, Nemesis, NodeLayout, Setting, Target, Workload};
 use crate::recorder::{Recorder, RunClock, Watcher, Writing};
 use crate::room::Room;
-use crate::scheduler::{Driven, Stage, Worker, close, drive_while, drive_with_failover};
+use crate::scheduler::{Driven, Load, Stage, Worker, close, drive_with_failover};
 use crate::sdk::Collector;
 use crate::seed::Seed;
 use crate::stop::Stop;
-use crate::{Error, exits, monitor, opening, ready, sparse};
+use crate::{Error, exits, monitor, opening, ready, sparse, traffic};
+use recovery::Recovery;
 
 /// Everything about a run, resolved.
 #[derive(Debug)]
@@ -81,19 +84,13 @@ pub struct RunSpec {
 pub struct Finished {
     /// The version that the target reported.
     pub target_version: String,
-    /// Operations of warm-up and main phase.
+    /// Operations from the warm-up to the recovery.
     pub driven: Driven,
     /// Seconds from healing until every node served, if they did within the limit.
     pub recovery_seconds: Option<f64>,
     /// Why the run ended early, if it did.
     pub stopped: Option<String>,
 }
-
-/// How long a node may take to detect that its data is corrupted.
-const SPOILT_LIMIT: Duration = Duration::from_secs(5);
-
-/// How long a node may refuse to serve after an I/O error, before it is restarted once.
-const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
 
 /// The final reads wait at least this long for an answer, however short the `recovery_limit` is.
 const FINAL_LIMIT_MIN: Duration = Duration::from_secs(10);
@@ -388,17 +385,24 @@ impl ActiveRun {
             Some(described) => described.test_commands(&self.deployment, Seed(self.spec.seed)).await?,
             None => None,
         };
-        let (workers, driven, recovery_seconds) =
-            self.drive_and_recover(workers, commands.as_deref()).await?;
-        let workers = self.final_phase(workers, recovery_seconds.is_some()).await?;
-        if let Some(commands) = commands.filter(|_| recovery_seconds.is_some()) {
+        let (workers, driven, recovery) = self.drive_and_recover(workers, commands.as_deref()).await?;
+        // The traffic of final checks counts only if they are the whole test.
+        let has_load = self.deployment.recorder.tally().started.load(Ordering::Relaxed) > 0;
+        if has_load {
+            traffic::note(&self.deployment);
+        }
+        let workers = self.final_phase(workers, recovery != Recovery::Failed).await?;
+        if let Some(commands) = commands.filter(|_| recovery != Recovery::Failed) {
             commands.conclude(self.spec.recovery_limit.max(FINAL_LIMIT_MIN)).await?;
+            if !has_load {
+                traffic::note(&self.deployment);
+            }
         }
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
         // The final reads may also have hit a fatal error.
         self.trouble()?;
-        Ok((driven, recovery_seconds))
+        Ok((driven, recovery.seconds()))
     }
 
     /// The phases from the warm-up to the recovery. Test commands run beside them, and may end after the recovery.
@@ -406,21 +410,30 @@ impl ActiveRun {
         &mut self,
         workers: Vec<Worker>,
         commands: Option<&(dyn TestCommands + '_)>,
-    ) -> Result<(Vec<Worker>, Driven, Option<f64>), Error> {
+    ) -> Result<(Vec<Worker>, Driven, Recovery), Error> {
         let (stop, midway) = (self.deployment.stop.clone(), self.spec.warm_up + self.spec.time_limit / 2);
         let (over, hopeless) = (Stop::default(), Stop::default());
         let phases = async {
-            let (workers, driven) = self.drive_main(workers).await?;
+            let mut load = self.drive_main(workers).await?;
             over.stop("the main phase has ended");
             self.phase("heal");
             let healed = Instant::now();
             self.deployment.heal().await?;
-            Ok((workers, driven, self.wait_until_recovered(healed).await))
+            let recovery = self.recover(healed, &mut load).await?;
+            let (workers, _, driven) = load.finish()?;
+            if !workers.is_empty() {
+                self.note_data(
+                    "offered",
+                    format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
+                    [("offered", driven.offered.into()), ("started", driven.started.into())],
+                );
+            }
+            Ok((workers, driven, recovery))
         };
         let Some(commands) = commands else { return phases.await };
         let phases = async {
             let result = phases.await;
-            if !matches!(result, Ok((_, _, Some(_)))) {
+            if matches!(result, Err(_) | Ok((_, _, Recovery::Failed))) {
                 hopeless.stop("the cluster has not recovered");
             }
             result
@@ -477,7 +490,7 @@ impl ActiveRun {
     }
 
     /// Warm-up and main phase: clients act throughout and until the last fault has ended, faults in the main phase only.
-    async fn drive_main(&mut self, workers: Vec<Worker>) -> Result<(Vec<Worker>, Driven), Error> {
+    async fn drive_main(&mut self, workers: Vec<Worker>) -> Result<Load, Error> {
         self.phase("warm-up");
         let clock = self.deployment.recorder.clock();
         let main_from = clock.now() + self.spec.warm_up.as_nanos() as u64;
@@ -511,23 +524,14 @@ impl ActiveRun {
             }
             harmed
         };
-        let stage = self.stage();
-        let (driven, harmed) =
-            tokio::join!(drive_while(&stage, generator, workers, Some(until), &over), faults);
-        harmed?;
-        let (workers, _, driven) = driven?;
+        let mut load = Load::new(&self.stage(), generator, workers, Some(deployment.clone()));
+        let (driven, harmed) = tokio::join!(load.drive(Some(until), &over), faults);
+        harmed.and(driven)?;
         self.trouble()?;
-        if has_clients {
-            self.note_data(
-                "offered",
-                format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
-                [("offered", driven.offered.into()), ("started", driven.started.into())],
-            );
-        }
         if self.deployment.recorder.has_failed() {
             return Err(Error::Broken("the run log can no longer be written (is the disk full?)".into()));
         }
-        Ok((workers, driven))
+        Ok(load)
     }
 
     /// Waits until replicas had time to converge, then runs the workload's final reads and notes what they covered.
@@ -594,87 +598,6 @@ impl ActiveRun {
             .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
     }
 
-    async fn wait_until_recovered(&self, healed: Instant) -> Option<f64> {
-        let mut last = vec![String::new(); self.deployment.nodes.len()];
-        let interrupted = self.deployment.stop.is_stopped();
-        let mut restarted = false;
-        loop {
-            let tired = healed.elapsed() > SPOILT_LIMIT;
-            let ask = ready::patience(self.spec.op_timeout, healed);
-            let mut waiting =
-                ready::ask_all(&self.deployment, ask, ready::Question::Healed { tired }, &mut last).await;
-            let seconds = healed.elapsed().as_secs_f64();
-            if waiting.is_empty() {
-                // Without a workload nothing else would notice a program that fails just after its restart.
-                let is_idle = self.spec.workload.variations().is_idle;
-                waiting = self.crash_loops.watch(&self.deployment, is_idle, &mut last).await;
-            }
-            if waiting.is_empty() {
-                self.note_recovery(true, seconds, "every node serves requests again".into());
-                self.phase("recovered");
-                return Some(seconds);
-            }
-            if self.room.is_short() {
-                // The cluster is not required to recover on a full disk.
-                return None;
-            }
-            if !restarted && healed.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
-                restarted = true;
-                self.restart_excused(&waiting).await;
-            }
-            let restarts = |node: usize| {
-                described::role_of(&*self.spec.target, node)
-                    .is_some_and(|role| role.restart != Restart::Never)
-            };
-            let gone = |node: &usize| ready::ended(&self.deployment, *node) && !restarts(*node);
-            let lost: Vec<usize> = waiting.iter().copied().filter(gone).collect();
-            if tired && !lost.is_empty() && self.spec.watchdog.is_none() {
-                // Nothing restarts the program, so waiting longer is pointless.
-                let who: Vec<_> = lost.iter().map(|&n| self.deployment.name(n)).collect();
-                let text = format!(
-                    "a program ended by itself on {}, and no watchdog is set to restart it",
-                    who.join(", ")
-                );
-                self.note_recovery(false, seconds, text);
-                return None;
-            }
-            if healed.elapsed() > self.spec.recovery_limit {
-                let who: Vec<_> =
-                    waiting.iter().map(|&n| format!("{}: {}", self.deployment.name(n), last[n])).collect();
-                let said = |&n: &usize| serde_json::json!({"node": self.deployment.name(n), "said": last[n]});
-                let unready = waiting.iter().map(said).collect();
-                let data = [("recovered", false.into()), ("seconds", seconds.into()), ("unready", unready)];
-                self.note_data("recovery", format!("not every node has recovered: {}", who.join("; ")), data);
-                return None;
-            }
-            if interrupted {
-                // The cluster is about to be torn down, so stop waiting for recovery.
-                return None;
-            }
-            let is_virtual = self.deployment.nodes.iter().any(|node| node.has_virtual_time());
-            let pause = ready::recovery_pause(is_virtual, healed.elapsed(), self.spec.recovery_limit);
-            tokio::time::sleep(pause).await;
-        }
-    }
-
-    /// Restarts those of these nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
-    /// exiting, which is as correct, and leaves the restart to an operator too.
-    async fn restart_excused(&self, waiting: &[usize]) {
-        let deployment = &self.deployment;
-        let may_stop = |node: &&usize| deployment.excuses.ever(**node) && deployment.running(**node) > 0;
-        for &node in waiting.iter().filter(may_stop).filter(|_| !self.found) {
-            let name = deployment.name(node);
-            self.note(
-                "warning",
-                format!("restarting {name}, which does not serve after a fault of its disk or memory"),
-            );
-            // If this fails, the node does not recover, and the run says so.
-            if deployment.kill(node).await.is_ok() {
-                deployment.start(node).await.ok();
-            }
-        }
-    }
-
     /// Records the message counts, if the network keeps them.
     fn note_messages(&self) {
         let tally = self.deployment.links().map(|links| links.tally()).unwrap_or_default();
@@ -706,9 +629,5 @@ impl ActiveRun {
         self.deployment
             .recorder
             .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
-    }
-
-    fn note_recovery(&self, recovered: bool, seconds: f64, text: String) {
-        self.note_data("recovery", text, [("recovered", recovered.into()), ("seconds", seconds.into())]);
     }
 }

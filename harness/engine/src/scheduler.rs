@@ -13,7 +13,6 @@ use squall_history::{Entry, EventKind, ProcessInfo};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
-use crate::Error;
 use crate::described::{OWN, OwnWorkload, TO_GENERATE, client_nodes};
 use crate::generator::{Context, Generator, Next};
 use crate::operation::{Completion, Operation};
@@ -22,6 +21,7 @@ use crate::recorder::Recorder;
 use crate::seed::Seed;
 use crate::stop::Stop;
 use crate::timer::Timer;
+use crate::{Deployment, Error};
 
 /// A worker that found no connection pauses before its next operation: a refused connection costs nothing,
 /// and unpaced load would spin on it.
@@ -32,6 +32,13 @@ const ASK_AGAIN: Duration = Duration::from_millis(5);
 
 /// At the end of a phase, how many operations of one worker that were due but never started are counted.
 const OVERDUE_MAX: u64 = 10_000_000;
+
+/// When a load is resumed, a worker pauses for a quarter of the time so far, within these nanoseconds. So a system that
+/// the rate has overloaded can catch up.
+const GENTLE_PAUSES: (u64, u64) = (2_000_000, 1_000_000_000);
+
+/// The row of an operation that was not sent.
+pub(crate) const NO_CONNECTION: &str = "no-connection";
 
 /// Everything that workers share.
 #[derive(Clone, Debug)]
@@ -64,6 +71,8 @@ pub struct Worker {
     // The newest version that the process has seen, across connections.
     seen: Option<u64>,
     announced: bool,
+    // An operation that was drawn too late for its phase, and when it is due. A generator may rely on it being sent.
+    held: Option<(Operation, u64)>,
 }
 
 impl std::fmt::Debug for Worker {
@@ -85,6 +94,7 @@ impl Worker {
                 client: None,
                 seen: None,
                 announced: false,
+                held: None,
             })
             .collect()
     }
@@ -109,18 +119,9 @@ pub async fn drive(
     workers: Vec<Worker>,
     until: Option<u64>,
 ) -> Result<(Vec<Worker>, Box<dyn Generator>, Driven), Error> {
-    drive_while(stage, generator, workers, until, &already_over()).await
-}
-
-/// Like [`drive`], but continues past `until` as long as `over` has not been signalled.
-pub(crate) async fn drive_while(
-    stage: &Stage,
-    generator: Box<dyn Generator>,
-    workers: Vec<Worker>,
-    until: Option<u64>,
-    over: &Stop,
-) -> Result<(Vec<Worker>, Box<dyn Generator>, Driven), Error> {
-    drive_in(stage, generator, workers, Mode { until, over, failover: false }).await
+    let mut load = Load::new(stage, generator, workers, None);
+    load.drive(until, &already_over()).await?;
+    load.finish()
 }
 
 /// Like [`drive`], but a worker moves to the next node after a failure, unless the operation named its node.
@@ -129,8 +130,9 @@ pub(crate) async fn drive_with_failover(
     generator: Box<dyn Generator>,
     workers: Vec<Worker>,
 ) -> Result<Vec<Worker>, Error> {
-    let mode = Mode { until: None, over: &already_over(), failover: true };
-    Ok(drive_in(stage, generator, workers, mode).await?.0)
+    let mut load = Load::new(stage, generator, workers, None);
+    load.run(Mode { until: None, over: &already_over(), failover: true, gentle_since: None }).await?;
+    Ok(load.workers)
 }
 
 fn already_over() -> Stop {
@@ -143,52 +145,116 @@ struct Mode<'a> {
     until: Option<u64>,
     over: &'a Stop,
     failover: bool,
+    /// When the load was first resumed, if it was.
+    gentle_since: Option<u64>,
 }
 
-async fn drive_in(
-    stage: &Stage,
-    generator: Box<dyn Generator>,
+/// A generator with its workers. It can be resumed until it is finished.
+pub(crate) struct Load {
+    stage: Stage,
+    generator: Shared,
     workers: Vec<Worker>,
-    Mode { until, over, failover }: Mode<'_>,
-) -> Result<(Vec<Worker>, Box<dyn Generator>, Driven), Error> {
-    let listens = generator.listens();
-    let generator: Shared = Arc::new(Mutex::new(generator));
-    let told = Arc::new(Notify::new());
-    let count = workers.len();
-    let mut tasks = JoinSet::new();
-    for worker in workers {
-        let task = Task {
-            stage: stage.clone(),
-            generator: generator.clone(),
-            told: told.clone(),
-            listens,
-            workers: count,
-            until: until.unwrap_or(u64::MAX),
-            over: over.clone(),
-            failover,
-            timer: Timer::new()?,
-        };
-        tasks.spawn(task.run(worker));
+    /// The deployment whose duties hear of each operation.
+    observer: Option<Arc<Deployment>>,
+    driven: Driven,
+    /// What was due before this time counts as offered.
+    until: u64,
+    resumed: Option<u64>,
+}
+
+impl Load {
+    pub fn new(
+        stage: &Stage,
+        generator: Box<dyn Generator>,
+        workers: Vec<Worker>,
+        observer: Option<Arc<Deployment>>,
+    ) -> Load {
+        let (stage, generator) = (stage.clone(), Arc::new(Mutex::new(generator)));
+        Load { stage, generator, workers, observer, driven: Driven::default(), until: 0, resumed: None }
     }
-    let mut back = Vec::with_capacity(count);
-    let mut driven = Driven::default();
-    while let Some(joined) = tasks.join_next().await {
-        let (worker, d) = joined.map_err(|e| Error::Broken(format!("a worker task failed: {e}")))?;
-        driven.offered += d.offered;
-        driven.started += d.started;
-        back.push(worker);
+
+    /// Like [`drive`], but continues past `until` as long as `over` has not been signalled.
+    pub async fn drive(&mut self, until: Option<u64>, over: &Stop) -> Result<(), Error> {
+        self.until = until.unwrap_or(0);
+        self.run(Mode { until, over, failover: false, gentle_since: None }).await
     }
-    back.sort_by_key(|w| w.id);
-    let generator = Arc::into_inner(generator)
-        .ok_or_else(|| Error::Broken("a worker task did not release the generator".into()))?
-        .into_inner()
-        .unwrap_or_else(PoisonError::into_inner);
-    Ok((back, generator, driven))
+
+    /// Goes on at a falling rate until `enough` is raised, for at most `limit`.
+    pub async fn resume(&mut self, limit: Duration, enough: &Stop, failover: bool) -> Result<(), Error> {
+        let now = self.stage.recorder.clock().now();
+        let (until, gentle_since) =
+            (Some(now + limit.as_nanos() as u64), Some(*self.resumed.get_or_insert(now)));
+        self.run(Mode { until, over: enough, failover, gentle_since }).await
+    }
+
+    /// Counts the operations that were due but not sent because their worker was busy, which uses up the generator.
+    pub fn finish(self) -> Result<(Vec<Worker>, Box<dyn Generator>, Driven), Error> {
+        let Load { stage, generator, mut workers, mut driven, until, .. } = self;
+        let mut generator = Arc::into_inner(generator)
+            .ok_or_else(|| Error::Broken("a worker task did not release the generator".into()))?
+            .into_inner()
+            .unwrap_or_else(PoisonError::into_inner);
+        let (count, now) = (workers.len(), stage.recorder.clock().now());
+        let most = if (1..=now).contains(&until) && !stage.stop.is_stopped() { OVERDUE_MAX } else { 0 };
+        for worker in &mut workers {
+            let mut held = worker.held.take().map(|(op, due)| Next::Op(op, due));
+            for _ in 0..most {
+                let mut ctx = Context::new(stage.seed, worker.id, count, worker.process, worker.index, now);
+                let next = held.take().unwrap_or_else(|| generator.next(&mut ctx));
+                if !matches!(next, Next::Op(_, due) if due < until) {
+                    break;
+                }
+                worker.index += 1;
+                driven.offered += 1;
+            }
+        }
+        Ok((workers, generator, driven))
+    }
+
+    async fn run(&mut self, Mode { until, over, failover, gentle_since }: Mode<'_>) -> Result<(), Error> {
+        let listens = self.generator.lock().unwrap_or_else(PoisonError::into_inner).listens();
+        let (told, count) = (Arc::new(Notify::new()), self.workers.len());
+        let mut tasks = JoinSet::new();
+        for mut worker in self.workers.drain(..) {
+            let mut task = Task {
+                stage: self.stage.clone(),
+                generator: self.generator.clone(),
+                observer: self.observer.clone(),
+                told: told.clone(),
+                listens,
+                workers: count,
+                until: until.unwrap_or(u64::MAX),
+                over: over.clone(),
+                failover,
+                timer: Timer::new()?,
+            };
+            tasks.spawn(async move {
+                let before = worker.index;
+                match gentle_since {
+                    Some(since) => task.run_gently(&mut worker, since).await,
+                    None => task.run(&mut worker).await,
+                }
+                // Others may wait at a barrier for this worker.
+                task.told.notify_waiters();
+                (worker.index - before, worker)
+            });
+        }
+        while let Some(joined) = tasks.join_next().await {
+            let (started, worker) =
+                joined.map_err(|e| Error::Broken(format!("a worker task failed: {e}")))?;
+            self.driven.offered += started;
+            self.driven.started += started;
+            self.workers.push(worker);
+        }
+        self.workers.sort_by_key(|w| w.id);
+        Ok(())
+    }
 }
 
 struct Task {
     stage: Stage,
     generator: Shared,
+    observer: Option<Arc<Deployment>>,
     told: Arc<Notify>,
     listens: bool,
     workers: usize,
@@ -199,36 +265,60 @@ struct Task {
 }
 
 impl Task {
-    async fn run(mut self, mut worker: Worker) -> (Worker, Driven) {
-        let mut driven = Driven::default();
+    async fn run(&mut self, worker: &mut Worker) {
         while !self.stage.stop.is_stopped() {
             let now = self.stage.recorder.clock().now();
             let over = self.over.is_stopped();
             if over && now >= self.until {
-                driven.offered += self.overdue(&mut worker, now);
                 break;
             }
-            match self.ask(&worker, now) {
+            match self.ask(worker, now) {
                 Next::Done => break,
                 Next::Pending => self.wait().await,
-                Next::Op(_, due) if over && due >= self.until => break,
                 Next::Op(op, due) => {
-                    if due > now && !self.sleep_until(due, over).await {
+                    if over && due >= self.until || due > now && !self.sleep_until(due, over).await {
+                        worker.held = Some((op, due));
                         break;
                     }
-                    let Some(op) = self.generated(op, worker.id, worker.index).await else { break };
-                    worker.index += 1;
-                    driven.offered += 1;
-                    driven.started += 1;
-                    self.perform(&mut worker, &op, due).await;
-                    // A client that answers without ever waiting must not starve the others.
-                    tokio::task::consume_budget().await;
+                    self.start(worker, op, due).await;
                 }
             }
         }
-        // Others may wait at a barrier for this worker.
-        self.told.notify_waiters();
-        (worker, driven)
+    }
+
+    /// Like [`Task::run`], with growing pauses, and ends at `until` or `over`, whichever comes first.
+    async fn run_gently(&mut self, worker: &mut Worker, since: u64) {
+        let clock = self.stage.recorder.clock();
+        while !self.stage.stop.is_stopped() && !self.over.is_stopped() && clock.now() < self.until {
+            let now = clock.now();
+            match worker.held.take().map_or_else(|| self.ask(worker, now), |(op, due)| Next::Op(op, due)) {
+                Next::Done => break,
+                Next::Pending => self.wait().await,
+                Next::Op(op, due) => {
+                    let at = due.max(now + ((now - since) / 4).clamp(GENTLE_PAUSES.0, GENTLE_PAUSES.1));
+                    let is_time = at < self.until
+                        && tokio::select! {
+                            biased;
+                            () = self.stage.stop.stopped() => false,
+                            () = self.over.stopped() => false,
+                            () = self.timer.sleep_until(clock.instant(at)) => true,
+                        };
+                    if !is_time {
+                        worker.held = Some((op, due));
+                        break;
+                    }
+                    self.start(worker, op, at).await;
+                }
+            }
+        }
+    }
+
+    async fn start(&self, worker: &mut Worker, op: Operation, due: u64) {
+        let Some(op) = self.generated(op, worker.id, worker.index).await else { return };
+        worker.index += 1;
+        self.perform(worker, &op, due).await;
+        // A client that answers without ever waiting must not starve the others.
+        tokio::task::consume_budget().await;
     }
 
     fn own_workload(&self) -> Option<&dyn OwnWorkload> {
@@ -249,21 +339,6 @@ impl Task {
         let mut ctx =
             Context::new(self.stage.seed, worker.id, self.workers, worker.process, worker.index, now);
         self.generator.lock().unwrap_or_else(PoisonError::into_inner).next(&mut ctx)
-    }
-
-    /// Counts the operations that were scheduled before the phase ended but not sent because the worker was busy.
-    fn overdue(&self, worker: &mut Worker, now: u64) -> u64 {
-        let mut count = 0;
-        while count < OVERDUE_MAX {
-            match self.ask(worker, now) {
-                Next::Op(_, due) if due < now => {
-                    worker.index += 1;
-                    count += 1;
-                }
-                _ => break,
-            }
-        }
-        count
     }
 
     async fn wait(&self) {
@@ -324,9 +399,12 @@ impl Task {
             }
             None => {
                 let why = refused.as_ref().map(|e| format!(": {e}")).unwrap_or_default();
-                Completion::fail("no-connection", format!("not sent: no connection{why}"))
+                Completion::fail(NO_CONNECTION, format!("not sent: no connection{why}"))
             }
         };
+        if let Some(deployment) = &self.observer {
+            deployment.duties.observe(op, worker.at, &completion, !deployment.was_harmed());
+        }
         let mut event = completion.event(op);
         if worker.at != worker.node {
             let node = self.stage.layout.nodes[worker.at].name.clone();

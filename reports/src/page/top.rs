@@ -53,6 +53,9 @@ fn rest(run: &Run<'_>) -> String {
     match (run.result.outcome, run.result.valid) {
         (RunOutcome::Error, _) => "the run could not be finished".to_owned(),
         (_, Valid::No) => found(run.result).unwrap_or_else(|| "see below".to_owned()),
+        (RunOutcome::Fail, _) if run.result.liveness.recovered == Some(false) => {
+            "the cluster did not recover".to_owned()
+        }
         (RunOutcome::Fail, Valid::Yes) => format!("although no violation was found in {n}"),
         (_, Valid::Yes) if is_map(run) => format!("{n} checked against the consistency models below"),
         (_, Valid::Yes) => format!("not violated in {n}"),

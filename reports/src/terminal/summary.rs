@@ -94,13 +94,13 @@ fn scheduled(run: &RunResult) -> String {
 /// The verdict in a line.
 pub fn headline(run: &RunResult) -> String {
     let verdict = match run.valid {
+        Valid::Yes | Valid::Unknown if run.outcome == RunOutcome::Fail => "FAILED",
         Valid::Yes => "Valid",
         Valid::No => "INVALID",
         Valid::Unknown => "Unknown",
     };
     let expectation = match (run.outcome, run.valid) {
         (RunOutcome::Pass, _) if run.found_as_expected() => " (as expected)",
-        (RunOutcome::Fail, Valid::Yes) => " (but the run failed)",
         (RunOutcome::Error, _) => " (the run broke)",
         _ => "",
     };

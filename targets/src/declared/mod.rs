@@ -7,6 +7,7 @@
 //! Invariants: every placeholder of every template is known before anything starts; commands run on nodes, never
 //! on this machine, but for the one that asks for the version.
 
+mod backlog;
 mod built_in;
 mod clients;
 mod commands;

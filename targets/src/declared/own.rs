@@ -12,6 +12,7 @@ use squall_engine::protocol::{Layout, Via};
 use squall_engine::{Deployment, Error, Operation};
 use squall_history::{Event, Value};
 
+use super::backlog::{Backlog, Prospect, still_draining};
 use super::clients::Clients;
 use super::part::Part;
 use crate::external::{self, ExternalClient, Program, Question, Reply};
@@ -24,6 +25,7 @@ const TRIES: u32 = 5;
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(2));
 /// The size above which a message `history` takes no further operation.
 const PART_BYTES: usize = 256 << 10;
+const STOPPED: &str = "the run was stopped";
 
 /// The answer to `generate`.
 #[derive(Deserialize)]
@@ -150,24 +152,38 @@ impl Evaluator<'_> {
         Ok(value)
     }
 
-    /// Evaluates a check until its answer is `enough` or `limit` has passed, and returns the last result.
-    async fn until(
-        &mut self,
-        name: &str,
-        limit: Duration,
-        enough: fn(&Value) -> bool,
-    ) -> Result<Value, String> {
-        let begun = Instant::now();
+    /// Evaluates a check until it gives an answer, or until `limit` has passed since `begun`.
+    async fn answered(&mut self, name: &str, begun: Instant, limit: Duration) -> Result<Value, String> {
         loop {
-            let result = self.once(name, limit).await;
-            if self.on.stop.is_stopped() && !result.as_ref().is_ok_and(enough) {
-                return Err("the run was stopped".into());
-            } else if result.as_ref().is_ok_and(enough) || begun.elapsed() >= limit {
-                return result;
+            match self.once(name, limit).await {
+                Err(_) if self.on.stop.is_stopped() => return Err(STOPPED.into()),
+                Err(_) if begun.elapsed() < limit => pause(begun).await,
+                result => return result,
             }
-            tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
         }
     }
+
+    /// Evaluates an `eventually` until it is true (`None`), or stuck. An error says why it has no result.
+    async fn eventually(&mut self, name: &str, limit: Duration) -> Result<Option<NotYet>, String> {
+        let (begun, mut backlog) = (Instant::now(), Backlog::default());
+        loop {
+            let not_yet = match self.answered(name, begun, limit).await? {
+                Value::Bool(true) => return Ok(None),
+                _ if self.on.stop.is_stopped() => return Err(STOPPED.into()),
+                Value::Bool(false) => NotYet { details: String::new(), operations: Vec::new() },
+                other => NotYet::of(&other),
+            };
+            match backlog.after(begun.elapsed(), limit, &not_yet.details, not_yet.operations.len()) {
+                Prospect::TryAgain => pause(begun).await,
+                Prospect::Stuck => return Ok(Some(not_yet)),
+                Prospect::Draining => return Err(still_draining(&not_yet.details, begun.elapsed())),
+            }
+        }
+    }
+}
+
+async fn pause(begun: Instant) {
+    tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
 }
 
 #[async_trait]
@@ -202,10 +218,9 @@ impl OwnWorkload for Part {
             Evaluator { target: self, on, history: properties.history(), client: None, connections: 0 };
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));
-            match evaluator.until(name, limit, |value| *value == Value::Bool(true)).await {
-                Ok(Value::Bool(holds)) => properties.record("eventually", name, Some(holds), "", &[]),
-                Ok(other) => {
-                    let NotYet { details, operations } = NotYet::of(&other);
+            match evaluator.eventually(name, limit).await {
+                Ok(None) => properties.record("eventually", name, Some(true), "", &[]),
+                Ok(Some(NotYet { details, operations })) => {
                     properties.record("eventually", name, Some(false), &details, &operations);
                 }
                 Err(why) => properties.record("eventually", name, None, &why, &[]),
@@ -213,7 +228,7 @@ impl OwnWorkload for Part {
         }
         for name in &declared.r#final {
             on.set_awaited(Some(format!("the final check `{name}`")));
-            let error = evaluator.until(name, limit, |_| true).await.err();
+            let error = evaluator.answered(name, Instant::now(), limit).await.err();
             properties.record(
                 "final",
                 name,

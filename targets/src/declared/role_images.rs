@@ -1,10 +1,12 @@
 //! The images of all roles of a description.
 
+use std::path::Path;
 use std::sync::Arc;
 
 use squall_cluster::container::Container;
 use squall_engine::Error;
 
+use super::commands::{TEMPLATES, TestOf};
 use super::image::ImageOf;
 use super::part::Part;
 use super::system::RoleDefinition;
@@ -42,6 +44,29 @@ pub(super) fn container(role: &RoleDefinition, node: &str) -> Option<Container> 
     let hostname = container.root.hostname.as_deref().unwrap_or(node).to_owned();
     container.env.entry("HOSTNAME".to_owned()).or_insert(hostname);
     Some(container)
+}
+
+/// A warning about the roles that have test templates, if the description's `test` does not run them.
+pub(super) fn unused_templates(roles: &[RoleDefinition], test: Option<&TestOf>) -> Option<String> {
+    let host = test.filter(|test| test.has_templates()).and_then(|test| test.on.as_ref());
+    let files = |image: &ImageOf| image.obtained.get()?.templates.clone().filter(|files| !files.is_empty());
+    // Services often share one image.
+    let running = images(roles).find(|(role, _)| Some(*role) == host).and_then(|(_, image)| files(image));
+    let covers = |at: &Path| at.starts_with(TEMPLATES) || Path::new(TEMPLATES).parent() == Some(at);
+    let has_others = |image: &ImageOf| {
+        files(image).is_some_and(|files| Some(files) != running)
+            || image.mounts.iter().any(|it| covers(&it.at))
+    };
+    let unused: Vec<&str> = images(roles)
+        .filter(|(role, image)| Some(*role) != host && has_others(image))
+        .map(|(role, _)| &**role)
+        .collect();
+    Some(format!(
+        "the test templates in {TEMPLATES} of `{}` are not run; to run them, set `test: {{on: {}}}`, in a Compose file \
+         under `x-squall`",
+        unused.join("`, `"),
+        unused.first()?
+    ))
 }
 
 /// Refuses an upgrade to options that name another image, because a node keeps its root directory.

@@ -18,6 +18,7 @@ use squall_engine::{Deployment, Error};
 use super::built_in::{BUILT_IN, BuiltIn};
 use super::definition::Definition;
 use super::part::Part;
+use super::properties::Properties;
 use super::role_images;
 use super::system::{RoleDefinition, System};
 use super::template::outer;
@@ -292,7 +293,16 @@ impl Described for Declared {
         on: &Arc<Deployment>,
         seed: Seed,
     ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error> {
+        if let Some(warning) = role_images::unused_templates(&self.system.roles, self.front.test.as_ref()) {
+            Properties::new(on.recorder.clone()).warn(warning);
+        }
         self.front.commands_on(&self.parts[self.role_of_test().unwrap_or(0)], on, seed).await
+    }
+
+    fn test_hosts(&self) -> Option<std::ops::Range<usize>> {
+        let runs_on_nodes = self.front.test.as_ref().is_some_and(|test| test.on.is_some());
+        Some(self.spared())
+            .filter(|spared| self.system.whole.has_client() || !runs_on_nodes || !spared.is_empty())
     }
 
     fn spared(&self) -> std::ops::Range<usize> {

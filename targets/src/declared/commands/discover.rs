@@ -11,7 +11,7 @@ use super::execute::Executor;
 use crate::declared::excerpt::one_line;
 
 /// Where Antithesis looks for templates.
-pub(super) const TEMPLATES: &str = "/opt/antithesis/test/v1";
+pub(in crate::declared) const TEMPLATES: &str = "/opt/antithesis/test/v1";
 
 /// A file directly in a template's folder, or a link to one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -21,11 +21,9 @@ pub(in crate::declared) struct Found {
     pub is_executable: bool,
 }
 
-/// The files of the templates in an image that has no shell to list them.
+/// The files of the templates in an image, if it has their folder.
 pub(in crate::declared) fn files_in_image(image: &Image) -> Option<Vec<Found>> {
-    if image.resolve("/bin/sh").is_some_and(|shell| shell.is_file()) {
-        return None;
-    }
+    image.resolve(TEMPLATES).filter(|folder| folder.is_dir())?;
     let names = |folder: &str| {
         let entries = image.resolve(folder).and_then(|real| real.read_dir().ok()).into_iter().flatten();
         entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok())
@@ -53,10 +51,14 @@ pub(super) async fn files_of_templates(executor: &Executor<'_>, dir: &str) -> Re
             if [ -x "$f" ]; then printf 'x/%s\0' "$f"; else printf 'n/%s\0' "$f"; fi
         done"#;
     let in_image = executor.image().and_then(|image| image.obtained.get()?.templates.as_ref());
-    if let Some(files) = in_image.filter(|_| dir == TEMPLATES) {
+    let listed = executor.ask(&["/bin/sh", "-c", LIST, "sh", dir]).await;
+    // A shell also sees what is mounted, but an image need not have one.
+    let has_shell = listed.as_ref().is_ok_and(|output| output.exit == Exit::Code(0));
+    if let Some(files) = in_image.filter(|_| dir == TEMPLATES && !has_shell) {
         return Ok(files.clone());
     }
-    let output = executor.ask(&["/bin/sh", "-c", LIST, "sh", dir]).await?;
+    let output =
+        listed.map_err(|e| Error::Target(format!("cannot list the test templates in {dir}: {e}")))?;
     if output.exit != Exit::Code(0) {
         return Err(Error::Target(format!(
             "cannot list the test templates in {dir}: {}; set `templates` to their folder, or give `test` a `workload`",

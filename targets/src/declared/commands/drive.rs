@@ -13,6 +13,7 @@ use super::discover::{TEMPLATES, files_of_templates};
 use super::execute::{Ended, Execution, Executor};
 use super::judge::{AGAIN, EVENTUALLY, FINALLY, Judge};
 use super::plan::{self, Kind, TestCommand};
+use crate::declared::backlog::{Backlog, Prospect, still_draining};
 
 /// The properties that some driver of a template has passed, and that one of its final commands could run.
 const ANY_DRIVER: (&str, &str) = ("template-command", "any driver");
@@ -178,9 +179,9 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Repeats a command until it passes, or fails although it began after `limit`.
+    /// Repeats a command until it passes, or fails although it began after `limit` and shows no progress.
     async fn until_passed(&self, kind: &str, command: &TestCommand, limit: Duration) -> Result<(), Error> {
-        let begun = Instant::now();
+        let (begun, mut backlog) = (Instant::now(), Backlog::default());
         loop {
             let waited = begun.elapsed();
             let Some(execution) = self.alone(command).await? else { return Ok(()) };
@@ -189,9 +190,14 @@ impl<'a> Driver<'a> {
                 ended if kind == AGAIN && self.judge.is_always_violation(ended) => {
                     Some(" after recovery".to_owned())
                 }
-                Ended::Failed(_) => {
-                    (waited >= limit).then(|| format!(", still {} s after recovery", waited.as_secs()))
-                }
+                Ended::Failed(_) => match backlog.after(waited, limit, &execution.output, 0) {
+                    Prospect::TryAgain => None,
+                    Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
+                    Prospect::Draining => {
+                        self.judge.expect(kind, &command.name, &still_draining(&execution.summary(), waited));
+                        return Ok(());
+                    }
+                },
                 Ended::TimedOut | Ended::Killed => (begun.elapsed() >= limit).then(String::new),
             };
             if let Some(when) = when {
@@ -209,8 +215,9 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Runs one final command only, because such a command may destroy what it checks.
-    async fn conclude_template(&self) -> Result<(), Error> {
+    /// Runs one final command only, because such a command may destroy what it checks. Without any, a driver must show
+    /// that the system works again.
+    async fn conclude_template(&self, limit: Duration) -> Result<(), Error> {
         let all = self.of(&[Kind::Eventually, Kind::Finally]);
         match all.iter().find(|command| command.kind == Kind::Eventually || self.judge.none_was_killed()) {
             Some(command) => {
@@ -218,7 +225,12 @@ impl<'a> Driver<'a> {
                 self.judge.satisfy(ANY_FINAL.0, ANY_FINAL.1);
                 self.once(command).await?;
             }
-            None if all.is_empty() => {}
+            None if all.is_empty() => {
+                let drivers = self.of(&[Kind::Parallel, Kind::Serial]);
+                if let Some(driver) = drivers.iter().find(|driver| self.judge.has_passed(&driver.name)) {
+                    self.until_passed(AGAIN, driver, limit).await?;
+                }
+            }
             None => self.judge.expect(
                 ANY_FINAL.0,
                 ANY_FINAL.1,
@@ -253,7 +265,7 @@ impl TestCommands for Driver<'_> {
     async fn conclude(&self, limit: Duration) -> Result<(), Error> {
         self.judge.warn_of_tolerated();
         match self.executor.test.has_templates() {
-            true => self.conclude_template().await,
+            true => self.conclude_template(limit).await,
             false => self.conclude_listed(limit).await,
         }
     }

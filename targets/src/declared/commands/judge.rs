@@ -121,6 +121,9 @@ impl Judge {
         match execution.ended {
             Ended::Passed => self.satisfy(kind, name),
             Ended::Failed(_) => self.violated(kind, name, execution, when),
+            Ended::TimedOut if kind == AGAIN => {
+                self.violated(kind, name, execution, " after recovery, although it had passed");
+            }
             Ended::TimedOut | Ended::Killed => self.expect(kind, name, &execution.summary()),
         }
     }

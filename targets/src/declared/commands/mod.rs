@@ -19,7 +19,7 @@ use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error};
 
 use super::part::Part;
-pub(super) use discover::{Found, files_in_image};
+pub(super) use discover::{Found, TEMPLATES, files_in_image};
 pub use settings::{Commands, ExitCodes, TestOf, Violations};
 
 impl Part {

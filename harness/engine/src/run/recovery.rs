@@ -1,0 +1,213 @@
+//! The phase after healing. A cluster has recovered when its probes pass, the workload succeeds again, and its programs
+//! stay up.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value as Json, json};
+
+use super::{ActiveRun, FINAL_LIMIT_MIN};
+use crate::described::{self, OWN, Restart, needs_no_client};
+use crate::duties::{Duty, Misses};
+use crate::scheduler::Load;
+use crate::{Error, ready};
+
+/// How long a node may take to detect that its data is corrupted.
+const SPOILT_LIMIT: Duration = Duration::from_secs(5);
+
+/// How long a node may refuse to serve after an I/O error, before it is restarted once.
+const FAIL_STOP_LIMIT: Duration = Duration::from_secs(15);
+
+/// How the phase has ended.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) enum Recovery {
+    /// So many seconds after healing.
+    Complete(f64),
+    /// The nodes are up, but the workload does not succeed in full. The final checks may still find more.
+    Partial,
+    Failed,
+}
+
+impl Recovery {
+    pub fn seconds(self) -> Option<f64> {
+        if let Recovery::Complete(seconds) = self { Some(seconds) } else { None }
+    }
+}
+
+impl ActiveRun {
+    /// Waits for the recovery of a cluster that was `healed`, and records the result.
+    pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
+        let deployment = &self.deployment;
+        let duties = &deployment.duties;
+        duties.settle(deployment.was_harmed(), self.client_nodes(), |node| !deployment.roll.is_out(node));
+        // A system may refuse to work with corrupted data.
+        let is_spoilt = (0..deployment.nodes.len()).any(|node| deployment.excuses.is_spoilt(node));
+        let (mut served, mut missed) = (None, None);
+        if !is_spoilt && duties.await_open().is_some() {
+            if self.wait_for_probes(healed, healed, false).await.is_none() {
+                return Ok(Recovery::Failed);
+            }
+            missed = self.wait_for_workload(load).await?;
+            self.trouble()?;
+            served = Some(Instant::now());
+        }
+        // The probes come last too, because `healed` may wait for replicas to agree on what was just written.
+        let Some(probed) = self.wait_for_probes(healed, served.unwrap_or(healed), true).await else {
+            return Ok(Recovery::Failed);
+        };
+        let seconds = served.unwrap_or(probed).duration_since(healed).as_secs_f64();
+        let has_clients = !needs_no_client(self.spec.workload.name());
+        Ok(match missed {
+            Some(_) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
+            Some((duty, misses)) => self.note_stall(&duty, &misses, seconds),
+            None if has_clients && !duties.has_served() => {
+                self.note_undecided("the probes pass, but no operation has succeeded".into())
+            }
+            None => {
+                let data = [("recovered", true.into()), ("seconds", seconds.into())];
+                self.note_data("recovery", "every node serves requests again".into(), data);
+                self.phase("recovered");
+                Recovery::Complete(seconds)
+            }
+        })
+    }
+
+    /// Resumes the workload until the cluster has met its duties. Returns one that it has missed up to the limit.
+    async fn wait_for_workload(&self, load: &mut Load) -> Result<Option<(Duty, Misses)>, Error> {
+        let (duties, limit) = (&self.deployment.duties, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
+        let first_part = (limit / 2).min(FAIL_STOP_LIMIT);
+        self.deployment.set_awaited(Some("the workload to succeed again".into()));
+        if let Some(met) = duties.await_open() {
+            load.resume(first_part, &met, false).await?;
+        }
+        if let Some(met) = duties.first_missed().and_then(|_| duties.await_open()) {
+            self.restart_excused(&Vec::from_iter(0..self.deployment.nodes.len())).await;
+            // The only node that serves may be one without a client.
+            load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
+        }
+        Ok(duties.first_missed())
+    }
+
+    fn note_stall(&self, duty: &Duty, misses: &Misses, seconds: f64) -> Recovery {
+        let Misses { count, refused, last_error, .. } = misses;
+        let attempts = format!("{count} attempts in {seconds:.0} s; the last: {last_error}");
+        if self.spec.workload.name() == OWN && refused == count {
+            return self.note_undecided(format!(
+                "every operation is refused ({attempts}); if a refusal is a right answer, return it as a result"
+            ));
+        }
+        let (cause, what) = match duty {
+            Duty::Succeed => ("no-progress", "no operation succeeds".to_owned()),
+            Duty::Write => ("no-writes", "only reads succeed".to_owned()),
+            Duty::Answer(f) => ("unanswered-operation", format!("`{f}` gets no answer")),
+            Duty::Node(node) => {
+                ("silent-node", format!("{} serves no operation", self.deployment.name(*node)))
+            }
+        };
+        let data = [("recovered", false.into()), ("seconds", seconds.into()), ("cause", cause.into())];
+        self.note_data("recovery", format!("the probes pass, but {what} any more ({attempts})"), data);
+        if *duty == Duty::Succeed { Recovery::Failed } else { Recovery::Partial }
+    }
+
+    fn note_undecided(&self, why: String) -> Recovery {
+        self.note_data("recovery", why, [("recovered", Json::Null)]);
+        Recovery::Partial
+    }
+
+    /// Returns when the probes passed, or records that they did not within the limit from `begun`. With `must_stay_up`,
+    /// no program may fail for a while after that.
+    async fn wait_for_probes(&self, healed: Instant, begun: Instant, must_stay_up: bool) -> Option<Instant> {
+        let deployment = &self.deployment;
+        let mut last = vec![String::new(); deployment.nodes.len()];
+        let mut restarted = false;
+        loop {
+            let interrupted = deployment.stop.is_stopped();
+            let tired = healed.elapsed() > SPOILT_LIMIT;
+            let ask = ready::patience(self.spec.op_timeout, begun);
+            let mut waiting =
+                ready::ask_all(deployment, ask, ready::Question::Healed { tired }, &mut last).await;
+            let (probed, seconds) = (Instant::now(), healed.elapsed().as_secs_f64());
+            if waiting.is_empty() && must_stay_up {
+                // Without a workload nothing else would notice a program that fails just after its restart.
+                let is_idle = self.spec.workload.variations().is_idle;
+                waiting = self.crash_loops.watch(deployment, is_idle).await;
+                waiting.iter().for_each(|node| last[*node].clear());
+            }
+            if waiting.is_empty() {
+                return Some(probed);
+            }
+            if self.room.is_short() {
+                // The cluster is not required to recover on a full disk.
+                return None;
+            }
+            if !restarted && begun.elapsed() > (self.spec.recovery_limit / 2).min(FAIL_STOP_LIMIT) {
+                restarted = true;
+                self.restart_excused(&waiting).await;
+            }
+            let restarts = |node: usize| {
+                described::role_of(&*self.spec.target, node)
+                    .is_some_and(|role| role.restart != Restart::Never)
+            };
+            let lost = waiting.iter().filter(|node| ready::ended(deployment, **node) && !restarts(**node));
+            let lost: Vec<String> = lost.map(|node| deployment.name(*node)).collect();
+            if tired && !lost.is_empty() && self.spec.watchdog.is_none() {
+                // Nothing restarts the program, so waiting longer is pointless.
+                let text = format!(
+                    "a program ended by itself on {}, and no watchdog is set to restart it",
+                    lost.join(", ")
+                );
+                self.note_data("recovery", text, [("recovered", false.into()), ("seconds", seconds.into())]);
+                return None;
+            }
+            if begun.elapsed() > self.spec.recovery_limit {
+                self.note_unready(&waiting, &last, seconds);
+                return None;
+            }
+            if interrupted {
+                // The cluster is about to be torn down, so stop waiting for recovery.
+                return None;
+            }
+            let is_virtual = deployment.nodes.iter().any(|node| node.has_virtual_time());
+            tokio::time::sleep(ready::recovery_pause(is_virtual, begun.elapsed(), self.spec.recovery_limit))
+                .await;
+        }
+    }
+
+    /// Records the nodes that are still `waiting`. `said` has each node's failed probe, or nothing if it has passed.
+    fn note_unready(&self, waiting: &[usize], said: &[String], seconds: f64) {
+        let name = |node: usize| self.deployment.name(node);
+        let why =
+            |node: usize| self.crash_loops.describe(&self.deployment, node).unwrap_or(said[node].clone());
+        let who: Vec<_> = waiting.iter().map(|&node| format!("{}: {}", name(node), why(node))).collect();
+        let unready = waiting.iter().map(|&node| json!({"node": name(node), "said": said[node]})).collect();
+        // A loop that fails its probe is named after the probe, as files of known findings have it.
+        let cause = said[waiting[0]].is_empty().then_some("crash-loop");
+        self.note_data(
+            "recovery",
+            format!("not every node has recovered: {}", who.join("; ")),
+            [
+                ("recovered", false.into()),
+                ("seconds", seconds.into()),
+                ("unready", unready),
+                ("cause", cause.into()),
+            ],
+        );
+    }
+
+    /// Restarts those of these nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
+    /// exiting, which is as correct, and leaves the restart to an operator too.
+    async fn restart_excused(&self, waiting: &[usize]) {
+        let deployment = &self.deployment;
+        let may_stop = |node: &&usize| deployment.excuses.ever(**node) && deployment.running(**node) > 0;
+        for &node in waiting.iter().filter(may_stop).filter(|_| !self.found) {
+            let name = deployment.name(node);
+            self.note(
+                "warning",
+                format!("restarting {name}, which does not serve after a fault of its disk or memory"),
+            );
+            // If this fails, the node does not recover, and the run says so.
+            if deployment.kill(node).await.is_ok() {
+                deployment.start(node).await.ok();
+            }
+        }
+    }
+}

@@ -28,6 +28,7 @@ pub mod internal {
     pub use crate::declared::internal::*;
     pub use crate::registry::internal::*;
     pub use crate::run::fit::check;
+    pub use crate::run::scrub::scrub_run;
 }
 
 pub use exit::{Exit, Refused};

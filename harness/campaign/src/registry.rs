@@ -171,7 +171,7 @@ impl Registry {
     /// Makes a target from its name, or from the path of its description, and options.
     pub fn make_target(&self, name: &str, options: &Json) -> anyhow::Result<Arc<dyn Target>> {
         if declared::is_path(name) {
-            return Ok(Arc::new(descriptions(self).load(name, options)?.system.target(options)?));
+            return Ok(Arc::new(descriptions(self).load(name, options)?.target(options)?));
         }
         Ok((find("target", &self.targets, name)?.build)(options)?)
     }

@@ -62,12 +62,13 @@ impl<'a> MakeWriter<'a> for Sink {
 impl Write for Sink {
     /// Writes one event. Write errors are ignored, so that a warning cannot end a run.
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
+        let text = crate::internal::masked(&String::from_utf8_lossy(event));
         for run in runs().iter() {
             let log = OpenOptions::new().create(true).append(true).open(run.join(LOG_FILE));
-            log.and_then(|mut log| log.write_all(event)).ok();
+            log.and_then(|mut log| log.write_all(text.as_bytes())).ok();
         }
         if let Some(echo) = self.echo {
-            echo(event);
+            echo(text.as_bytes());
         }
         Ok(event.len())
     }

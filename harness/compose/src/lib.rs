@@ -138,7 +138,7 @@ pub mod internal {
     use std::path::Path;
     use std::sync::Arc;
 
-    pub use crate::project::suggests_secret;
+    pub use crate::project::{passwords, suggests_secret};
     pub use crate::snapshot::Snapshot;
     use crate::{Error, Options, Project, variables};
 

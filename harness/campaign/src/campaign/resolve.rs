@@ -253,7 +253,7 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
         return make("target", registry.targets(), choice);
     }
     let loaded = descriptions(registry).load(&choice.name, &choice.options);
-    let target = loaded.map_err(|e| Complaint::new(e.0, choice.at))?.system.target(&choice.options);
+    let target = loaded.map_err(|e| Complaint::new(e.0, choice.at))?.target(&choice.options);
     let at = choice.options_at.first().map(|o| o.1).or(choice.at);
     Ok(Arc::new(target.map_err(|e| Complaint::new(e.to_string(), at))?))
 }

@@ -6,10 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value as Json;
 use squall_compose::internal::{Snapshot, is_compose_file};
-use squall_targets::declared::Definition;
 use squall_targets::declared::internal::System;
+use squall_targets::declared::{Declared, Definition};
 
+use super::mask::{assignments, small_file};
 use super::secrets::Secret;
+use super::vault::with_secrets;
 use super::{compose, decode};
 use crate::Refused;
 use crate::campaign::Choice;
@@ -39,8 +41,33 @@ pub struct Loaded {
     pub system: System,
     /// Values in the system that must not be stored, beside those that their place or their name gives away.
     pub(super) secrets: Vec<Secret>,
+    /// Secrets in files that programs may read themselves.
+    pub(super) in_files: Vec<Secret>,
     /// What squall makes of a Compose file, for people.
     pub summary: Option<String>,
+}
+
+impl Loaded {
+    /// A target for one run, with options whose secrets may have been withheld.
+    pub(crate) fn target(&self, options: &Json) -> Result<Declared, squall_engine::Error> {
+        self.system.target(&with_secrets(options).map_err(|e| squall_engine::Error::Config(e.0))?)
+    }
+
+    /// Masks the summary, and the names of test commands, which are their own text by default.
+    fn mask_own_texts(&mut self) {
+        let mask = self.mask(&Json::Null);
+        let lists = self
+            .system
+            .test
+            .iter_mut()
+            .flat_map(|it| [&mut it.workload, &mut it.eventually, &mut it.finally]);
+        for (name, command) in lists.flatten() {
+            if mask.bytes(&mut serde_json::json!(command).to_string().into_bytes()) {
+                *name = mask.text(name);
+            }
+        }
+        self.summary = self.summary.as_deref().map(|summary| mask.text(summary));
+    }
 }
 
 /// A path, and for a Compose file the variables with which it was read.
@@ -82,8 +109,8 @@ impl Descriptions {
         if let Some(loaded) = all.get(&plain).or(all.get(&with_variables)) {
             return Ok(loaded.clone());
         }
-        let (key, loaded) = if is_compose_file(Path::new(path), &self.files) {
-            (with_variables, compose::load(path, options, &self.files)?)
+        let (key, mut loaded) = if is_compose_file(Path::new(path), &self.files) {
+            (with_variables, compose::load(path, &with_secrets(options)?, &self.files)?)
         } else {
             let text = self.files.text(Path::new(path)).map_err(unreadable)?;
             if text.len() > MAX_BYTES {
@@ -93,8 +120,10 @@ impl Descriptions {
             }
             let dir = absolute.parent().unwrap_or(Path::new("/"));
             let system = parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned()))?;
-            (plain, Loaded { system, secrets: Vec::new(), summary: None })
+            (plain, Loaded { system, secrets: Vec::new(), in_files: Vec::new(), summary: None })
         };
+        loaded.in_files.extend(assignments(&small_file(&loaded.system.whole.dir.join(".env"))));
+        loaded.mask_own_texts();
         Ok(all.entry(key).or_insert(Arc::new(loaded)).clone())
     }
 }

@@ -8,6 +8,7 @@ mod compose;
 mod decode;
 mod image;
 mod load;
+pub(crate) mod mask;
 mod nodes;
 mod roles;
 pub(crate) mod secrets;
@@ -16,6 +17,7 @@ pub(crate) mod stored;
 mod test;
 mod values;
 mod vary;
+pub(crate) mod vault;
 
 pub(crate) use compose::PROJECT_NAME;
 pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
@@ -28,6 +30,7 @@ pub use vary::variations;
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::stored::description_changes;
+    pub use super::vault::{masked, withhold_secrets};
 }
 
 #[cfg(test)]

@@ -6,12 +6,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use serde_json::Value as Json;
-use squall_compose::internal::suggests_secret;
+use squall_compose::internal::{passwords, suggests_secret};
 
 use super::load::Loaded;
 
-const OPEN: &str = "<secret ";
-const CLOSE: char = '>';
+pub(super) const OPEN: &str = "<secret ";
+pub(super) const CLOSE: char = '>';
 /// A shorter value from a file of variables, such as `1` or `db`, is hidden only where it is a whole word.
 const WORD_CHARS_MAX: usize = 5;
 
@@ -19,7 +19,9 @@ const WORD_CHARS_MAX: usize = 5;
 #[derive(Clone, Debug)]
 pub(super) struct Secret {
     name: String,
-    value: String,
+    pub value: String,
+    /// Whether its name or its place says that it is a secret. Otherwise it only comes from a file of variables.
+    pub is_sensitive: bool,
     /// Whether it is hidden within a longer word too, as in `-pPASSWORD`.
     within_words: bool,
 }
@@ -27,8 +29,9 @@ pub(super) struct Secret {
 impl Secret {
     /// The value of a variable. `sensitive` says that it is a secret whatever its name.
     pub fn new(name: &str, value: &str, sensitive: bool) -> Secret {
-        let within_words = sensitive || suggests_secret(name) || value.len() > WORD_CHARS_MAX;
-        Secret { name: name.replace([CLOSE, '='], "_"), value: value.to_owned(), within_words }
+        let is_sensitive = sensitive || suggests_secret(name);
+        let within_words = is_sensitive || value.len() > WORD_CHARS_MAX;
+        Secret { name: name.replace([CLOSE, '='], "_"), value: value.to_owned(), is_sensitive, within_words }
     }
 
     fn is_at(&self, text: &str, at: usize) -> bool {
@@ -88,7 +91,7 @@ pub(crate) fn reveal(json: &mut Json, hidden: &BTreeMap<&str, &str>) {
 
 /// Adds the secrets that the description itself gives away: the values of variables and options whose names suggest
 /// one, and the passwords in URLs. `name` is that of the variable that `json` belongs to, if any.
-fn find(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
+pub(super) fn find(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
     match json {
         Json::String(text) => {
             secrets.extend(suggests_secret(name).then(|| Secret::new(name, text, true)));
@@ -113,22 +116,7 @@ fn find(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
     }
 }
 
-/// The passwords in a text: of URLs, and settings such as `password=…` in a query, a connection string or a flag.
-fn passwords(text: &str) -> impl Iterator<Item = &str> {
-    let of_urls = text.split("://").skip(1).filter_map(|rest| {
-        // People do not always escape a `/` or an `@` in a password.
-        let (user, password) = rest.split(char::is_whitespace).next()?.rsplit_once('@')?.0.split_once(':')?;
-        (!user.contains('/')).then_some(password)
-    });
-    let settings =
-        text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
-            let (name, value) = word.split_once('=')?;
-            suggests_secret(name).then(|| value.trim_matches(['"', '\'']))
-        });
-    of_urls.chain(settings)
-}
-
-fn for_each_text(json: &mut Json, change: &mut dyn FnMut(&mut String)) {
+pub(crate) fn for_each_text(json: &mut Json, change: &mut dyn FnMut(&mut String)) {
     match json {
         Json::String(text) => change(text),
         Json::Array(items) => items.iter_mut().for_each(|item| for_each_text(item, change)),

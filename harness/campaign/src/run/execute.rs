@@ -19,7 +19,7 @@ use super::ending::{Ending, fault_kinds};
 use super::gaps::Simulated;
 use super::judge::judge;
 use super::options::JudgeOptions;
-use super::{gaps, logs, messages, model, simulation, watch};
+use super::{gaps, logs, messages, model, scrub, simulation, watch};
 use crate::store::{self, MESSAGES_PAGE, json, resume};
 
 /// The time limit for all checks of a run. Whatever is undecided by then is reported as unknown.
@@ -50,6 +50,7 @@ pub(crate) async fn run(
     let _warnings = crate::warnings::RunWarnings::of(&dir);
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
     store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
+    let mask = described.as_ref().map(|described| described.mask.clone()).unwrap_or_default();
     let stored = match &described {
         Some(described) => described.store(&dir).await,
         None => Ok(()),
@@ -64,6 +65,7 @@ pub(crate) async fn run(
         squall_engine::run(spec, provider, stop, progress.clone(), watcher).await.map(drop)
     };
     progress.phase("check");
+    let ended = ended.and(scrub::files(&dir, &mask));
     let gaps = Simulated::of(&dir);
     let has_log = || read_log_file(&dir.join(LOG_FILE)).is_ok_and(|(history, _)| history.run.is_some());
     if let Err(error) = &ended
@@ -101,6 +103,7 @@ pub(crate) async fn run(
                 Ok(None)
             }
         })?;
+        let log = scrub::log(&dir, &mask, log)?;
         match options.result_only {
             true => judge_log(&dir, &*workload, &options, None, log).map(JudgedLog::result),
             false => judge_and_store(&dir, &*workload, &options, None, log),
@@ -160,8 +163,11 @@ fn unsupported_at_start(
 ) -> Result<RunResult, Error> {
     let mut history = History::default();
     history.run = Some(Box::new(header));
-    let mut facts =
-        Facts { expected: options.expected.clone(), error: Some(error.to_string()), ..Facts::default() };
+    let mut facts = Facts {
+        expected: options.expected.clone(),
+        error: Some(crate::internal::masked(&error.to_string())),
+        ..Facts::default()
+    };
     let mut verdicts = Vec::new();
     gaps::apply(gaps, &mut verdicts, &mut facts);
     let results = squall_reports::results(&history, &verdicts, &facts);

@@ -11,10 +11,13 @@ use squall_targets::declared::internal::System;
 
 use crate::campaign::RunPlan;
 use crate::declared::secrets;
+use crate::declared::vault::{with_secrets, withhold_secrets};
 use crate::internal::Loaded;
 use crate::store;
 
 const FILE: &str = "engine.json";
+/// The argument with the target's options, if some are secrets. No secret has such a name.
+const OPTIONS: &str = "<options>";
 
 /// All that the engine needs. It reads no description, environment or cache, so these cannot change the run.
 #[derive(Serialize, Deserialize)]
@@ -31,7 +34,11 @@ impl Handover {
     pub fn write(&self, dir: &Path, loaded: Option<&Loaded>) -> Result<Vec<OsString>, Error> {
         let mut json =
             serde_json::to_value(self).map_err(|e| Error::Broken(format!("writing {FILE}: {e}")))?;
-        let hidden = loaded.map(|loaded| loaded.hide_secrets(&mut json["system"])).unwrap_or_default();
+        let mut hidden = loaded.map(|loaded| loaded.hide_secrets(&mut json["system"])).unwrap_or_default();
+        let options = with_secrets(&self.plan.target.options).map_err(|e| Error::Config(e.0))?;
+        if options != self.plan.target.options {
+            hidden.insert(OPTIONS.to_owned(), options.to_string());
+        }
         store::write(&dir.join(FILE), json.to_string().as_bytes())?;
         Ok(hidden.into_iter().map(|(name, value)| format!("{name}={value}").into()).collect())
     }
@@ -45,6 +52,11 @@ impl Handover {
         let pairs = args.iter().filter_map(|arg| arg.to_str()?.split_once('='));
         let hidden: BTreeMap<&str, &str> = pairs.collect();
         secrets::reveal(&mut json["system"], &hidden);
-        serde_json::from_value(json).with_context(context)
+        let mut handover: Handover = serde_json::from_value(json).with_context(context)?;
+        if let Some(options) = hidden.get(OPTIONS) {
+            handover.plan.target.options = serde_json::from_str(options).with_context(context)?;
+            withhold_secrets(&mut handover.plan.target);
+        }
+        Ok(handover)
     }
 }

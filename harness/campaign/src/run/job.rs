@@ -17,7 +17,7 @@ use super::options::JudgeOptions;
 use super::watch::FOUND;
 use crate::Registry;
 use crate::campaign::{Liveness, RunPlan};
-use crate::internal::plan_text;
+use crate::internal::{masked, plan_text};
 use crate::store::{self, RESULTS, resume};
 
 /// A run that owns its specification, options and provider, so that it can be moved to a task.
@@ -147,7 +147,7 @@ fn broken(header: RunHeader, expected: Expected, error: Error, dir: &Path) -> Ru
         Error::Harmed { why, left } => (why, left),
         other => (other.to_string(), Vec::new()),
     };
-    let facts = Facts { expected, error: Some(why), still_harmed, ..Facts::default() };
+    let facts = Facts { expected, error: Some(masked(&why)), still_harmed, ..Facts::default() };
     let results = squall_reports::results(&history, &[], &facts);
     let kept = store::json(&results).and_then(|bytes| store::write(&dir.join(RESULTS), &bytes));
     // The write may fail for the same reason as the run, which the result already reports.

@@ -15,6 +15,7 @@ mod model;
 mod observer;
 mod options;
 mod runner;
+pub(crate) mod scrub;
 pub mod simulation;
 mod target_folder;
 mod watch;

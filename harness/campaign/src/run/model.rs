@@ -21,7 +21,7 @@ use squall_history::{History, Op, Outcome, Value};
 use crate::store;
 use crate::timer::Timer;
 
-const FILE: &str = "model.json";
+pub(super) const FILE: &str = "model.json";
 const CHECK: &str = "linearizable";
 const MODEL: &str = "model";
 /// How many answers are remembered.

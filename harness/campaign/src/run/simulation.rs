@@ -99,9 +99,11 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let _warnings = RunWarnings::of(dir);
     let Handover { plan, system, stop_on_anomaly } = Handover::read(dir, args)?;
     let mut spec = match system {
-        Some(system) => {
-            plan.spec_of(Arc::new(system.target(&plan.target.options)?), registry, dir.to_owned())?
-        }
+        Some(system) => plan.spec_of(
+            Arc::new(system.target(&crate::declared::vault::with_secrets(&plan.target.options)?)?),
+            registry,
+            dir.to_owned(),
+        )?,
         None => plan.spec(registry, dir.to_owned())?,
     };
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.

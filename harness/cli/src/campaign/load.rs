@@ -52,9 +52,10 @@ pub(crate) fn load_for(
     Ok(campaign)
 }
 
-/// Gives a Compose file its variables, and lets the user know of its warnings and of work on images.
+/// Withholds secret options, gives a Compose file its variables, and lets the user know of its warnings and of work on images.
 pub(crate) fn prepare_target(registry: &Registry, target: &mut Choice) -> Result<(), Refused> {
     squall_targets::declared::internal::report_image_progress(say);
+    squall_campaign::internal::withhold_secrets(target);
     descriptions(registry)
         .read_compose_variables(target)?
         .iter()

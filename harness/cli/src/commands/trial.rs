@@ -8,6 +8,7 @@ use anyhow::Context;
 use serde::Serialize;
 use serde_json::Value as Json;
 use squall_campaign::internal::descriptions;
+use squall_campaign::internal::{masked, scrub_run};
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
@@ -203,8 +204,9 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
     match ended {
         Ok(version) => document.version = version,
         Err(squall_engine::Error::Interrupted) => return Ok(Exit::Interrupted),
-        Err(e) => document.problems.push(e.to_string()),
+        Err(e) => document.problems.push(masked(&e.to_string())),
     }
+    scrub_run(&run_dir)?;
     let gaps = Gaps::of(&run_dir);
     if let Ok((history, _)) = read_log_file(&run_dir.join(LOG_FILE)) {
         look(&history, &needed, &mut document);
@@ -263,7 +265,7 @@ async fn tell_what_is_awaited(progress: Progress, begun: Instant) {
     loop {
         tokio::time::sleep(PROGRESS_EVERY).await;
         if let Some(what) = progress.look().deployment.and_then(|deployment| deployment.awaited()) {
-            say(&format!("{:3} s  waiting for {}", begun.elapsed().as_secs(), inert_lines(&what)));
+            say(&format!("{:3} s  waiting for {}", begun.elapsed().as_secs(), inert_lines(&masked(&what))));
         }
     }
 }

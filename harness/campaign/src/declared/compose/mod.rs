@@ -12,13 +12,14 @@ use std::sync::Arc;
 
 use serde_json::Value as Json;
 use squall_compose::internal::Snapshot;
-use squall_compose::{Project, Service};
+use squall_compose::{Content, Project, Service};
 use squall_targets::declared::Definition;
 use squall_targets::declared::internal::System;
 
 use super::cast::{self, Mismatch};
 use super::decode::{self, Scope};
 use super::load::{Descriptions, Loaded};
+use super::mask::{assignments, small_file};
 use super::secrets::Secret;
 use crate::Refused;
 use crate::campaign::Choice;
@@ -42,7 +43,19 @@ pub(super) fn load(path: &str, options: &Json, files: &Arc<Snapshot>) -> Result<
     let secrets =
         hidden.filter_map(|it| Some(Secret::new(&it.name, it.value.as_deref()?, it.is_sensitive())));
     let secrets = secrets.chain(from_env_files.iter().map(|(name, value)| Secret::new(name, value, false)));
-    Ok(Loaded { system: system(&project)?, secrets: secrets.collect(), summary: Some(project.to_string()) })
+    let mut in_files = Vec::new();
+    for secret in project.services.iter().flat_map(|service| &service.secrets) {
+        if let Content::HostFile(path) = &secret.content {
+            let text = small_file(path);
+            in_files.extend(assignments(&text).chain([Secret::new("", &text, true)]));
+        }
+    }
+    Ok(Loaded {
+        system: system(&project)?,
+        secrets: secrets.collect(),
+        in_files,
+        summary: Some(project.to_string()),
+    })
 }
 
 fn system(project: &Project) -> Result<System, Refused> {

@@ -12,6 +12,7 @@ use squall_compose::{Options, internal};
 use crate::Refused;
 use crate::campaign::Choice;
 use crate::declared::load::Descriptions;
+use crate::declared::vault::with_secrets;
 
 /// The option with the files that are merged into the first. All other options are variables.
 pub(super) const OVERRIDES: &str = "overrides";
@@ -29,7 +30,8 @@ impl Descriptions {
         if !internal::is_compose_file(path, &self.files) {
             return Ok(Vec::new());
         }
-        let options = Options { process_env: None, ..options(&target.name, &target.options)? };
+        let options =
+            Options { process_env: None, ..options(&target.name, &with_secrets(&target.options)?)? };
         let (project, _) = internal::load(path, &options, &self.files).map_err(|e| Refused(e.to_string()))?;
         for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
             if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {

@@ -1,0 +1,226 @@
+//! Masks secrets in the folder of a run that has ended, before anything is made from it.
+
+use std::fs::{self, File, Permissions};
+use std::io;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::Value as Json;
+use squall_checkers::run::Properties;
+use squall_engine::Error;
+use squall_engine::described::OWN;
+use squall_engine::run::LOG_FILE;
+use squall_history::runlog::{LogReader, LogWriter, read_log_file};
+use squall_history::{Entry, Value};
+
+use super::ending::Ending;
+use super::execute::Log;
+use crate::declared::mask::Mask;
+use crate::declared::secrets::for_each_text;
+use crate::declared::vault;
+use crate::store;
+
+/// The fields of notes that checks compare with names. A password may be any word, and must not change a verdict.
+const NAMES: [&str; 14] = [
+    "kind",
+    "name",
+    "node",
+    "program",
+    "cause",
+    "operations",
+    "eventually",
+    "final",
+    "violated",
+    "required_faults",
+    "check",
+    "valid",
+    "type",
+    "signature",
+];
+const CHUNK_BYTES: usize = 1 << 20;
+
+/// Masks the run's log on disk, and returns it as it is now.
+pub(super) fn log(dir: &Path, mask: &Mask, mut log: Log) -> Result<Log, Error> {
+    if mask.is_empty() {
+        return Ok(log);
+    }
+    let path = dir.join(LOG_FILE);
+    let failed =
+        |why: String| Error::Broken(format!("cannot remove the secrets from {}: {why}", path.display()));
+    // The values of squall's own workloads are numbers and fixed words.
+    let has_own_values = log.history.run.as_ref().is_some_and(|run| run.workload == OWN);
+    let error = log.ending.error.as_deref().map(|error| mask.text(error));
+    if let Some(bytes) = masked_log(&path, mask, has_own_values).map_err(|e| failed(e.to_string()))? {
+        store::write(&path, &bytes)?;
+        log.history = read_log_file(&path).map_err(|e| failed(e.to_string()))?.0;
+        log.ending = Ending::stored(&log.history, dir).map_err(failed)?;
+    }
+    log.ending.error = error;
+    if Properties::has_model(&log.history) {
+        // The client has run once more, for its model.
+        files(dir, mask)?;
+    }
+    Ok(log)
+}
+
+/// Masks all known secrets in the folder of a run that was executed without a [`super::Job`].
+pub fn scrub_run(dir: &Path) -> anyhow::Result<()> {
+    let (mask, path) = (vault::mask(), dir.join(LOG_FILE));
+    if path.exists() {
+        files(dir, &mask)?;
+        masked_log(&path, &mask, true)?.map(|bytes| store::write(&path, &bytes)).transpose()?;
+    }
+    Ok(())
+}
+
+/// `None` if the log has no secret.
+fn masked_log(path: &Path, mask: &Mask, has_own_values: bool) -> anyhow::Result<Option<Vec<u8>>> {
+    let (mut reader, mut writer) = (LogReader::new(File::open(path)?), LogWriter::new(Vec::new())?);
+    let mut has_changed = false;
+    while let Some(frame) = reader.next_frame()? {
+        for entry in &frame.entries {
+            let masked = masked_entry(entry.clone(), mask, has_own_values);
+            has_changed |= masked != *entry;
+            writer.push(&masked);
+        }
+        writer.seal(frame.watermark)?;
+    }
+    Ok(has_changed.then(|| writer.into_inner()))
+}
+
+fn masked_entry(mut entry: Entry, mask: &Mask, has_own_values: bool) -> Entry {
+    let mut text = |text: &mut String| *text = mask.text(text);
+    match &mut entry {
+        Entry::Run(header) => {
+            text(&mut header.target_version);
+            header
+                .options
+                .get_mut("target")
+                .into_iter()
+                .for_each(|options| for_each_text(options, &mut text));
+        }
+        Entry::Op(event) => {
+            if has_own_values {
+                (event.key, event.value) = (masked_value(&event.key, mask), masked_value(&event.value, mask));
+            }
+            if let Some(meta) = &mut event.meta {
+                meta.error.iter_mut().for_each(text);
+                fields(&mut meta.more.iter_mut(), mask);
+            }
+        }
+        Entry::Fault(fault) => {
+            text(&mut fault.description);
+            fields(&mut fault.evidence.iter_mut(), mask);
+        }
+        Entry::Note(note) => {
+            text(&mut note.text);
+            fields(&mut note.data.iter_mut(), mask);
+        }
+        Entry::Process(_) | Entry::Phase(_) => {}
+    }
+    entry
+}
+
+fn fields(all: &mut dyn Iterator<Item = (&String, &mut Json)>, mask: &Mask) {
+    fn field(json: &mut Json, mask: &Mask) {
+        match json {
+            Json::String(text) => *text = mask.text(text),
+            Json::Array(items) => items.iter_mut().for_each(|item| field(item, mask)),
+            Json::Object(entries) => fields(&mut entries.iter_mut(), mask),
+            _ => {}
+        }
+    }
+    all.filter(|(key, _)| !NAMES.contains(&key.as_str())).for_each(|(_, json)| field(json, mask));
+}
+
+fn masked_value(value: &Value, mask: &Mask) -> Value {
+    match value {
+        Value::Str(text) => Value::str(mask.text(text)),
+        Value::List(items) => {
+            Value::list(items.iter().map(|item| masked_value(item, mask)).collect::<Vec<_>>())
+        }
+        Value::Map(entries) => Value::Map(Arc::new(
+            entries.iter().map(|(key, item)| (key.clone(), masked_value(item, mask))).collect(),
+        )),
+        other => other.clone(),
+    }
+}
+
+/// Masks what programs have left in the run's folder: logs, data and captures.
+pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
+    // squall reads these again, and has written them without secrets.
+    let is_own = |path: &Path| path.extension().is_some_and(|it| it == "json" || it == "yaml" || it == "zst");
+    let all = || {
+        fs::read_dir(dir)?.try_for_each(|entry| match entry?.path() {
+            path if is_own(&path) && !path.ends_with(super::model::FILE) => Ok(()),
+            path => tree(&path, mask),
+        })
+    };
+    let result = if mask.is_empty() { Ok(()) } else { all() };
+    result.map_err(|e| Error::io(format!("cannot remove the secrets from {}", dir.display()), e))
+}
+
+/// Links are never followed, because they may lead to the user's files.
+fn tree(path: &Path, mask: &Mask) -> io::Result<()> {
+    let about = path.symlink_metadata()?;
+    let needed = if about.is_dir() { 0o700 } else { 0o400 };
+    if (about.is_dir() || about.is_file()) && about.mode() & needed != needed {
+        fs::set_permissions(path, Permissions::from_mode(about.mode() | needed))?;
+    }
+    if about.is_dir() {
+        let entries: Vec<_> = fs::read_dir(path)?.collect::<io::Result<_>>()?;
+        entries.iter().try_for_each(|entry| tree(&entry.path(), mask))
+    } else if about.is_file() {
+        file(path, about.len(), mask)
+    } else {
+        Ok(())
+    }
+}
+
+/// Replaces a file with a masked copy, so that another name of the same file keeps its contents.
+fn file(path: &Path, length: u64, mask: &Mask) -> io::Result<()> {
+    let (source, copy) = (File::open(path)?, path.with_file_name(".squall-masked"));
+    let (reach, mut masked) = (mask.reach() as u64, None);
+    for start in (0..length).step_by(CHUNK_BYTES) {
+        // A secret may lie across either end of the chunk.
+        let (end, from) = (length.min(start + CHUNK_BYTES as u64), start.saturating_sub(reach));
+        let mut bytes = vec![0; (length.min(end + reach) - from) as usize];
+        source.read_exact_at(&mut bytes, from)?;
+        if mask.bytes(&mut bytes) {
+            let out = match &mut masked {
+                Some(out) => out,
+                None => {
+                    let out = masked.insert(File::create_new(&copy)?);
+                    io::copy(&mut &source, out)?;
+                    out
+                }
+            };
+            out.write_all_at(&bytes[(start - from) as usize..(end - from) as usize], start)?;
+        }
+    }
+    let Some(out) = masked else { return Ok(()) };
+    out.set_permissions(source.metadata()?.permissions())?;
+    fs::rename(copy, path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn secrets_are_masked_across_chunks_and_never_through_links() {
+        let (run, user) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (original, padding) = (user.path().join("file"), ".".repeat(CHUNK_BYTES - 3));
+        let text = format!("{padding}a\"b/cd a\\\"b/cd a%22b%2Fcd");
+        fs::write(&original, &text).unwrap();
+        fs::hard_link(&original, run.path().join("hard")).unwrap();
+        std::os::unix::fs::symlink(user.path(), run.path().join("soft")).unwrap();
+        let mut mask = Mask::new();
+        mask.add("a\"b/cd");
+        files(run.path(), &mask).unwrap();
+        let masked = fs::read_to_string(run.path().join("hard")).unwrap();
+        assert_eq!(masked.strip_prefix(&padding), Some("****** ******* **********"));
+        assert!(fs::read_to_string(original).unwrap() == text);
+    }
+}

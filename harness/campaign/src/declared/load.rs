@@ -41,8 +41,6 @@ pub struct Loaded {
     pub system: System,
     /// Values in the system that must not be stored, beside those that their place or their name gives away.
     pub(super) secrets: Vec<Secret>,
-    /// Secrets in files that programs may read themselves.
-    pub(super) in_files: Vec<Secret>,
     /// What squall makes of a Compose file, for people.
     pub summary: Option<String>,
 }
@@ -120,9 +118,10 @@ impl Descriptions {
             }
             let dir = absolute.parent().unwrap_or(Path::new("/"));
             let system = parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned()))?;
-            (plain, Loaded { system, secrets: Vec::new(), in_files: Vec::new(), summary: None })
+            (plain, Loaded { system, secrets: Vec::new(), summary: None })
         };
-        loaded.in_files.extend(assignments(&small_file(&loaded.system.whole.dir.join(".env"))));
+        // Programs may read this file themselves.
+        loaded.secrets.extend(assignments(&small_file(&loaded.system.whole.dir.join(".env"))));
         loaded.mask_own_texts();
         Ok(all.entry(key).or_insert(Arc::new(loaded)).clone())
     }

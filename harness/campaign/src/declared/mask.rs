@@ -99,7 +99,8 @@ pub(super) fn assignments(text: &str) -> impl Iterator<Item = Secret> {
         let value = value.trim();
         let quoted =
             ['"', '\''].into_iter().find_map(|mark| Some(value.strip_prefix(mark)?.split_once(mark)?.0));
-        Some(Secret::new(name, quoted.or(value.split(" #").next())?.trim(), false))
+        let value = quoted.or(value.split(" #").next())?.trim();
+        (value.len() >= SECRET_BYTES_MIN).then(|| Secret::new(name.trim(), value, false))
     })
 }
 
@@ -107,7 +108,7 @@ impl Loaded {
     /// The mask for a run of this system with these options.
     pub(crate) fn mask(&self, options: &Json) -> Mask {
         let system = &self.system;
-        let mut secrets = [&self.secrets[..], &self.in_files].concat();
+        let mut secrets = self.secrets.clone();
         find(&json!({"system": system.portable(&Path::to_owned), "options": options}), "", &mut secrets);
         let images = system.roles.iter().filter_map(|role| role.image.as_ref());
         for mount in images.clone().flat_map(|image| &image.mounts) {

@@ -34,6 +34,7 @@ mod power_loss;
 mod replay;
 mod rotation;
 mod runs;
+mod sabotage;
 mod simulated;
 mod ssh;
 mod support;
@@ -56,6 +57,8 @@ fn main() -> ExitCode {
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
     squall_testing::main(
         6,
-        [gate::tests(), maelstrom::tests(), replay::tests(), nightly::tests()].into_iter().flatten(),
+        [gate::tests(), maelstrom::tests(), replay::tests(), sabotage::tests(), nightly::tests()]
+            .into_iter()
+            .flatten(),
     )
 }

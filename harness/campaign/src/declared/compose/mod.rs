@@ -47,13 +47,12 @@ pub(super) fn load(path: &str, options: &Json, files: &Arc<Snapshot>) -> Result<
     for secret in project.services.iter().flat_map(|service| &service.secrets) {
         if let Content::HostFile(path) = &secret.content {
             let text = small_file(path);
-            in_files.extend(assignments(&text).chain([Secret::new("", &text, true)]));
+            in_files.extend(assignments(&text).chain([Secret::new("file", text.trim(), true)]));
         }
     }
     Ok(Loaded {
         system: system(&project)?,
-        secrets: secrets.collect(),
-        in_files,
+        secrets: secrets.chain(in_files).collect(),
         summary: Some(project.to_string()),
     })
 }

@@ -77,7 +77,7 @@ impl Workload for Counter {
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         match consistency {
-            "linearizable" => Ok(vec![Box::new(Bounds)]),
+            "linearizable" | "strict-serializable" => Ok(vec![Box::new(Bounds)]),
             other => Err(Error::Config(format!(
                 "the workload `counter` cannot be checked against `{other}`; supported models: linearizable"
             ))),

@@ -77,7 +77,7 @@ impl Workload for Queue {
             _ if self.options.at_least_once => {
                 Ok(vec![Box::new(TotalQueue { at_least_once: true, seen_empty: true })])
             }
-            "linearizable" => Ok(vec![
+            "linearizable" | "strict-serializable" => Ok(vec![
                 // The checks share a time limit, which the search could use up.
                 Box::new(TotalQueue { at_least_once: false, seen_empty: true }),
                 Box::new(Linearizable::new(LinearOptions::new(ModelName::FifoQueue))),

@@ -73,6 +73,12 @@ impl Register {
 }
 
 impl Register {
+    /// Whether the model is checked as linearizability. Strict serializability is the same for operations on one key, but
+    /// its own check knows no compare-and-set.
+    fn is_linearizable(&self, consistency: &str) -> bool {
+        consistency == "linearizable" || consistency == "strict-serializable" && self.options.cas > 0.0
+    }
+
     /// Checks for models weaker than linearizability, which cover only reads and writes.
     fn weaker(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         // `strongest` accepts compare-and-set, because it can at least decide linearizability.
@@ -127,7 +133,7 @@ impl Workload for Register {
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         match consistency {
-            "linearizable" => {
+            _ if self.is_linearizable(consistency) => {
                 let options = LinearOptions::new(ModelName::CasRegister);
                 Ok(vec![Box::new(Linearizable::new(LinearOptions { certificate: true, ..options }))])
             }
@@ -138,7 +144,7 @@ impl Workload for Register {
     fn live(&self, consistency: &str) -> Option<Box<dyn IncrementalCheck>> {
         let options = LinearOptions::new(ModelName::CasRegister);
         match consistency {
-            "linearizable" => Some(Box::new(Incremental::new(options))),
+            _ if self.is_linearizable(consistency) => Some(Box::new(Incremental::new(options))),
             // `strongest` cannot end a run early, so it has no live check.
             "strongest" => None,
             other => {

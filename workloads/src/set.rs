@@ -75,12 +75,16 @@ impl Workload for Set {
     }
 
     fn settle(&self, consistency: &str) -> Duration {
-        if consistency == "linearizable" { Duration::ZERO } else { self.options.settle }
+        if matches!(consistency, "linearizable" | "strict-serializable") {
+            Duration::ZERO
+        } else {
+            self.options.settle
+        }
     }
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         match consistency {
-            "linearizable" => Ok(vec![Box::new(SetFull { linearizable: true })]),
+            "linearizable" | "strict-serializable" => Ok(vec![Box::new(SetFull { linearizable: true })]),
             // Weaker promises still forbid losing what was acknowledged.
             "sequential" | "serializable" => {
                 let check = Settled::new(SetFull { linearizable: false }, &["lost"]);

@@ -86,7 +86,9 @@ impl Workload for Lease {
 
     fn checks(&self, consistency: &str) -> Result<Vec<Box<dyn Check>>, Error> {
         match consistency {
-            "linearizable" => Ok(vec![Box::new(Expiry { grace: self.options.grace })]),
+            "linearizable" | "strict-serializable" => {
+                Ok(vec![Box::new(Expiry { grace: self.options.grace })])
+            }
             other => Err(Error::Config(format!(
                 "the workload `lease` cannot be checked against `{other}`; supported models: linearizable"
             ))),

@@ -29,6 +29,7 @@ pub mod internal {
     pub use crate::registry::internal::*;
     pub use crate::run::fit::check;
     pub use crate::run::scrub::scrub_run;
+    pub use crate::store::remove::remove_tree;
 }
 
 pub use exit::{Exit, Refused};

@@ -33,6 +33,9 @@ pub struct Rate {
     pub runs: u32,
     /// Those of them with the anomaly.
     pub failed: u32,
+    /// Those of them that could not have shown it, for example for lack of a verdict.
+    #[serde(default)]
+    pub undecided: u32,
 }
 
 impl Rate {

@@ -49,12 +49,14 @@ impl RunPlan {
         let (target, mut warnings) = (self.target.clone(), Vec::new());
         for path in self.paths() {
             let old = PathBuf::from(&*path);
-            // Another user's cache may exist and still be unreadable.
-            if old.is_dir() || std::fs::File::open(&old).is_ok() {
-                continue;
-            }
             let is_same =
                 |found: &Path| *path != target.name || same_system(found, &target.options, run).is_some();
+            // Another user's cache may exist and still be unreadable.
+            let exists = old.is_dir() || std::fs::File::open(&old).is_ok();
+            // Older runs have relative paths, which may name another system's file in this working directory.
+            if exists && (old.is_absolute() || is_same(&old)) {
+                continue;
+            }
             if let Some(found) = find_shipped(&old).or_else(|| find_moved(&old, run, &is_same)) {
                 if !is_same_version(&old, &found) {
                     warnings.push(format!("{path} does not exist; using {}", found.display()));

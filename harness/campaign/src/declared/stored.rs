@@ -42,6 +42,11 @@ impl Loaded {
         Ok(json)
     }
 
+    /// The stored values by the keys of the description.
+    pub fn stored_keys(&self) -> Result<BTreeMap<String, Json>, Error> {
+        Ok(by_key(&self.stored_json(None)?).into_iter().map(|(key, value)| (key, value.clone())).collect())
+    }
+
     /// Writes the system into the folder of a run.
     pub(crate) fn store(&self, with_images: Option<&System>, dir: &Path) -> Result<(), Error> {
         let json = self.stored_json(with_images)?;

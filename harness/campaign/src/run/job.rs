@@ -96,7 +96,7 @@ impl Job {
         let dir = self.spec.dir.clone();
         let result = self.run(stop, Progress::default()).await;
         let seen = look(&dir, &result);
-        match std::fs::remove_dir_all(&dir) {
+        match store::remove::remove_tree(&dir) {
             Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
             _ => Ok((result, seen)),
         }

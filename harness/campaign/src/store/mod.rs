@@ -8,6 +8,7 @@ mod create;
 mod find;
 mod lock;
 mod past;
+pub(crate) mod remove;
 pub(crate) mod resume;
 pub(crate) mod retention;
 mod summary;

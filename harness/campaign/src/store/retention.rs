@@ -29,7 +29,7 @@ pub(crate) fn strip(run: &Path, results: &mut Results) -> Result<u64, Error> {
         let size = size(&path);
         let removed = match fs::symlink_metadata(&path) {
             Err(_) => continue,
-            Ok(meta) if meta.is_dir() => fs::remove_dir_all(&path),
+            Ok(meta) if meta.is_dir() => super::remove::remove_tree(&path),
             Ok(_) => fs::remove_file(&path),
         };
         removed.map_err(|e| Error::io(format!("{} cannot be removed", path.display()), e))?;

@@ -34,11 +34,11 @@ pub fn annotations(document: &Document) -> String {
 
 /// Escapes a value so that it cannot start another workflow command on a new line.
 pub(crate) fn message(text: &str) -> String {
-    inert(text).replace('%', "%25").replace("::", ": :")
+    inert(text).replace('%', "%25").replace("::", ": :").replace("##[", "##\\[")
 }
 
 pub(crate) fn property(text: &str) -> String {
-    inert(text).replace('%', "%25").replace(':', "%3A").replace(',', "%2C")
+    inert(text).replace('%', "%25").replace(':', "%3A").replace(',', "%2C").replace("##[", "##\\[")
 }
 
 /// The summary of a job: a sentence and a table of runs, those that did not pass first.

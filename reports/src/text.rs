@@ -29,8 +29,8 @@ fn is_active(c: char) -> bool {
         | '\u{e0000}'..='\u{e007f}')
 }
 
-/// Makes a text of several lines inert: line breaks stay. A name with a line break must not begin a line that GitHub takes
-/// for a command (`::error::`, `##[error]`).
+/// Makes a text of several lines inert: line breaks stay. Nothing in it is a command for GitHub, which looks for
+/// `::error::` at the start of a line and for `##[error]` anywhere.
 pub fn inert_lines(text: &str) -> String {
     let plain = |line: &str| {
         let line = inert(line);
@@ -42,7 +42,7 @@ pub fn inert_lines(text: &str) -> String {
             _ => line,
         }
     };
-    text.lines().map(plain).collect::<Vec<_>>().join("\n")
+    text.lines().map(plain).collect::<Vec<_>>().join("\n").replace("##[", "##\\[")
 }
 
 /// At most `limit` characters; what was cut is said.

@@ -68,7 +68,9 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
         Err(e) => return refuse(&e, &typed),
     };
     look::choose(cli.color, cli.quiet);
-    warnings::listen(cli.verbose.then_some(|event| drop(io::stderr().write_all(event))));
+    warnings::listen(cli.verbose.then_some(|event| {
+        drop(writeln!(io::stderr(), "{}", squall_reports::text::inert_lines(&String::from_utf8_lossy(event))))
+    }));
     if nemesis && matches!(cli.command, Command::Run(_)) {
         look::note("--nemesis is an alias of --faults");
     }

@@ -70,6 +70,7 @@ pub(crate) fn columns() -> usize {
 
 /// Shows progress: in place on a terminal, otherwise as a new line.
 pub(crate) fn show_progress(line: &str) {
+    let line = &inert_lines(line);
     // Disable wrapping, in case the terminal is resized.
     offer(match is_live() {
         true => format!("\r\x1b[2K\x1b[?7l{}\x1b[?7h", clip(line, columns() - 1)),

@@ -83,8 +83,18 @@ fn writer() -> Sender<Line> {
     WRITER.get_or_init(start).clone()
 }
 
-/// Writes text to standard output without escaping it. A broken pipe is not an error.
+/// Text without commands for GitHub's runner. The escapes are those of JSON, so a document keeps its meaning.
+fn without_commands(text: &str) -> String {
+    let plain =
+        |line: &str| line.replacen("::", ":\\u003a", usize::from(line.trim_start().starts_with("::")));
+    text.split_inclusive(['\n', '\r']).map(plain).collect::<String>().replace("##[", "#\\u0023[")
+}
+
+/// Writes text to standard output. Only commands for GitHub's runner are escaped, and only there. A broken pipe is not
+/// an error.
 pub fn print(text: &str) -> io::Result<()> {
+    let escaped = std::env::var_os("GITHUB_ACTIONS").map(|_| without_commands(text));
+    let text = escaped.as_deref().unwrap_or(text);
     quietly((|| {
         let mut out = io::stdout().lock();
         out.write_all(text.as_bytes())?;

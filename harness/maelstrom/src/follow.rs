@@ -21,7 +21,7 @@ pub async fn follow(name: String, path: PathBuf) {
     loop {
         match reader.read_until(b'\n', &mut line).await {
             Ok(1..) if line.ends_with(b"\n") => {
-                eprint!("{name}: {}", String::from_utf8_lossy(&line));
+                eprintln!("{name}: {}", printable(&line));
                 line.clear();
             }
             // The rest of the line is still to come, or the next one.
@@ -29,4 +29,9 @@ pub async fn follow(name: String, path: PathBuf) {
             Err(_) => return,
         }
     }
+}
+
+/// A node's line without what GitHub's runner would take for a command, or for the start of another line.
+pub(crate) fn printable(line: &[u8]) -> String {
+    String::from_utf8_lossy(line).trim_end().replace('\r', "\\r").replace("##[", "#\\u0023[")
 }

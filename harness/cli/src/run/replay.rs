@@ -3,7 +3,7 @@
 //! [`ReplayArgs`] is released with public fields, so it cannot gain any. The flags for simulated runs are added to the
 //! command line separately, and travel beside it.
 
-use std::io;
+use std::io::{self, BufRead as _, Write as _};
 use std::path::Path;
 use std::time::Duration;
 
@@ -11,6 +11,7 @@ use anyhow::Context as _;
 use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use squall_campaign::run::runtime;
 use squall_engine::units::parse_duration;
+use squall_reports::text::inert_lines;
 use squall_search::{ReplayOptions, StopAt};
 
 use super::{Console, interruptible};
@@ -90,5 +91,9 @@ fn run(registry: &Registry, args: &ReplayArgs, mut options: ReplayOptions) -> an
 }
 
 fn print_file(path: &Path) -> io::Result<()> {
-    quietly(io::copy(&mut std::fs::File::open(path)?, &mut io::stdout().lock()).map(drop))
+    let mut lines = io::BufReader::new(std::fs::File::open(path)?).split(b'\n');
+    let mut out = io::BufWriter::new(io::stdout().lock());
+    let written =
+        lines.try_for_each(|line| writeln!(out, "{}", inert_lines(&String::from_utf8_lossy(&line?))));
+    quietly(written.and_then(|()| out.flush()))
 }

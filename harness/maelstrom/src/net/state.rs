@@ -334,7 +334,7 @@ impl State {
         for (wanted, what, line) in [(self.trace.sent, "send", sent), (self.trace.received, "recv", received)]
         {
             if wanted && !line.is_empty() {
-                eprintln!("{what} {}", String::from_utf8_lossy(line));
+                eprintln!("{what} {}", crate::follow::printable(line));
             }
         }
     }

@@ -3,6 +3,7 @@
 //! This crate parses no flags and prints nothing. Each search takes options, sends events to a [`SearchObserver`] and
 //! returns a summary.
 
+mod deadline;
 mod hunt;
 mod observer;
 mod replay;

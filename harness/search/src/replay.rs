@@ -6,6 +6,7 @@ mod conclude;
 mod fix;
 mod inspect;
 mod listings;
+mod properties;
 mod study;
 
 use std::num::NonZero;
@@ -23,6 +24,7 @@ use squall_simulated::internal::Listings;
 use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
+use crate::deadline::Pace;
 use crate::rerun::Rerunner;
 use crate::stored::{Stored, findings};
 pub(crate) use branches::Budget;
@@ -79,12 +81,13 @@ impl ReplayOptions {
         !self.trace.is_empty() || self.stop_at.is_some()
     }
 
-    fn budget(&self, time: Duration) -> Budget {
+    fn budget(&self, time: Duration, pace: Pace) -> Budget {
         let processors = || std::thread::available_parallelism().map_or(1, NonZero::get);
         Budget {
             runs: self.nearby.unwrap_or(RUNS),
             time: self.time_limit.unwrap_or(time),
             parallel: self.parallel.unwrap_or_else(processors),
+            pace,
         }
     }
 }
@@ -231,7 +234,16 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
         ))
         .into());
     }
-    plan.spec(registry, PathBuf::new())?;
+    let target = plan.spec(registry, PathBuf::new())?.target;
+    if file.is_relative() && file.is_file() && target.name() != stored.result.target {
+        return Err(Refused(format!(
+            "{} describes `{}`, but the run tested `{}`; replay from the folder of that system",
+            file.display(),
+            target.name(),
+            stored.result.target
+        ))
+        .into());
+    }
     plan.check_feasible(registry)?;
     Ok(plan)
 }

@@ -3,8 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::{ProviderChoice, RunPlan};
+use squall_campaign::internal::remove_tree;
 use squall_campaign::run::{Job, is_interrupted};
 use squall_campaign::store::{Store, time_name};
 use squall_campaign::{Refused, Registry, home};
@@ -13,6 +15,7 @@ use squall_engine::{Progress, Stop};
 use squall_reports::{RunOutcome, RunResult};
 
 use crate::SearchObserver;
+use crate::deadline::{HUNG, Pace, mark_if_hung, within};
 use crate::stored::{Finding, findings};
 
 /// Carries out variants of a stored run, one after the other.
@@ -29,6 +32,7 @@ pub(crate) struct Rerunner<'a> {
     broken: Option<String>,
     /// The anomalies of the latest of [`Rerunner::tries`].
     pub shown: BTreeSet<Finding>,
+    pub pace: Pace,
 }
 
 impl<'a> Rerunner<'a> {
@@ -64,6 +68,7 @@ impl<'a> Rerunner<'a> {
             result_only: true,
             broken: None,
             shown: BTreeSet::new(),
+            pace: Pace::default(),
         }
     }
 
@@ -92,7 +97,7 @@ impl<'a> Rerunner<'a> {
 
     /// Removes the latest run. The next one takes its folder.
     pub fn remove_latest(&mut self) -> std::io::Result<()> {
-        std::fs::remove_dir_all(self.latest())?;
+        remove_tree(&self.latest())?;
         self.count -= 1;
         Ok(())
     }
@@ -113,13 +118,22 @@ impl<'a> Rerunner<'a> {
         let plan = RunPlan { name, ..plan.clone() };
         self.observer.run_planned(&plan);
         let job = Job::new(self.registry, &plan, stop_on_anomaly, dir.clone(), self.provider.clone())?;
-        if self.result_only {
-            return Ok(job.for_result(self.stop.clone()).await?);
-        }
-        let progress = Progress::default();
-        let display = self.observer.track(&job, &progress, (1, 1));
-        let result = job.run(Stop::following(&self.stop), progress).await;
-        drop(display);
+        let limit = match plan.simulation().inspect {
+            // A node waits for the user's debugger for as long as it takes.
+            Some(inspection) if inspection.stop.is_some() => Duration::MAX,
+            Some(_) => Pace::default().limit(&plan, true),
+            None => self.pace.limit(&plan, self.is_deterministic()),
+        };
+        let (begun, own) = (Instant::now(), Stop::default());
+        let mut result = if self.result_only {
+            within(limit, &self.stop, &own, job.for_result(own.clone())).await??
+        } else {
+            let progress = Progress::default();
+            let _display = self.observer.track(&job, &progress, (1, 1));
+            within(limit, &self.stop, &own, job.run(own.clone(), progress)).await?
+        };
+        mark_if_hung(&mut result, &own);
+        self.pace.add(&result, begun.elapsed());
         Ok(result)
     }
 
@@ -144,7 +158,8 @@ impl<'a> Rerunner<'a> {
             // A run that was cut short does not show that the failure is gone.
             tried += u32::from(failed || !self.is_interrupted());
             found += u32::from(failed);
-            if result.outcome != RunOutcome::Error {
+            // A hang depends on the seed, so it is no sign that all tries will break.
+            if result.outcome != RunOutcome::Error || result.reason == HUNG {
                 self.broken = None;
             } else if self.count == 1 {
                 self.broken = Some(result.reason);

@@ -86,16 +86,33 @@ pub(super) fn print_finding(finding: &Finding, folder: &Path) {
 
 /// Prints the end of a hunt. `status` counts its runs.
 pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
-    for problem in summary.problems.iter().take(5) {
-        let what = if problem.outcome == RunOutcome::Error { "broke" } else { "had no verdict" };
-        note(&format!("{} {what}: {}", counted(problem.runs, "run"), shorten(&problem.reason, 300)));
-    }
+    print_problems(summary);
     print_unreached(summary);
+    summary.report.doubts().iter().for_each(|doubt| say(&doubt.reason));
     match summary.kept_going {
         true => print_findings(summary, status),
         false => print_first(summary, status),
     }
     note(&format!("hunt: {}", summary.page));
+}
+
+/// Lists the runs without a verdict, by reason.
+fn print_problems(summary: &HuntSummary) {
+    const LISTED: usize = 10;
+    for problem in summary.problems.iter().take(LISTED) {
+        let what = if problem.outcome == RunOutcome::Error { "broke" } else { "had no verdict" };
+        note(&format!("{} {what}: {}", counted(problem.runs, "run"), shorten(&problem.reason, 600)));
+        let folder = problem.run.as_ref().map(|run| format!("; example: {run}")).unwrap_or_default();
+        note(&format!("  first with seed {}{folder}", problem.first_seed));
+    }
+    if summary.problems.len() > LISTED {
+        note(&format!("… and {} more on the hunt's page", summary.problems.len() - LISTED));
+    }
+    let unfinished = summary.report.evidence.latest.unfinished.iter().map(|seed| format!("seed {seed}"));
+    let unfinished: Vec<String> = unfinished.collect();
+    if !unfinished.is_empty() {
+        note(&format!("unfinished when the search ended: {}", unfinished.join(", ")));
+    }
 }
 
 /// Lists the assertions that no run reached or made true.
@@ -136,7 +153,7 @@ fn print_findings(summary: &HuntSummary, status: &str) {
         note(&format!("{} not shrunk yet; `--resume` does that", counted(pending as u64, "finding")));
     }
     let verdict = match report.new_findings().count() as u64 {
-        0 if report.is_inconclusive() => "too few runs have a verdict".to_owned(),
+        0 if report.is_inconclusive() => "inconclusive".to_owned(),
         0 if report.failed > 0 => "no new findings".to_owned(),
         0 => "nothing found".to_owned(),
         new => counted(new, "new finding"),
@@ -161,6 +178,7 @@ fn print_first(summary: &HuntSummary, status: &str) {
             say(&format!("to reproduce: {}", replay(folder)));
         }
         _ if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),
+        _ if summary.report.is_inconclusive() => say(&format!("inconclusive: {status}")),
         _ if summary.report.failed == 0 => say(&format!("nothing found: {status}")),
         _ => say(&format!("no new failure: {status}")),
     }

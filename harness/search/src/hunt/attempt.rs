@@ -6,23 +6,30 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use squall_campaign::internal::remove_tree;
 use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, Stop};
+use squall_history::SCHEMA_VERSION;
 use squall_reports::hunt::AssertionRuns;
-use squall_reports::{RunOutcome, RunResult};
+use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::{SiteCount, Summary};
 
+use super::cause::cause;
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
-use super::signature::{Symptom, masked, symptoms};
+use super::signature::{Symptom, symptoms};
+use super::sometimes::Sometimes;
+use crate::deadline::{HUNG, Pace, mark_if_hung, within};
 
 /// The folder, inside the hunt's, for runs that are discarded.
 pub(super) const SCRATCH: &str = ".tries";
 /// How often a finding is repeated on a provider that is not deterministic.
 const REPETITIONS: u32 = 3;
+/// The time that a repetition gets beyond the usual limit, because stopping it would lose a finding.
+const REPETITION_GRACE: Duration = Duration::from_secs(60);
 
 /// What all runs share.
 pub(super) struct Shared<'a> {
@@ -38,6 +45,8 @@ pub(super) struct Shared<'a> {
     pub decisive: Cell<bool>,
     /// The stop flags and start times of the runs in progress, by number. Confirmations are not among them.
     pub active: RefCell<HashMap<u64, (Stop, Instant)>>,
+    /// The seeds of the runs that were dropped because the search ended.
+    pub unfinished: RefCell<Vec<u64>>,
 }
 
 /// A run that has ended.
@@ -59,6 +68,7 @@ pub(super) struct Attempt {
 pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub assertions: Vec<AssertionRuns>,
+    pub sometimes: Sometimes,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
     /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
@@ -74,9 +84,6 @@ pub(super) struct Kept {
     pub same: Option<bool>,
 }
 
-/// The reason with which a run is stopped when it takes too long.
-pub(super) const HUNG: &str = "the run took far longer than the others and was stopped";
-
 impl Shared<'_> {
     pub fn groups(&self) -> RefMut<'_, Groups> {
         self.groups.borrow_mut()
@@ -86,13 +93,13 @@ impl Shared<'_> {
     pub async fn attempt(&self, pick: Pick, halt: Stop, number: u64) -> anyhow::Result<Option<Attempt>> {
         let (begun, deterministic) = (Instant::now(), self.provider.is_deterministic());
         let folder = self.dir.join(pick.folder());
-        // The engine raises its own flag when it ends a run early, which must not look like the end of the hunt.
-        let stop = Stop::following(&halt);
+        let seed = pick.recipe.id;
+        // The search raises `halt` when the run hangs, because it knows how long the others take.
         let (mut run, observed) = match deterministic {
-            true => self.discarded(&pick, stop, self.guided).await?,
+            true => self.discarded(&pick, (&halt, Duration::MAX), self.guided).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
-                let run = self.stored(&pick, stop).await?;
+                let run = self.stored(&pick, (&halt, Duration::MAX)).await?;
                 let observed = observe(&folder, &run, self.guided);
                 (run, observed)
             }
@@ -101,35 +108,43 @@ impl Shared<'_> {
         self.active.borrow_mut().remove(&number);
         let cut_short =
             halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
-        let hung = cut_short && halt.reason().as_deref() == Some(HUNG);
-        // Ends the task that follows `halt`.
-        halt.stop("the run has ended");
-        let mut attempt = match (cut_short, hung) {
-            (true, false) => None,
-            (true, true) => {
-                (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
-                let (observed, naming, example_of) = Default::default();
-                Some(Attempt { pick, run, observed, naming, example_of, kept: None, took })
+        let attempt = if !cut_short {
+            if observed.sometimes.is_only_doubt {
+                run.outcome = RunOutcome::Pass;
             }
-            (false, _) => {
-                let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
-                Some(Attempt { pick, run, observed, naming, example_of, kept: None, took })
-            }
+            let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
+            let mut attempt = Attempt { pick, run, observed, naming, example_of, kept: None, took };
+            self.confirm(&mut attempt).await?.then_some(attempt)
+        } else if halt.reason().as_deref() == Some(HUNG) {
+            (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
+            let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
+            Some(Attempt { pick, run, observed, naming, example_of, kept, took })
+        } else {
+            None
         };
-        if let Some(ended) = attempt.as_mut().filter(|_| !hung)
-            && !self.confirm(ended).await?
-        {
-            attempt = None;
+        if attempt.is_none() {
+            self.unfinished.borrow_mut().push(seed);
         }
-        if !deterministic && attempt.as_ref().is_none_or(|attempt| attempt.kept.is_none()) {
+        if (cut_short || !deterministic) && attempt.as_ref().is_none_or(|attempt| attempt.kept.is_none()) {
             remove(&folder)?;
         }
         Ok(attempt)
     }
 
-    /// Keeps and repeats the run if it is the first to show a finding or an error. Returns false to drop the run.
+    /// Keeps the first run that hung as it is, because a repetition would hang again.
+    fn keep_hung(&self, folder: &Path, run: &RunResult) -> Result<Option<Kept>, Error> {
+        if !folder.is_dir() || !self.groups().claim(Example::Problem, &cause(HUNG)) {
+            return Ok(None);
+        }
+        let results =
+            Results { schema_version: SCHEMA_VERSION, run: run.clone(), figures: None, verdicts: Vec::new() };
+        store::write(&folder.join(store::RESULTS), &store::json(&results)?)?;
+        Ok(Some(Kept { run: results.run, repetitions: Vec::new(), same: None }))
+    }
+
+    /// Keeps and repeats the run if it is the first to show a finding or a problem. Returns false to drop the run.
     async fn confirm(&self, attempt: &mut Attempt) -> anyhow::Result<bool> {
-        let is_error = attempt.run.outcome == RunOutcome::Error;
+        let is_problem = matches!(attempt.run.outcome, RunOutcome::Error | RunOutcome::Unknown);
         let keep = {
             let mut groups = self.groups();
             let names = || attempt.naming.iter().map(|symptom| &symptom.signature);
@@ -146,23 +161,25 @@ impl Shared<'_> {
             }
             ends_hunt
                 || !attempt.example_of.is_empty()
-                || is_error && groups.claim(Example::Error, &masked(&attempt.run.reason))
+                || is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason))
         };
         if !keep {
             return Ok(true);
         }
         let signatures = |symptoms: Vec<Symptom>| symptoms.into_iter().map(|s| s.signature).collect();
         let (first, folder) = (&attempt.run, self.dir.join(attempt.pick.folder()));
+        let limit = Pace(Some(attempt.took)).limit(&attempt.pick.plan, self.provider.is_deterministic());
+        let until = (&self.stop, limit + REPETITION_GRACE);
         if !self.provider.is_deterministic() {
             let mut repetitions = Vec::new();
-            while !is_error && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
-                let (_, observed) = self.discarded(&attempt.pick, Stop::following(&self.stop), false).await?;
+            while !is_problem && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
+                let (_, observed) = self.discarded(&attempt.pick, until, false).await?;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
             return Ok(true);
         }
-        let run = self.stored(&attempt.pick, self.stop.clone()).await?;
+        let run = self.stored(&attempt.pick, until).await?;
         if self.stop.is_stopped() && run.hash.is_none() {
             remove(&folder)?;
             return Ok(false);
@@ -173,34 +190,49 @@ impl Shared<'_> {
         Ok(true)
     }
 
-    fn job(&self, pick: &Pick, within: &Path) -> anyhow::Result<Job> {
+    fn job(&self, pick: &Pick, parent: &Path) -> anyhow::Result<Job> {
         let job =
-            Job::new(self.registry, &pick.plan, false, within.join(pick.folder()), self.provider.clone())?;
-        // An added fault may hit nodes that are down, or wait for a line that is not logged.
-        Ok(if pick.recipe.steps.is_empty() { job } else { job.with_any_faults() })
+            Job::new(self.registry, &pick.plan, false, parent.join(pick.folder()), self.provider.clone())?;
+        // One effective fault is enough for a run. The hunt as a whole must prove each that the user asked for.
+        Ok(job.with_any_faults())
     }
 
+    /// Executes a run and removes its files. Those of a run that hung move to the hunt's folder, unless it is there already.
     async fn discarded(
         &self,
         pick: &Pick,
-        stop: Stop,
+        (stop, limit): (&Stop, Duration),
         features: bool,
     ) -> anyhow::Result<(RunResult, Observed)> {
         let job = self.job(pick, &self.dir.join(SCRATCH))?;
-        Ok(tokio::spawn(job.for_result_and(stop, move |dir, run| observe(dir, run, features))).await??)
+        // The engine raises its own flag when it ends a run early, which must not look like the end of the hunt.
+        let own = Stop::default();
+        let (flag, folder) = (own.clone(), self.dir.join(pick.folder()));
+        let look = move |dir: &Path, run: &RunResult| {
+            let observed = observe(dir, run, features);
+            if flag.reason().as_deref() == Some(HUNG) && run.hash.is_none() {
+                std::fs::rename(dir, folder).ok();
+            }
+            observed
+        };
+        Ok(within(limit, stop, &own, tokio::spawn(job.for_result_and(own.clone(), look))).await???)
     }
 
-    async fn stored(&self, pick: &Pick, stop: Stop) -> anyhow::Result<RunResult> {
+    async fn stored(&self, pick: &Pick, (stop, limit): (&Stop, Duration)) -> anyhow::Result<RunResult> {
         // A hunt that was killed may have left this run's folder.
         store::set_aside(&self.dir, &pick.folder())?;
-        let job = self.job(pick, &self.dir)?;
-        Ok(tokio::spawn(job.run(stop, Progress::default())).await?)
+        let (job, own) = (self.job(pick, &self.dir)?, Stop::default());
+        let mut run =
+            within(limit, stop, &own, tokio::spawn(job.run(own.clone(), Progress::default()))).await??;
+        mark_if_hung(&mut run, &own);
+        Ok(run)
     }
 }
 
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
     observed.assertions = super::assertions::of_run(dir, run);
+    observed.sometimes = Sometimes::of(dir, run);
     if with_features {
         observed.features = Features::of(dir);
         observed.sites = SiteCount::of(dir).into_iter().map(|site| (site.site, site.hits)).collect();
@@ -212,7 +244,7 @@ fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
 
 /// Removes a folder if it exists.
 pub(super) fn remove(dir: &Path) -> Result<(), Error> {
-    match std::fs::remove_dir_all(dir) {
+    match remove_tree(dir) {
         Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
         _ => Ok(()),
     }

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use squall_campaign::campaign::Shard;
 use squall_campaign::{Refused, home};
 use squall_engine::Error;
-use squall_reports::hunt::{Finding, HuntReport, Sample, Shrinking};
+use squall_reports::hunt::{Doubt, Finding, HuntReport, Sample, Shrinking};
 
 use super::known::Known;
 use super::ledger::{add_problem, catch_up};
@@ -114,17 +113,13 @@ pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
     let mut parts = find(paths, "--merge")?.iter().map(|dir| read(dir)).collect::<Result<Vec<_>, _>>()?;
     // The same hunt may have been copied to several places.
     parts.dedup_by(|a, b| name(a) == name(b) && a.report == b.report);
+    // A hunt that moved to another provider is represented by its second folder.
+    let moved_to: Vec<_> =
+        parts.iter().filter(|part| !part.state.superseded).map(|part| part.report.shard.clone()).collect();
+    parts.retain(|part| !part.state.superseded || !moved_to.contains(&part.report.shard));
     let names: Vec<String> = parts.iter().map(name).collect();
     parts.retain(|part| !part.report.merged.iter().any(|merged| names.contains(merged)));
     Ok(parts)
-}
-
-/// The shards that belong to the given ones but are not among them.
-pub(super) fn missing_shards(parts: &[Record]) -> Vec<Shard> {
-    let given: Vec<Shard> =
-        parts.iter().filter_map(|part| part.report.shard.as_ref()?.parse().ok()).collect();
-    let of = given.iter().map(|shard| shard.of).max().unwrap_or(0);
-    (1..=of).map(|part| Shard { part, of }).filter(|shard| !given.contains(shard)).take(20).collect()
 }
 
 fn name(record: &Record) -> String {
@@ -137,6 +132,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
     report.progress = summed_progress(&parts);
     for part in parts {
         report.merged.push(name(&part));
+        add_evidence(report, &part);
         let Record { dir, report: other, state, .. } = part;
         absorb(&mut into.state, state);
         add_totals(report, &other);
@@ -165,6 +161,25 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
     });
     Ok(())
+}
+
+fn add_evidence(report: &mut HuntReport, part: &Record) {
+    let (own, other) = (&mut report.evidence, &part.report);
+    let label = other.shard.as_ref().map_or_else(|| name(part), |shard| format!("shard {shard}"));
+    let labelled = |doubt: Doubt| Doubt { reason: format!("{label}: {}", doubt.reason), ..doubt };
+    own.of_parts.extend(other.doubts_about_runs().into_iter().map(labelled));
+    match &other.evidence.shards[..] {
+        [] => own.shards.extend(other.shard.clone().map(|shard| (shard, None))),
+        shards => own.shards.extend_from_slice(shards),
+    }
+    for (sums, counts) in
+        [(&mut own.faults, &other.evidence.faults), (&mut own.sometimes, &other.evidence.sometimes)]
+    {
+        counts.iter().for_each(|(name, runs)| *sums.entry(name.clone()).or_default() += runs);
+    }
+    report.warnings.extend_from_slice(&other.warnings);
+    report.warnings.sort();
+    report.warnings.dedup();
 }
 
 fn add_totals(report: &mut HuntReport, other: &HuntReport) {

@@ -8,21 +8,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_reports::hunt::HuntReport;
 
+use super::cause::cause;
 use super::known::Known;
 use super::signature::Symptom;
 
 /// Further new signatures share the name [`OVERFLOW`], which bounds memory if crash messages are all different.
 const SIGNATURES_MAX: usize = 500;
 const OVERFLOW: &str = "hunt/too-many-signatures";
-/// The number of example runs that are kept of new findings, of known findings, and of harness errors.
-const EXAMPLES_MAX: [usize; 3] = [50, 20, 3];
+/// The number of example runs that are kept of new findings, of known findings, and of reasons for no verdict.
+const EXAMPLES_MAX: [usize; 3] = [50, 20, 30];
 
 /// What a run is kept as an example of.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Example {
     New,
     Known,
-    Error,
+    Problem,
 }
 
 /// The grouping of signatures.
@@ -52,6 +53,9 @@ impl Groups {
             if finding.run.is_some() {
                 groups.claim(groups.example(&finding.signature), &finding.signature);
             }
+        }
+        for problem in report.problems.iter().filter(|problem| problem.run.is_some()) {
+            groups.claim(Example::Problem, &cause(&problem.reason));
         }
         groups
     }

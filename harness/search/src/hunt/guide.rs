@@ -86,10 +86,12 @@ impl<'a> Guide<'a> {
             self.guided && state.corpus.runs() >= WARM_UP_RUNS && self.rng.chance(state.balance.share());
         let mut skips = 0;
         loop {
-            let varied = if vary { self.variation(state) } else { None };
+            // Every run of the corpus may have a fault that has proved inert since.
+            let varied = if vary && skips < SKIPS_MAX / 2 { self.variation(state) } else { None };
             let pick = varied.unwrap_or_else(|| self.fresh(state));
             let chance = state.steering.skip_chance(&settings(&pick.plan, &pick.recipe.choices));
-            if !self.guided || skips == SKIPS_MAX || !self.rng.chance(chance) {
+            let is_inert = state.effects.has_inert(&pick.plan, &self.space.asked);
+            if !self.guided || skips == SKIPS_MAX || !(is_inert || self.rng.chance(chance)) {
                 return pick;
             }
             if pick.is_fresh() {

@@ -1,4 +1,5 @@
 //! The file of known findings: one signature a line, in which `*` matches anything and `#` begins a comment.
+//! A backslash before one of [`ESCAPED`] makes it an ordinary character.
 
 use std::fs::OpenOptions;
 use std::io::{ErrorKind, Write as _};
@@ -8,6 +9,9 @@ use squall_campaign::Refused;
 use squall_engine::Error;
 use squall_reports::hunt::{Finding, HuntReport};
 use squall_reports::text::{inert, shorten};
+
+/// The terminal shows `[` with a backslash after `##`, and people copy signatures from there.
+const ESCAPED: [char; 4] = ['\\', '*', '#', '['];
 
 /// Patterns of signatures that do not fail a hunt.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +38,8 @@ impl Known {
     pub fn parse(text: &str) -> Result<Known, String> {
         let mut patterns = Vec::new();
         for (line, number) in text.trim_start_matches('\u{feff}').lines().zip(1..) {
-            let pattern = line.split('#').next().unwrap_or_default().trim();
+            let comment = characters(line).find(|&(_, c, is_escaped)| c == '#' && !is_escaped);
+            let pattern = line[..comment.map_or(line.len(), |(at, ..)| at)].trim();
             if pattern.is_empty() {
                 continue;
             }
@@ -45,22 +50,46 @@ impl Known {
                 ));
             }
             patterns.push(pattern.to_owned());
+            // A `#` within a word may also belong to a signature that was written without escapes.
+            patterns
+                .extend(line.split_whitespace().next().filter(|word| *word != pattern).map(str::to_owned));
         }
         Ok(Known(patterns))
     }
 
     pub fn has(&self, signature: &str) -> bool {
-        self.0.iter().any(|pattern| matches(pattern, signature))
+        let shown = inert(signature);
+        self.0
+            .iter()
+            .any(|pattern| [signature, &shown].iter().any(|text| pattern == text || matches(pattern, text)))
     }
 }
 
-fn matches(pattern: &str, text: &str) -> bool {
-    let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
-    let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
-    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(last));
-    between.is_some_and(|text| {
-        middle.split('*').try_fold(text, |text, part| Some(text.split_once(part)?.1)).is_some()
+/// Each character of a pattern, with its offset and whether it is escaped.
+fn characters(pattern: &str) -> impl Iterator<Item = (usize, char, bool)> {
+    let mut rest = pattern.char_indices().peekable();
+    std::iter::from_fn(move || {
+        let (at, c) = rest.next()?;
+        let escaped = rest.next_if(|(_, next)| c == '\\' && ESCAPED.contains(next));
+        Some(escaped.map_or((at, c, false), |(_, next)| (at, next, true)))
     })
+}
+
+fn matches(pattern: &str, text: &str) -> bool {
+    let (mut parts, mut last) = (Vec::new(), String::new());
+    for (_, c, is_escaped) in characters(pattern) {
+        if c == '*' && !is_escaped { parts.push(std::mem::take(&mut last)) } else { last.push(c) }
+    }
+    let Some((first, middle)) = parts.split_first() else { return last == text };
+    let between = text.strip_prefix(first).and_then(|text| text.strip_suffix(&last));
+    between.is_some_and(|text| {
+        middle.iter().try_fold(text, |text, part| Some(text.split_once(part)?.1)).is_some()
+    })
+}
+
+/// The pattern that matches only this signature.
+fn literal(signature: &str) -> String {
+    inert(signature).replace('\\', "\\\\").replace('*', "\\*").replace('#', "\\#")
 }
 
 /// Appends the report's new findings to the file and leaves its other lines alone. Returns their number.
@@ -73,7 +102,7 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
         let signatures = [&finding.signature].into_iter().chain(&finding.also);
         signatures
             .filter(|signature| !listed.has(signature))
-            .map(|signature| format!("{signature}\n"))
+            .map(|signature| literal(signature) + "\n")
             .collect()
     };
     let new: Vec<_> = report.new_findings().filter(|finding| !missing(finding).is_empty()).collect();
@@ -103,6 +132,20 @@ mod tests {
             assert!(!known.has(other), "{other}");
         }
         assert!(Known::parse("a/b\nnodes: 3\n").unwrap_err().starts_with("2: `nodes: 3`"));
+    }
+
+    #[test]
+    fn awkward_names_match_only_themselves_and_older_lines_still_match() {
+        let all = ["t/a", "t/a#1", "t/a#2", "t/a*", "t/ab", "t/a\\", "t/a\\\\b", "t/\u{1b}", "t/##[x]"];
+        for signature in all {
+            let known = Known::parse(&format!("{} # ours", literal(signature))).unwrap();
+            assert_eq!(all.into_iter().filter(|other| known.has(other)).collect::<Vec<_>>(), [signature]);
+            for line in [signature, &squall_reports::text::inert_lines(signature)] {
+                assert!(Known::parse(line).unwrap().has(signature), "{line}");
+            }
+        }
+        assert!(Known::parse("t/a#our comment").unwrap().has("t/a"));
+        assert!(!Known::parse("t/a#1").unwrap().has("t/a#2"));
     }
 
     #[test]

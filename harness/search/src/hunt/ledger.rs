@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, HuntReport, Problem, Sample};
 
+use super::cause::cause;
 use super::groups::Groups;
 use super::known::Known;
 use super::record::{Record, SeedLine, now};
-use super::signature::{Symptom, masked, symptoms};
+use super::signature::{Symptom, symptoms};
 use crate::stored::Stored;
 
 /// The number of reasons that are told apart. Further ones share one row.
@@ -34,8 +35,8 @@ pub(super) fn count(report: &mut HuntReport, line: &SeedLine, kept: bool) {
 
 pub(super) fn add_problem(report: &mut HuntReport, mut problem: Problem) {
     let place = |problem: &Problem| {
-        let key = masked(&problem.reason);
-        report.problems.iter().position(|p| p.outcome == problem.outcome && masked(&p.reason) == key)
+        let key = cause(&problem.reason);
+        report.problems.iter().position(|p| p.outcome == problem.outcome && cause(&p.reason) == key)
     };
     if report.problems.len() >= PROBLEMS_MAX && place(&problem).is_none() {
         problem.reason = OTHER_REASONS.to_owned();

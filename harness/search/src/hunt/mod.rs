@@ -9,8 +9,10 @@
 mod assertions;
 mod attempt;
 mod balance;
+mod cause;
 mod corpus;
 mod earlier;
+mod effects;
 mod features;
 mod groups;
 mod guide;
@@ -25,13 +27,14 @@ mod seeds;
 mod shrinker;
 mod signature;
 mod sites;
+mod sometimes;
 mod space;
 mod steering;
 mod summary;
 mod tally;
 
 use std::cell::{Cell, RefCell};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value as Json;
@@ -40,6 +43,7 @@ use squall_campaign::run::is_interrupted;
 use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
 use squall_engine::Stop;
+use squall_reports::hunt::Execution;
 use squall_reports::text::{counted, shorten};
 
 use crate::SearchObserver;
@@ -138,6 +142,9 @@ impl<'a> Hunt<'a> {
             && let Some(problem) = summary.problems.first()
             && let Some(local) = self.on_local(format!("every simulated run broke: {}", problem.reason)).await
         {
+            let (mut abandoned, _) = Record::open(Path::new(&summary.store), true)?;
+            abandoned.state.superseded = true;
+            abandoned.save()?;
             let mut options = options.clone();
             options.time_limit =
                 options.time_limit.saturating_sub(std::time::Duration::from_secs_f64(summary.seconds));
@@ -169,6 +176,7 @@ impl<'a> Hunt<'a> {
         let (mut record, groups) = self.open(options, known.clone(), from)?;
         record.report.provider = self.provider.name().to_owned();
         observer.hunt_started(&record.dir, record.report.runs() as usize, self.space.dropped());
+        self.begin_execution(&mut record, options, observer)?;
         if let Some(added) = self.space.additions() {
             observer.hunt_noted(&added);
         }
@@ -209,6 +217,7 @@ impl<'a> Hunt<'a> {
             groups: RefCell::new(groups),
             decisive: Cell::new(false),
             active: RefCell::default(),
+            unfinished: RefCell::default(),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);
         let may_move = self.fallback.is_some() || self.not_simulated.is_some();
@@ -217,19 +226,43 @@ impl<'a> Hunt<'a> {
         let mut summary =
             HuntSummary::of(&search.record, search.tally, search.found.take(), seconds, options.keep_going);
         summary.found_earlier = found_earlier;
-        // The user did not ask for a cluster size that squall drew, so its errors do not fail the hunt.
-        let Tally { passed, failed, broke, .. } = summary.tally;
-        if summary.exit == Exit::Broken
-            && !options.keep_going
-            && broke == search.broke_drawn
-            && broke <= passed + failed
-        {
-            summary.exit = Exit::Valid;
-        }
         if is_interrupted(stop) {
             summary.exit = Exit::Interrupted;
         }
         Ok(summary)
+    }
+
+    /// Enters what this execution must prove into the report, and says what it leaves out or finds changed.
+    fn begin_execution(
+        &self,
+        record: &mut Record,
+        options: &HuntOptions,
+        observer: &dyn SearchObserver,
+    ) -> anyhow::Result<()> {
+        let Record { report, state, .. } = record;
+        let resumed_after = options.resume.then(|| report.verdicts());
+        report.evidence.latest = Execution { resumed_after, ..Execution::default() };
+        if let Some(shard) = options.shard {
+            report.evidence.shards = vec![(shard.to_string(), Some(self.space.digest()?))];
+        }
+        for kind in &self.space.asked {
+            report.evidence.faults.entry(kind.clone()).or_default();
+        }
+        let mut warnings = self.space.left_out.clone();
+        let before = std::mem::replace(&mut state.description, self.space.description()?);
+        let keys = before.keys().chain(state.description.keys().filter(|key| !before.contains_key(*key)));
+        let changed: Vec<&str> =
+            keys.filter(|key| before.get(*key) != state.description.get(*key)).map(String::as_str).collect();
+        if !before.is_empty() && !changed.is_empty() {
+            let (keys, runs) = (changed.join("`, `"), counted(report.runs(), "run"));
+            warnings.insert(format!("the description has changed in `{keys}` after {runs}; use `--from` to count only runs of the new one"));
+        }
+        warnings.iter().for_each(|warning| observer.hunt_noted(&format!("warning: {warning}")));
+        warnings
+            .extend(self.space.dropped().iter().map(|it| format!("`{}` is left out: {}", it.fault, it.why)));
+        warnings.extend(report.warnings.drain(..));
+        report.warnings.extend(warnings);
+        Ok(())
     }
 
     /// Creates the hunt's folder, or opens the one to resume.
@@ -284,11 +317,9 @@ pub fn merge_hunts(
     let known = Known::read(options.known.as_deref(), options.update_known)?;
     let parts = earlier::parts(paths)?;
     observer.hunt_noted(&format!("merging {}", counted(parts.len() as u64, "hunt")));
-    for shard in earlier::missing_shards(&parts) {
-        observer.hunt_noted(&format!("warning: shard {shard} is missing"));
-    }
     let mut record = Record::create(&home::expand(&options.store), None, None)?;
     earlier::merge(&mut record, parts)?;
+    record.report.warnings.iter().for_each(|warning| observer.hunt_noted(&format!("warning: {warning}")));
     Groups::of(&mut record.report, known);
     record.save()?;
     let report = &record.report;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, OpenOptions};
 use std::io::{ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -15,10 +15,11 @@ use squall_campaign::store::{self, CampaignLock, Store, json, time_name};
 use squall_engine::Error;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{HuntReport, junit, page};
+use squall_reports::hunt::{Doubt, HuntReport, junit, page};
 
 use super::balance::Balance;
 use super::corpus::Corpus;
+use super::effects::Effects;
 use super::recipe::Recipe;
 use super::seeds::Seeds;
 use super::sites::Sites;
@@ -85,6 +86,21 @@ pub(super) struct State {
     pub spoilers: Steering,
     /// The first run of each finding, by signature.
     pub examples: BTreeMap<String, Recipe>,
+    /// The real time of each example run, by its folder.
+    pub durations: BTreeMap<String, Duration>,
+    pub effects: Effects,
+    /// The digests of the description's keys in the latest execution.
+    pub description: BTreeMap<String, u64>,
+    /// Whether the hunt began anew on another provider, in another folder.
+    pub superseded: bool,
+}
+
+/// The contents of [`REPORT`].
+#[derive(Serialize)]
+struct Document<'a> {
+    #[serde(flatten)]
+    report: &'a HuntReport,
+    doubts: Vec<Doubt>,
 }
 
 /// The folder of a hunt, and its contents in memory.
@@ -175,7 +191,8 @@ impl Record {
         self.report.schema_version = SCHEMA_VERSION;
         let folder = self.dir.to_string_lossy();
         let state = serde_json::to_vec(&self.state).map_err(|e| Error::Broken(e.to_string()))?;
-        store::write(&self.dir.join(REPORT), &json(&self.report)?)?;
+        let document = Document { report: &self.report, doubts: self.report.doubts() };
+        store::write(&self.dir.join(REPORT), &json(&document)?)?;
         store::write(&self.dir.join(STATE), &state)?;
         store::write(&self.dir.join(JUNIT), junit(&self.report, &folder).as_bytes())?;
         store::write(&self.dir.join(PAGE), page(&self.report, &folder).as_bytes())

@@ -2,21 +2,22 @@
 
 mod enter;
 
+use std::collections::BTreeSet;
 use std::pin::Pin;
-
 use std::time::{Duration, Instant};
 
 use squall_engine::{Error, Stop};
 use squall_reports::RunResult;
-use squall_reports::hunt::Shrinking;
+use squall_reports::hunt::{Doubt, Finding, Shrinking};
 
-use super::attempt::{Attempt, HUNG, SCRATCH, Shared, remove};
+use super::attempt::{Attempt, SCRATCH, Shared, remove};
 use super::guide::Guide;
 use super::ledger;
 use super::pool::Pool;
 use super::record::Record;
-use super::shrinker::{Examined, Silent, examine};
+use super::shrinker::{Examined, Silent, Subject, examine};
 use super::tally::{Recent, Tally};
+use crate::deadline::{HUNG, Pace};
 use crate::{HuntOptions, SearchObserver};
 
 /// The time between rewrites of the report, unless something is found.
@@ -45,13 +46,14 @@ pub(super) struct Search<'a> {
     /// The runs of this execution; the report also counts those before a resumption.
     pub tally: Tally,
     /// How many of those that broke had a drawn number of nodes.
-    pub broke_drawn: u64,
+    broke_drawn: u64,
     pub found: Option<Found>,
     pub begun: Instant,
     /// The report's elapsed time at `begun`, and the difference between its processor time and that of the process.
     offsets: (f64, f64),
     recent: Recent,
-
+    /// The findings that this execution has examined.
+    examined: BTreeSet<String>,
     saved: Instant,
 }
 
@@ -82,6 +84,7 @@ impl<'a> Search<'a> {
             offsets,
             recent,
             saved: begun,
+            examined: BTreeSet::new(),
         }
     }
 
@@ -101,9 +104,31 @@ impl<'a> Search<'a> {
         if ended.is_ok() {
             ended = self.shrink_the_rest().await.map_err(Into::into);
         }
-        self.record.report.running = false;
+        self.record_end(ended.as_ref().err());
         let tidied = self.save().and_then(|()| remove(&scratch));
         ended.and(tidied.map_err(Into::into))
+    }
+
+    /// Enters how this execution has ended into the report.
+    fn record_end(&mut self, error: Option<&anyhow::Error>) {
+        self.record.report.running = false;
+        let latest = &mut self.record.report.evidence.latest;
+        latest.unfinished = self.shared.unfinished.take();
+        if let Some(error) = error {
+            latest.ended_early = Some(Doubt { reason: format!("the hunt broke: {error:#}"), broken: true });
+        } else if squall_campaign::run::is_interrupted(&self.shared.stop) {
+            latest.ended_early = Some(Doubt::untested("the hunt was interrupted"));
+        }
+        // The user did not ask for a cluster size that squall drew, so its errors do not fail the hunt.
+        if !self.options.keep_going {
+            latest.fatal_errors = self.tally.broke - self.broke_drawn;
+        }
+    }
+
+    fn give_up(&mut self) {
+        let reason = "the hunt gave up, because nearly all of its latest runs had no verdict".to_owned();
+        let broken = self.tally.broke > self.tally.unknown;
+        self.record.report.evidence.latest.ended_early = Some(Doubt { reason, broken });
     }
 
     async fn search(&mut self, running: &mut Running<'a>, broken_max: u64) -> anyhow::Result<()> {
@@ -141,7 +166,7 @@ impl<'a> Search<'a> {
                     if self.found.is_some() && !self.options.keep_going {
                         why = Some("a seed failed");
                     } else if !over && (all_broke || self.recent.is_hopeless()) {
-                        self.observer.hunt_noted("nearly all runs end without a verdict, so the search ends");
+                        self.give_up();
                         why = Some("too many runs broke");
                     }
                 }
@@ -149,7 +174,10 @@ impl<'a> Search<'a> {
                     (shrinker, shrink_time) = (None, shrink_time + shrink_begun.elapsed());
                     self.shrunk(shrunk)?;
                 }
-                () = &mut deadline, if !over => why = Some("time is up"),
+                () = &mut deadline, if !over => {
+                    self.stop_hung(self.recent.patience_at_end(self.begun.elapsed()));
+                    why = Some("time is up");
+                }
                 () = stop.stopped(), if !over => why = Some(squall_campaign::run::INTERRUPTED),
                 _ = progress.tick() => {
                     self.observer.hunt_progress(self.tally, self.begun.elapsed(), self.options.time_limit);
@@ -186,15 +214,14 @@ impl<'a> Search<'a> {
         self.shared.active.borrow().values().for_each(|(stop, _)| stop.stop(why));
     }
 
+    fn stop_hung(&self, patience: Duration) {
+        let active = self.shared.active.borrow();
+        active.values().filter(|(_, since)| since.elapsed() > patience).for_each(|run| run.0.stop(HUNG));
+    }
+
     /// Stops runs that hang, and rewrites the report when it is due.
     fn housekeeping(&mut self) -> Result<(), Error> {
-        let patience = self.recent.patience();
-        self.shared
-            .active
-            .borrow()
-            .values()
-            .filter(|(_, since)| since.elapsed() > patience)
-            .for_each(|run| run.0.stop(HUNG));
+        self.stop_hung(self.recent.patience());
         if self.saved.elapsed() >= SAVE_EVERY { self.save() } else { Ok(()) }
     }
 
@@ -218,12 +245,21 @@ impl<'a> Search<'a> {
 
     /// Begins to examine the oldest new finding that still needs it.
     fn next_shrinker(&self, parallel: usize) -> Option<Shrinker<'a>> {
-        let mut findings =
-            self.record.report.new_findings().filter(|_| self.options.shrink && self.options.keep_going);
-        let finding =
-            findings.find(|finding| finding.shrinking == Shrinking::Pending && finding.run.is_some())?;
-        let (which, limit) = ((finding.run.clone()?, finding.signature.clone()), self.shrink_limit());
-        Some(Box::pin(examine(self.shared, which, (limit, limit), parallel, &Silent)))
+        let is_wanted = self.options.shrink && (self.options.keep_going || self.options.resume);
+        let needs_it = |finding: &&Finding| {
+            let lacks_nearby = finding.nearby.is_none() && self.shared.provider.runs_in_simulator();
+            (finding.shrinking == Shrinking::Pending || lacks_nearby)
+                && !self.examined.contains(&finding.signature)
+        };
+        let mut findings = self.record.report.new_findings().filter(|_| is_wanted).filter(needs_it);
+        let (finding, run) = findings.find_map(|finding| Some((finding, finding.run.clone()?)))?;
+        let shrinks = finding.shrinking == Shrinking::Pending;
+        let (subject, limit) = (self.subject(run, finding.signature.clone(), shrinks), self.shrink_limit());
+        Some(Box::pin(examine(self.shared, subject, (limit, limit), parallel, &Silent)))
+    }
+
+    fn subject(&self, run: String, signature: String, shrinks: bool) -> Subject {
+        Subject { pace: Pace(self.record.state.durations.get(&run).copied()), run, signature, shrinks }
     }
 
     fn shrunk(&mut self, Examined { signature, smallest, nearby }: Examined) -> Result<(), Error> {
@@ -236,6 +272,7 @@ impl<'a> Search<'a> {
         if let Some(finding) = finding {
             finding.shrinking = match &smallest {
                 Some(_) => Shrinking::Done,
+                None if finding.shrinking == Shrinking::Done => Shrinking::Done,
                 // An interrupted attempt says nothing, and a resumed hunt makes it again.
                 None if self.shared.stop.is_stopped() => finding.shrinking,
                 None => Shrinking::NotReproduced,
@@ -243,6 +280,7 @@ impl<'a> Search<'a> {
             finding.smallest = smallest.or(finding.smallest.take());
             finding.nearby = nearby.or(finding.nearby);
         }
+        self.examined.insert(signature);
         self.save()
     }
 
@@ -255,9 +293,12 @@ impl<'a> Search<'a> {
             && !self.shared.stop.is_stopped()
         {
             let limits = (time_limit, time_limit / 10);
-            let examined =
-                examine(self.shared, (folder, signature), limits, self.slots(), self.observer).await;
-            return self.shrunk(examined);
+            let subject = self.subject(folder, signature, true);
+            let examined = examine(self.shared, subject, limits, self.slots(), self.observer).await;
+            self.shrunk(examined)?;
+            if !self.options.resume {
+                return Ok(());
+            }
         }
         while !self.shared.stop.is_stopped()
             && (begun.elapsed() <= time_limit / 4 || self.begun.elapsed() <= time_limit)

@@ -8,6 +8,7 @@ use squall_engine::Stop;
 use super::attempt::{SCRATCH, Shared, remove};
 use super::signature::{family, symptoms};
 use crate::SearchObserver;
+use crate::deadline::Pace;
 use crate::replay::{Budget, study};
 use crate::rerun::Rerunner;
 use crate::shrink::Shrinking;
@@ -26,6 +27,16 @@ pub(super) struct Silent;
 impl RunObserver for Silent {}
 impl SearchObserver for Silent {}
 
+/// A finding to examine.
+pub(super) struct Subject {
+    /// The folder of its example.
+    pub run: String,
+    pub signature: String,
+    /// False if only its nearby runs are missing.
+    pub shrinks: bool,
+    pub pace: Pace,
+}
+
 /// What was learned about a finding. Each part can fail on its own.
 pub(super) struct Examined {
     pub signature: String,
@@ -38,16 +49,17 @@ pub(super) struct Examined {
 /// Shrinks the run in the folder `run` for up to `shrinking`, then studies it for up to `studying` with `parallel` runs.
 pub(super) async fn examine(
     shared: &Shared<'_>,
-    (run, signature): (String, String),
+    Subject { run, signature, shrinks, pace }: Subject,
     (shrinking, studying): (Duration, Duration),
     parallel: usize,
     observer: &dyn SearchObserver,
 ) -> Examined {
-    let smallest = shrink(shared, (&run, &signature), shrinking, observer).await;
+    let smallest =
+        if shrinks { shrink(shared, (&run, &signature), shrinking, pace, observer).await } else { Ok(None) };
     let mut nearby = Ok(None);
     if shared.provider.runs_in_simulator() && !shared.stop.is_stopped() {
         observer.hunt_noted("measuring how often nearby runs fail, so that `squall replay` can verify a fix");
-        let budget = Budget { runs: NEARBY_RUNS, time: studying, parallel };
+        let budget = Budget { runs: NEARBY_RUNS, time: studying, parallel, pace };
         let (dir, scratch) = (shared.dir.join(&run), shared.dir.join(SCRATCH));
         let studied = study(shared.registry, &dir, &scratch, &budget, &shared.stop).await;
         nearby = studied.map(|nearby| nearby?.rates.first().map(|rate| (rate.failed, rate.runs)));
@@ -60,6 +72,7 @@ async fn shrink(
     shared: &Shared<'_>,
     (run, signature): (&str, &str),
     limit: Duration,
+    pace: Pace,
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<Option<String>> {
     let stored = Stored::read(&shared.dir.join(run))?;
@@ -71,8 +84,9 @@ async fn shrink(
     remove(&scratch)?;
     std::fs::create_dir_all(&scratch)?;
     let stop = Stop::following(&shared.stop);
-    let runs =
+    let mut runs =
         Rerunner::for_results(shared.registry, scratch, shared.provider.clone(), stop.clone(), observer);
+    runs.pace = pace;
     let mut shrinking = Shrinking::new(shared.registry, runs, &stored, TRIES, limit);
     let symptom = symptoms(&stored.dir, &stored.result).into_iter().find(|s| s.signature == signature);
     if let Some(symptom) = symptom.filter(|_| shared.keep_going) {

@@ -44,7 +44,9 @@ pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     let failed = run.checks.iter().filter(|(_, check)| check.valid == Valid::No);
     let direct = failed.flat_map(|(name, check)| {
         let least = check.anomalies.iter().map(indirectness).min();
-        let is_direct = move |a: &&Anomaly| name == Assertions::NAME || Some(indirectness(a)) == least;
+        // Users name their properties, and a name such as `lost-update` must not make one a consequence of the others.
+        let is_named_by_user = name == Assertions::NAME || name == "properties";
+        let is_direct = move |a: &&Anomaly| is_named_by_user || Some(indirectness(a)) == least;
         check.anomalies.iter().filter(is_direct).map(move |a| (&**name, a))
     });
     let anomalies: Vec<(&str, &Anomaly)> = direct.collect();

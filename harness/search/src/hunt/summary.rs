@@ -4,7 +4,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{AssertionRuns, Finding, HuntReport, Problem};
+use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HuntReport, Problem};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -45,6 +45,10 @@ pub struct HuntSummary {
     pub findings: Vec<Finding>,
     /// Why runs broke or had no verdict.
     pub problems: Vec<Problem>,
+    /// Why the hunt has not passed, apart from its findings.
+    doubts: Vec<Doubt>,
+    /// What the hunt leaves out of what the user gave it.
+    warnings: Vec<String>,
     /// The assertions of the Antithesis SDKs that no run reached or made true.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unreached: Vec<AssertionRuns>,
@@ -76,11 +80,15 @@ impl HuntSummary {
         }
         let first =
             findings.iter().find(|f| found.as_ref().is_some_and(|found| found.signature == f.signature));
-        let exit = match kept_going {
-            true => exit(&report),
-            false if found.is_some() => Exit::Invalid,
-            // The runs that failed showed known findings.
-            false => Tally { passed: tally.passed + tally.failed, failed: 0, ..tally }.exit(),
+        let doubts = report.doubts();
+        let exit = if found.is_some() || kept_going && report.new_findings().next().is_some() {
+            Exit::Invalid
+        } else if doubts.iter().any(|doubt| doubt.broken) {
+            Exit::Broken
+        } else if doubts.is_empty() {
+            Exit::Valid
+        } else {
+            Exit::Unknown
         };
         HuntSummary {
             schema_version: SCHEMA_VERSION,
@@ -99,19 +107,11 @@ impl HuntSummary {
             page: path(&PAGE.to_owned()),
             findings,
             problems,
+            doubts,
+            warnings: report.warnings.clone(),
             unreached: report.unreached().cloned().collect(),
             kept_going,
             report,
         }
-    }
-}
-
-/// The exit code of a hunt that kept going. Runs without a verdict matter only if they are the majority.
-fn exit(report: &HuntReport) -> Exit {
-    match report.is_inconclusive() {
-        _ if report.new_findings().next().is_some() => Exit::Invalid,
-        false => Exit::Valid,
-        true if report.broke > report.unknown => Exit::Broken,
-        true => Exit::Unknown,
     }
 }

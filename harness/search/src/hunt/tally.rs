@@ -49,6 +49,8 @@ const BROKEN_MAX: usize = 10;
 /// A run hangs if it takes this many times as long as the slowest recent run with a verdict, within these bounds.
 const HANG_FACTOR: u32 = 5;
 const HANG_BOUNDS: (Duration, Duration) = (Duration::from_secs(60), Duration::from_secs(600));
+/// A run that the end of the search cuts short before this time never counts as hanging.
+const HANG_AT_END_MIN: Duration = Duration::from_secs(5);
 
 /// The outcomes and real durations of the latest runs.
 #[derive(Debug, Default)]
@@ -71,6 +73,12 @@ impl Recent {
     pub fn is_hopeless(&self) -> bool {
         let all_broke = self.0.len() >= BROKEN_MAX && self.0.iter().all(|run| run.0 == RunOutcome::Error);
         all_broke || self.0.len() == WINDOW && self.decided().count() < WINDOW / 20
+    }
+
+    /// The real time after which a run counts as hanging when the search ends after `elapsed`.
+    pub fn patience_at_end(&self, elapsed: Duration) -> Duration {
+        let usual = self.decided().max().map_or(Duration::MAX, |slowest| slowest * crate::deadline::FACTOR);
+        usual.max(elapsed / 2).max(HANG_AT_END_MIN)
     }
 
     /// The real time after which a run counts as hanging.

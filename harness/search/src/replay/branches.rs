@@ -12,6 +12,8 @@ use squall_history::History;
 use squall_reports::{Rate, RunOutcome, RunResult};
 use tokio::task::JoinSet;
 
+use super::properties::Violated;
+use crate::deadline::{Pace, mark_if_hung, within};
 use crate::stored::{Finding, Stored, findings};
 
 /// How much may be spent on the runs near a failure.
@@ -23,6 +25,8 @@ pub(crate) struct Budget {
     pub time: Duration,
     /// Runs at a time.
     pub parallel: usize,
+    /// How long the failed run takes alone.
+    pub pace: Pace,
 }
 
 /// How a branch compares with the failed run.
@@ -33,7 +37,7 @@ pub(super) enum Ending {
     /// It fails in another way.
     Other,
     Passed,
-    /// It has no verdict. That counts neither as the failure nor as evidence of a fix.
+    /// It has no verdict.
     Undecided,
 }
 
@@ -46,11 +50,6 @@ impl Ending {
             RunOutcome::Unknown | RunOutcome::Error => Ending::Undecided,
         }
     }
-
-    pub fn count_in(self, rate: &mut Rate) {
-        rate.runs += 1;
-        rate.failed += u32::from(self == Ending::Same);
-    }
 }
 
 /// A branch that has ended.
@@ -60,6 +59,26 @@ pub(super) struct Tried {
     pub at: u64,
     pub plan: RunPlan,
     pub ending: Ending,
+    /// Why it may lack the anomaly although the bug is still there.
+    pub doubt: Option<String>,
+}
+
+impl Tried {
+    pub fn count_in(&self, rate: &mut Rate) {
+        rate.runs += 1;
+        rate.failed += u32::from(self.ending == Ending::Same);
+        rate.undecided += u32::from(self.doubt.is_some());
+    }
+}
+
+fn doubt(result: &RunResult, ending: Ending, unevaluated: Option<String>) -> Option<String> {
+    match (ending, result.liveness.recovered) {
+        (Ending::Same, _) => None,
+        (Ending::Undecided, _) | (Ending::Other, None) => Some(result.reason.clone()),
+        (_, Some(false)) => Some("the cluster did not recover".to_owned()),
+        _ => unevaluated
+            .map(|name| format!("`{name}` was not evaluated; build the program with its assertions")),
+    }
 }
 
 /// Runs branches of one stored run.
@@ -67,6 +86,8 @@ pub(super) struct Brancher<'a> {
     registry: &'a Registry,
     plan: RunPlan,
     goal: BTreeSet<Finding>,
+    violated: Violated,
+    pace: Pace,
     /// Faults without a proven effect in the failed run, such as a wrong clock that the program never reads. If branches
     /// had to prove them, none of a fixed program would have a verdict.
     unproven: Vec<String>,
@@ -90,7 +111,11 @@ impl<'a> Brancher<'a> {
         budget: &Budget,
         stop: &Stop,
     ) -> Self {
+        let processors = std::thread::available_parallelism().map_or(1, usize::from);
+        let crowding = budget.parallel.div_ceil(processors) as u32;
         Brancher {
+            violated: Violated::of(history, &stored.findings()),
+            pace: Pace(budget.pace.0.map(|alone| alone * crowding)),
             registry,
             plan: stored.plan.clone(),
             goal: stored.findings(),
@@ -120,12 +145,21 @@ impl<'a> Brancher<'a> {
             while running.len() < self.parallel && !done && !self.is_over() {
                 let Some(at) = times.next() else { break };
                 let (plan, job) = self.job(at)?;
-                let stop = Stop::following(&self.stop);
-                running.spawn(async move { (at, plan, job.for_result(stop).await) });
+                let (stop, violated, limit) =
+                    (self.stop.clone(), self.violated.clone(), self.pace.limit(&plan, true));
+                running.spawn(async move {
+                    let (begun, own) = (Instant::now(), Stop::default());
+                    let run = job.for_result_and(own.clone(), move |dir, _| violated.unevaluated(dir));
+                    let (mut result, unevaluated) = within(limit, &stop, &own, run).await??;
+                    mark_if_hung(&mut result, &own);
+                    anyhow::Ok((at, plan, result, unevaluated, begun.elapsed()))
+                });
             }
             let Some(ended) = running.join_next().await else { return Ok(()) };
-            let (at, plan, result) = ended?;
-            done |= enough(Tried { at, plan, ending: Ending::of(&result?, &self.goal) });
+            let (at, plan, result, unevaluated, took) = ended??;
+            self.pace.add(&result, took);
+            let ending = Ending::of(&result, &self.goal);
+            done |= enough(Tried { at, plan, ending, doubt: doubt(&result, ending, unevaluated) });
         }
     }
 

@@ -7,7 +7,7 @@ use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
 use squall_reports::RunOutcome;
-use squall_reports::text::counted;
+use squall_reports::text::{counted, shorten};
 use squall_simulated::Summary;
 
 use super::branches::Brancher;
@@ -28,6 +28,13 @@ impl Replay<'_> {
             (Conclusion::StillFails, self.measure().await?)
         } else if self.summary.runs.iter().any(|run| run.outcome == RunOutcome::Error) {
             (Conclusion::CannotTell, "cannot tell: the replay ended with an error".to_owned())
+        } else if let Some(run) = self.summary.runs.iter().find(|run| run.target != self.stored.result.target)
+        {
+            let (now, before) = (&run.target, &self.stored.result.target);
+            (
+                Conclusion::CannotTell,
+                format!("cannot tell: the description is now of `{now}`, but the run tested `{before}`"),
+            )
         } else if self.options.inspects() && self.options.nearby.is_none() {
             let text = "cannot tell: this one run lacks the anomaly; replay without tracing or stopping to search nearby";
             (Conclusion::CannotTell, text.to_owned())
@@ -56,7 +63,7 @@ impl Replay<'_> {
             });
         }
         self.observer.replay_note("measuring how often nearby runs fail");
-        let budget = self.options.budget(TIME);
+        let budget = self.options.budget(TIME, self.runs.pace);
         let Some(nearby) = study(self.registry, &run, &self.runs.dir, &budget, self.stop).await? else {
             return Ok("still fails".to_owned());
         };
@@ -91,7 +98,7 @@ impl Replay<'_> {
         let changed = self.comparison.as_ref().is_some_and(Comparison::has_changes);
         let could_show = search.could_show(self.options.nearby.unwrap_or(RUNS));
         let patient = (changed && could_show) || self.options.nearby.is_some();
-        let budget = self.options.budget(if patient { TIME } else { TIME_WITHOUT_RATE });
+        let budget = self.options.budget(if patient { TIME } else { TIME_WITHOUT_RATE }, self.runs.pace);
         self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
         let mut brancher =
             Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop);
@@ -109,16 +116,22 @@ impl Replay<'_> {
             Some(plan) => Some(self.keep(plan).await?),
             None => None,
         };
+        let runs = runs - search.undecided();
         let mut evidence =
             format!("0 of {runs} nearby runs {}", if other.is_some() { "have it" } else { "fail" });
-        if search.undecided > 0 {
-            evidence += &format!(" ({} more had no verdict)", search.undecided);
+        if search.undecided() > 0 {
+            evidence += &format!(" ({} more had no verdict)", search.undecided());
         }
         if runs_before > 0 {
             evidence += &format!("; {failed_before} of {runs_before} did before");
         }
+        let hidden = search.doubt.as_ref().filter(|_| search.may_be_hidden());
+        let hidden = hidden
+            .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
         let doubt = if self.runs.is_interrupted() {
             Some("the search was interrupted")
+        } else if hidden.is_some() {
+            hidden.as_deref()
         } else if !changed {
             Some("no program is known to have changed, so the failure may only be hidden")
         } else if runs_before == 0 {

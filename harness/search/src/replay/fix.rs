@@ -9,9 +9,12 @@ use squall_history::History;
 use squall_reports::{Nearby, Rate};
 
 use super::branches::{Brancher, Ending, Tried};
+use crate::deadline::HUNG;
 
 /// A failure counts as gone if the faulty program would pass as many nearby runs with at most this probability.
 const CHANCE: f64 = 0.001;
+/// The share of nearby runs that may be undecided, in addition to twice the share with the faulty program.
+const UNDECIDED_SHARE: f64 = 0.02;
 
 /// What a replay says about a simulated failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -37,8 +40,8 @@ pub(super) struct Search {
     pub same: Option<RunPlan>,
     /// The first branch with another anomaly.
     pub other: Option<RunPlan>,
-    /// Branches without a verdict.
-    pub undecided: u32,
+    /// The reason of a branch that hung, or else of the first undecided one.
+    pub doubt: Option<String>,
 }
 
 impl Search {
@@ -61,25 +64,27 @@ impl Search {
             rates: rates.into_iter().map(|old| (old, Rate::at(old.at_nanos))).collect(),
             same: None,
             other: None,
-            undecided: 0,
+            doubt: None,
         }
     }
 
-    /// Runs up to `runs` branches, until one has the stored anomaly.
+    /// Runs up to `runs` branches, until one has the stored anomaly or hangs.
     pub async fn run(&mut self, brancher: &mut Brancher<'_>, runs: u32) -> anyhow::Result<()> {
         let times: Vec<u64> = self.rates.iter().map(|(old, _)| old.at_nanos).collect();
         let count = |tried: Tried| {
             let rate = self.rates.iter_mut().find(|(_, now)| now.at_nanos == tried.at);
-            match rate.filter(|_| tried.ending != Ending::Undecided) {
-                Some((_, now)) => tried.ending.count_in(now),
-                None => self.undecided += 1,
+            if let Some((_, now)) = rate {
+                tried.count_in(now);
+            }
+            if self.doubt.is_none() || tried.doubt.as_deref() == Some(HUNG) {
+                self.doubt = tried.doubt;
             }
             match tried.ending {
                 Ending::Same => drop(self.same.get_or_insert(tried.plan)),
                 Ending::Other => drop(self.other.get_or_insert(tried.plan)),
                 Ending::Passed | Ending::Undecided => {}
             }
-            self.same.is_some()
+            self.same.is_some() || self.has_hung()
         };
         brancher.run(times.into_iter().cycle().take(runs as usize), count).await
     }
@@ -101,12 +106,50 @@ impl Search {
         self.rates.iter().map(|(old, _)| chance(old, each)).product::<f64>() <= CHANCE
     }
 
+    fn has_hung(&self) -> bool {
+        self.doubt.as_deref() == Some(HUNG)
+    }
+
+    /// The number of branches that could not have shown the anomaly.
+    pub fn undecided(&self) -> u32 {
+        self.rates.iter().map(|(_, now)| now.undecided).sum()
+    }
+
+    /// Whether the undecided branches may be the failure in another form.
+    pub fn may_be_hidden(&self) -> bool {
+        let tolerated = |(old, now): &(Rate, Rate)| {
+            f64::from(now.runs)
+                * (UNDECIDED_SHARE + 2.0 * f64::from(old.undecided) / f64::from(old.runs.max(1)))
+        };
+        self.has_hung()
+            || f64::from(self.undecided()) > self.rates.iter().map(tolerated).sum()
+            || self.undecided() > 0
+                && chance_if_undecided_fail(&self.rates, self.undecided() as usize) > CHANCE
+    }
+
     /// Whether the runs so far show that the failure is gone.
     pub fn shows_gone(&self) -> bool {
-        let chance: f64 = self.rates.iter().map(|(old, now)| chance(old, now.runs)).product();
-        // Runs that hang or break down may be the failure in another form.
-        self.same.is_none() && chance <= CHANCE && self.undecided <= self.totals()[1].1
+        let chance: f64 = self.rates.iter().map(|(old, now)| chance(old, now.runs - now.undecided)).product();
+        self.same.is_none() && chance <= CHANCE && !self.may_be_hidden()
     }
+}
+
+/// Like [`chance`] for all `rates`, if undecided runs count as failures: the probability that at most `most` of the
+/// failures fall among the new runs.
+fn chance_if_undecided_fail(rates: &[(Rate, Rate)], most: usize) -> f64 {
+    let Some(((old, now), others)) = rates.split_first() else { return 1.0 };
+    // The probability of each number of failures among the new runs, while the failures are placed one by one.
+    let mut exactly = vec![0.0; most + 1];
+    exactly[0] = 1.0;
+    for placed in 0..(old.failed + old.undecided).min(old.runs) + now.undecided {
+        let (free, mut from_below) = (f64::from(old.runs + now.runs - placed), 0.0);
+        for (probability, count) in exactly.iter_mut().zip(0..) {
+            let moved = *probability * f64::from(now.runs.saturating_sub(count)) / free;
+            *probability += from_below - moved;
+            from_below = moved;
+        }
+    }
+    exactly.iter().enumerate().map(|(count, p)| p * chance_if_undecided_fail(others, most - count)).sum()
 }
 
 /// The probability that a program with the same true rate as `old` passes `runs` runs: that all failures among all the
@@ -167,12 +210,21 @@ mod tests {
     }
 
     #[test]
-    fn runs_without_a_verdict_show_nothing() {
-        let mut search = search(&[rate(0, 20, 20)], 0);
-        assert!(!search.shows_gone());
-        search.rates[0].1.runs = 20;
-        assert!(search.shows_gone());
-        search.undecided = 21;
-        assert!(!search.shows_gone());
+    fn undecided_runs_count_against_a_fix() {
+        let after = |failed, undecided_before, undecided| {
+            let mut search = search(&[rate(0, failed, 200)], 0);
+            let (old, now) = &mut search.rates[0];
+            (old.undecided, now.runs, now.undecided) = (undecided_before, 200, undecided);
+            search
+        };
+        assert!(!search(&[rate(0, 20, 20)], 0).shows_gone());
+        assert!(after(200, 0, 3).shows_gone() && !after(200, 0, 5).shows_gone());
+        assert!(after(12, 0, 0).shows_gone() && !after(12, 0, 3).shows_gone());
+        assert!(after(40, 40, 42).shows_gone() && !after(40, 40, 80).shows_gone());
+        assert!(!Search { doubt: Some(HUNG.into()), ..after(200, 0, 1) }.shows_gone());
+        // Three failures among five runs can lie in 10 ways, 7 of them with at most one among the last two.
+        let mut now = rate(0, 0, 2);
+        now.undecided = 1;
+        assert!((chance_if_undecided_fail(&[(rate(0, 2, 3), now)], 1) - 0.7).abs() < 1e-12);
     }
 }

@@ -44,7 +44,7 @@ impl Replay<'_> {
             self.runs.remove_latest()?;
             return Ok(None);
         }
-        std::fs::remove_dir_all(first)?;
+        squall_campaign::internal::remove_tree(&first)?;
         self.observer
             .replay_note(&format!("since the stored run: {entries}; the replay lists folders as they were"));
         (*plan, self.comparison, self.lists_as_stored) = (as_stored, comparison, true);

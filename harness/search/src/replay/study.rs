@@ -83,7 +83,7 @@ async fn measure(brancher: &mut Brancher<'_>, rate: &mut Rate, runs: u32) -> any
     let times = repeat_n(rate.at_nanos, missing as usize);
     brancher
         .run(times, |tried| {
-            tried.ending.count_in(rate);
+            tried.count_in(rate);
             rate.failed >= FAILURES
         })
         .await
@@ -113,7 +113,7 @@ async fn bisect(brancher: &mut Brancher<'_>, end: u64) -> anyhow::Result<Option<
         let mut avoided = false;
         let times = repeat_n(rate.at_nanos, (wanted - rate.runs) as usize);
         let count = |tried: Tried| {
-            tried.ending.count_in(&mut rate);
+            tried.count_in(&mut rate);
             avoided |= tried.ending != Ending::Same;
             avoided
         };

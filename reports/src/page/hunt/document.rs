@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use super::Evidence;
 use crate::RunOutcome;
 
 /// What a hunt has done and found, over all its resumptions.
@@ -47,6 +48,10 @@ pub struct HuntReport {
     /// The assertions that programs reported through the Antithesis SDKs, in order of names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub assertions: Vec<AssertionRuns>,
+    /// What the hunt leaves out of what the user gave it, and what changed between its executions.
+    pub warnings: Vec<String>,
+    /// What [`HuntReport::doubts`] judges.
+    pub evidence: Evidence,
 }
 
 impl HuntReport {
@@ -65,9 +70,9 @@ impl HuntReport {
         self.assertions.iter().filter(|assertion| assertion.is_unreached())
     }
 
-    /// Whether too few runs had a verdict for the lack of findings to mean anything.
+    /// Whether too little was tested for the lack of findings to mean anything.
     pub fn is_inconclusive(&self) -> bool {
-        self.runs() == 0 || self.passed + self.failed < self.unknown + self.broke
+        !self.doubts().is_empty()
     }
 }
 

@@ -4,7 +4,7 @@ use super::{HuntReport, headline};
 use crate::github::{markdown, message, property};
 use crate::text::{counted, shorten};
 
-/// Workflow commands: one error for each new finding.
+/// Workflow commands: one error for each new finding and each doubt, and the warnings.
 pub fn annotations(report: &HuntReport) -> String {
     let lines = report.new_findings().map(|finding| {
         format!(
@@ -13,12 +13,19 @@ pub fn annotations(report: &HuntReport) -> String {
             message(&shorten(&finding.explanation, 400))
         )
     });
-    lines.collect()
+    let line = |start: &str, text: &str| format!("::{start}::{}\n", message(&shorten(text, 400)));
+    let doubts =
+        report.doubts().into_iter().map(|doubt| line("error title=inconclusive hunt", &doubt.reason));
+    let warnings = report.warnings.iter().map(|warning| line("warning title=hunt", warning));
+    lines.chain(doubts).chain(warnings).collect()
 }
 
 /// The job summary: the result, and a table of the findings.
 pub fn job_summary(report: &HuntReport) -> String {
     let mut text = format!("## {} in {}\n\n", headline(report).0, counted(report.runs(), "run"));
+    for line in report.doubts().iter().map(|doubt| &doubt.reason).chain(&report.warnings) {
+        text += &format!("{}\n\n", markdown(&shorten(line, 1000)));
+    }
     if report.failed > 0 {
         text += "| | signature | runs | explanation |\n| --- | --- | ---: | --- |\n";
     }

@@ -21,10 +21,13 @@ pub fn junit(report: &HuntReport, folder: &str) -> String {
     }
     let HuntReport { passed, failed, unknown, broke, seconds, .. } = report;
     let tally = format!("{passed} passed, {failed} failed, {unknown} unknown, {broke} broke");
-    let body = match report.is_inconclusive() {
-        true => format!("<error type=\"unknown\" message=\"too few runs have a verdict: {tally}\"/>"),
-        false => format!("<system-out>{tally}</system-out>"),
+    let doubts: Vec<String> = report.doubts().into_iter().map(|doubt| doubt.reason).collect();
+    let error = match doubts.is_empty() {
+        true => String::new(),
+        false => format!("<error type=\"unknown\" message=\"{}\"/>", attribute(&doubts.join(". "))),
     };
+    let output = xml(&inert_lines(&format!("{tally}\n{}", report.warnings.join("\n"))));
+    let body = format!("{error}<system-out>{output}</system-out>");
     case(&mut cases, "runs", &body);
     let (tests, failures) = (seen.len() + 1, report.new_findings().count());
     let counts = format!(

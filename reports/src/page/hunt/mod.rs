@@ -3,6 +3,7 @@
 mod assertions;
 mod chart;
 mod document;
+mod evidence;
 mod github;
 mod junit;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use crate::text::{count, counted, cut, inert, inert_lines, percent, seconds, sho
 use chart::chart;
 
 pub use document::{AssertionRuns, Finding, HuntReport, Problem, Sample, Shrinking, Yield};
+pub use evidence::{Doubt, Evidence, Execution};
 pub use github::{annotations, job_summary};
 pub use junit::junit;
 
@@ -34,7 +36,9 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                     p.eyebrow { "squall hunt · " (targets) }
                     div.verdict.(tone) {
                         h1 { b { (headline) } " in " (counted(report.runs(), "run")) }
-                        @if report.running { p.warned { "The hunt had not ended when this page was written. Reload it for news." } }
+                        @for doubt in report.doubts() { p.warned { (prose(&doubt.reason, false)) } }
+                        @if report.running { p.soft { "Reload this page for news." } }
+                        @for warning in &report.warnings { p.soft { (prose(warning, false)) } }
                         dl.meta {
                             div { dt { "provider" } dd { (inert(&report.provider)) } }
                             div { dt { "started" } dd { (inert(&report.started)) } }
@@ -91,7 +95,7 @@ fn href(path: &str) -> String {
 /// The hunt's result in a few words, and the class that colours the page.
 fn headline(report: &HuntReport) -> (String, &'static str) {
     match report.new_findings().count() as u64 {
-        0 if report.is_inconclusive() => ("? Too few verdicts".to_owned(), "unknown"),
+        0 if report.is_inconclusive() => ("? Inconclusive".to_owned(), "unknown"),
         0 if report.failed > 0 => ("= Only known findings".to_owned(), "expected"),
         0 => ("✓ Nothing found".to_owned(), "valid"),
         new => (format!("✗ {}", counted(new, "new finding")), "invalid"),
@@ -231,7 +235,7 @@ fn problems(report: &HuntReport) -> Markup {
             tbody { @for problem in &report.problems { tr {
                 td { span.chip.maybe { @if problem.outcome == RunOutcome::Error { "broke" } @else { "unknown" } } }
                 td.right.num { (count(problem.runs)) }
-                td { (inert(&shorten(&problem.reason, 400))) }
+                td { (inert(&shorten(&problem.reason, 1000))) }
                 td.right.num { @match &problem.run {
                     Some(run) => a href=(href(run)) { (problem.first_seed) },
                     None => (problem.first_seed),

@@ -6,7 +6,9 @@ use squall_engine::Error;
 use squall_reports::RunOutcome;
 
 use super::{Found, Search};
+use crate::deadline::HUNG;
 use crate::hunt::attempt::Attempt;
+use crate::hunt::effects::effective;
 use crate::hunt::features::last_failpoints;
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::steering::settings;
@@ -32,15 +34,17 @@ impl Search<'_> {
                 line.reason =
                     Some(format!("a failure did not come again with the same seed: {}", attempt.run.reason));
                 line.signatures.clear();
+                self.record.report.evidence.unconfirmed += 1;
                 attempt.naming.clear();
                 attempt.example_of.iter().for_each(|name| self.shared.groups().release(name));
                 self.shared.decisive.set(false);
             }
-            if !self.options.keep_going && attempt.naming.is_empty() {
+            if !self.options.keep_going && line.outcome == RunOutcome::Error {
                 self.observer.hunt_paused();
                 self.observer.run_finished(&kept.run);
             }
         }
+        self.enter_evidence(&attempt, &line);
         self.tally.add(line.outcome);
         self.broke_drawn +=
             u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));
@@ -80,6 +84,30 @@ impl Search<'_> {
         ledger::sample(report, state.corpus.features());
         self.record.add(&line)?;
         if kept.is_some() { self.save() } else { Ok(()) }
+    }
+
+    /// Records what the run has tested.
+    fn enter_evidence(&mut self, attempt: &Attempt, line: &SeedLine) {
+        let (Record { report, state, .. }, Attempt { pick, run, observed, took, .. }) =
+            (&mut self.record, attempt);
+        let evidence = &mut report.evidence;
+        state.effects.add(&pick.plan, run);
+        if attempt.kept.is_some() {
+            state.durations.insert(line.run.clone(), *took);
+        }
+        if run.reason == HUNG {
+            evidence.hung += 1;
+            evidence.hung_seconds += took.as_secs_f64();
+        }
+        // What happened only in runs without a verdict has not been tested.
+        let (is_decided, effective) =
+            (matches!(line.outcome, RunOutcome::Pass | RunOutcome::Fail), effective(run));
+        for (kind, runs) in &mut evidence.faults {
+            *runs += u64::from(is_decided && effective.contains(&**kind));
+        }
+        for (name, was_true) in &observed.sometimes.results {
+            *evidence.sometimes.entry(name.clone()).or_default() += u64::from(is_decided && *was_true);
+        }
     }
 
     /// Returns the number of findings that the run is the first to show, and whether all were seen often before.

@@ -202,3 +202,8 @@ pub(super) fn has_failpoint_form(fault: &Choice) -> bool {
     let mut options = fault.options.as_object().into_iter().flatten();
     FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name) && options.all(|(name, _)| name == "targets")
 }
+
+/// The fault of which `kind` is the form that strikes at a system call, or else `kind` itself.
+pub fn plain_form(kind: &str) -> &str {
+    FAILPOINTS.iter().find(|(_, sharp, _)| *sharp == kind).map_or(kind, |(plain, ..)| plain)
+}

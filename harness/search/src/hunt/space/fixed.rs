@@ -66,7 +66,7 @@ impl Fixed {
 }
 
 /// The keys that a hunt draws.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, serde::Serialize)]
 pub(super) struct Open(BTreeSet<&'static str>);
 
 impl Open {

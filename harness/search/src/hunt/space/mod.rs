@@ -17,15 +17,20 @@ mod workloads;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{Campaign, Dropped, Expect, RunPlan};
+use squall_campaign::internal::descriptions;
 use squall_campaign::run::{Fitted, fit};
 use squall_cluster::Provider;
 
+use super::effects::planned;
+use super::features::mix;
 pub use dice::Choices;
+pub use faults::plain_form;
 pub use fixed::Fixed;
 use support::{Support, Wishes};
 
@@ -50,11 +55,16 @@ pub struct Space<'a> {
     targets: Vec<Support>,
     /// The combinations of what the user named, each with the index of its target.
     bases: Vec<(usize, RunPlan)>,
+    /// The kinds of fault that the user named.
+    pub asked: BTreeSet<String>,
+    /// Sentences on what the user gave and no run will use, apart from [`Space::dropped`].
+    pub left_out: BTreeSet<String>,
 }
 
 impl<'a> Space<'a> {
     /// Validates what the user fixed, and asks the targets and the campaign's provider what they support.
     pub async fn prepare(registry: &'a Registry, campaign: Campaign, fixed: &Fixed) -> anyhow::Result<Self> {
+        let names_faults = fixed.is_everything() || fixed.names("faults") || fixed.names("schedule");
         let is_maelstrom = campaign.targets.iter().any(|target| target.name == MAELSTROM);
         let fixed = if is_maelstrom { &Fixed::everything() } else { fixed };
         let is_calm = campaign.faults.iter().all(Vec::is_empty) && campaign.schedule.is_empty();
@@ -83,10 +93,15 @@ impl<'a> Space<'a> {
             false => targets.iter().map(|t| t.filled(&campaign, &wishes.open)).collect::<Result<_, _>>()?,
         };
         let (mut bases, mut dropped) = (Vec::new(), Vec::new());
+        let (mut asked, mut left_out) = (BTreeSet::new(), BTreeSet::new());
         let mut provider = campaign.make_provider()?;
         for mut part in parts {
             let Fitted { provider: made, plans, dropped: its, .. } = fit(registry, &mut part).await?;
             for plan in plans {
+                let named =
+                    planned(&plan).filter(|fault| names_faults && !fault.of_all && fault.name != "none");
+                asked.extend(named.map(|fault| fault.name.clone()));
+                left_out.extend(plan.warnings.iter().cloned());
                 let target = targets.iter().position(|support| support.target == plan.target).unwrap_or(0);
                 // A hunt reports every anomaly, even one that the campaign expects.
                 bases.push((target, RunPlan { expect: Expect::Valid, warnings: Vec::new(), ..plan }));
@@ -98,8 +113,46 @@ impl<'a> Space<'a> {
         let missing: BTreeSet<_> = probes.iter().filter(|p| !p.available).map(|p| p.capability).collect();
         for target in &mut targets {
             target.add_faults(registry, &*provider, &missing)?;
+            left_out.extend(target.left_out(registry, &wishes.open)?);
         }
-        Ok(Space { registry, provider, dropped, wishes, targets, bases })
+        Ok(Space { registry, provider, dropped, wishes, targets, bases, asked, left_out })
+    }
+
+    /// A digest for each key of the targets' descriptions. It does not depend on where the project is.
+    pub fn description(&self) -> anyhow::Result<BTreeMap<String, u64>> {
+        let mut digests = BTreeMap::new();
+        for support in &self.targets {
+            let Some(loaded) = descriptions(self.registry).of(&support.target)? else { continue };
+            for (key, value) in loaded.stored_keys()? {
+                let digest = digests.entry(key).or_default();
+                *digest = mix(0, format!("{digest} {value}").as_bytes());
+            }
+        }
+        Ok(digests)
+    }
+
+    /// A digest of what is hunted, on which the shards of a hunt agree.
+    pub fn digest(&self) -> anyhow::Result<String> {
+        let base = |(_, plan): &(usize, RunPlan)| {
+            let RunPlan {
+                target,
+                workload,
+                consistency,
+                faults,
+                schedule,
+                nodes,
+                workers,
+                rate,
+                time_limit,
+                ..
+            } = plan;
+            let name = self.registry.make_target(&target.name, &target.options)?.name().to_owned();
+            let size = json!([nodes, workers, rate, time_limit]);
+            anyhow::Ok(json!([name, target.options, workload, consistency, faults, schedule, size]))
+        };
+        let bases = self.bases.iter().map(base).collect::<anyhow::Result<Json>>()?;
+        let all = json!([bases, self.description()?, self.wishes.open]);
+        Ok(format!("{:016x}", mix(0, all.to_string().as_bytes())))
     }
 
     pub fn provider(&self) -> Arc<dyn Provider> {

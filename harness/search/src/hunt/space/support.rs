@@ -80,6 +80,33 @@ impl Support {
         Ok(())
     }
 
+    /// Sentences on what the target's description offers and no run will use.
+    pub fn left_out(&self, registry: &Registry, open: &Open) -> anyhow::Result<Vec<String>> {
+        let Some(loaded) = descriptions(registry).of(&self.target)? else { return Ok(Vec::new()) };
+        let target = registry.make_target(&self.target.name, &self.target.options)?;
+        let (name, mut left_out) = (target.name(), Vec::new());
+        if open.has("workloads") {
+            let workloads = Workloads { registry, target: &*target, declared: &self.declared };
+            let sent: BTreeSet<&str> =
+                self.workloads.iter().flat_map(|(it, _)| workloads.functions(it)).collect();
+            let supported = loaded.system.whole.supports.iter().map(String::as_str);
+            let unsent: Vec<&str> = supported.filter(|f| !sent.contains(f)).collect();
+            if !unsent.is_empty() {
+                let (unsent, promise) = (unsent.join("`, `"), target.promises());
+                left_out.push(format!(
+                    "no run sends `{unsent}` to `{name}`: no drawn workload checks that against `{promise}`; \
+                     `squall list workloads` shows what each needs, and `--workload` chooses one"
+                ));
+            }
+        }
+        if !open.has("options") && !self.declared.options.is_empty() {
+            left_out.push(format!(
+                "the campaign is fixed, so `vary` of `{name}` is not used; hunt the description to use it"
+            ));
+        }
+        Ok(left_out)
+    }
+
     /// Whether a supported fault has a name that begins with `prefix`.
     pub fn has_fault(&self, prefix: &str) -> bool {
         self.scopes.values().flat_map(|(faults, _)| faults).any(|fault| fault.name.starts_with(prefix))

@@ -1,5 +1,7 @@
 //! Draws a run's workload: one of those that the target supports, or a mix of them, with options.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{Choice, RunPlan};
@@ -58,6 +60,14 @@ impl Workloads<'_> {
         };
         let (maelstrom, others): (Vec<_>, Vec<_>) = all.partition(|(candidate, _)| is_maelstrom(candidate));
         if others.is_empty() { maelstrom } else { others }
+    }
+
+    /// The operations that a candidate sends with any of the options that may be drawn for it.
+    pub fn functions(self, candidate: &Candidate) -> BTreeSet<&'static str> {
+        let drawn =
+            (0..ATTEMPTS).filter_map(|seed| self.with_options(candidate, false, &mut Dice::new(seed, None)));
+        let made = drawn.filter_map(|choice| self.registry.make_workload(&choice.name, &choice.options).ok());
+        made.flat_map(|workload| workload.functions()).collect()
     }
 
     /// Chooses among `candidates`. Returns the workload, and the names of its parts.

@@ -1,0 +1,64 @@
+//! Whether a run has evaluated the properties that a failure violated. A program that was built without them passes too.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use serde_json::Value as Json;
+use squall_checkers::run::{Assertions, Properties};
+use squall_history::{History, Note};
+
+use crate::stored::{Finding, history};
+
+/// What a run must contain to speak for a property.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Proof {
+    Result,
+    /// A fixed program need not reach the assertion, but must still declare it.
+    Declaration,
+    /// The same for an SDK that declares nothing: it must still be in use.
+    Sdk,
+}
+
+/// The names of the violated properties.
+#[derive(Clone, Debug)]
+pub(super) struct Violated(BTreeSet<(String, Proof)>);
+
+fn notes<'a>(history: &'a History, name: &'a str) -> impl Iterator<Item = &'a Note> {
+    let results =
+        history.notes.iter().filter(|note| [Assertions::RESULT, Properties::RESULT].contains(&&*note.kind));
+    results.filter(move |note| note.data.get("name").is_some_and(|its| its == name))
+}
+
+fn holds(note: &Note) -> Option<bool> {
+    note.data.get("holds").and_then(Json::as_bool)
+}
+
+impl Violated {
+    pub fn of(failed: &History, findings: &BTreeSet<Finding>) -> Violated {
+        let property = |(_, name): &Finding| {
+            let violation = notes(failed, name).find(|note| holds(note) == Some(false))?;
+            let is_declared = notes(failed, name).any(|note| holds(note).is_none());
+            let proof = match violation.data.get("kind").and_then(Json::as_str) {
+                Some("unreachable" | "always-or-unreachable") if is_declared => Proof::Declaration,
+                Some("unreachable" | "always-or-unreachable") => Proof::Sdk,
+                _ => Proof::Result,
+            };
+            Some((name.clone(), proof))
+        };
+        Violated(findings.iter().filter_map(property).collect())
+    }
+
+    /// The first of them that the run in `dir` has not evaluated.
+    pub fn unevaluated(&self, dir: &Path) -> Option<String> {
+        if self.0.is_empty() {
+            return None;
+        }
+        let history = history(dir).unwrap_or_default();
+        let lacks = |(name, proof): &&(String, Proof)| match proof {
+            Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
+            Proof::Declaration => notes(&history, name).next().is_none(),
+            Proof::Sdk => !Assertions::fits(&history),
+        };
+        self.0.iter().find(lacks).map(|(name, _)| name.clone())
+    }
+}

@@ -34,7 +34,7 @@ outputs:
     value: ${{ steps.run.outputs.exit-code }}
   report:
     description: The folder with index.html and junit.xml; empty if nothing ran.
-    value: ${{ steps.run.outputs.report }}
+    value: ${{ steps.collect.outputs.report }}
   binary:
     description: The path of squall.
     value: ${{ steps.plan.outputs.binary }}
@@ -106,19 +106,28 @@ runs:
         INPUT_SHARD: ${{ inputs.shard }}
         BINARY: ${{ steps.plan.outputs.binary }}
         FOLDER: ${{ steps.plan.outputs.folder }}
-      run: bash "$GITHUB_ACTION_PATH/.ci/action" run
+      # Without `exec`, the signals of a cancelled job would not reach the script.
+      run: exec bash "$GITHUB_ACTION_PATH/.ci/action" run
+
+    - id: collect
+      name: Collect the results
+      if: always() && steps.plan.outputs.folder
+      shell: bash
+      env:
+        FOLDER: ${{ steps.plan.outputs.folder }}
+      run: bash "$GITHUB_ACTION_PATH/.ci/action" collect
 
     # Also after a failure: the next night must know what this one found.
     - name: Keep this night
-      if: always() && steps.run.outputs.report
+      if: always() && steps.collect.outputs.report
       uses: actions/cache/save@v4
       with:
         path: ${{ steps.plan.outputs.folder }}/kept
         key: ${{ steps.plan.outputs.key }}
 
     - name: Upload the report
-      if: always() && steps.run.outputs.report
+      if: always() && steps.collect.outputs.report
       uses: actions/upload-artifact@v4
       with:
         name: ${{ steps.plan.outputs.artifact }}
-        path: ${{ steps.run.outputs.report }}
+        path: ${{ steps.collect.outputs.report }}

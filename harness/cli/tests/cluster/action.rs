@@ -102,7 +102,9 @@ impl GitHub {
             step["env"].as_object().expect("env").iter().map(|(name, value)| (name, expand(value, context))),
         );
         let done = bash.output().expect("bash");
-        job.code = done.status.code().expect("an exit code");
+        if job.code == 0 {
+            job.code = done.status.code().expect("an exit code");
+        }
         job.log += &String::from_utf8_lossy(&[done.stdout, done.stderr].concat());
         for line in std::fs::read_to_string(self.path("output")).expect("own file").lines() {
             let (name, value) = line.split_once('=').expect("NAME=value");
@@ -260,4 +262,17 @@ pub fn a_release_is_verified_and_a_build_is_cached() {
     assert!(github.job(254, json!({})).contains("does not match its SHA256SUMS"));
     github.write("bin/gh", "#!/bin/sh\nexit 1");
     assert!(github.job(0, json!({})).ends_with("built from its sources\nbuilt squall\n"));
+}
+
+pub fn a_cancelled_job_uploads_its_results() {
+    let mut github = GitHub::new();
+    // This stand-in for squall leaves awkward files, and then signals the step as the runner would.
+    let start = "#!/bin/bash\nmkdir -p \"${!#}/latest\"; cd \"${!#}/latest\"; touch a:b; mkfifo pipe; ln -s \"$0\" link";
+    let cancel =
+        "trap 'echo ended > index.html; exit 130' TERM; kill $PPID; for _ in {1..300}; do sleep 0.1; done";
+    github.write("bin/squall", &format!("{start}\n{cancel}"));
+    github.job(130, json!({"binary": "squall", "command": "hunt"}));
+    assert_eq!(github.artifact("squall-default/index.html"), "ended\n");
+    assert!(github.artifact("squall-default/unportable.tar").contains("a:b"));
+    assert_eq!(github.artifacts().join("squall-default").read_dir().expect("an artifact").count(), 2);
 }

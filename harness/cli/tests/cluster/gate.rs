@@ -56,6 +56,10 @@ fn simulated_time() -> Vec<Test> {
         Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
         Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
         Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),
+        Test::new("the_action_survives_cancelling", action::a_cancelled_job_uploads_its_results),
+        Test::new("hunts_need_each_shard_once", hunts::a_merge_needs_each_shard_once),
+        Test::new("hunts_need_verdicts_after_resuming", hunts::a_resumed_hunt_needs_its_own_verdicts),
+        Test::new("hunts_print_no_commands_of_nodes", hunts::a_log_is_no_command_for_github),
         Test::new("hunts_merge_and_carry_over", hunts::shards_merge_and_the_next_night_knows_their_findings),
         Test::new(
             "hunts_of_the_first_format_resume",

@@ -93,3 +93,55 @@ pub fn a_run_that_stops_itself_is_counted() {
     assert_eq!((&done.json["seeds"], &done.json["broke"]), (&json!(1), &json!(1)));
     assert!(done.stderr.contains("/missing/etcd cannot be run"), "{}", done.stderr);
 }
+
+fn describe(dir: &Path, command: &str) {
+    let target = json!({"name": "t", "roles": {"db": {"command": command}}, "trouble": ["FATAL"]});
+    std::fs::write(dir.join("t.yaml"), target.to_string()).expect("own file");
+    let campaign = "warm_up: 50ms\ntime_limit: 200ms\nfaults: none\ntargets: [./t.yaml]\n";
+    std::fs::write(dir.join("c.yaml"), campaign).expect("own file");
+}
+
+pub fn a_merge_needs_each_shard_once() {
+    let project = project();
+    let dir = project.path();
+    for (store, part, seconds) in [("a", 1, 900), ("b", 2, 900), ("other", 2, 901)] {
+        describe(dir, &format!("exec sleep {seconds}"));
+        hunt(dir, 0, &format!("c.yaml --seeds 1 --shard {part}/2 --store {store}"));
+    }
+    hunt(dir, 0, "--merge a b");
+    for (parts, reason) in
+        [("a", "shards are missing: 2/2"), ("a other", "different hunts"), ("a b other", "more than once")]
+    {
+        let done = hunt(dir, 2, &format!("--merge {parts}"));
+        assert!(
+            done.stderr.contains(reason) && done.stderr.contains("::error title=inconclusive"),
+            "{}",
+            done.stderr
+        );
+        for file in ["index.html", "junit.xml", "findings.json"] {
+            assert!(
+                std::fs::read_to_string(dir.join("store/latest").join(file))
+                    .expect("a report")
+                    .contains(reason)
+            );
+        }
+    }
+}
+
+pub fn a_resumed_hunt_needs_its_own_verdicts() {
+    let project = project();
+    let dir = project.path();
+    describe(dir, "exec sleep 900");
+    hunt(dir, 0, "c.yaml --keep-going --seeds 2");
+    std::fs::write(dir.join("t.yaml"), "name: t\nroles: {db: {command: [/missing/server]}}")
+        .expect("own file");
+    let said = hunt(dir, 255, "c.yaml --keep-going --seeds 1 --resume").stderr;
+    assert!(said.contains("description has changed") && said.contains("resumed: 0 of 1"), "{said}");
+}
+
+pub fn a_log_is_no_command_for_github() {
+    let project = project();
+    describe(project.path(), "echo 'FATAL ##[error]x'; exec sleep 900");
+    let done = hunt(project.path(), 1, "c.yaml --seeds 1");
+    assert!(!done.stderr.contains("##[") && done.json.to_string().contains("##[error]x"), "{}", done.stderr);
+}

@@ -133,7 +133,7 @@ pub fn a_resumed_hunt_needs_its_own_verdicts() {
     let dir = project.path();
     describe(dir, "exec sleep 900");
     hunt(dir, 0, "c.yaml --keep-going --seeds 2");
-    std::fs::write(dir.join("t.yaml"), "name: t\nroles: {db: {command: [/missing/server]}}")
+    std::fs::write(dir.join("t.yaml"), "name: t\nroles: {db: {command: exit 3, ready: {command: exit 1}}}")
         .expect("own file");
     let said = hunt(dir, 255, "c.yaml --keep-going --seeds 1 --resume").stderr;
     assert!(said.contains("description has changed") && said.contains("resumed: 0 of 1"), "{said}");

@@ -23,7 +23,9 @@ fn clause(text: &str) -> String {
     for word in words {
         let is_measure =
             word.contains(|c: char| c.is_ascii_digit()) || ["ns", "µs", "ms", "s"].contains(&word);
-        if !is_measure || BEFORE_CODES.contains(&previous) {
+        // The length of a list, as in `key 1, key 2 and 6 more`, is a count too.
+        let continues_list = kept.contains(&word) || ["and", "more"].contains(&word);
+        if !continues_list && (!is_measure || BEFORE_CODES.contains(&previous)) {
             kept.push(word);
         }
         previous = word;
@@ -40,6 +42,7 @@ mod tests {
         let few = |f: &str, error: &str| format!("only 3 `{f}` were ok (most often: {error})");
         let both = format!("{}; {}", few("read", "n1 is full"), few("cas", "n2 is full"));
         assert_eq!(cause(&both), cause(&few("write", "n3 is full")));
+        assert_eq!(cause("not key 1"), cause("not key 1, key 2 and 6 more"));
         assert_ne!(cause(&few("read", "HTTP 401")), cause(&few("read", "HTTP 503")));
         assert_ne!(cause("n1 ended. Its log ends:\nno disk"), cause("n1 ended. Its log ends:\nno port"));
     }

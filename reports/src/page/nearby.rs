@@ -135,8 +135,10 @@ mod tests {
             runs: 12,
             during: vec!["write </section><script>".into()],
         };
-        let nearby =
-            Nearby { rates: vec![Rate { at_nanos: 0, runs: 200, failed: 37 }], inevitable: Some(inevitable) };
+        let nearby = Nearby {
+            rates: vec![Rate { at_nanos: 0, runs: 200, failed: 37, undecided: 0 }],
+            inevitable: Some(inevitable),
+        };
         let once = nearby.add_to(page);
         assert!(once.contains("between 1.500000 s and 1.500100 s") && once.contains("18.5 %"), "{once}");
         assert!(

@@ -352,8 +352,27 @@ impl ActiveRun {
         })
     }
 
+    /// Warns of writable folders of this machine that are mounted beside a faulty disk.
+    fn warn_of_mounts(&self) {
+        use squall_cluster::container::MountSource::Machine;
+        let hosts = self.spec.target.described().map(|described| described.hosts()).unwrap_or_default();
+        let with_disk =
+            hosts.iter().zip(self.deployment.nodes.iter()).filter(|(_, node)| node.disk().is_some());
+        let places: std::collections::BTreeSet<_> = with_disk
+            .filter_map(|(host, _)| host.container.as_ref())
+            .flat_map(|container| &container.root.mounts)
+            .filter(|mount| !mount.read_only && matches!(&mount.source, Machine(path) if !path.is_file()))
+            .map(|mount| mount.at.display().to_string())
+            .collect();
+        for at in places {
+            let advice = "use a volume if it holds data, or else mount it read-only";
+            self.note("warning", format!("disk faults do not reach the mount at {at}: {advice}"));
+        }
+    }
+
     async fn live(&mut self) -> Result<(Driven, Option<f64>), Error> {
         self.phase("setup");
+        self.warn_of_mounts();
         let watched = exits::Watched {
             deployment: self.deployment.clone(),
             served: self.served.clone(),

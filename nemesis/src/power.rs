@@ -23,6 +23,8 @@ use crate::variations::{hunted, only};
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
 
 const SECTORS: [u32; 2] = [512, 4096];
+const NOTHING_WRITTEN: &str =
+    ": nothing was ever written to the faulty disk; keep the data in the data directory or in a volume";
 
 fn disks() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Disk].into()
@@ -143,11 +145,15 @@ async fn cut_power(
         ended += deployment.hold_down(on.id, node).await?;
     }
     let (mut bytes, mut names_lost, mut torn_writes, mut without_power) = (0, 0, 0, 0);
+    let mut used = false;
     for &node in &nodes {
         let disk = deployment.disk(node)?;
         let before = disk.counters().power_losses;
         let lost = disk.power_loss(Loss { torn }).await?;
-        without_power += usize::from(disk.counters().power_losses > before && deployment.running(node) == 0);
+        let after = disk.counters();
+        used |=
+            after.writes + after.fsyncs + after.discarded_bytes + after.discarded_names + lost.survived > 0;
+        without_power += usize::from(after.power_losses > before && deployment.running(node) == 0);
         bytes += lost.bytes;
         names_lost += lost.names;
         torn_writes += lost.torn_writes;
@@ -163,9 +169,10 @@ async fn cut_power(
             on.deployment.let_up(on.id, node).await?;
         }
         let bytes = &measured["discarded_bytes"];
+        let why = if used { "" } else { NOTHING_WRITTEN };
         Ok(Evidence {
-            effective: without_power > 0,
-            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded"),
+            effective: without_power > 0 && used,
+            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded{why}"),
             measured,
         })
     }))

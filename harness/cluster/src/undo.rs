@@ -47,6 +47,8 @@ impl Entry {
 #[derive(Debug, Default)]
 pub struct Undo {
     entries: Vec<Entry>,
+    /// How many entries have become durable. Marks count them too, so that they stay right while a sync is under way.
+    committed: usize,
     /// A descriptor that can write the file, wherever its name has gone.
     file: Option<Arc<File>>,
     /// When the oldest entry was made.
@@ -147,11 +149,24 @@ impl Undo {
     /// Where it stands now.
     pub fn mark(&self) -> UndoMark {
         UndoMark {
-            entries: self.entries.len(),
+            entries: self.committed + self.entries.len(),
             epoch: self.epoch,
             metadata_changed: self.metadata_changed,
             touched: self.touched,
         }
+    }
+
+    /// The journal is committed, and with it the changes of size that no unsynced write precedes. Says how many bytes need
+    /// not be remembered any more.
+    #[doc(hidden)]
+    pub fn commit_sizes(&mut self) -> u64 {
+        let count = self.entries.iter().take_while(|entry| entry.written == 0).count();
+        self.committed += count;
+        let freed = self.entries.drain(..count).map(|entry| entry.old.len() as u64).sum();
+        if self.entries.is_empty() {
+            (self.since, self.file) = (None, None);
+        }
+        freed
     }
 
     /// Everything before the mark has become durable. Says how many bytes need not be remembered any more.
@@ -159,10 +174,12 @@ impl Undo {
         if mark.epoch != self.epoch {
             return 0;
         }
-        let durable = self.entries.drain(..mark.entries.min(self.entries.len()));
+        let count = mark.entries.saturating_sub(self.committed).min(self.entries.len());
+        self.committed += count;
+        let durable = self.entries.drain(..count);
         let freed = durable.map(|entry| entry.old.len() as u64).sum();
         if self.entries.is_empty() {
-            *self = Undo { epoch: self.epoch, ..Undo::default() };
+            *self = Undo { epoch: self.epoch, committed: self.committed, ..Undo::default() };
         } else {
             self.since = Some(now);
         }
@@ -179,7 +196,8 @@ impl Undo {
             return Ok(Discarded::default());
         };
         let durable_size = first.size_before;
-        match torn {
+        let modified = file.metadata()?.modified()?;
+        let discarded = match torn {
             None => revert_all(file, &lost.entries, durable_size),
             Some((torn, random)) => {
                 // Sectors may reach the medium in any order; many disks keep it, so both must be expected.
@@ -190,7 +208,10 @@ impl Undo {
                     false => keep_sectors(file, &lost.entries, durable_size, torn, random),
                 }
             }
-        }
+        }?;
+        // Undoing writes to the file, but a real power loss leaves no time stamp that would warn the program.
+        file.set_modified(modified)?;
+        Ok(discarded)
     }
 }
 

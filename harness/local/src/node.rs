@@ -281,6 +281,11 @@ impl LocalNode {
         stdout: OwnedFd,
         stderr: OwnedFd,
     ) -> Result<(u64, watch::Receiver<Option<Exit>>), Error> {
+        // What was installed before the first start is durable.
+        let is_first = listed && self.book.state().programs.is_empty();
+        if let Some(disk) = self.disk.get().filter(|_| is_first) {
+            disk.settle();
+        }
         let with_sdk = self.sdk.get().filter(|_| listed).map(|sdk| sdk.for_program(program)).transpose()?;
         let program = with_sdk.as_ref().unwrap_or(program);
         let (exit, ends) = watch::channel(None);

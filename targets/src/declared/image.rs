@@ -213,9 +213,14 @@ impl ImageOf {
                 }
                 MountSource::Volume(name)
             };
+            let is_empty = |folder: &Path| folder.read_dir().is_ok_and(|mut names| names.next().is_none());
+            let covered = root.join(at.strip_prefix("/").unwrap_or(&at));
+            let hides_nothing = !covered.exists() || is_empty(&covered);
             let source = match mount.source {
                 MountSource::Volume(name) if name.is_empty() => anonymous(),
                 MountSource::Machine(path) => match path.canonicalize() {
+                    // An empty folder is there for the program's data, which belongs on the faulty disk.
+                    Ok(real) if !mount.read_only && is_empty(&real) && hides_nothing => anonymous(),
                     Ok(real) if real.is_dir() || real.is_file() => MountSource::Machine(real),
                     Ok(_) => return Err(format!("{} is neither a file nor a folder", path.display())),
                     // Docker would create an empty folder there, for the program's data.

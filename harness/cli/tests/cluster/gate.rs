@@ -147,6 +147,17 @@ fn real_time() -> Vec<Test> {
         clusters("a_power_loss_leaves_the_same_in_both_providers", crate::power_loss::on_a_few_nodes)
             .needs(can(Disk))
             .needs(python),
+        clusters(
+            "a_power_loss_leaves_setup_lengths_and_times",
+            crate::power_loss::setup_lengths_and_times_survive,
+        )
+        .needs(can(Disk))
+        .needs(python),
+        clusters(
+            "a_power_loss_on_an_unused_disk_is_not_proven",
+            crate::power_loss::an_unused_disk_proves_nothing,
+        )
+        .needs(python),
         clusters("a_loss_of_power_is_survived", runs::power_loss_is_survived).needs(can(Disk)),
         clusters("a_store_without_fsync_is_found_out", runs::a_store_without_fsync_is_found_out)
             .needs(can(Disk)),

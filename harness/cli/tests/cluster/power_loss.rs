@@ -5,7 +5,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::{finish, only_run, run};
+use crate::support::{Done, finish, only_run, run};
 
 pub fn on_a_few_nodes() {
     compare(4);
@@ -67,4 +67,36 @@ fn files(provider: &str, nodes: usize) -> Vec<[String; 2]> {
         lines.try_into().unwrap_or_else(|_| panic!("{provider}: n{node} did not start twice: {log}"))
     };
     (1..=nodes).map(shown).collect()
+}
+
+/// The server of `power_loss/durable.py` exits if a power loss has taken too much.
+pub fn setup_lengths_and_times_survive() {
+    for provider in ["local", "simulated"] {
+        let done = cut_power(provider, "echo 1 > settings", &format!("exec python3 -S {{dir}}/{DURABLE}"));
+        assert_eq!(done.code, Some(0), "{provider}: {} {}", done.json, done.stderr);
+    }
+}
+
+pub fn an_unused_disk_proves_nothing() {
+    let server =
+        "exec python3 -S -c \"import socket\ns = socket.create_server(('', 7000))\nwhile True: s.accept()\"";
+    let done = cut_power("simulated", "true", server);
+    assert_eq!(done.code, Some(2), "{} {}", done.json, done.stderr);
+    assert!(done.json.to_string().contains("nothing was ever written"), "{}", done.json);
+}
+
+const DURABLE: &str = "durable.py";
+
+fn cut_power(provider: &str, setup: &str, server: &str) -> Done {
+    let dir = tempfile::tempdir().expect("a folder");
+    let target = serde_json::json!({
+        "name": "durable", "ports": {"client": 7000}, "ready": {"port": "client"},
+        "setup": [{"command": setup}], "programs": [{"name": "server", "command": server}],
+    });
+    let campaign = "targets: [./target.yaml]\nnodes: 1\nseed: 1\nwarm_up: 100ms\ntime_limit: 1s\n\
+                    schedule: [{at: 100ms, for: 100ms, fault: power-loss}]";
+    std::fs::copy(source().join(DURABLE), dir.path().join(DURABLE)).expect("a copy");
+    std::fs::write(dir.path().join("target.yaml"), target.to_string()).expect("own folder");
+    std::fs::write(dir.path().join("campaign.yaml"), campaign).expect("own folder");
+    finish(run(&dir.path().join("store"), &["--provider", provider]).arg(dir.path().join("campaign.yaml")))
 }

@@ -179,10 +179,19 @@ impl Shared {
         let _gate = self.enter();
         let commits = mark.metadata_changed || (mark.touched && !data_only);
         if commits && epoch == self.epoch.load(Relaxed) {
-            self.commit(position);
+            self.commit_with_sizes(position);
         }
         self.make_durable(&open.state, |undo| undo.make_durable(mark, Instant::now()));
         Ok(())
+    }
+
+    /// Commits the journal, which holds changes of size as well as names.
+    fn commit_with_sizes(&self, position: u64) {
+        self.commit(position);
+        let files: Vec<_> = self.dirty().values().cloned().collect();
+        for state in files {
+            self.make_durable(&state, Undo::commit_sizes);
+        }
     }
 
     fn make_durable(&self, state: &FileState, durable: impl FnOnce(&mut Undo) -> u64) {
@@ -205,7 +214,7 @@ impl Shared {
         }
         let _gate = self.enter();
         if epoch == self.epoch.load(Relaxed) {
-            self.commit(position);
+            self.commit_with_sizes(position);
         }
         Ok(())
     }

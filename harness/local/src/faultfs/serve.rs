@@ -58,6 +58,11 @@ impl FaultFs {
         self.session.is_finished()
     }
 
+    /// Makes everything durable that was written so far.
+    pub(crate) fn settle(&self) {
+        self.shared.write_back_older_than(Instant::now());
+    }
+
     /// Fails if the disk is no longer served, because a fault would have no effect.
     fn served(&self) -> Result<(), Error> {
         match self.is_finished() {

@@ -41,6 +41,9 @@ struct Contents {
     /// Whether a sync of the data alone has something for the journal.
     metadata_changed: bool,
     touched: bool,
+    /// Whether it has unsynced writes, and its contents after the changes of size that precede them.
+    written: bool,
+    resized: Option<Vec<u8>>,
 }
 
 /// The file system as it is, and as it would be after a power loss.
@@ -56,6 +59,7 @@ impl Twin {
         let contents = &mut self.files[file];
         let commits = contents.metadata_changed || (contents.touched && !data_only);
         contents.durable = contents.now.clone();
+        (contents.written, contents.resized) = (false, None);
         (contents.metadata_changed, contents.touched) = (false, false);
         if commits {
             self.commit();
@@ -64,12 +68,18 @@ impl Twin {
 
     fn commit(&mut self) {
         self.durable_names = self.names.clone();
+        for file in &mut self.files {
+            if let Some(resized) = file.resized.take() {
+                file.durable = resized;
+            }
+        }
     }
 
     fn lose_power(&mut self) {
         self.names = self.durable_names.clone();
         for file in &mut self.files {
             file.now = file.durable.clone();
+            (file.written, file.resized) = (false, None);
             (file.metadata_changed, file.touched) = (false, false);
         }
     }
@@ -190,7 +200,7 @@ fn write(stage: &Stage, twin: &mut Twin, name: &str, random: &mut Random) {
         }
     };
     let contents = &mut twin.files[index];
-    contents.touched = true;
+    (contents.touched, contents.written) = (true, true);
     if offset + length > contents.now.len() {
         contents.now.resize(offset + length, 0);
         contents.metadata_changed = true;
@@ -204,6 +214,9 @@ fn resize(stage: &Stage, twin: &mut Twin, name: &str, random: &mut Random) {
         OpenOptions::new().write(true).open(stage.path(name)).unwrap().set_len(size as u64).unwrap();
         let contents = &mut twin.files[*index];
         contents.now.resize(size, 0);
+        if !contents.written {
+            contents.resized = Some(contents.now.clone());
+        }
         (contents.metadata_changed, contents.touched) = (true, true);
     }
 }

@@ -367,7 +367,11 @@ impl NodeDisk {
                 file.undo.make_durable(mark, now);
             }
         }
-        flush.names.map_or(Ok(()), |count| self.names.commit(count))
+        let Some(count) = flush.names else { return Ok(()) };
+        for file in &mut self.files {
+            file.undo.commit_sizes();
+        }
+        self.names.commit(count)
     }
 
     /// What is old becomes durable.

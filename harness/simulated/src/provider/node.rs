@@ -223,6 +223,10 @@ impl SimulatedNode {
         if let ProgramState::Running { .. } = Node::state(self, &program.name) {
             return Err(Error::Invalid(format!("{} is already running on {}", program.name, self.name)));
         }
+        // What was installed before the first start is durable.
+        if let Some(disk) = self.disk.as_ref().filter(|_| self.lock().programs.is_empty()) {
+            disk.settle()?;
+        }
         let log = self.logs.join(format!("{}.log", program.name));
         let running = self.spawn(&self.sdk.for_program(program)?, [log.clone(), log], pipes)?;
         self.lock().programs.insert(program.name.clone(), running.clone());

@@ -52,7 +52,9 @@ impl Gaps {
         if *self == Gaps::default() {
             return Ok(());
         }
+        // A file that a full disk has cut short would be read as an unsupported call.
         std::fs::write(dir.join(FILE), serde_json::to_string_pretty(self)? + "\n")
+            .inspect_err(|_| _ = std::fs::remove_file(dir.join(FILE)))
     }
 }
 

@@ -1,5 +1,6 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
+pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
 pub use crate::run::Differences;
 use crate::{Controls, Inputs};

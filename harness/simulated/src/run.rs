@@ -55,7 +55,11 @@ impl Summary {
         serde_json::from_slice(&std::fs::read(dir.join(SUMMARY)).ok()?).ok()
     }
 
-    fn keep(&self, dir: &Path) -> Result<(), Error> {
+    pub(crate) fn new(hash: u64, calls: u64, lasted: std::time::Duration) -> Summary {
+        Summary { hash: format!("{hash:016x}"), calls, virtual_seconds: lasted.as_secs_f64() }
+    }
+
+    pub(crate) fn keep(&self, dir: &Path) -> Result<(), Error> {
         let path = dir.join(SUMMARY);
         let text = serde_json::to_string_pretty(self).map_err(|e| Error::Broken(e.to_string()))?;
         std::fs::write(&path, text + "\n").map_err(|e| Error::io(format!("writing {}", path.display()), e))
@@ -91,6 +95,9 @@ pub async fn run_with(
     let ended =
         tokio::task::spawn_blocking(move || monitored(&engine, &folder, seed, &controls, &stop)).await;
     let finished = ended.map_err(|e| Error::Broken(format!("the simulation's thread ended: {e}")))?;
+    if let Some(why) = crate::limits::full_store(&dir) {
+        return Err(Error::Broken(why));
+    }
     let finished = finished.map_err(|e| match e {
         Failed::Io(what, e) => Error::io(what, e),
         other => Error::Broken(other.to_string()),
@@ -98,11 +105,7 @@ pub async fn run_with(
     if finished.status != 0 {
         return Err(Error::Broken(last_words(&dir)));
     }
-    let summary = Summary {
-        hash: format!("{:016x}", finished.hash),
-        calls: finished.calls,
-        virtual_seconds: finished.lasted.as_secs_f64(),
-    };
+    let summary = Summary::new(finished.hash, finished.calls, finished.lasted);
     summary.keep(&dir)?;
     Ok(summary)
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::unistd::Pid;
-use squall_simulated_kernel::address::HARNESS;
+use squall_simulated_kernel::address::{HARNESS, NODES};
 use squall_simulated_kernel::segments::{self, SEGMENTS};
 use squall_simulated_kernel::{Ask, BEGIN, Call, Life, numbers};
 use thiserror::Error;
@@ -19,10 +19,12 @@ use crate::calls::Writer;
 use crate::disk::Answer;
 use crate::fence::Fence;
 use crate::gaps::Gaps;
+use crate::halt::{Culprit, Halt};
+use crate::limits::{Exceeded, Limits};
 use crate::memory::{self, State};
 use crate::processor::Processor;
 use crate::root::{Files, Surroundings};
-use crate::run::Monitor;
+use crate::run::{Monitor, Summary};
 use crate::stall::{self, Real};
 use crate::traps::Traps;
 
@@ -71,6 +73,8 @@ pub enum Failed {
 
 /// How long a program may compute without a system call, or be blocked in a real one.
 const COMPUTING: Duration = Duration::from_secs(20);
+/// After so much computing a thread is preempted wherever it is, if something on its node could end its loop.
+const OVERDUE: Duration = Duration::from_secs(5);
 /// How often it is looked whether all is well.
 const LOOK: Duration = Duration::from_millis(20);
 
@@ -102,7 +106,17 @@ pub(crate) fn simulate_with(
     let status = world.live(stop, monitor);
     *around = std::mem::take(world.files.surroundings());
     let gaps = Gaps::met_by(&world.state.kernel).keep(&simulation.dir);
-    let status = status?;
+    if status.is_ok() {
+        world.halt = Halt::at_end(&world.state.kernel);
+    }
+    if let Some(halt) = &world.halt {
+        halt.keep(&simulation.dir).map_err(|e| Failed::Io("cannot write progress.json".into(), e))?;
+    }
+    // An endless loop begins after the same call in every run, so its calls and its hash are kept for comparison.
+    let status = match status {
+        Err(failed) if !matches!(world.halt, Some(Halt::Computing(_))) => return Err(failed),
+        status => status,
+    };
     gaps.map_err(|e| Failed::Io("cannot write the list of unsupported calls".into(), e))?;
     world.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
     let kernel = &world.state.kernel;
@@ -110,7 +124,11 @@ pub(crate) fn simulate_with(
         .map_err(|e| Failed::Io("cannot write sites.json".into(), e))?;
     let (hash, calls, lasted) = (kernel.hash, kernel.calls, Duration::from_nanos(kernel.now - BEGIN));
     world.calls.finish().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
-    Ok(Finished { hash, calls, lasted, status })
+    if status.is_err() {
+        let kept = Summary::new(hash, calls, lasted).keep(&simulation.dir);
+        kept.map_err(|e| Failed::Io("cannot keep the hash".into(), io::Error::other(e.to_string())))?;
+    }
+    Ok(Finished { hash, calls, lasted, status: status? })
 }
 
 struct World {
@@ -122,6 +140,8 @@ struct World {
     children: Children,
     files: Files,
     traps: Traps,
+    limits: Limits,
+    halt: Option<Halt>,
     _shared: SharedMemory,
 }
 
@@ -167,6 +187,8 @@ impl World {
             children: Children(Vec::new()),
             files: Files::new(&simulation.dir, around)?,
             traps: Traps::new(),
+            limits: Limits::new(&simulation.dir),
+            halt: None,
             _shared: SharedMemory(simulation.dir.clone()),
         })
     }
@@ -215,6 +237,7 @@ impl World {
             if stop() || self.files.surroundings().search.is_outdated() {
                 return Err(Failed::Stopped);
             }
+            self.check_limits()?;
             self.turn(stop)?;
             ask = std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing);
             match ask {
@@ -260,12 +283,14 @@ impl World {
     fn turn(&mut self, stop: &dyn Fn() -> bool) -> Result<(), Failed> {
         let kernel = &self.state.kernel;
         let process = kernel.threads[kernel.current as usize].process as usize;
-        let (mine, theirs) = (&self.state.turns[0], &self.state.turns[process]);
+        let theirs = &self.state.turns[process];
         self.traps.arm();
         theirs.store(1, Ordering::SeqCst);
         futex(theirs, libc::FUTEX_WAKE, 1, None);
         let (mut calls, mut since, mut looks, mut used) = (0, None, 0, None);
-        while mine.load(Ordering::SeqCst) == 0 {
+        let mut time = 0;
+        while self.state.turns[0].load(Ordering::SeqCst) == 0 {
+            let mine = &self.state.turns[0];
             futex(mine, libc::FUTEX_WAIT, 0, Some(LOOK));
             if mine.load(Ordering::SeqCst) != 0 {
                 break;
@@ -275,8 +300,13 @@ impl World {
             }
             let now = calls_so_far(&self.state);
             if now != calls {
+                self.check_limits()?;
                 (calls, since, looks, used) = (now, None, 0, None);
                 continue;
+            }
+            // Virtual time passes without calls while a thread is preempted, and a timer may yet end its loop.
+            if std::mem::replace(&mut time, self.state.kernel.now) != time {
+                used = None;
             }
             looks += 1;
             crate::spin::interrupt(&self.state.kernel, looks);
@@ -286,17 +316,41 @@ impl World {
                 self.still_alive(since, &mut used)?;
             }
         }
-        mine.store(0, Ordering::SeqCst);
+        self.state.turns[0].store(0, Ordering::SeqCst);
         Ok(())
+    }
+
+    fn check_limits(&mut self) -> Result<(), Failed> {
+        match self.limits.check(Duration::from_nanos(self.state.kernel.now.saturating_sub(BEGIN))) {
+            Ok(()) => Ok(()),
+            Err(Exceeded::Store(why)) => Err(self.broken(why)),
+            Err(Exceeded::Own(why)) => {
+                let why = format!("{why}; {} was running", self.running());
+                self.halt = Some(Halt::Limit(why.clone()));
+                Err(self.broken(why))
+            }
+        }
     }
 
     /// Checks on the process that has the turn and has made no system call `since`. `used` is its processor time at
     /// the first check, so that a busy machine does not make it look stuck.
-    fn still_alive(&self, since: Instant, used: &mut Option<Duration>) -> Result<(), Failed> {
-        let id = self.state.kernel.processes[self.state.kernel.process()].real;
-        let why = match Real::of(id) {
+    fn still_alive(&mut self, since: Instant, used: &mut Option<Duration>) -> Result<(), Failed> {
+        let calls = calls_so_far(&self.state);
+        let process = &self.state.kernel.processes[self.state.kernel.process()];
+        let (id, culprit) = (process.real, Culprit::new(process.host, process.name.bytes()));
+        let real = Real::of(id);
+        let computed =
+            real.map_or(Duration::ZERO, |real| real.used.saturating_sub(*used.get_or_insert(real.used)));
+        if computed > OVERDUE {
+            // SAFETY: the field is mapped and aligned, and only the harness writes it.
+            unsafe { (&raw mut self.state.kernel.overdue).write_volatile(calls) };
+        }
+        if computed > COMPUTING && usize::from(culprit.host) < NODES {
+            self.halt = Some(Halt::Computing(culprit));
+        }
+        let why = match real {
             None => "died outside the simulation".to_owned(),
-            Some(real) if real.used.saturating_sub(*used.get_or_insert(real.used)) > COMPUTING => format!(
+            Some(_) if computed > COMPUTING => format!(
                 "has computed for {} s without a system call: it is probably in a busy loop",
                 COMPUTING.as_secs()
             ),

@@ -69,10 +69,10 @@ pub(crate) async fn run(
     let gaps = Simulated::of(&dir);
     let has_log = || read_log_file(&dir.join(LOG_FILE)).is_ok_and(|(history, _)| history.run.is_some());
     if let Err(error) = &ended
-        && !gaps.unsupported.is_empty()
+        && (!gaps.unsupported.is_empty() || gaps.halt.is_some())
         && !has_log()
     {
-        return unsupported_at_start(&dir, header, options, &gaps, error);
+        return ended_at_start(&dir, header, options, &gaps, error);
     }
     let ended = ended.map_err(|error| match (error, gaps::refusals(&gaps)) {
         (Error::Broken(why), Some(hint)) if !has_log() => Error::Broken(format!("{why}\n{hint}")),
@@ -153,8 +153,8 @@ fn close_log(
     Ok(Log { history, skipped, ending })
 }
 
-/// Stores the result of a simulated run that met an unsupported call and has not got as far as its log.
-fn unsupported_at_start(
+/// Stores the result of a simulated run that met an unsupported call or halted, and has not got as far as its log.
+fn ended_at_start(
     dir: &Path,
     header: RunHeader,
     options: &JudgeOptions,
@@ -169,7 +169,7 @@ fn unsupported_at_start(
         ..Facts::default()
     };
     let mut verdicts = Vec::new();
-    gaps::apply(gaps, &mut verdicts, &mut facts);
+    gaps::apply(gaps, &[], &mut verdicts, &mut facts);
     let results = squall_reports::results(&history, &verdicts, &facts);
     store::write(&dir.join(store::RESULTS), &json(&results)?)?;
     Ok(results.run)
@@ -227,7 +227,9 @@ fn judge_log(
         ..Facts::default()
     };
     if let Some(simulation) = &ending.simulation {
-        gaps::apply(simulation, &mut judged.verdicts, &mut facts);
+        let nodes: Vec<_> =
+            history.run.iter().flat_map(|run| &run.nodes).map(|node| node.name.clone()).collect();
+        gaps::apply(simulation, &nodes, &mut judged.verdicts, &mut facts);
     }
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use squall_checkers::{Valid, Verdict};
 use squall_reports::Facts;
 use squall_reports::internal::MAY_NOT_REPEAT;
-use squall_simulated::internal::hardware_random;
+use squall_simulated::internal::{Halt, hardware_random};
 use squall_simulated::{Gaps, Inputs, Summary};
 
 const CHECK: &str = "simulation";
@@ -25,6 +25,8 @@ pub(super) struct Simulated {
     counted_spin: bool,
     /// The programs that could draw the processor's random numbers.
     hardware_random: Vec<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub halt: Option<Halt>,
 }
 
 impl Simulated {
@@ -34,7 +36,7 @@ impl Simulated {
         let hardware_random =
             Inputs::of(dir).map(|inputs| hardware_random(&inputs).to_vec()).unwrap_or_default();
         let hash = Summary::of(dir).map(|summary| summary.hash);
-        Simulated { hash, unsupported, refused, counted_spin, hardware_random }
+        Simulated { hash, unsupported, refused, counted_spin, hardware_random, halt: Halt::of(dir) }
     }
 
     /// The same for a stored run whose log does not say it. Older releases did not search the programs for the random
@@ -50,7 +52,7 @@ impl Simulated {
 
 /// Makes a run `unknown` if its programs needed something that is not simulated. Whatever else went wrong may be a
 /// consequence of that, so no anomaly and no error is reported.
-pub(super) fn apply(gaps: &Simulated, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
+pub(super) fn apply(gaps: &Simulated, nodes: &[String], verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
     facts.hash.clone_from(&gaps.hash);
     let mut own = Verdict::valid(CHECK);
     if !gaps.unsupported.is_empty() {
@@ -58,6 +60,9 @@ pub(super) fn apply(gaps: &Simulated, verdicts: &mut Vec<Verdict>, facts: &mut F
         let list = gaps.unsupported.join("; ");
         own = Verdict::unknown(CHECK, format!("not simulated: {list}; use the provider `local`"));
         own.warnings.extend(facts.error.take().map(|error| format!("perhaps as a consequence: {error}")));
+    } else if let Some(halt) = &gaps.halt {
+        let verdict = super::halt::verdict(halt, nodes, verdicts, facts);
+        verdicts.insert(0, verdict);
     }
     let failed = facts.error.is_some() || verdicts.iter().any(|verdict| verdict.valid != Valid::Yes);
     if failed {
@@ -93,7 +98,7 @@ mod tests {
 
     fn applied(gaps: Simulated, valid: Valid) -> Vec<Verdict> {
         let mut verdicts = vec![Verdict { valid, ..Verdict::valid("counter") }];
-        apply(&gaps, &mut verdicts, &mut Facts::default());
+        apply(&gaps, &[], &mut verdicts, &mut Facts::default());
         verdicts
     }
 

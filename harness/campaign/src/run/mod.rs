@@ -6,6 +6,7 @@ mod ending;
 mod execute;
 pub(crate) mod fit;
 mod gaps;
+mod halt;
 mod handover;
 mod job;
 mod judge;

@@ -31,6 +31,7 @@ mod operations;
 mod planted;
 mod postgresql;
 mod power_loss;
+mod progress;
 mod replay;
 mod rotation;
 mod runs;

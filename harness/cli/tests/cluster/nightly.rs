@@ -25,6 +25,8 @@ fn campaigns() -> Vec<Test> {
     vec![
         clusters("a_failure_is_found_again_and_made_smaller", faults::again_and_smaller).needs(can(Clock)),
         clusters("two_holders_of_an_unfenced_lock_are_found", workloads::two_holders_are_found).needs(etcd),
+        clusters("only_endless_polling_is_a_finding", crate::progress::polling).needs(python),
+        clusters("only_endless_computing_is_a_finding", crate::progress::computing).needs(python),
         clusters("many_power_losses_leave_the_same_in_both_providers", crate::power_loss::on_many_nodes)
             .needs(can(Disk))
             .needs(python),

@@ -98,6 +98,8 @@ pub struct Kernel {
     pub hash: u64,
     /// How many calls have returned.
     pub calls: u64,
+    /// The harness sets this to `calls` when the running thread has computed for so long that it must be preempted.
+    pub overdue: u64,
     /// How often another process got its turn, and how often another thread of the same one.
     pub switches: [u64; 2],
     /// Why the harness has the word.
@@ -154,6 +156,7 @@ impl Kernel {
         now: 0,
         hash: 0,
         calls: 0,
+        overdue: 0,
         switches: [0; 2],
         ask: Ask::Nothing,
         answer: 0,
@@ -312,6 +315,9 @@ impl Kernel {
 
     /// The running thread waits, until a time at most.
     pub(crate) fn wait(&mut self, wait: Wait, key: u64, until: u64) -> Step {
+        if until > self.now {
+            self.progresses();
+        }
         self.order += 1;
         let (at, order) = (self.current as usize, self.order);
         let me = &mut self.threads[at];
@@ -362,6 +368,7 @@ impl Kernel {
     pub fn leave(&mut self, call: &Call, result: i64) -> (Record, bool) {
         self.calls += 1;
         self.me().calls += 1;
+        self.track_progress(call, result);
         let mut args = [call.args[0], call.args[1], call.args[2]];
         // What is left in the other registers may come from the real machine.
         args[nr::arguments(call.number)..].fill(0);

@@ -4,6 +4,7 @@
 
 mod decode;
 mod modes;
+mod progress;
 mod spin;
 mod stepping;
 #[cfg(test)]
@@ -15,6 +16,7 @@ pub use stepping::{Position, Stepped};
 use crate::address::NODES;
 use crate::{Bits, Call, Kernel, NEVER, State, THREADS, numbers as nr};
 use modes::NodeSchedule;
+use progress::StuckThread;
 use spin::Probe;
 use stepping::Addresses;
 
@@ -45,6 +47,11 @@ struct Marks {
     discounts: u8,
     /// Its clock reads in a row.
     reads: u32,
+    /// Since it last made progress: its futile calls, the time of its first stall or 0, and whether it was preempted at
+    /// an arbitrary instruction.
+    polls: u32,
+    stuck_since: u64,
+    forced: bool,
     /// Instructions until it is preempted; 0 if they are not counted.
     steps: u32,
     /// When its stall ends.
@@ -61,6 +68,9 @@ impl Marks {
         spins: 0,
         discounts: 0,
         reads: 0,
+        polls: 0,
+        stuck_since: 0,
+        forced: false,
         steps: 0,
         until: 0,
         demoted: 0,
@@ -77,6 +87,9 @@ pub(crate) struct Scheduler {
     nodes: [NodeSchedule; NODES],
     addresses: Addresses,
     probe: Probe,
+    stuck: StuckThread,
+    /// Whether each node has ever set a timer that sends a signal.
+    has_alarms: [bool; NODES],
     /// The thread that runs next if it can; 0 for none.
     favourite: u16,
 }
@@ -88,6 +101,8 @@ impl Scheduler {
         nodes: [NodeSchedule::DEFAULT; NODES],
         addresses: Addresses::ZERO,
         probe: Probe::ZERO,
+        stuck: StuckThread::NONE,
+        has_alarms: [false; NODES],
         favourite: 0,
     };
 }
@@ -156,6 +171,9 @@ impl Kernel {
         }
         if matches!(call.number, nr::EXIT | nr::EXIT_GROUP | nr::RT_SIGRETURN) {
             return false;
+        }
+        if self.slows_polling() {
+            return true;
         }
         if waits_actively && (reads.is_multiple_of(READS_BATCH) || reads == u32::MAX) {
             let factor = (reads / (16 * READS_PATIENCE)).clamp(1, STALL_FACTOR_MAX);

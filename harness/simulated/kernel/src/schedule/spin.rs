@@ -5,6 +5,9 @@
 //! thread would stay in the cycle for ever. It is stalled at one fixed state of the cycle, which is the same in every run.
 //!
 //! Atomic counters that the loop increments and never reads are not part of the state. Their values depend on real time.
+//!
+//! A loop whose state keeps changing, such as one over Go's `select`, has no such cycle. As a last resort it is preempted
+//! wherever it is, and the run may not repeat.
 
 use super::decode::Instruction;
 use super::stepping::{Position, Stepped};
@@ -22,6 +25,8 @@ const STALL: u64 = 100_000;
 const STALL_STEPS: usize = 16;
 const DOUBLINGS: u8 = 8;
 const STALL_MAX: u64 = STALL << DOUBLINGS;
+/// The stall of a thread that is preempted outside a cycle: about the real time between two interruptions.
+const FORCED_STALL: u64 = 40_000_000;
 /// The parity and adjust flags, which change with each increment of a counter.
 const COUNTER_FLAGS: u64 = 0x14;
 
@@ -86,6 +91,15 @@ impl Kernel {
         instruction: Instruction,
         program: &mut P,
     ) -> Stepped {
+        let overdue = self.overdue != 0 && self.overdue == self.calls;
+        let is_first_step = self.scheduler.probe.len == 0;
+        if is_first_step && (overdue || self.marks(self.current as usize).forced) && self.may_be_released() {
+            self.marks(self.current as usize).forced = true;
+            self.scheduler.probe.counted = true;
+            self.end_stepping();
+            self.stall_stuck(FORCED_STALL, false);
+            return Stepped::Preempt;
+        }
         // A counter in memory is part of the state. That of a lock goes up and down, and one that only grows is progress.
         let counter = match instruction {
             Instruction::Count(Some(address)) | Instruction::CountOnStack(address)
@@ -126,7 +140,7 @@ impl Kernel {
         let marks = self.marks(self.current as usize);
         let length = ((STALL * period.div_ceil(STALL_STEPS) as u64) << marks.spins).min(STALL_MAX);
         marks.spins = (marks.spins + 1).min(DOUBLINGS);
-        self.stall(self.current as usize, self.now + length, 0);
+        self.stall_stuck(length, false);
         Stepped::Preempt
     }
 

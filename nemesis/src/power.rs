@@ -163,16 +163,16 @@ async fn cut_power(
     measured.insert("discarded_bytes".into(), bytes.into());
     measured.insert("discarded_names".into(), names_lost.into());
     measured.insert("torn_writes".into(), torn_writes.into());
-    let description = format!("cut the power of {}", names(deployment, &nodes));
+    let why = if used { "" } else { NOTHING_WRITTEN };
+    let description = format!("cut the power of {}{why}", names(deployment, &nodes));
     Ok(held(nodes, description, move |nodes, on| async move {
         for &node in &nodes {
             on.deployment.let_up(on.id, node).await?;
         }
         let bytes = &measured["discarded_bytes"];
-        let why = if used { "" } else { NOTHING_WRITTEN };
         Ok(Evidence {
             effective: without_power > 0 && used,
-            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded{why}"),
+            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded"),
             measured,
         })
     }))

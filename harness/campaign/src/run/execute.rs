@@ -169,7 +169,7 @@ fn ended_at_start(
         ..Facts::default()
     };
     let mut verdicts = Vec::new();
-    gaps::apply(gaps, &[], &mut verdicts, &mut facts);
+    gaps::apply(gaps, &history, &mut verdicts, &mut facts);
     let results = squall_reports::results(&history, &verdicts, &facts);
     store::write(&dir.join(store::RESULTS), &json(&results)?)?;
     Ok(results.run)
@@ -227,9 +227,7 @@ fn judge_log(
         ..Facts::default()
     };
     if let Some(simulation) = &ending.simulation {
-        let nodes: Vec<_> =
-            history.run.iter().flat_map(|run| &run.nodes).map(|node| node.name.clone()).collect();
-        gaps::apply(simulation, &nodes, &mut judged.verdicts, &mut facts);
+        gaps::apply(simulation, &history, &mut judged.verdicts, &mut facts);
     }
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use squall_checkers::{Valid, Verdict};
+use squall_history::History;
 use squall_reports::Facts;
 use squall_reports::internal::MAY_NOT_REPEAT;
 use squall_simulated::internal::{Halt, hardware_random};
@@ -52,7 +53,7 @@ impl Simulated {
 
 /// Makes a run `unknown` if its programs needed something that is not simulated. Whatever else went wrong may be a
 /// consequence of that, so no anomaly and no error is reported.
-pub(super) fn apply(gaps: &Simulated, nodes: &[String], verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
+pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verdict>, facts: &mut Facts) {
     facts.hash.clone_from(&gaps.hash);
     let mut own = Verdict::valid(CHECK);
     if !gaps.unsupported.is_empty() {
@@ -61,7 +62,7 @@ pub(super) fn apply(gaps: &Simulated, nodes: &[String], verdicts: &mut Vec<Verdi
         own = Verdict::unknown(CHECK, format!("not simulated: {list}; use the provider `local`"));
         own.warnings.extend(facts.error.take().map(|error| format!("perhaps as a consequence: {error}")));
     } else if let Some(halt) = &gaps.halt {
-        let verdict = super::halt::verdict(halt, nodes, verdicts, facts);
+        let verdict = super::halt::verdict(halt, history, verdicts, facts);
         verdicts.insert(0, verdict);
     }
     let failed = facts.error.is_some() || verdicts.iter().any(|verdict| verdict.valid != Valid::Yes);
@@ -98,7 +99,7 @@ mod tests {
 
     fn applied(gaps: Simulated, valid: Valid) -> Vec<Verdict> {
         let mut verdicts = vec![Verdict { valid, ..Verdict::valid("counter") }];
-        apply(&gaps, &[], &mut verdicts, &mut Facts::default());
+        apply(&gaps, &History::default(), &mut verdicts, &mut Facts::default());
         verdicts
     }
 

@@ -2,6 +2,7 @@
 
 use squall_checkers::run::Recovery;
 use squall_checkers::{Anomaly, Check as _, Valid, Verdict};
+use squall_history::History;
 use squall_reports::Facts;
 use squall_simulated::internal::Halt;
 
@@ -9,9 +10,7 @@ const CHECK: &str = "progress";
 
 /// The verdict on a halt. A sound program may poll or spin for ever beside its work, so that is an anomaly only if the
 /// system has stopped serving.
-pub(super) fn verdict(halt: &Halt, nodes: &[String], others: &[Verdict], facts: &mut Facts) -> Verdict {
-    let unserved = !facts.liveness_is_warning
-        && others.iter().any(|verdict| verdict.check == Recovery.name() && verdict.valid == Valid::No);
+pub(super) fn verdict(halt: &Halt, history: &History, others: &[Verdict], facts: &mut Facts) -> Verdict {
     let (culprit, kind, what, proven) = match halt {
         Halt::Limit(why) => {
             facts.error = None;
@@ -22,15 +21,16 @@ pub(super) fn verdict(halt: &Halt, nodes: &[String], others: &[Verdict], facts: 
             (culprit, "endless-loop", "is in an endless loop: it computes without a system call", true)
         }
         Halt::Spinning(culprit) => {
-            (culprit, "endless-loop", "stayed in a loop without system calls until the run ended", unserved)
+            (culprit, "endless-loop", "stayed in a loop without system calls until the run ended", false)
         }
         Halt::Polling(culprit) => {
-            (culprit, "livelock", "polled without blocking or moving data until the run ended", unserved)
+            (culprit, "livelock", "polled without blocking or moving data until the run ended", false)
         }
     };
-    let (node, program) = (culprit.node(nodes), culprit.program.as_str());
+    let nodes: Vec<_> = history.run.iter().flat_map(|run| &run.nodes).map(|node| node.name.clone()).collect();
+    let (node, program) = (culprit.node(&nodes), culprit.program.as_str());
     let explanation = format!("{program} on {node} {what}");
-    if !proven {
+    if !proven && (facts.liveness_is_warning || !has_stopped_serving(&node, history, others)) {
         return Verdict { warnings: vec![explanation], ..Verdict::valid(CHECK) };
     }
     let anomaly = Anomaly {
@@ -41,4 +41,13 @@ pub(super) fn verdict(halt: &Halt, nodes: &[String], others: &[Verdict], facts: 
         details: [("node".into(), node.into()), ("program".into(), program.into())].into_iter().collect(),
     };
     Verdict::from_anomalies(CHECK, vec![anomaly])
+}
+
+/// Whether the system has not recovered, or the final reads have failed and `node` has left its last request unanswered.
+/// The port of a stuck server still accepts connections, so it may count as recovered.
+fn has_stopped_serving(node: &str, history: &History, verdicts: &[Verdict]) -> bool {
+    let has = |check: &str, valid| verdicts.iter().any(|it| it.check == check && it.valid == valid);
+    let last = history.ops().rfind(|op| history.node_of(op.process).is_none_or(|name| name == node));
+    let row = last.and_then(|op| history.meta(op.index as usize)?.row.as_deref());
+    has(Recovery.name(), Valid::No) || has("final-reads", Valid::Unknown) && row == Some("op-timeout")
 }

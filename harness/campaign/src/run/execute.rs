@@ -10,8 +10,8 @@ use squall_engine::protocol::Workload;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::internal::read_log_to_end;
-use squall_history::runlog::read_log_file;
-use squall_history::{History, RunHeader, Skipped};
+use squall_history::runlog::{LogWriter, read_log_file};
+use squall_history::{Entry, History, RunHeader, Skipped};
 use squall_reports::{Facts, RunResult};
 
 use super::described::Described;
@@ -44,6 +44,9 @@ pub(crate) async fn run(
         target: spec.target.name().to_owned(),
         workload: workload.name().to_owned(),
         seed: spec.seed,
+        schema_version: 1,
+        consistency: spec.consistency.clone(),
+        options: spec.options.clone(),
         ..RunHeader::default()
     };
     std::fs::create_dir(&dir).map_err(|e| Error::io(format!("{} cannot be created", dir.display()), e))?;
@@ -69,10 +72,13 @@ pub(crate) async fn run(
     let gaps = Simulated::of(&dir);
     let has_log = || read_log_file(&dir.join(LOG_FILE)).is_ok_and(|(history, _)| history.run.is_some());
     if let Err(error) = &ended
-        && (!gaps.unsupported.is_empty() || gaps.halt.is_some())
+        && !gaps.unsupported.is_empty()
         && !has_log()
     {
-        return ended_at_start(&dir, header, options, &gaps, error);
+        return unsupported_at_start(&dir, header, options, &gaps, error);
+    }
+    if gaps.halt.is_some() && !has_log() {
+        begin_log(&dir, header).map_err(|e| Error::io(format!("{LOG_FILE} cannot be written"), e))?;
     }
     let ended = ended.map_err(|error| match (error, gaps::refusals(&gaps)) {
         (Error::Broken(why), Some(hint)) if !has_log() => Error::Broken(format!("{why}\n{hint}")),
@@ -110,6 +116,14 @@ pub(crate) async fn run(
         }
     });
     judged.await.map_err(|e| Error::Broken(format!("the checker task panicked: {e}")))?
+}
+
+/// Writes a log for a simulation that was ended before the engine had flushed one, so that its ending can be stored.
+fn begin_log(dir: &Path, header: RunHeader) -> std::io::Result<()> {
+    let mut writer = LogWriter::new(Vec::new())?;
+    writer.push(&Entry::Run(Box::new(header)));
+    writer.seal(0)?;
+    std::fs::write(dir.join(LOG_FILE), writer.into_inner())
 }
 
 fn judge_limit(options: &JudgeOptions) -> Duration {
@@ -153,8 +167,8 @@ fn close_log(
     Ok(Log { history, skipped, ending })
 }
 
-/// Stores the result of a simulated run that met an unsupported call or halted, and has not got as far as its log.
-fn ended_at_start(
+/// Stores the result of a simulated run that met an unsupported call and has not got as far as its log.
+fn unsupported_at_start(
     dir: &Path,
     header: RunHeader,
     options: &JudgeOptions,
@@ -267,8 +281,7 @@ pub(super) fn judge_and_store(
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use squall_history::runlog::LogWriter;
-    use squall_history::{Entry, Event, EventKind, Value};
+    use squall_history::{Event, EventKind, Value};
 
     use super::*;
     use crate::Registry;

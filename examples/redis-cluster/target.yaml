@@ -39,4 +39,6 @@ trouble: ["Guru Meditation", "' is not true", "crashed by signal"]
 client: {command: ["{option.python}", client.py]}
 
 vary:
+  nodes: 3
+  leave_out: [kill, slow-disk]             # nothing is saved to disk
   workloads: {set: {every_node: false}}    # a key is on one primary only

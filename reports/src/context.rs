@@ -103,8 +103,8 @@ pub(crate) fn nearby_faults(anomaly: &Anomaly) -> Option<String> {
 /// Says on which file systems a finding can happen, if a simulated power failure discarded data in its run.
 pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
     const NOTE: &str = "A simulated power failure discarded unsynced data. ext4 (data=ordered) and XFS can lose the \
-        same data, with two known exceptions: ext4 usually keeps a file that was renamed over another, and both keep a \
-        file that was truncated and written again.";
+        same data, with three known exceptions: ext4 usually keeps a file that was renamed over another, and both keep a \
+        file that was truncated and written again, and may keep a length that was set after an unsynced write.";
     let found = run.valid == Valid::No || run.liveness.recovered == Some(false);
     let mut discarded = run.faults.iter().flat_map(|fault| {
         ["discarded_bytes", "discarded_names"].map(|key| fault.evidence.get(key).and_then(|n| n.as_u64()))

@@ -24,6 +24,8 @@ pub const OWN: &str = "own";
 pub const COMMANDS: &str = "commands";
 /// The workload of a description that has neither.
 pub const HEALTH: &str = "health";
+/// The beginning of a warning about a part of the description that no run tests. A hunt repeats it.
+pub const UNTESTED: &str = "not tested: ";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
 pub const TO_GENERATE: &str = "to-generate";
 

@@ -11,6 +11,8 @@ use crate::protocol::Workload;
 
 /// For how long clients may go on.
 const LIMIT: Duration = Duration::from_secs(10);
+/// Virtual time costs little, and a run without a verdict wastes all that it has cost.
+const VIRTUAL_LIMIT: Duration = Duration::from_secs(30);
 const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// How many operations of each function a run needs at least.
@@ -30,8 +32,9 @@ impl Floors {
 
     /// Returns once they are reached, or once clients had their time after `until`, nanoseconds of the run's clock.
     pub async fn reach(&self, until: u64) {
-        let Deployment { recorder, stop, .. } = &*self.deployment;
-        let end = recorder.clock().instant(until).max(Instant::now()) + LIMIT;
+        let Deployment { recorder, stop, nodes, .. } = &*self.deployment;
+        let limit = if nodes.iter().any(|node| node.has_virtual_time()) { VIRTUAL_LIMIT } else { LIMIT };
+        let end = recorder.clock().instant(until).max(Instant::now()) + limit;
         while Instant::now() < end
             && !stop.is_stopped()
             && self.least.iter().any(|(f, least)| recorder.ok_of(f) < *least)

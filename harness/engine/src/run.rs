@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 use crate::calm::Calm;
 use crate::crash_loops::CrashLoops;
 use crate::deployment::Deployment;
-use crate::described::{self, OWN, TestCommands, client_nodes, needs_no_client};
+use crate::described::{self, OWN, TestCommands, UNTESTED, client_nodes, needs_no_client};
 use crate::final_phase::{FinalPhase, Limits};
 use crate::floors::Floors;
 use crate::generator::{Context, Generator, Rate};
@@ -366,7 +366,7 @@ impl ActiveRun {
             .collect();
         for at in places {
             let advice = "use a volume if it holds data, or else mount it read-only";
-            self.note("warning", format!("disk faults do not reach the mount at {at}: {advice}"));
+            self.note("warning", format!("{UNTESTED}disk faults do not reach the mount at {at}: {advice}"));
         }
     }
 

@@ -80,7 +80,7 @@ pub(super) struct Obtained {
     entrypoint: Vec<String>,
     command: Vec<String>,
     health_check: Option<(Vec<String>, Duration)>,
-    /// Its test templates, if it has no shell to list them.
+    /// Its test templates, if it has their folder.
     pub templates: Option<Vec<Found>>,
     pub container: Container,
 }

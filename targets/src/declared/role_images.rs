@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use squall_cluster::container::Container;
 use squall_engine::Error;
+use squall_engine::described::UNTESTED;
 
 use super::commands::{TEMPLATES, TestOf};
 use super::image::ImageOf;
@@ -62,7 +63,7 @@ pub(super) fn unused_templates(roles: &[RoleDefinition], test: Option<&TestOf>) 
         .map(|(role, _)| &**role)
         .collect();
     Some(format!(
-        "the test templates in {TEMPLATES} of `{}` are not run; to run them, set `test: {{on: {}}}`, in a Compose file \
+        "{UNTESTED}the test templates in {TEMPLATES} of `{}` are not run; to run them, set `test: {{on: {}}}`, in a Compose file \
          under `x-squall`",
         unused.join("`, `"),
         unused.first()?

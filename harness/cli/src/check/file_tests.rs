@@ -45,6 +45,32 @@ fn ops(ops: &[(&str, &str, &str)]) -> String {
 }
 
 #[test]
+fn a_history_without_answers_is_not_valid() {
+    let stale_read = |end: &str| {
+        let line = |(f, value, at)| {
+            format!("{{\"f\":\"{f}\",\"value\":{value},\"start_ns\":{at}0,\"{end}\":{at}5}}\n")
+        };
+        judge(
+            &[("write", 1, 1), ("write", 2, 2), ("read", 1, 3)].map(line).concat(),
+            &["--model", "register"],
+        )
+    };
+    for end in ["complete_ns", "return_ns"] {
+        assert_eq!(stale_read(end).unwrap().valid, Valid::No, "{end}");
+    }
+    for end in ["acked_ns", "return"] {
+        assert!(stale_read(end).unwrap_err().error.contains(&format!("`{end}`")), "{end}");
+    }
+    for rows in ["write,1,1,\nread,7,3,\n", "write,1,1,2\nread,,3,\n"] {
+        assert_eq!(
+            valid(&format!("f,value,start,end\n{rows}"), &["--model", "register"]),
+            Valid::Unknown,
+            "{rows}"
+        );
+    }
+}
+
+#[test]
 fn every_workload_has_its_check_for_files() {
     let moved = ("transfer", "{:from 0 :to 1 :amount 5}", "{:from 0 :to 1 :amount 5}");
     let forked = ("read", "[[:r 0 nil] [:r 1 nil] [:r 2 nil]]", "[[:r 0 1] [:r 1 nil] [:r 2 nil]]");

@@ -118,7 +118,7 @@ impl ActiveRun {
     async fn wait_for_probes(&self, healed: Instant, begun: Instant, must_stay_up: bool) -> Option<Instant> {
         let deployment = &self.deployment;
         let mut last = vec![String::new(); deployment.nodes.len()];
-        let mut restarted = false;
+        let (mut restarted, mut has_relapsed) = (false, false);
         loop {
             let interrupted = deployment.stop.is_stopped();
             let tired = healed.elapsed() > SPOILT_LIMIT;
@@ -130,7 +130,7 @@ impl ActiveRun {
                 // Without a workload nothing else would notice a program that fails just after its restart.
                 let is_idle = self.spec.workload.variations().is_idle;
                 waiting = self.crash_loops.watch(deployment, is_idle).await;
-                waiting.iter().for_each(|node| last[*node].clear());
+                has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {
                 return Some(probed);
@@ -159,7 +159,7 @@ impl ActiveRun {
                 return None;
             }
             if begun.elapsed() > self.spec.recovery_limit {
-                self.note_unready(&waiting, &last, seconds);
+                self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;
             }
             if interrupted {
@@ -172,15 +172,16 @@ impl ActiveRun {
         }
     }
 
-    /// Records the nodes that are still `waiting`. `said` has each node's failed probe, or nothing if it has passed.
-    fn note_unready(&self, waiting: &[usize], said: &[String], seconds: f64) {
+    /// Records the nodes that are still `waiting`. `said` has each node's last failed probe, and `has_relapsed` says
+    /// that a program has failed after the probes had passed.
+    fn note_unready(&self, waiting: &[usize], said: &[String], has_relapsed: bool, seconds: f64) {
         let name = |node: usize| self.deployment.name(node);
         let why =
             |node: usize| self.crash_loops.describe(&self.deployment, node).unwrap_or(said[node].clone());
         let who: Vec<_> = waiting.iter().map(|&node| format!("{}: {}", name(node), why(node))).collect();
         let unready = waiting.iter().map(|&node| json!({"node": name(node), "said": said[node]})).collect();
-        // A loop that fails its probe is named after the probe, as files of known findings have it.
-        let cause = said[waiting[0]].is_empty().then_some("crash-loop");
+        // A loop that never passes its probe is named after the probe, as files of known findings have it.
+        let cause = has_relapsed.then_some("crash-loop");
         self.note_data(
             "recovery",
             format!("not every node has recovered: {}", who.join("; ")),

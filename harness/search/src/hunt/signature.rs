@@ -159,8 +159,11 @@ fn go_function(trace: &[String]) -> Option<&str> {
     function.rsplit('/').next()
 }
 
-/// The end of the signature of a cluster that did not recover: what the probe of its first unready node last said.
+/// The end of the signature of a cluster that did not recover: its cause, or what the probe of its first unready node last said.
 fn refusal(anomaly: &Anomaly) -> String {
+    if let Some(cause) = detail(anomaly, "cause") {
+        return format!("/{cause}");
+    }
     let said = match anomaly.details.get("unready") {
         Some(nodes) => nodes[0]["said"].as_str().and_then(|said| said.split("; ").next()),
         None => older::first_refusal(&anomaly.explanation),

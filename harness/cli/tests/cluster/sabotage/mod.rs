@@ -99,8 +99,10 @@ fn cell(system: &str, workload: &str, sabotage: &str) -> Done {
 }
 
 fn stalls_have_signatures() {
-    for (sabotage, cause) in [("hangs", "no-progress"), ("crash-loop", "crash-loop")] {
-        let done = Project::new("roles", "own", sabotage)
+    for (workload, sabotage, cause) in
+        [("own", "hangs", "no-progress"), ("commands", "crash-loop", "crash-loop")]
+    {
+        let done = Project::new("roles", workload, sabotage)
             .squall("hunt campaign.yaml --seeds 1 --keep-going --no-shrink");
         expect(&done, 1, &[&format!("store/recovery/not-recovered/{cause}")]);
     }

@@ -45,6 +45,14 @@ impl Search<'_> {
             }
         }
         self.enter_evidence(&attempt, &line);
+        for warning in
+            attempt.run.warnings.iter().filter(|it| it.starts_with(squall_engine::described::UNTESTED))
+        {
+            if !self.record.report.warnings.contains(warning) {
+                self.observer.hunt_noted(&format!("warning: {warning}"));
+                self.record.report.warnings.push(warning.clone());
+            }
+        }
         self.tally.add(line.outcome);
         self.broke_drawn +=
             u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));

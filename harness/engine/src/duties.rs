@@ -17,7 +17,7 @@ pub(crate) enum Duty {
     Succeed,
     /// Some operation of a built-in workload that is not a read succeeds.
     Write,
-    /// An operation that the client program defines gets an answer. A refusal is one: the shop may be sold out.
+    /// An operation that the client program defines succeeds, or is refused as it was before any fault.
     Answer(Arc<str>),
     /// A node answers. This is asked only if all did before the first fault, because otherwise they take turns.
     Node(usize),
@@ -42,6 +42,8 @@ struct State {
     open: BTreeMap<Duty, Misses>,
     /// The nodes on which an operation succeeded before the first fault.
     serving: BTreeSet<usize>,
+    /// The functions that were refused before the first fault.
+    refusable: BTreeSet<Arc<str>>,
     /// Raised when no duty is open. From when it is set, a duty that was met stays met.
     all_met: Option<Stop>,
 }
@@ -62,11 +64,12 @@ impl Duties {
         let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
         // A read also fails if it gets no answer.
         let is_refused = completion.outcome == Outcome::Fail && was_sent && !op.read_only;
+        let state = &mut *self.state();
+        state.refusable.extend((is_refused && is_calm).then(|| op.f.clone()));
         let of_operation = match op.on {
-            OWN => Some((Duty::Answer(op.f.clone()), is_ok || is_refused)),
+            OWN => Some((Duty::Answer(op.f.clone()), is_ok || is_refused && state.refusable.contains(&op.f))),
             _ => (!op.read_only).then_some((Duty::Write, is_ok)),
         };
-        let state = &mut *self.state();
         state.serving.extend((is_ok && is_calm).then_some(node));
         let general = [(Duty::Succeed, is_ok), (Duty::Node(node), is_ok || is_refused)];
         for (duty, is_met) in general.into_iter().chain(of_operation) {
@@ -155,13 +158,14 @@ mod tests {
         assert_eq!(missed("w0+ w1+", "r0+ r1+ w0- w1-"), Some(Duty::Write));
         assert_eq!(missed("w0+ w1+", "w0+ w1? r1-"), Some(Duty::Node(1)));
         assert_eq!(missed("o0+ r0+", "r0+ o0?"), Some(Duty::Answer("f".into())));
+        assert_eq!(missed("o0+ r0+", "r0+ o0-"), Some(Duty::Answer("f".into())));
     }
 
     #[test]
     fn standbys_refusals_and_later_misses_are_no_stall() {
         assert_eq!(missed("w0+ w1?", "w0? w1+"), None, "the primary has changed");
         assert_eq!(missed("w0+ r1+", "w0+ w1-"), None, "a node that refuses is alive");
-        assert_eq!(missed("o0+ r0+", "r0+ o0-"), None, "sold out");
+        assert_eq!(missed("o0+ o0- r0+", "r0+ o0-"), None, "sold out");
         assert_eq!(missed("w0+ w1+", "w0+ w0? w1+"), None);
         assert_eq!(missed("r0+ w0?", "r0+ w0?"), None, "writes never worked");
     }

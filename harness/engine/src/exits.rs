@@ -44,6 +44,7 @@ impl Watched {
         let node = &deployment.nodes[index];
         let restart = role_of(&*deployment.target, index).map(|role| role.restart).unwrap_or_default();
         let (mut restarts, mut warned) = (JoinSet::new(), false);
+        let mut is_server = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let mut last_exit = Instant::now();
         while let Ok(event) = exits.recv().await {
             let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
@@ -63,11 +64,17 @@ impl Watched {
             // Many services exit until those that they need are up, and rely on their restart policy.
             let delay = if serves { watchdog } else { restart.after(event.exit) };
             if let Some(after) = delay.filter(|_| !event.expected) {
-                let failed = Restart::OnFailure.after(event.exit).is_some();
+                // A job may end again and again, and so may a server that has done so without any fault.
+                is_server &= !serves || deployment.was_harmed();
+                let failed = is_server || Restart::OnFailure.after(event.exit).is_some();
                 if serves && failed {
                     crash_loops.failed(index, &event.program, event.exit, previous);
                 }
-                if serves && restart.after(event.exit).is_some() && !std::mem::replace(&mut warned, true) {
+                if serves
+                    && restart.after(event.exit).is_some()
+                    && failed
+                    && !std::mem::replace(&mut warned, true)
+                {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",
                         event.program,

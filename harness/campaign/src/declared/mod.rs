@@ -30,7 +30,7 @@ pub use vary::variations;
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
     pub use super::stored::description_changes;
-    pub use super::vault::{masked, withhold_secrets};
+    pub use super::vault::{masked, may_hold_secret, withhold_secrets};
 }
 
 #[cfg(test)]

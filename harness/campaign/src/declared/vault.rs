@@ -15,8 +15,8 @@ use super::secrets::{CLOSE, OPEN};
 use crate::Refused;
 use crate::campaign::Choice;
 
-/// Words in the name of an option that is a secret. `KEY` alone is none here, because stores have options about keys.
-const NAMES: [&str; 8] = ["PASSW", "_PASS", "_PW", "SECRET", "TOKEN", "CREDENTIAL", "API_KEY", "ACCESS_KEY"];
+/// Words in the name of an option that is a secret. `KEY` must be a whole word, because stores have options about keys.
+const NAMES: [&str; 7] = ["PASS", "_PW", "SECRET", "TOKEN", "CREDENTIAL", "_KEY_", "APIKEY"];
 /// A shorter value, such as `true`, is a setting.
 const BYTES_MIN: usize = 6;
 
@@ -44,13 +44,23 @@ pub fn masked(text: &str) -> String {
     vault().mask.text(text)
 }
 
+/// Whether a text with options names a secret or has a password.
+pub fn may_hold_secret(text: &str) -> bool {
+    let words = format!("_{}_", variable_name(text));
+    NAMES.iter().any(|word| words.contains(word)) || passwords(text).next().is_some()
+}
+
+fn variable_name(text: &str) -> String {
+    text.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_")
+}
+
 /// Takes the secrets out of the options of a described target.
 pub fn withhold_secrets(target: &mut Choice) {
     let options = target.options.as_object_mut().filter(|_| super::is_path(&target.name));
     for (name, value) in options.into_iter().flatten() {
         let Some(text) = value.as_str().filter(|text| !text.starts_with(OPEN)) else { continue };
-        let mut name = name.to_uppercase().replace(|c: char| !c.is_ascii_alphanumeric(), "_");
-        let is_named = NAMES.iter().any(|word| name.contains(word));
+        let mut name = variable_name(name);
+        let is_named = may_hold_secret(&name);
         if text.len() >= BYTES_MIN && (is_named || passwords(text).next().is_some()) {
             let mut vault = vault();
             // Targets can give one option different values.

@@ -143,6 +143,9 @@ fn judge(
     if let Some(error) = read::without_values(&history) {
         return Err(Problem::Refused(error));
     }
+    if let Some(error) = read::of_own_workload(&history).filter(|_| by.is_none()) {
+        return Err(Problem::Refused(error));
+    }
     warnings.extend(read::left_out(&unknown_fields));
     let operations = history.len() as u64;
     let read = (begun, Instant::now());

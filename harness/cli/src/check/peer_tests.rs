@@ -33,7 +33,7 @@ type Case = (&'static str, &'static str, Valid, Valid);
 
 #[test]
 fn examples_of_other_manuals_get_their_answers() {
-    let same: [Case; 17] = [
+    let same: [Case; 15] = [
         // Transactions of which only the ends are told.
         (
             "--model list-append",
@@ -54,15 +54,6 @@ fn examples_of_other_manuals_get_their_answers() {
              {:index 7 :type :ok      :value [[:append 8 1] [:r 7 []]]}",
             No,
             No,
-        ),
-        (
-            "--model list-append",
-            r#"[{"index":0,"process":0,"type":"invoke","value":[["append",1,4]]},
-                {"index":1,"process":0,"type":"ok","value":[["append",1,4]]},
-                {"index":2,"process":0,"type":"invoke","value":[["r",1,null]]},
-                {"index":3,"process":0,"type":"info","value":[["r",1,null]]}]"#,
-            Yes,
-            Yes,
         ),
         (
             "--model rw-register",
@@ -137,16 +128,6 @@ fn examples_of_other_manuals_get_their_answers() {
             Yes,
         ),
         (
-            "--model mutex",
-            "{:type :invoke, :f :release, :process 1, :time 341, :index 0}
-             {:type :fail,   :f :release, :process 1, :time 342, :error :not-held, :index 1}
-             {:type :invoke, :f :acquire, :process 3, :time 371, :index 2}
-             {:type :invoke, :f :acquire, :process 2, :time 584, :index 9}
-             {:type :invoke, :f :release, :process 0, :time 679, :index 10}",
-            Yes,
-            Yes,
-        ),
-        (
             "--model comments",
             "{:index 1, :type :invoke :f :read   :value nil}
              {:index 2, :type :invoke :f :write  :value 4}
@@ -199,7 +180,7 @@ fn examples_of_other_manuals_get_their_answers() {
         ),
     ];
     // The reasons stand in docs/cli.md.
-    let other: [Case; 3] = [
+    let other: [Case; 5] = [
         // Somebody read what nobody wrote.
         (
             "--model rw-register",
@@ -220,6 +201,26 @@ fn examples_of_other_manuals_get_their_answers() {
             "--model bank",
             "{:type :invoke, :f :read,     :process 2, :time 531, :index 0}
              {:type :invoke, :f :transfer, :process 3, :time 530, :index 1, :value {:from 5, :to 2, :amount 2}}",
+            Yes,
+            Unknown,
+        ),
+        // Nothing that was answered could have shown a violation.
+        (
+            "--model mutex",
+            "{:type :invoke, :f :release, :process 1, :time 341, :index 0}
+             {:type :fail,   :f :release, :process 1, :time 342, :error :not-held, :index 1}
+             {:type :invoke, :f :acquire, :process 3, :time 371, :index 2}
+             {:type :invoke, :f :acquire, :process 2, :time 584, :index 9}
+             {:type :invoke, :f :release, :process 0, :time 679, :index 10}",
+            Yes,
+            Unknown,
+        ),
+        (
+            "--model list-append",
+            r#"[{"index":0,"process":0,"type":"invoke","value":[["append",1,4]]},
+                {"index":1,"process":0,"type":"ok","value":[["append",1,4]]},
+                {"index":2,"process":0,"type":"invoke","value":[["r",1,null]]},
+                {"index":3,"process":0,"type":"info","value":[["r",1,null]]}]"#,
             Yes,
             Unknown,
         ),

@@ -5,7 +5,7 @@ use std::io;
 use std::path::Path;
 
 use squall_history::import::{FIELDS, Held, ImportError, Options, Reader, Recognized, UnknownField};
-use squall_history::{Outcome, plain_name, usual_name};
+use squall_history::{AccessKind, Op, Outcome, Value, plain_name, usual_name};
 
 use super::folder::history_in;
 use super::limits::Limits;
@@ -59,23 +59,46 @@ pub(super) fn without_values(history: &Held) -> Option<String> {
 pub(super) fn untested(history: &Held) -> Option<&'static str> {
     const NONE_OK: &str = "no operation is `ok`, so nothing was judged; if some were answered, give them an `end` or a completion";
     const NO_READ_OK: &str = "writes are `ok`, but none of the reads is, so nothing was judged";
-    let history = match history {
-        Held::Columns(all) => {
-            return (0..all.len()).all(|at| all.outcome(at) != Outcome::Ok).then_some(NONE_OK);
+    // Each operation's outcome, and whether it reads.
+    let ops: Box<dyn Iterator<Item = (Outcome, bool)>> = match history {
+        Held::Columns(all) => Box::new((0..all.len()).map(|at| {
+            (all.outcome(at), all.of(at).any(|it| !matches!(it.kind, AccessKind::Write | AccessKind::Append)))
+        })),
+        Held::General(history) => Box::new(history.ops().map(|op| (op.outcome, reads(&op)))),
+    };
+    let (mut any_ok, mut any_read) = (false, false);
+    for (outcome, reads) in ops {
+        if outcome == Outcome::Ok && reads {
+            return None;
         }
-        Held::General(history) => history,
-    };
-    let observes = |f: &str| {
-        let plain = plain_name(f);
-        !["write", "add", "append", "enqueue", "broadcast"].contains(&usual_name(&plain).unwrap_or(&plain))
-    };
-    let observes: Vec<bool> = history.functions().iter().map(|f| observes(f)).collect();
-    let mut answered = history.ops().filter(|op| op.outcome == Outcome::Ok).peekable();
-    if answered.peek().is_none() {
-        return Some(NONE_OK);
+        any_ok |= outcome == Outcome::Ok;
+        any_read |= reads;
     }
-    let was_tried = || history.ops().any(|op| observes[op.f_id as usize]);
-    (!answered.any(|op| observes[op.f_id as usize]) && was_tried()).then_some(NO_READ_OK)
+    if any_ok { any_read.then_some(NO_READ_OK) } else { Some(NONE_OK) }
+}
+
+/// Whether the answer to an operation can say something about the state.
+fn reads(op: &Op<'_>) -> bool {
+    let is_blind = |f: &str| {
+        let plain = plain_name(f);
+        ["w", "write", "add", "append", "enqueue", "broadcast"]
+            .contains(&usual_name(&plain).unwrap_or(&plain))
+    };
+    let step_is_blind =
+        |step: &Value| step.as_list().and_then(|step| step.first()?.as_str()).is_some_and(is_blind);
+    match op.output.as_list().or(op.input.as_list()).filter(|_| op.f == "txn") {
+        Some(steps) => !steps.iter().all(step_is_blind),
+        None => !is_blind(op.f),
+    }
+}
+
+/// The error for the log of a run whose operations mean what its description says, so that no model can be inferred.
+pub(super) fn of_own_workload(history: &Held) -> Option<String> {
+    let Held::General(history) = history else { return None };
+    let workload = &history.run.as_ref()?.workload;
+    squall_engine::described::is_of_description(workload).then(|| {
+        format!("this is a run of the workload `{workload}`, which has its own checks; use `squall analyze`, or give --model")
+    })
 }
 
 /// The error for the first unknown field that could hold data the check needs.

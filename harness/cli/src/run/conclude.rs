@@ -17,7 +17,9 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
     let Finished { folder, document, past, .. } = finished;
     let outcomes: Vec<_> = document.runs.iter().map(|r| r.outcome).collect();
     let harmed: Vec<&String> = document.runs.iter().flat_map(|r| &r.still_harmed).collect();
-    if document.runs.len() > 1 {
+    if document.runs.is_empty() && !interrupted {
+        say("Unknown: nothing was run; a campaign needs at least as many runs as shards");
+    } else if document.runs.len() > 1 {
         say(&squall_reports::terminal::tally(&document.runs));
         for run in document.runs.iter().filter(|run| run.outcome != RunOutcome::Pass) {
             verdict(&format!("  {}: ", run.name), run, &squall_reports::terminal::headline(run));

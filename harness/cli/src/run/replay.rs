@@ -78,7 +78,8 @@ fn run(registry: &Registry, args: &ReplayArgs, mut options: ReplayOptions) -> an
         let what = if kinds.is_empty() { "the same verdict".to_owned() } else { kinds.join(", ") };
         say(&format!("{} of {}: {what}", summary.again, summary.times));
         if let Some(same) = summary.same {
-            say(&format!("same run, {same} of {}: all system calls identical", summary.compared));
+            let how = if same == summary.compared { ": all system calls identical" } else { "" };
+            say(&format!("same run, {same} of {}{how}", summary.compared));
         }
         if let Some(explanation) = &summary.explanation {
             say(explanation);

@@ -90,9 +90,10 @@ impl ActiveRun {
     fn note_stall(&self, duty: &Duty, misses: &Misses, seconds: f64) -> Recovery {
         let Misses { count, refused, last_error, .. } = misses;
         let attempts = format!("{count} attempts in {seconds:.0} s; the last: {last_error}");
-        if self.spec.workload.name() == OWN && refused == count {
+        if self.spec.workload.name() == OWN && *refused > 0 {
+            let what = if let Duty::Answer(f) = duty { format!("`{f}`") } else { "operation".to_owned() };
             return self.note_undecided(format!(
-                "every operation is refused ({attempts}); if a refusal is a right answer, return it as a result"
+                "every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result"
             ));
         }
         let (cause, what) = match duty {

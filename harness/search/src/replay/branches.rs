@@ -77,7 +77,7 @@ fn doubt(result: &RunResult, ending: Ending, unevaluated: Option<String>) -> Opt
         (Ending::Undecided, _) | (Ending::Other, None) => Some(result.reason.clone()),
         (_, Some(false)) => Some("the cluster did not recover".to_owned()),
         _ => unevaluated
-            .map(|name| format!("`{name}` was not evaluated; build the program with its assertions")),
+            .map(|name| format!("`{name}` was not evaluated; the test or the program must still assert it")),
     }
 }
 

@@ -62,13 +62,13 @@ impl<'a> Driver<'a> {
     }
 
     /// Runs a command while nothing else runs. `None` if the run is stopped first.
-    async fn alone(&self, command: &TestCommand) -> Result<Option<Execution>, Error> {
+    async fn alone(&self, command: &TestCommand, node: Option<usize>) -> Result<Option<Execution>, Error> {
         let on = &self.executor.on;
         on.set_awaited(Some(format!("the test command `{}`", command.name)));
         tokio::select! {
             biased;
             () = on.stop.stopped() => Ok(None),
-            execution = self.executor.execute(0, command, &on.stop, pending()) => execution,
+            execution = self.executor.execute(0, command, node, &on.stop, pending()) => execution,
         }
     }
 
@@ -78,7 +78,8 @@ impl<'a> Driver<'a> {
             self.judge.expect(ANY_FINAL.0, ANY_FINAL.1, "none was run");
         }
         for first in self.of(&[Kind::First]) {
-            let Execution { ended, how, output, .. } = self.alone(first).await?.ok_or(Error::Interrupted)?;
+            let Execution { ended, how, output, .. } =
+                self.alone(first, None).await?.ok_or(Error::Interrupted)?;
             if ended != Ended::Passed {
                 let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
                 return Err(Error::Target(format!(
@@ -100,7 +101,7 @@ impl<'a> Driver<'a> {
             }
         }
         for command in self.of(&[Kind::Parallel]) {
-            self.judge_driver(command, &self.alone(command).await?.ok_or(Error::Interrupted)?);
+            self.judge_driver(command, &self.alone(command, None).await?.ok_or(Error::Interrupted)?);
         }
         Ok(())
     }
@@ -130,7 +131,7 @@ impl<'a> Driver<'a> {
                 pending::<()>().await;
             }
         };
-        if let Some(execution) = self.executor.execute(slot, command, over, cancel).await? {
+        if let Some(execution) = self.executor.execute(slot, command, None, over, cancel).await? {
             self.judge_driver(command, &execution);
         }
         Ok(())
@@ -179,14 +180,36 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Repeats a command until it passes, or fails although it began after `limit` and shows no progress.
+    /// Judges a command that may be repeated. One of the workload must pass for each node, or a hung one would go unnoticed.
     async fn until_passed(&self, kind: &str, command: &TestCommand, limit: Duration) -> Result<(), Error> {
+        let nodes = match self.executor.distinct_nodes(command) {
+            nodes if kind == AGAIN && nodes.len() > 1 => nodes.into_iter().map(Some).collect(),
+            _ => vec![None],
+        };
+        for node in nodes {
+            if !self.passes(kind, command, node, limit).await? {
+                return Ok(());
+            }
+        }
+        self.judge.satisfy(kind, &command.name);
+        Ok(())
+    }
+
+    /// Repeats a command until it passes, or fails although it began after `limit` and shows no progress. Returns
+    /// whether it has passed; any other result is recorded.
+    async fn passes(
+        &self,
+        kind: &str,
+        command: &TestCommand,
+        node: Option<usize>,
+        limit: Duration,
+    ) -> Result<bool, Error> {
         let (begun, mut backlog) = (Instant::now(), Backlog::default());
         loop {
             let waited = begun.elapsed();
-            let Some(execution) = self.alone(command).await? else { return Ok(()) };
+            let Some(execution) = self.alone(command, node).await? else { return Ok(false) };
             let when = match execution.ended {
-                Ended::Passed => Some(String::new()),
+                Ended::Passed => return Ok(true),
                 ended if kind == AGAIN && self.judge.is_always_violation(ended) => {
                     Some(" after recovery".to_owned())
                 }
@@ -195,21 +218,24 @@ impl<'a> Driver<'a> {
                     Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
                     Prospect::Draining => {
                         self.judge.expect(kind, &command.name, &still_draining(&execution.summary(), waited));
-                        return Ok(());
+                        return Ok(false);
                     }
                 },
                 Ended::TimedOut | Ended::Killed => (begun.elapsed() >= limit).then(String::new),
             };
             if let Some(when) = when {
-                self.judge.check(kind, &command.name, &execution, &when);
-                return Ok(());
+                let unnamed = node.filter(|_| self.executor.test.on.is_none());
+                let place =
+                    unnamed.map(|node| format!(" for {}", self.executor.on.name(node))).unwrap_or_default();
+                self.judge.check(kind, &command.name, &execution, &(place + &when));
+                return Ok(false);
             }
             tokio::time::sleep((begun.elapsed() / 10).clamp(PAUSES.0, PAUSES.1)).await;
         }
     }
 
     async fn once(&self, command: &TestCommand) -> Result<(), Error> {
-        if let Some(execution) = self.alone(command).await? {
+        if let Some(execution) = self.alone(command, None).await? {
             self.judge.check(FINALLY, &command.name, &execution, " after recovery");
         }
         Ok(())

@@ -112,6 +112,18 @@ impl<'a> Executor<'a> {
         Ok((Program { env, cwd, ..Program::new("test", command.argv(&values)) }, &*self.host.clients()?.host))
     }
 
+    /// The nodes that must serve, without those for which this command is the same as for the one before.
+    pub fn distinct_nodes(&self, command: &TestCommand) -> Vec<usize> {
+        let mut nodes = self.nodes();
+        nodes.retain(|node| !self.on.roll.is_out(*node) && !self.on.excuses.is_spoilt(*node));
+        if self.test.on.is_none() {
+            nodes.dedup_by_key(|node| {
+                self.program(&command.command, *node).ok().map(|(it, _)| (it.argv, it.env))
+            });
+        }
+        nodes
+    }
+
     /// Runs a command of squall's own where the test commands run.
     pub async fn ask(&self, argv: &[&str]) -> Result<Output, Error> {
         let command = CommandOf::Arguments(argv.iter().map(|word| Template::literal(word)).collect());
@@ -131,15 +143,17 @@ impl<'a> Executor<'a> {
     }
 
     /// Runs a command until it ends or `cancel` resolves. `None` if no node could run it before `give_up` was raised.
+    /// Its node is `only`, or else a random one.
     pub async fn execute(
         &self,
         slot: usize,
         command: &TestCommand,
+        only: Option<usize>,
         give_up: &Stop,
         cancel: impl Future<Output = ()>,
     ) -> Result<Option<Execution>, Error> {
         let (on, index) = (&self.on, self.executions[slot].fetch_add(1, Ordering::Relaxed));
-        let mut nodes = self.nodes();
+        let mut nodes = only.map_or_else(|| self.nodes(), |node| vec![node]);
         self.seed.operation(slot as u64, index.into()).shuffle(&mut nodes);
         let Some(node) = self.free_node(&nodes, give_up).await else { return Ok(None) };
         let (program, host) = self.program(&command.command, node)?;

@@ -122,7 +122,12 @@ impl Judge {
             Ended::Passed => self.satisfy(kind, name),
             Ended::Failed(_) => self.violated(kind, name, execution, when),
             Ended::TimedOut if kind == AGAIN => {
-                self.violated(kind, name, execution, " after recovery, although it had passed");
+                self.violated(
+                    kind,
+                    name,
+                    execution,
+                    &format!("{when} after recovery, although it had passed"),
+                );
             }
             Ended::TimedOut | Ended::Killed => self.expect(kind, name, &execution.summary()),
         }

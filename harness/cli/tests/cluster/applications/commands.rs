@@ -73,6 +73,9 @@ pub fn health_is_checked() {
     };
     fragile("never", "").assert(1, "ended by itself with code 3");
     fragile("always", "").assert(1, "`db` keeps ending with exit code 3");
+    let quits = "mkdir lock || exec sleep 1; exec sleep 900";
+    simulated(&format!("roles: {{db: {{restart: always, ports: {{a: 1}}, ready: {{command: 'true'}}, command: '{quits}'}}}}"), late_kill)
+        .assert(1, "`db` keeps ending with exit code 0");
     fragile("always", "rmdir lock;").assert(0, "its role restarts it");
 }
 
@@ -107,6 +110,10 @@ pub fn failures_are_violations() {
         let text = String::from_utf8_lossy(&document);
         assert!(text.contains("one start") && text.contains("&lt;b&gt;2&lt;/b&gt; starts"));
     }
+    let three = format!("roles: {{{}}}", DB.replacen('{', "{count: 3, ", 1));
+    let hangs = "{on: db, timeout: 2s, workload: '[ $(wc -l < starts) = 1 ] || sleep 9'}";
+    simulated(&format!("{three}\ntest: {hangs}"), "schedule: {at: 1s, for: 1s, fault: kill, on: db2}")
+        .assert(1, "on db2 after recovery, although it had passed");
     tested("{on: db, workload: mkdir once}")
         .assert(1, "`mkdir once` failed: exit code 1 on db before any fault");
     let passes_again = "{a: 'n=$(wc -l < starts); [ $n = 1 ] || ! mkdir once || exit 3'}";
@@ -181,7 +188,7 @@ pub fn templates_follow_their_rules(provider: &str, seeds: u64) {
     let commands = [
         ("main/first_a", "mkdir $WORD"),
         ("main/first_b", "mkdir $WORD"),
-        ("main/parallel_driver_p {x}.sh", "sleep 0.3; test -d hello"),
+        ("main/parallel_driver_p {x}.sh", "bash -c ': < /dev/tcp/db/1'; sleep 0.3; test -d hello"),
         ("main/serial_driver_s", "sleep 0.2"),
         ("main/anytime_a", "sleep 0.1"),
         ("main/eventually_e", "rmdir hello"),

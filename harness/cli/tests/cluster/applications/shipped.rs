@@ -42,7 +42,11 @@ pub fn gate() -> Vec<Test> {
         Test::new("a_job_beside_a_system_has_the_options_of_its_own_description", job_beside_a_system),
         Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
     ];
-    let applications = applications.into_iter().chain(EXAMPLES.map(example));
+    // Each starts PostgreSQL at least twice, so the gate has only a sample.
+    let sampled = |name| {
+        if ["redis-lock", "clock-ids"].contains(&name) { example(name) } else { example(name).nightly() }
+    };
+    let applications = applications.into_iter().chain(EXAMPLES.map(sampled));
     let others = [
         Test::new("every_example_ships_and_can_be_copied", every_example_ships),
         clusters("the_go_skeleton_works", || skeleton("go", "go build client.go"))

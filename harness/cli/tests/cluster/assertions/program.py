@@ -43,6 +43,9 @@ def client():
     write(line("the client starts", "reachability", True))
     for number, text in enumerate(sys.stdin):
         request = json.loads(text)
+        # A run whose client sends nothing is unknown.
+        with socket.socket(type=socket.SOCK_DGRAM) as link:
+            link.sendto(b"?", (os.environ["SERVER"], 7000))
         answer = {key: request[key] for key in ("process", "id") if key in request}
         answer |= (
             {"type": "hello", "protocol": 1}

@@ -24,4 +24,7 @@ with open("elements", "w+" if sabotage == "loses-everything" else "a+") as eleme
         if body["type"] == "read":
             elements.seek(0)
             reply["value"] = [int(line) for line in elements]
-        print(json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}), flush=True)
+        print(
+            json.dumps({"src": message["dest"], "dest": message["src"], "body": reply}),
+            flush=True,
+        )

@@ -50,6 +50,7 @@ pub fn stay_out(provider: &str) {
     let flags = format!(
         r#"campaign.yaml --provider {provider} --target {{"target.yaml":{{"ADMIN_TOKEN":"hush-in-a-flag"}}}}"#
     );
+    said("run --target {t:{pass:hush-unclosed", 254, &[]);
     said(&format!("run {flags} --check"), 0, &[]);
     assert!(said(&format!("run {flags}"), 1, &[]).contains("connecting with ****"));
     if provider == "simulated" {

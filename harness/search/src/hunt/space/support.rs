@@ -90,7 +90,7 @@ impl Support {
             let sent: BTreeSet<&str> =
                 self.workloads.iter().flat_map(|(it, _)| workloads.functions(it)).collect();
             let supported = loaded.system.whole.supports.iter().map(String::as_str);
-            let unsent: Vec<&str> = supported.filter(|f| !sent.contains(f)).collect();
+            let unsent: Vec<&str> = supported.filter(|f| !sent.contains(f) && target.supports(f)).collect();
             if !unsent.is_empty() {
                 let (unsent, promise) = (unsent.join("`, `"), target.promises());
                 left_out.push(format!(

@@ -102,7 +102,7 @@ def simulated(squall: str, work: Path, seed: int) -> list[Facts]:
 def printed(work: Path, number: int) -> Facts:
     (log,) = work.glob(f"store/latest/*/nodes/n{number}/**/node.log")
     (line,) = (it for it in log.read_text().splitlines() if "{" in it)
-    return json.loads(line[line.index("{") :])
+    return dict(json.loads(line[line.index("{") :]))
 
 
 def real(image: Path, seed: int) -> tuple[list[str], Facts, Facts]:

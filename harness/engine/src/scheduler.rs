@@ -149,6 +149,9 @@ struct Mode<'a> {
     gentle_since: Option<u64>,
 }
 
+/// What is left of a load.
+type Spent = (Vec<Worker>, Box<dyn Generator>, Driven);
+
 /// A generator with its workers. It can be resumed until it is finished.
 pub(crate) struct Load {
     stage: Stage,
@@ -188,7 +191,7 @@ impl Load {
     }
 
     /// Counts the operations that were due but not sent because their worker was busy, which uses up the generator.
-    pub fn finish(self) -> Result<(Vec<Worker>, Box<dyn Generator>, Driven), Error> {
+    pub fn finish(self) -> Result<Spent, Error> {
         let Load { stage, generator, mut workers, mut driven, until, .. } = self;
         let mut generator = Arc::into_inner(generator)
             .ok_or_else(|| Error::Broken("a worker task did not release the generator".into()))?

@@ -126,7 +126,12 @@ fn corpus_labelled_histories_get_their_verdicts() {
         let args = args(&["x", "--model", model, "--time-limit", "20s"]);
         let (answer, _) =
             check_file(&corpora.join(file), Some(&by), &args).unwrap_or_else(|e| panic!("{e:?}"));
-        let expected = if verdict == "valid" { Valid::Yes } else { Valid::No };
+        let expected = match verdict {
+            // Each of its operations has failed.
+            "valid" if file.ends_with("/mongodb-9.edn") => Valid::Unknown,
+            "valid" => Valid::Yes,
+            _ => Valid::No,
+        };
         assert_eq!(answer.valid, expected, "{file}: {:?}", answer.reason);
         judged += 1;
     }

@@ -45,7 +45,7 @@ def client():
         request = json.loads(text)
         # A run whose client sends nothing is unknown.
         with socket.socket(type=socket.SOCK_DGRAM) as link:
-            link.sendto(b"?", (os.environ["SERVER"], 7000))
+            link.sendto(b"?", ("n1", 7000))
         answer = {key: request[key] for key in ("process", "id") if key in request}
         answer |= (
             {"type": "hello", "protocol": 1}

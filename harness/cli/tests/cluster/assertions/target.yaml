@@ -13,4 +13,4 @@ programs:
       exec /usr/bin/python3 -S -B {dir}/program.py {option.way} {option.bug}
     env: {PYTHONPATH: "{option.sdk}"}
 ready: {port: client}
-client: {command: [/usr/bin/python3, -S, -B, program.py, file, client], env: {SERVER: "{first.address}"}}
+client: {command: [/usr/bin/python3, -S, -B, program.py, file, client]}

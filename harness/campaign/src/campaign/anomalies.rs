@@ -18,7 +18,7 @@ const OTHERS: &str = "G-nonadjacent G-nonadjacent-process G-nonadjacent-realtime
     revision-given-twice revision-went-back session-guarantees-violation skew stale stale-read \
     stale-token-accepted term-went-back thin-air-read token-given-twice token-went-back torn two-holders \
     two-leaders unexpected unexpected-exit unexpected-key write-skew wrong-echo wrong-revision wrong-sum \
-    wrong-total wrong-value-before";
+    wrong-total wrong-value-before endless-loop livelock";
 /// Anomalies of the log workloads.
 const OF_LOGS: &str = "duplicate inconsistent-offsets int-nonmonotonic-poll int-nonmonotonic-send int-poll-skip \
     no-writer-of-value nonmonotonic-poll nonmonotonic-send poll-skip precommitted-read unseen";

@@ -44,7 +44,7 @@ pub(super) fn verdict(halt: &Halt, history: &History, others: &[Verdict], facts:
 }
 
 /// Whether the system has not recovered, or the final reads have failed and `node` has left its last request unanswered.
-/// The port of a stuck server still accepts connections, so it may count as recovered.
+/// A cluster can count as recovered without a node that did not serve before the faults.
 fn has_stopped_serving(node: &str, history: &History, verdicts: &[Verdict]) -> bool {
     let has = |check: &str, valid| verdicts.iter().any(|it| it.check == check && it.valid == valid);
     let last = history.ops().rfind(|op| history.node_of(op.process).is_none_or(|name| name == node));

@@ -80,7 +80,7 @@ jobs:
           name: failures-fuzz
           path: fuzz/artifacts
 
-  # .ci/run builds the packages without optimization.
+  # Apart from the other tests, because that of the provider ssh needs root.
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
@@ -88,8 +88,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: bash .ci/release dist
-      - run: bash .ci/installed dist
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/nightly-tests packages
 
   # Your own hosts over SSH, with virtual machines in their place: clocks, queues and firewalls of their own.
   real-hosts:

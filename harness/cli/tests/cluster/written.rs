@@ -142,7 +142,7 @@ pub fn an_interrupted_shrink_draws_no_conclusion() {
     // From now on the target passes, and takes long enough to be interrupted.
     std::fs::write(dir.path().join("client.py"), CLIENT.replace(r#""value": 1"#, r#""value": ask["id"]"#))
         .expect("own file");
-    let resumed = command(dir.path(), &["hunt", "c.yaml", "--seeds", "1", "--resume"]);
+    let resumed = command(dir.path(), &["hunt", "c.yaml", "--seeds", "1", "--resume", "--no-shrink"]);
     assert!(resumed.stderr.contains(name) && !resumed.stderr.contains("nothing found"), "{}", resumed.stderr);
 
     let mut shrink = squall();

@@ -14,7 +14,8 @@ promises: linearizable
 supports: [set.add, set.read]
 
 roles:
-  zookeeper: {system: zookeeper, count: 3, options: {jars: "{dir}/lib/*"}}
+  # Without trust_empty a new cluster does not survive a power failure: see ../zookeeper.
+  zookeeper: {system: zookeeper, count: 3, options: {jars: "{dir}/lib/*", trust_empty: "true"}}
   broker:
     count: 2
     depends_on: zookeeper
@@ -84,3 +85,9 @@ roles:
 trouble: ["java.lang.OutOfMemoryError"]
 
 client: {command: [java, -cp, "lib:lib/*", -Xmx128m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client]}
+
+vary:
+  ready_limit: 180s
+  warm_up: 3s
+  op_timeout: 5s
+  workloads: {set: {every_node: false}}    # only the active broker answers

@@ -42,3 +42,11 @@ ready: {port: client}            # it listens once the node has joined
 trouble: ["java.lang.OutOfMemoryError", "Exiting due to error"]
 
 client: {command: [python3, client.py], env: {WRITES: "{option.writes}"}}
+
+vary:
+  nodes: 3
+  ready_limit: 240s
+  warm_up: 3s
+  op_timeout: 4s
+  # The commit log is flushed every 10 s, and the latest timestamp wins among plain writes.
+  leave_out: {always: [power-loss], writes=plain: [clock]}

@@ -43,3 +43,10 @@ healed: {command: [python3, "{dir}/agree.py", "{port.client}", "{addresses}"]}  
 trouble: ["java.lang.OutOfMemoryError"]
 
 client: {command: [python3, client.py], env: {HEARTBEATS: "{option.heartbeats}"}}
+
+vary:
+  nodes: 3
+  ready_limit: 180s
+  warm_up: 2s
+  op_timeout: 5s
+  leave_out: [kill, clock, slow-disk]      # the registry is in memory, and its leases expire by the wall clock

@@ -55,3 +55,5 @@ ready:
 trouble: ["[ERROR] mysqld got signal", "InnoDB: Assertion failure"]
 
 client: {command: ["{option.python}", client.py]}
+
+vary: {nodes: 3, ready_limit: 120s, op_timeout: 4s}

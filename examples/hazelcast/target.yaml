@@ -42,3 +42,11 @@ ready: {port: client}
 trouble: ["java.lang.OutOfMemoryError"]
 
 client: {command: [venv/bin/python, client.py], per_process: true}
+
+vary:
+  nodes: 3
+  ready_limit: 180s
+  warm_up: 15s                             # a member terminates if a fault interrupts the discovery of the CP members
+  op_timeout: 5s
+  recovery_limit: 120s
+  leave_out: [kill, slow-disk]             # the open edition keeps its Raft log in memory

@@ -79,3 +79,5 @@ trouble: ["java.lang.OutOfMemoryError"]
 
 client:
   command: [java, -cp, "lib:lib/*", -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client, "{zookeeper.endpoints.client}"]
+
+vary: {ready_limit: 180s, warm_up: 30s, op_timeout: 10s, recovery_limit: 180s}

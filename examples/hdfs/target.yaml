@@ -48,3 +48,5 @@ roles:
 trouble: ["java.lang.OutOfMemoryError"]
 
 client: {command: [java, -cp, "lib:lib/*", -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client]}
+
+vary: {ready_limit: 180s, warm_up: 10s, op_timeout: 15s, recovery_limit: 120s}

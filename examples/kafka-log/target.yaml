@@ -56,3 +56,11 @@ client:
   command:
     [java, -cp, "{dir}/lib:{dir}/lib/*", -Xmx256m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
      -Dorg.slf4j.simpleLogger.defaultLogLevel=error, Client]
+
+vary:
+  nodes: 3
+  ready_limit: 180s
+  warm_up: 10s
+  op_timeout: 8s
+  recovery_limit: 90s
+  leave_out: [power-loss]                  # Kafka replicates messages instead of flushing them

@@ -47,3 +47,11 @@ ready: {port: client}
 trouble: ["java.lang.OutOfMemoryError", "Encountered fatal fault"]
 
 client: {command: [python3, client.py], env: {ACKS: "{option.acks}"}}
+
+vary:
+  nodes: 3
+  ready_limit: 180s
+  warm_up: 3s
+  op_timeout: 4s
+  workloads: {set: {every_node: false}}    # only a partition's leader answers
+  leave_out: [power-loss]                  # Kafka replicates messages instead of flushing them

@@ -29,8 +29,10 @@ bootstrap:
 lists:
   members: {each: "{address}:{port.client}", join: " "}
 
-ready: {command: ["{dir}/venv/bin/python", "{dir}/hello.py", "{address}", "{port.client}"]}
-leader: {command: ["{dir}/venv/bin/python", "{dir}/hello.py", "{address}", "{port.client}"], contains: leads}
+ready: {command: ["{dir}/venv/bin/python", -S, "{dir}/hello.py", "{address}", "{port.client}"]}
+leader: {command: ["{dir}/venv/bin/python", -S, "{dir}/hello.py", "{address}", "{port.client}"], contains: leads}
 trouble: ["Fatal assertion", "Invariant failure"]
 
 client: {command: [venv/bin/python, client.py], per_process: true}
+
+vary: {nodes: 3, ready_limit: 60s, warm_up: 2s, op_timeout: 3s}

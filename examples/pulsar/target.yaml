@@ -53,3 +53,5 @@ roles:
 trouble: ["java.lang.OutOfMemoryError"]
 
 client: {command: [java, -cp, "lib:lib/*", -Xmx192m, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", Client]}
+
+vary: {ready_limit: 180s, warm_up: 28s, op_timeout: 10s, recovery_limit: 90s}

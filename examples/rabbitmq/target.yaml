@@ -47,3 +47,11 @@ ready: {port: client}            # it listens once it has joined
 trouble: ["Kernel pid terminated"]
 
 client: {command: [python3, client.py], env: {QUEUE: "{option.queue}", ACKNOWLEDGE: "{option.acknowledge}"}}
+
+vary:
+  nodes: 3
+  ready_limit: 120s
+  warm_up: 2s
+  op_timeout: 3s
+  options: {acknowledge: "yes"}                # without it, a message is lost with its consumer's connection
+  workloads: {queue: {at_least_once: true}}    # a message whose delivery is in doubt is delivered again

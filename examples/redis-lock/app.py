@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import sys
 import time
@@ -14,8 +15,13 @@ BUG = os.environ["BUG"]
 if BUG not in ("none", "no-fencing"):
     sys.exit(f"BUG is `{BUG}`, but must be none or no-fencing")
 
-locks = redis.Redis(os.environ["REDIS_HOST"])
-db = psycopg2.connect(host=os.environ["DB_HOST"], user="postgres", sslmode="disable")
+# Without timeouts and keepalives, a connection whose other end has vanished waits for ever.
+SETTINGS = (
+    "user=postgres sslmode=disable connect_timeout=3 keepalives_idle=2 keepalives_interval=1 "
+    "keepalives_count=3 tcp_user_timeout=5000 options='-c tcp_keepalives_idle=2 -c tcp_keepalives_interval=1'"
+)
+locks = redis.Redis(os.environ["REDIS_HOST"], socket_timeout=3)
+db = psycopg2.connect(SETTINGS, host=os.environ["DB_HOST"])
 db.autocommit = True
 sql = db.cursor()
 
@@ -55,8 +61,11 @@ class Handler(BaseHTTPRequestHandler):
             time.sleep(0.02)
         try:
             value = increment(token)
+        except psycopg2.Error as error:
+            sys.exit(f"restarting for a new connection: {error}")
         finally:
-            locks.eval(RELEASE, 0, token)
+            with contextlib.suppress(redis.RedisError):  # the lock expires anyway
+                locks.eval(RELEASE, 0, token)
         status, body = (200, b"%d" % value) if value else (409, b"")
         head = b"HTTP/1.0 %d -\r\nContent-Length: %d\r\n\r\n" % (status, len(body))
         self.wfile.write(head + body)

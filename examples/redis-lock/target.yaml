@@ -15,5 +15,6 @@ roles:
     env: {BUG: "{option.bug}", DB_HOST: "{db.address}", REDIS_HOST: "{redis.address}"}
     command: ["{option.python}", "{dir}/app.py"]
     ready: {port: client}
+    restart: on-failure
     jobs: {command: ["{option.python}", "{dir}/migrate.py"]}
 client: {command: ["{option.python}", workload.py]}

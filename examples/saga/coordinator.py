@@ -15,8 +15,13 @@ BUG = os.environ["BUG"]
 if BUG not in ("none", "fresh-key"):
     sys.exit(f"BUG is `{BUG}`, but must be none or fresh-key")
 
+# Without timeouts and keepalives, a connection whose other end has vanished waits for ever.
+SETTINGS = (
+    "user=postgres sslmode=disable connect_timeout=3 keepalives_idle=2 keepalives_interval=1 "
+    "keepalives_count=3 tcp_user_timeout=5000 options='-c tcp_keepalives_idle=2 -c tcp_keepalives_interval=1'"
+)
 east, west = (
-    psycopg2.connect(host=os.environ[host], user="postgres", sslmode="disable")
+    psycopg2.connect(SETTINGS, host=os.environ[host])
     for host in ("EAST_HOST", "WEST_HOST")
 )
 

@@ -37,3 +37,8 @@ leader: {http: /cluster/status, port: master, contains: '"IsLeader":true'}
 trouble: ["panic: "]
 
 client: {command: [python3, client.py]}
+
+vary:
+  nodes: 3                       # each file has two copies
+  ready_limit: 120s
+  leave_out: [power-loss]        # files are flushed only on request

@@ -14,17 +14,21 @@ BUG = os.environ["BUG"]
 if BUG not in ("none", "only-on-success"):
     sys.exit(f"BUG is `{BUG}`, but must be none or only-on-success")
 
-FILL = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('set', KEYS[1], ARGV[2]) end"
-cache = redis.Redis(os.environ["REDIS_HOST"], decode_responses=True)
+# Entries expire, because a crash between a commit and its invalidation cannot be avoided.
+FILL = "if redis.call('get', KEYS[1]) == ARGV[1] then redis.call('setex', KEYS[1], 30, ARGV[2]) end"
+# Without timeouts and keepalives, a connection whose other end has vanished waits for ever.
+SETTINGS = (
+    "user=postgres sslmode=disable connect_timeout=3 keepalives_idle=2 keepalives_interval=1 "
+    "keepalives_count=3 tcp_user_timeout=5000 options='-c tcp_keepalives_idle=2 -c tcp_keepalives_interval=1'"
+)
+cache = redis.Redis(os.environ["REDIS_HOST"], decode_responses=True, socket_timeout=3)
 db: Any = None
 
 
 def cursor() -> Any:
     global db
     if db is None or db.closed:
-        db = psycopg2.connect(
-            host=os.environ["DB_HOST"], user="postgres", sslmode="disable"
-        )
+        db = psycopg2.connect(SETTINGS, host=os.environ["DB_HOST"])
     return db.cursor()
 
 

@@ -14,15 +14,22 @@ BUG = os.environ["BUG"]
 if BUG not in ("none", "no-log"):
     sys.exit(f"BUG is `{BUG}`, but must be none or no-log")
 
+# Without timeouts and keepalives, a connection whose other end has vanished waits for ever.
+SETTINGS = (
+    "user=postgres sslmode=disable connect_timeout=3 keepalives_idle=2 keepalives_interval=1 "
+    "keepalives_count=3 tcp_user_timeout=5000 options='-c tcp_keepalives_idle=2 -c tcp_keepalives_interval=1'"
+)
+
 
 def connect(host: str) -> Any:
-    db = psycopg2.connect(host=host, user="postgres", sslmode="disable")
+    db = psycopg2.connect(SETTINGS, host=host)
     db.autocommit = True
     return db.cursor()
 
 
 east, west = connect(os.environ["EAST_HOST"]), connect(os.environ["WEST_HOST"])
 log = os.open("decisions", os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_SYNC)
+os.fsync(os.open(".", os.O_RDONLY))  # makes the file's name durable
 with open("decisions") as lines:
     decided = set(lines.read().split())
 
@@ -61,7 +68,7 @@ class Handler(BaseHTTPRequestHandler):
             # Once at the start is not enough: a dead coordinator's PREPARE may arrive late.
             recover()
             body = json.dumps(work()).encode()
-        except psycopg2.Error as error:
+        except (psycopg2.Error, OSError) as error:
             sys.exit(f"leaving the transfer to recovery: {error}")
         self.wfile.write(
             b"HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s" % (len(body), body)

@@ -1,6 +1,7 @@
 //! What a hunt may vary about a target, a workload or a fault without turning correct behaviour into a finding.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
@@ -49,6 +50,29 @@ pub struct TargetVariations {
     pub workloads: BTreeMap<String, Vec<Varied>>,
     /// Faults and workloads under which the target does not promise correct behaviour.
     pub left_out: Vec<LeftOut>,
+    /// The times that the target needs, if a hunt's are too short for it.
+    #[serde(default, skip_serializing_if = "Patience::is_default")]
+    pub patience: Patience,
+}
+
+/// Replacements for a hunt's defaults of the campaign keys with these names.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Patience {
+    /// How long the cluster may take to start.
+    pub ready_limit: Option<Duration>,
+    /// How long clients run before the first fault.
+    pub warm_up: Option<Duration>,
+    /// How long an operation may take.
+    pub op_timeout: Option<Duration>,
+    /// How long the cluster may take to serve after healing.
+    pub recovery_limit: Option<Duration>,
+}
+
+impl Patience {
+    fn is_default(&self) -> bool {
+        *self == Patience::default()
+    }
 }
 
 /// A fault or workload that a hunt uses only if the user names it.

@@ -67,3 +67,20 @@ pub(crate) fn mark_if_hung(run: &mut RunResult, own: &Stop) {
         run.valid = run.valid.max(squall_checkers::Valid::Unknown);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_run_is_stopped_at_its_limit_or_with_its_leader() {
+        let (leader, own) = (Stop::default(), Stop::default());
+        within(Duration::from_millis(1), &leader, &own, own.stopped()).await.unwrap();
+        assert_eq!((own.reason().as_deref(), leader.is_stopped()), (Some(HUNG), false));
+
+        let own = Stop::default();
+        leader.stop("interrupted");
+        within(Duration::MAX, &leader, &own, own.stopped()).await.unwrap();
+        assert_eq!(own.reason().as_deref(), Some("interrupted"));
+    }
+}

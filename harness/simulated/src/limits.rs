@@ -109,3 +109,19 @@ fn coarse_time() -> Duration {
     unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC_COARSE, &raw mut time) };
     Duration::new(time.tv_sec as u64, time.tv_nsec as u32)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn virtual_time_earns_real_time() {
+        let dir = tempfile::tempdir().unwrap();
+        let check = |lasted| {
+            let mut limits = Limits { checked: Duration::ZERO, spent: REAL_TIME, ..Limits::new(dir.path()) };
+            limits.check(lasted)
+        };
+        assert!(matches!(check(Duration::ZERO), Err(Exceeded::Own(why)) if why.contains("real time")));
+        assert!(check(Duration::from_secs(1)).is_ok());
+    }
+}

@@ -88,6 +88,14 @@ pub struct Vary {
     pub workloads: Option<Map<Map<OneOrMore<Text>>>>,
     /// Faults and workloads under which the system promises nothing, or such lists under `always` and `option=value`.
     pub leave_out: Option<LeaveOut>,
+    /// How long the cluster may take to start in a hunt; by default 30 s.
+    pub ready_limit: Option<Timeout>,
+    /// How long clients run before a hunt's first fault; by default 500 ms.
+    pub warm_up: Option<Timeout>,
+    /// How long an operation may take in a hunt; by default 2 s.
+    pub op_timeout: Option<Timeout>,
+    /// How long the cluster may take to serve after healing in a hunt; by default 60 s.
+    pub recovery_limit: Option<Timeout>,
 }
 
 /// A role, or the name of a system that runs on one node.

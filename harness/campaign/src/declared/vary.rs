@@ -13,7 +13,7 @@ use super::values::entries;
 use crate::Refused;
 use crate::campaign::{Choice, MAX_NODES};
 use crate::suggest::{hint, nearest};
-use crate::yaml::{Complaint, Fields, Key, Node, Tree, list, text, whole};
+use crate::yaml::{Complaint, Fields, Key, Node, Tree, list, positive_duration, text, whole};
 
 /// What a hunt may vary about a described target, or `None` if the target has no description.
 pub fn variations(target: &Choice) -> Result<Option<TargetVariations>, Refused> {
@@ -64,6 +64,11 @@ pub(super) fn decode(node: &Node, system: &System) -> Result<TargetVariations, C
     f.set("options", &mut all.options, |n| target_options(n, definition))?;
     f.set("workloads", &mut all.workloads, workload_options)?;
     f.set("leave_out", &mut all.left_out, |n| left_out(n, definition))?;
+    let time = |node: &Node| positive_duration(node).map(Some);
+    f.set("ready_limit", &mut all.patience.ready_limit, time)?;
+    f.set("warm_up", &mut all.patience.warm_up, time)?;
+    f.set("op_timeout", &mut all.patience.op_timeout, time)?;
+    f.set("recovery_limit", &mut all.patience.recovery_limit, time)?;
     fields.finish()?;
     Ok(all)
 }

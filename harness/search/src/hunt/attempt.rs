@@ -10,6 +10,7 @@ use squall_campaign::internal::remove_tree;
 use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
+use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, Stop};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::hunt::AssertionRuns;
@@ -43,10 +44,30 @@ pub(super) struct Shared<'a> {
     pub groups: RefCell<Groups>,
     /// In a hunt that ends at its first finding, whether a run has taken that role.
     pub decisive: Cell<bool>,
-    /// The stop flags and start times of the runs in progress, by number. Confirmations are not among them.
-    pub active: RefCell<HashMap<u64, (Stop, Instant)>>,
+    /// The runs in progress, by number. Confirmations are not among them.
+    pub active: RefCell<HashMap<u64, Active>>,
     /// The seeds of the runs that were dropped because the search ended.
     pub unfinished: RefCell<Vec<u64>>,
+}
+
+/// A run in progress.
+pub(super) struct Active {
+    pub stop: Stop,
+    /// From when its time counts.
+    pub since: Instant,
+    /// Its folder, if it is simulated.
+    pub folder: PathBuf,
+}
+
+impl Active {
+    /// Whether it has outlasted `patience`. A simulation's log grows with virtual time, and one that still gets on is
+    /// only expensive, as when a fault keeps starting programs. It gets `leeway` times as long.
+    pub fn is_overdue(&self, patience: Duration, leeway: u32) -> bool {
+        let written = || self.folder.join(LOG_FILE).metadata().ok()?.modified().ok()?.elapsed().ok();
+        let gets_on = || written().is_some_and(|ago| ago < patience / 4);
+        let took = self.since.elapsed();
+        took > patience && (took > patience.saturating_mul(leeway) || !gets_on())
+    }
 }
 
 /// A run that has ended.
@@ -247,5 +268,22 @@ pub(super) fn remove(dir: &Path) -> Result<(), Error> {
     match remove_tree(dir) {
         Err(e) if dir.exists() => Err(Error::io(format!("{} cannot be removed", dir.display()), e)),
         _ => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_whose_log_grows_gets_more_time() {
+        let (dir, patience) = (tempfile::tempdir().unwrap(), Duration::from_secs(40));
+        let since = Instant::now() - patience * 2;
+        let run = Active { stop: Stop::default(), since, folder: dir.path().to_owned() };
+        assert!(run.is_overdue(patience, 4) && !run.is_overdue(patience * 3, 1));
+        let log = std::fs::File::create(dir.path().join(LOG_FILE)).unwrap();
+        assert!(!run.is_overdue(patience, 4) && run.is_overdue(patience, 1));
+        log.set_modified(std::time::SystemTime::now() - patience).unwrap();
+        assert!(run.is_overdue(patience, 4));
     }
 }

@@ -67,3 +67,36 @@ impl Effects {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use squall_campaign::Registry;
+    use squall_campaign::campaign::Campaign;
+    use squall_reports::{Facts, FaultResult, run_result};
+
+    use super::*;
+
+    fn run(effective: bool) -> RunResult {
+        let (kind, nodes, evidence) = ("kill".to_owned(), Vec::new(), BTreeMap::new());
+        let effective = Some(effective);
+        let fault = FaultResult { kind, nodes, start_seconds: 0.0, end_seconds: None, effective, evidence };
+        RunResult { faults: vec![fault], ..run_result(&Default::default(), &[], &Facts::default()) }
+    }
+
+    #[test]
+    fn a_drawn_fault_rests_after_two_misses_unless_it_ever_had_an_effect() {
+        let plan =
+            |text| Campaign::parse("c", text).unwrap().resolve(&Registry::default()).unwrap().remove(0);
+        let (kill, calm, nothing) = (plan("faults: [kill]"), plan("faults: [none]"), BTreeSet::new());
+        let mut effects = Effects::default();
+        effects.add(&kill, &run(false));
+        assert!(!effects.has_inert(&kill, &nothing));
+        effects.add(&kill, &run(false));
+        assert!(effects.has_inert(&kill, &nothing));
+        assert!(!effects.has_inert(&kill, &["kill".to_owned()].into()), "the user asked for it");
+        (0..REST).for_each(|_| effects.add(&calm, &run(false)));
+        assert!(!effects.has_inert(&kill, &nothing), "it gets another try");
+        [true, false, false].into_iter().for_each(|effective| effects.add(&kill, &run(effective)));
+        assert!(!effects.has_inert(&kill, &nothing));
+    }
+}

@@ -10,7 +10,7 @@ use squall_engine::{Error, Stop};
 use squall_reports::RunResult;
 use squall_reports::hunt::{Doubt, Finding, Shrinking};
 
-use super::attempt::{Attempt, SCRATCH, Shared, remove};
+use super::attempt::{Active, Attempt, SCRATCH, Shared, remove};
 use super::guide::Guide;
 use super::ledger;
 use super::pool::Pool;
@@ -22,6 +22,8 @@ use crate::{HuntOptions, SearchObserver};
 
 /// The time between rewrites of the report, unless something is found.
 const SAVE_EVERY: Duration = Duration::from_secs(10);
+/// A simulation that still gets on may take this many times as long as one that hangs.
+const LEEWAY: u32 = 4;
 /// The largest share of the slots' time that shrinking gets while the search goes on.
 const SHRINK_SHARE: f64 = 0.2;
 /// Each finding is shrunk, and then studied, for a twentieth of the hunt's time limit, within these bounds.
@@ -175,7 +177,7 @@ impl<'a> Search<'a> {
                     self.shrunk(shrunk)?;
                 }
                 () = &mut deadline, if !over => {
-                    self.stop_hung(self.recent.patience_at_end(self.begun.elapsed()));
+                    self.stop_hung(self.recent.patience_at_end(self.begun.elapsed()), 1);
                     why = Some("time is up");
                 }
                 () = stop.stopped(), if !over => why = Some(squall_campaign::run::INTERRUPTED),
@@ -205,23 +207,27 @@ impl<'a> Search<'a> {
         let planned =
             pick.plan.warm_up + pick.plan.time_limit + pick.plan.ready_limit + pick.plan.recovery_limit;
         let grace = if shared.provider.is_deterministic() { Duration::ZERO } else { planned };
-        shared.active.borrow_mut().insert(number, (halt.clone(), Instant::now() + grace));
+        let folder = shared.dir.join(SCRATCH).join(pick.folder());
+        shared
+            .active
+            .borrow_mut()
+            .insert(number, Active { stop: halt.clone(), since: Instant::now() + grace, folder });
         running.add(shared.attempt(pick, halt, number));
     }
 
     /// Stops the runs in progress, but not their confirmations.
     fn halt(&self, why: &str) {
-        self.shared.active.borrow().values().for_each(|(stop, _)| stop.stop(why));
+        self.shared.active.borrow().values().for_each(|run| run.stop.stop(why));
     }
 
-    fn stop_hung(&self, patience: Duration) {
+    fn stop_hung(&self, patience: Duration, leeway: u32) {
         let active = self.shared.active.borrow();
-        active.values().filter(|(_, since)| since.elapsed() > patience).for_each(|run| run.0.stop(HUNG));
+        active.values().filter(|run| run.is_overdue(patience, leeway)).for_each(|run| run.stop.stop(HUNG));
     }
 
     /// Stops runs that hang, and rewrites the report when it is due.
     fn housekeeping(&mut self) -> Result<(), Error> {
-        self.stop_hung(self.recent.patience());
+        self.stop_hung(self.recent.patience(), LEEWAY);
         if self.saved.elapsed() >= SAVE_EVERY { self.save() } else { Ok(()) }
     }
 

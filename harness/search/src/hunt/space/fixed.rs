@@ -59,9 +59,12 @@ impl Fixed {
         self.keys.contains(key)
     }
 
+    pub(super) fn is_open(&self, key: &str) -> bool {
+        !self.everything && !self.is_test && !self.names(key)
+    }
+
     pub(super) fn open(&self) -> Open {
-        let is_open = |key: &&str| !self.everything && !self.is_test && !self.names(key);
-        Open(DRAWN.into_iter().filter(is_open).collect())
+        Open(DRAWN.into_iter().filter(|key| self.is_open(key)).collect())
     }
 }
 

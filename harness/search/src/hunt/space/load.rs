@@ -74,9 +74,6 @@ pub(super) fn draw(
     dice: &mut Dice<'_>,
 ) -> Option<()> {
     let sizes = Sizes::of(scenario, timeouts);
-    if open.has("warm_up") {
-        plan.warm_up = Duration::from_millis(500);
-    }
     if open.has("time_limit") {
         plan.time_limit = Duration::from_secs(dice.pick("seconds", sizes.seconds)?);
     }

@@ -90,7 +90,7 @@ impl<'a> Space<'a> {
         let mut targets = campaign.targets.iter().map(support).collect::<anyhow::Result<Vec<_>>>()?;
         let parts = match wishes.open.is_empty() {
             true => vec![campaign.clone()],
-            false => targets.iter().map(|t| t.filled(&campaign, &wishes.open)).collect::<Result<_, _>>()?,
+            false => targets.iter().map(|t| t.filled(&campaign, fixed)).collect::<Result<_, _>>()?,
         };
         let (mut bases, mut dropped) = (Vec::new(), Vec::new());
         let (mut asked, mut left_out) = (BTreeSet::new(), BTreeSet::new());

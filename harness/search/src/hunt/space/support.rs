@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use squall_campaign::campaign::{Campaign, Choice, Concurrency, RunPlan, drawn};
 use squall_campaign::internal::descriptions;
@@ -15,7 +16,7 @@ use squall_engine::vary::TargetVariations;
 use super::catalog::{self, Catalog, Supported};
 use super::dice::{Choices, Dice, plain};
 use super::faults::Faults;
-use super::fixed::Open;
+use super::fixed::{Fixed, Open};
 use super::scenario::Scenario;
 use super::scope::Scope;
 use super::workloads::{Candidate, Workloads};
@@ -23,6 +24,7 @@ use super::{Draw, load};
 
 /// Tries to find a possible run, first with the pinned choices and then without them.
 const ATTEMPTS: u64 = 16;
+const WARM_UP: Duration = Duration::from_millis(500);
 
 /// What the user asked for, beside the plans.
 #[derive(Debug)]
@@ -113,8 +115,14 @@ impl Support {
     }
 
     /// `campaign` for this target alone. What is open gets values that suit the target, so that only the user's can be refused.
-    pub fn filled(&self, campaign: &Campaign, open: &Open) -> Result<Campaign, Refused> {
+    pub fn filled(&self, campaign: &Campaign, fixed: &Fixed) -> Result<Campaign, Refused> {
         let mut campaign = Campaign { targets: vec![self.target.clone()], ..campaign.clone() };
+        let (open, patience) = (fixed.open(), self.declared.patience);
+        let declared = |key: &str, time: Option<Duration>| time.filter(|_| fixed.is_open(key));
+        campaign.op_timeout = declared("op_timeout", patience.op_timeout).or(campaign.op_timeout);
+        campaign.ready_limit = declared("ready_limit", patience.ready_limit).unwrap_or(campaign.ready_limit);
+        campaign.recovery_limit =
+            declared("recovery_limit", patience.recovery_limit).unwrap_or(campaign.recovery_limit);
         if open.has("workloads") {
             let Some((_, example)) =
                 self.workloads.iter().find(|(w, _)| !self.leaves_out(w.name, &self.target))
@@ -202,6 +210,9 @@ impl Support {
             (false, false) => Scenario::Random,
         };
         let size = (serving(&plan), parts.len() as u32);
+        if open.has("warm_up") {
+            plan.warm_up = self.declared.patience.warm_up.unwrap_or(WARM_UP);
+        }
         load::draw(&mut plan, open, size, (scenario, first.checks_timeouts), dice)?;
         if open.has("workloads") && plan.workers < size.0 * size.1 && parts.len() > 1 {
             return None;
@@ -265,12 +276,15 @@ fn combination(target: &str, workloads: &[String], plan: &RunPlan) -> String {
     const NAMES_MAX: usize = 4;
     let joined = |names: &mut dyn Iterator<Item = &String>| {
         let mut seen = BTreeSet::new();
-        let names: Vec<&str> =
-            names.map(String::as_str).filter(|name| seen.insert(*name)).take(NAMES_MAX).collect();
-        if names.is_empty() { "none".to_owned() } else { names.join("+") }
+        let names: Vec<&str> = names.map(String::as_str).filter(|name| seen.insert(*name)).collect();
+        match names.len() {
+            0 => "none".to_owned(),
+            1..=NAMES_MAX => names.join("+"),
+            all => format!("{}+{}more", names[..NAMES_MAX].join("+"), all - NAMES_MAX),
+        }
     };
     let faults = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
     let name = format!("{target}-{}-{}", joined(&mut workloads.iter()), joined(&mut faults.map(|f| &f.name)));
     let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '+');
-    name.chars().map(|c| if is_safe(c) { c } else { '_' }).take(120).collect()
+    name.chars().map(|c| if is_safe(c) { c } else { '_' }).take(180).collect()
 }

@@ -199,6 +199,36 @@ async fn a_description_says_what_varies_and_what_it_does_not_promise() {
     assert_eq!(all(&described(keys, json!({ "sync": "no" })).await, loses_power), [false].into());
 }
 
+#[tokio::test]
+async fn a_stronger_promise_keeps_compare_and_set() {
+    let draws = described("supports: [read, write, cas]\npromises: strict-serializable\n", json!(null)).await;
+    let mut registers = draws.iter().filter(|draw| draw.plan.workload.name == "register");
+    assert!(registers.any(|draw| draw.plan.workload.options["cas"] != 0.0));
+}
+
+#[tokio::test]
+async fn a_name_counts_the_faults_that_it_leaves_out() {
+    let mut shortened = 0;
+    for Draw { plan, .. } in draws("", |_, fixed| fixed).await {
+        let unnamed = faults(&plan).collect::<BTreeSet<_>>().len().saturating_sub(4);
+        assert_eq!(plan.combination.ends_with(&format!("+{unnamed}more")), unnamed > 0, "{}", plan.name);
+        shortened += usize::from(unnamed > 0);
+    }
+    assert!(shortened > 0);
+}
+
+#[tokio::test]
+async fn a_slow_system_gets_the_times_that_it_declares() {
+    let times = |plan: &RunPlan| {
+        [plan.ready_limit, plan.warm_up, plan.op_timeout, plan.recovery_limit].map(|time| time.as_millis())
+    };
+    let keys = "supports: [read, write]\n";
+    assert_eq!(all(&described(keys, json!(null)).await, times), [[30_000, 500, 2000, 60_000]].into());
+    let slow =
+        format!("{keys}vary: {{ready_limit: 3min, warm_up: 9s, op_timeout: 7s, recovery_limit: 2min}}");
+    assert_eq!(all(&described(&slow, json!(null)).await, times), [[180_000, 9000, 7000, 120_000]].into());
+}
+
 #[test]
 fn failpoints_and_thread_schedules_need_a_simulation() {
     let registry = Registry::default();

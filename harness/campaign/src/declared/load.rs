@@ -9,7 +9,7 @@ use squall_compose::internal::{Snapshot, is_compose_file};
 use squall_targets::declared::internal::System;
 use squall_targets::declared::{Declared, Definition};
 
-use super::mask::{assignments, small_file};
+use super::mask::{assignments, small_file, unread};
 use super::secrets::Secret;
 use super::vault::with_secrets;
 use super::{compose, decode};
@@ -107,8 +107,12 @@ impl Descriptions {
         if let Some(loaded) = all.get(&plain).or(all.get(&with_variables)) {
             return Ok(loaded.clone());
         }
+        let dir = absolute.parent().unwrap_or(Path::new("/"));
+        let masked = |Refused(error)| {
+            Refused(unread(&error, &self.files.text(Path::new(path)).unwrap_or_default(), dir))
+        };
         let (key, mut loaded) = if is_compose_file(Path::new(path), &self.files) {
-            (with_variables, compose::load(path, &with_secrets(options)?, &self.files)?)
+            (with_variables, compose::load(path, &with_secrets(options)?, &self.files).map_err(masked)?)
         } else {
             let text = self.files.text(Path::new(path)).map_err(unreadable)?;
             if text.len() > MAX_BYTES {
@@ -116,8 +120,8 @@ impl Descriptions {
                     "{path} is too large for a target description: the limit is 1 MiB"
                 )));
             }
-            let dir = absolute.parent().unwrap_or(Path::new("/"));
-            let system = parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned()))?;
+            let system =
+                parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned())).map_err(masked)?;
             (plain, Loaded { system, secrets: Vec::new(), summary: None })
         };
         // Programs may read this file themselves.

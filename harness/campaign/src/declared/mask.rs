@@ -8,7 +8,7 @@ use std::path::Path;
 
 use serde_json::{Value as Json, json};
 use squall_cluster::container::MountSource;
-use squall_compose::internal::passwords;
+use squall_compose::internal::{passwords, suggests_secret};
 
 use super::load::Loaded;
 use super::secrets::{Secret, find};
@@ -18,6 +18,8 @@ const SECRET_BYTES_MIN: usize = 4;
 const VALUE_BYTES_MIN: usize = 8;
 /// Quotes of long lines are cut, so a long secret is also masked in parts of this length.
 const PART_BYTES: usize = 24;
+/// What follows a buffer that a trace of system calls has cut, perhaps within a secret.
+const CUT_BUFFER: &str = "\"...";
 /// A larger file is not read for secrets.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
@@ -34,9 +36,9 @@ impl Mask {
         self.0.is_empty()
     }
 
-    /// The length of the longest value.
+    /// The length of the longest text that must be seen whole.
     pub fn reach(&self) -> usize {
-        self.0.iter().map(String::len).max().unwrap_or(0)
+        self.0.iter().map(|value| value.len() + CUT_BUFFER.len()).max().unwrap_or(0)
     }
 
     pub fn extend(&mut self, other: &Mask) {
@@ -49,6 +51,12 @@ impl Mask {
         let mut found = Vec::new();
         for value in &self.0 {
             found.extend(memchr::memmem::find_iter(bytes, value).map(|at| at..at + value.len()));
+        }
+        for cut in memchr::memmem::find_iter(bytes, CUT_BUFFER) {
+            let begins = |value: &str, length: usize| bytes[..cut].ends_with(&value.as_bytes()[..length]);
+            let longest =
+                |value: &String| (SECRET_BYTES_MIN..value.len()).rfind(|length| begins(value, *length));
+            found.extend(self.0.iter().filter_map(longest).map(|length| cut - length..cut));
         }
         found.iter().for_each(|place| bytes[place.clone()].fill(b'*'));
         !found.is_empty()
@@ -104,6 +112,33 @@ pub(super) fn assignments(text: &str) -> impl Iterator<Item = Secret> {
     })
 }
 
+/// Masks an error about a description that could not be read. It quotes lines and values, and there is no system yet
+/// whose secrets are known, so they are looked for in the `text` and in the `.env` of its folder.
+pub(super) fn unread(error: &str, text: &str, dir: &Path) -> String {
+    let variables: Vec<Secret> = assignments(&small_file(&dir.join(".env"))).collect();
+    let hidden = variables.iter().filter(|it| it.is_sensitive || it.value.len() >= VALUE_BYTES_MIN);
+    let named = text.lines().flat_map(|line| line.split(['{', ','])).filter_map(|entry| {
+        let (name, value) = entry.split_once(": ")?;
+        let value = value.split(" #").next()?.trim_matches([' ', '}', ']', '"', '\'']);
+        // Capitals tell a variable from a key of the description, such as `keys` or `secrets`.
+        let name = name.trim_matches([' ', '-', '"', '\'']);
+        let is_variable = !name.contains(|c: char| c.is_lowercase() || c == ' ') || name.contains("password");
+        (is_variable && suggests_secret(name) && !value.starts_with('$')).then_some(value)
+    });
+    let within = variables.iter().flat_map(|it| passwords(&it.value)).chain(passwords(text));
+    let mut mask = Mask::new();
+    for value in hidden
+        .map(|it| &*it.value)
+        .chain(named)
+        .chain(within.map(|it| it.trim_end_matches([',', ']', '}', '"'])))
+    {
+        if value.len() >= SECRET_BYTES_MIN && !value.starts_with('$') {
+            mask.add(value);
+        }
+    }
+    mask.text(error)
+}
+
 impl Loaded {
     /// The mask for a run of this system with these options.
     pub(crate) fn mask(&self, options: &Json) -> Mask {
@@ -143,5 +178,40 @@ impl Loaded {
         }
         super::vault::remember(&mask);
         mask
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::load::load;
+    use super::*;
+
+    #[test]
+    fn a_secret_that_a_trace_has_cut_is_masked() {
+        let mut mask = Mask::new();
+        mask.add("Tiger55abc");
+        assert_eq!(
+            mask.text(r#"write(2, "is Tiger5"..., 99) Tiger"#),
+            r#"write(2, "is ******"..., 99) Tiger"#
+        );
+    }
+
+    #[test]
+    fn errors_in_a_description_quote_no_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join(".env"), "DSN=http://u:Moose66@web/").unwrap();
+        for (file, text, complaint) in [
+            ("compose.yaml", "services: {a: {image: a, restart: '${DSN}'}}", "not a valid value"),
+            ("a.yaml", "name: a\nroles: {a: {comand: a, env: {DB_PASSWORD: Moose88}}}", "comand"),
+            ("b.yaml", "name: a\nroles: {a: {comand: a, env: {DSN: 'x://u:Moose77@a/'}}}", "comand"),
+        ] {
+            let path = dir.path().join(file);
+            std::fs::write(&path, text).unwrap();
+            let error = load(path.to_str().unwrap()).unwrap_err().0;
+            assert!(
+                error.contains(complaint) && error.contains("*****") && !error.contains("Moose"),
+                "{error}"
+            );
+        }
     }
 }

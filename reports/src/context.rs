@@ -24,6 +24,8 @@ const LATER_KEY: &str = "later_faults";
 /// The maximum number of failpoints that are named for one anomaly, and their key in its `details`.
 const FAILPOINTS: usize = 3;
 const FAILPOINTS_KEY: &str = "failpoints";
+/// The key of the nodes on which the transactions of a cycle ran.
+const NODES_KEY: &str = "transaction_nodes";
 
 /// A fault that was active during an operation of an anomaly, between two of them, or shortly before one.
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,8 +45,47 @@ pub(crate) fn ended_before(window: &Window<'_>, op: &Op<'_>, first: &Op<'_>) -> 
     op.start.checked_sub(window.to()).filter(|gap| *gap <= RECENT || window.from() >= first.start)
 }
 
-/// Adds the nearby faults to the anomaly's `details`: those of its latest operations first, and of these the closest.
-pub(crate) fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, windows: &[Window<'_>]) {
+/// Adds to the anomaly's `details` what [`circumstances`] says.
+pub(crate) fn add_circumstances(anomaly: &mut Anomaly, history: &History, windows: &[Window<'_>]) {
+    add_nodes(anomaly, history);
+    add_nearby_faults(anomaly, history, windows);
+    add_failpoints(anomaly, history);
+}
+
+/// Whether the transactions of a cycle ran on one node or on several is the first thing that a reader needs.
+fn add_nodes(anomaly: &mut Anomaly, history: &History) {
+    let known = anomaly.operations.iter().filter(|index| (**index as usize) < history.len());
+    let place =
+        |index: &u32| Some(format!("#{index} on {}", history.node_of(history.op(*index as usize).process)?));
+    let places: Vec<String> = known.take(OPERATIONS).filter_map(place).collect();
+    if anomaly.details.contains_key("edges") && !places.is_empty() {
+        anomaly.details.insert(NODES_KEY.to_owned(), serde_json::json!(places));
+    }
+}
+
+/// Adds the last failpoints before the anomaly: of its node, if it is a node's crash.
+fn add_failpoints(anomaly: &mut Anomaly, history: &History) {
+    let detail = |key: &str| anomaly.details.get(key);
+    let last = anomaly.operations.iter().rev().find(|index| (**index as usize) < history.len());
+    let (until, node) = match (last, detail("at_seconds").and_then(|at| at.as_f64())) {
+        (Some(last), _) => (history.op(*last as usize).end, None),
+        (None, Some(at)) => ((at * 1e9) as u64, detail("node").and_then(|node| node.as_str())),
+        (None, None) => return,
+    };
+    let hits = history.notes.iter().rev().filter(|note| {
+        note.kind == "failpoint" && note.time <= until && (node.is_none() || note.node.as_deref() == node)
+    });
+    let hits: Vec<String> =
+        hits.take(FAILPOINTS).map(|hit| format!("at {:.3} s, {}", seconds(hit.time), hit.text)).collect();
+    if !hits.is_empty() {
+        anomaly.details.insert(FAILPOINTS_KEY.to_owned(), serde_json::json!(hits));
+    }
+}
+
+/// Adds the nearby faults: those of the anomaly's latest operations first, and of these the closest. A fault that was
+/// measured to have no effect explains nothing.
+fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, windows: &[Window<'_>]) {
+    let windows = windows.iter().filter(|window| window.effective() != Some(false));
     let known = anomaly.operations.iter().rev().filter(|index| (**index as usize) < history.len());
     let ops: Vec<Op<'_>> = known.take(OPERATIONS).map(|index| history.op(*index as usize)).collect();
     let Some(first) = ops.last() else { return };
@@ -57,7 +98,7 @@ pub(crate) fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, window
         let ended_seconds_before = ended_before(w, op, first).map(seconds);
         Some(Nearby { kind: w.begin.kind.clone(), nodes, operation: op.index, ended_seconds_before })
     };
-    let mut nearby: Vec<Nearby> = windows.iter().filter_map(near).collect();
+    let mut nearby: Vec<Nearby> = windows.clone().filter_map(near).collect();
     let gap = |fault: &Nearby| fault.ended_seconds_before.unwrap_or(0.0);
     nearby.sort_by(|a, b| b.operation.cmp(&a.operation).then(gap(a).total_cmp(&gap(b))));
     nearby.truncate(FAULTS);
@@ -67,23 +108,17 @@ pub(crate) fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, window
     // An application goes on working after it has answered, so a later fault may have caused the violation.
     let seen = anomaly.details.get("time").and_then(|time| time.as_u64());
     if let Some(seen) = seen.filter(|_| anomaly.signature.starts_with("properties/")) {
-        let later = windows.iter().filter(|w| (ops[0].end..seen).contains(&w.from()));
+        let later = windows.filter(|w| (ops[0].end..seen).contains(&w.from()));
         let kinds: BTreeSet<&str> = later.map(|w| w.begin.kind.as_str()).collect();
         if !kinds.is_empty() {
             anomaly.details.insert(LATER_KEY.to_owned(), serde_json::json!(kinds));
         }
     }
-    let hits = history.notes.iter().rev().filter(|note| note.kind == "failpoint" && note.time <= ops[0].end);
-    let hits: Vec<String> =
-        hits.take(FAILPOINTS).map(|hit| format!("at {:.3} s, {}", seconds(hit.time), hit.text)).collect();
-    if !hits.is_empty() {
-        anomaly.details.insert(FAILPOINTS_KEY.to_owned(), serde_json::json!(hits));
-    }
 }
 
-/// A sentence that names the faults which [`add_nearby_faults`] found, if any.
-pub(crate) fn nearby_faults(anomaly: &Anomaly) -> Option<String> {
-    let nearby = Vec::<Nearby>::deserialize(anomaly.details.get(KEY)?).ok()?;
+/// Sentences on the nodes, faults and failpoints that [`add_circumstances`] found, if any.
+pub(crate) fn circumstances(anomaly: &Anomaly) -> Option<String> {
+    let texts = |key: &str| anomaly.details.get(key).and_then(|all| Vec::<String>::deserialize(all).ok());
     let phrase = |Nearby { kind, nodes, operation, ended_seconds_before }: Nearby| {
         let name = if nodes.is_empty() { kind } else { format!("{kind} of {}", nodes.join(", ")) };
         match ended_seconds_before {
@@ -91,13 +126,16 @@ pub(crate) fn nearby_faults(anomaly: &Anomaly) -> Option<String> {
             None => format!("{name} was active during #{operation}"),
         }
     };
-    let faults = nearby.into_iter().map(phrase).collect::<Vec<_>>().join("; ");
-    let hits = anomaly.details.get(FAILPOINTS_KEY).and_then(|hits| Vec::<String>::deserialize(hits).ok());
-    let hits = hits.map_or_else(String::new, |hits| format!(" Latest failpoints: {}.", hits.join("; ")));
-    let later = anomaly.details.get(LATER_KEY).and_then(|kinds| Vec::<String>::deserialize(kinds).ok());
-    let later =
-        later.map_or_else(String::new, |kinds| format!(" Later, before the check: {}.", kinds.join(", ")));
-    Some(format!("Faults at that time: {faults}.{later}{hits}"))
+    let nearby = anomaly.details.get(KEY).and_then(|all| Vec::<Nearby>::deserialize(all).ok());
+    let parts = [
+        ("Nodes", texts(NODES_KEY), ", "),
+        ("Faults at that time", nearby.map(|all| all.into_iter().map(phrase).collect()), "; "),
+        ("Later, before the check", texts(LATER_KEY), ", "),
+        ("Latest failpoints", texts(FAILPOINTS_KEY), "; "),
+    ];
+    let sentences =
+        parts.into_iter().filter_map(|(title, items, gap)| Some(format!("{title}: {}.", items?.join(gap))));
+    Some(Vec::from_iter(sentences).join(" ")).filter(|text| !text.is_empty())
 }
 
 /// Says on which file systems a finding can happen, if a simulated power failure discarded data in its run.
@@ -110,4 +148,75 @@ pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
         ["discarded_bytes", "discarded_names"].map(|key| fault.evidence.get(key).and_then(|n| n.as_u64()))
     });
     (found && discarded.any(|count| count > Some(0))).then_some(NOTE)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value as Json, json};
+    use squall_history::import::{Options, read};
+
+    use super::*;
+
+    /// What is said about an anomaly of a run in which #0 writes on n1, two faults follow, and #1 reads on n2.
+    fn said(signature: &str, operations: &[u32], details: Json) -> Option<String> {
+        let fault = |id, kind, time, phase, effective: Option<bool>| {
+            json!({"type": "fault", "id": id, "kind": kind, "time": time, "phase": phase, "nodes": ["n1"],
+                "description": "", "effective": effective})
+        };
+        let mut entries = vec![
+            json!({"type": "run", "schema_version": 1, "name": "", "target": "", "target_version": "", "workload": "",
+                "consistency": "", "seed": 0, "nodes": [], "concurrency": 2, "started_unix_nanos": 0, "options": {}}),
+            fault(1, "partition", 10, "begin", None),
+            fault(1, "partition", 20, "end", Some(false)),
+            fault(2, "kill", 30, "begin", None),
+            fault(2, "kill", 40, "end", Some(true)),
+            json!({"type": "note", "time": 35, "kind": "failpoint", "node": "n1", "text": "n1 was killed"}),
+        ];
+        for (process, node, time) in [(0, "n1", 1), (1, "n2", 50)] {
+            entries.push(
+                json!({"type": "process", "time": 0, "process": process, "worker": process, "node": node}),
+            );
+            for (kind, time) in [("invoke", time), ("ok", time + 1)] {
+                entries.push(json!({"type": kind, "process": process, "time": time, "f": "f", "value": 1}));
+            }
+        }
+        entries.sort_by_key(|entry| entry["time"].as_u64());
+        let text: String = entries.iter().map(|entry| format!("{entry}\n")).collect();
+        let history = read(text.as_bytes(), &Options::default()).unwrap().history;
+        let (kind, explanation, details) = ("k".into(), String::new(), details.as_object().unwrap().clone());
+        let mut anomaly = Anomaly {
+            kind,
+            signature: signature.into(),
+            explanation,
+            operations: operations.into(),
+            details,
+        };
+        add_circumstances(&mut anomaly, &history, &squall_checkers::run::windows(&history));
+        circumstances(&anomaly)
+    }
+
+    #[test]
+    fn a_cycle_has_its_nodes_and_only_faults_with_an_effect() {
+        let said = said("txn/G0", &[0, 1], json!({"edges": []})).unwrap();
+        assert!(
+            said.starts_with("Nodes: #0 on n1, #1 on n2. Faults at that time: kill of n1 ended"),
+            "{said}"
+        );
+        assert!(!said.contains("partition"), "{said}");
+    }
+
+    #[test]
+    fn a_property_has_the_faults_after_its_operations() {
+        assert_eq!(
+            said("properties/p", &[0], json!({"time": 60})).unwrap(),
+            "Later, before the check: kill."
+        );
+    }
+
+    #[test]
+    fn a_crash_has_the_failpoints_of_its_node() {
+        let crash = |node| said("exits/e", &[], json!({"node": node, "at_seconds": 1.0}));
+        assert_eq!(crash("n1").unwrap(), "Latest failpoints: at 0.000 s, n1 was killed.");
+        assert_eq!(crash("n2"), None);
+    }
 }

@@ -8,7 +8,7 @@ use squall_checkers::run::{Counts, seconds, windows};
 use squall_checkers::{Anomaly, Valid, Verdict};
 use squall_history::{History, SCHEMA_VERSION, Skipped};
 
-use crate::context::add_nearby_faults;
+use crate::context::add_circumstances;
 use crate::text::{count, gist, shorten};
 use crate::{
     CheckResult, Document, Expected, FaultResult, Figures, Liveness, LogLine, Message, Operations, Results,
@@ -171,7 +171,7 @@ fn checks(history: &History, verdicts: &[Verdict]) -> BTreeMap<String, CheckResu
     }
     let windows = windows(history);
     for anomaly in checks.values_mut().flat_map(|check| &mut check.anomalies) {
-        add_nearby_faults(anomaly, history, &windows);
+        add_circumstances(anomaly, history, &windows);
     }
     checks
 }

@@ -53,6 +53,8 @@ impl About<'_> {
         let scene = Scene { history: self.history, key: self.keyed.then_some(self.key) };
         let by_value = matches!(self.model, "register" | "cas-register" | "versioned-register");
         let plain = scene.of_failure(&fatal).or_else(|| scene.of_read(&fatal).filter(|_| by_value));
+        let plain =
+            plain.or_else(|| scene.of_mismatch(&fatal).filter(|_| by_value && fatal.output != self.initial));
         let plain = plain.or_else(|| scene.of_text(&fatal));
         if let Some(sentence) = plain.as_deref().or(fast) {
             text.push_str(sentence);

@@ -75,6 +75,21 @@ impl<'a> Scene<'a> {
         ))
     }
 
+    /// Explains a read of a value that only a compare-and-set without a match had offered.
+    pub(super) fn of_mismatch(self, read: &Op<'_>) -> Option<String> {
+        let value = Some(read.output).filter(|_| read.f == "read" && read.outcome == Outcome::Ok)?;
+        if value.is_nil() || self.ops().any(|op| written(&op) == Some(value)) {
+            return None;
+        }
+        let offers = |op: &Op<'_>| op.f == "cas" && op.input.as_pair().is_some_and(|(_, new)| new == value);
+        let cas = self.ops().find(|op| offers(op) && op.invoked < read.completed)?;
+        Some(format!(
+            "{} returned {value}, although nothing wrote it: the cas to {value} (#{}) answered that it had not matched.",
+            self.who(read),
+            cas.index
+        ))
+    }
+
     /// Explains a result that only a failed operation had written.
     pub(super) fn of_failure(self, answer: &Op<'_>) -> Option<String> {
         if answer.outcome != Outcome::Ok || answer.output.is_nil() {

@@ -36,9 +36,13 @@ impl Check for LogScan {
                 n => format!(" (and {n} more in the same file)"),
             };
             let from = if file.is_empty() { String::new() } else { format!(" ({file})") };
+            let exception = match text(notes[0], "exception") {
+                none if none.is_empty() => none,
+                exception => format!(" … {exception}"),
+            };
             let explanation = match line.split_once(COMPLAINT) {
                 Some((_, what)) => format!("Against the protocol: {node} {what}{more}"),
-                None => format!("The log of {node}{from} shows a panic: {line}{more}"),
+                None => format!("The log of {node}{from} shows a panic: {line}{exception}{more}"),
             };
             let mut anomaly = anomaly(history, "log-scan", "panic", "", explanation, notes[0]);
             anomaly.details.insert("line".into(), line.into());
@@ -122,7 +126,9 @@ pub(super) fn anomaly(
     let target = h.run.as_ref().map_or("", |r| r.target.as_str());
     let mut details = Map::new();
     details.insert("node".into(), note.node.clone().into());
-    details.insert("at_seconds".into(), (note.time as f64 / 1e9).into());
+    // Logs are searched when the run ends, long after their lines were written.
+    let time = note.data.get("written_nanos").and_then(Json::as_u64).unwrap_or(note.time);
+    details.insert("at_seconds".into(), (time as f64 / 1e9).into());
     let signature = [check, kind, target, shape].into_iter().filter(|s| !s.is_empty());
     Anomaly {
         kind: kind.into(),

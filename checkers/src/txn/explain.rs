@@ -43,12 +43,13 @@ pub fn cycle_anomaly(
     txns: &[Txn],
     step: impl Fn(u32, u32, Kind) -> Step,
 ) -> Anomaly {
-    let n = cycle.nodes.len();
-    let index = |i: usize| txns[cycle.nodes[i % n] as usize].index;
+    let hops = hops(cycle);
+    let n = hops.len();
+    let index = |i: usize| txns[hops[i % n].0 as usize].index;
     let mut text = String::new();
     let mut edges = Vec::with_capacity(n);
     for i in 0..n {
-        let (from, to, kind) = (cycle.nodes[i], cycle.nodes[(i + 1) % n], cycle.kinds[i]);
+        let (from, to, kind) = (hops[i].0, hops[(i + 1) % n].0, hops[i].1);
         let step = step(from, to, kind);
         let lead = if i + 1 == n && n > 1 { "Yet " } else { "" };
         text.push_str(&format!("{lead}#{} comes before #{} because {}. ", index(i), index(i + 1), step.text));
@@ -75,6 +76,14 @@ pub fn cycle_anomaly(
         operations,
         details,
     }
+}
+
+/// Each transaction of a cycle with the kind of its edge to the next. Real time is transitive, so one that is only
+/// entered and left by real time explains nothing, and is left out.
+fn hops(cycle: &Cycle) -> Vec<(u32, Kind)> {
+    let n = cycle.nodes.len();
+    let is_passed = |i: &usize| [cycle.kinds[(i + n - 1) % n], cycle.kinds[*i]] == [Kind::Realtime; 2];
+    (0..n).filter(|i| !is_passed(i)).map(|i| (cycle.nodes[i], cycle.kinds[i])).collect()
 }
 
 /// The rotation of a cycle's kinds that sorts first, so that equal shapes have equal signatures.

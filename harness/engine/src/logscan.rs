@@ -15,13 +15,20 @@ pub const FINDINGS_MAX: usize = 10;
 /// Longer lines are looked at in pieces.
 const LINE_BYTES_MAX: u64 = 64 << 10;
 const TEXT_CHARS_MAX: usize = 300;
+const TRACEBACK: &str = "Traceback (most recent call last):";
 const TAIL_BYTES: u64 = 16 << 10;
 
-/// Findings in all `*.log` files of a node's log folder, as notes of kind `panic` at time `time`.
-pub fn scan(node: &str, dir: &Path, patterns: &[LogPattern], time: u64) -> std::io::Result<Vec<Note>> {
+/// Findings in all `*.log` files of a node's log folder, as notes of kind `panic`. `written` says by when a file had a
+/// length.
+pub fn scan(
+    node: &str,
+    dir: &Path,
+    patterns: &[LogPattern],
+    written: impl Fn(&Path, u64) -> Option<u64>,
+) -> std::io::Result<Vec<Note>> {
     let mut notes = Vec::new();
     for file in files(dir)? {
-        scan_file(node, &file, patterns, time, &mut notes)?;
+        scan_file(node, &file, patterns, |length| written(&file, length), &mut notes)?;
     }
     Ok(notes)
 }
@@ -39,17 +46,40 @@ fn scan_file(
     node: &str,
     path: &Path,
     patterns: &[LogPattern],
-    time: u64,
+    written: impl Fn(u64) -> Option<u64>,
     notes: &mut Vec<Note>,
 ) -> std::io::Result<()> {
     let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
-    let found = |number: u64, text: &str| {
+    let found = |Place { number, end }: Place, text: &str| {
         if notes.len() < FINDINGS_MAX {
-            let data = [("file".to_owned(), name.clone().into()), ("line".to_owned(), number.into())];
-            notes.push(trouble(node, text, time, data.into()));
+            let mut data =
+                BTreeMap::from([("file".into(), name.clone().into()), ("line".into(), number.into())]);
+            data.extend(written(end).map(|time| ("written_nanos".into(), time.into())));
+            let exception = text.contains(TRACEBACK).then(|| exception(path, end)).flatten();
+            data.extend(exception.map(|line| ("exception".into(), line.into())));
+            notes.push(trouble(node, text, 0, data));
         }
     };
     look_through(&mut BufReader::new(File::open(path)?), patterns, u64::MAX, found).map(drop)
+}
+
+/// The line that ends the Python traceback whose frames begin at `offset`: the first one that is not indented.
+fn exception(path: &Path, offset: u64) -> Option<String> {
+    let mut file = File::open(path).ok()?;
+    file.seek(SeekFrom::Start(offset)).ok()?;
+    let mut lines = BufReader::new(file.take(LINE_BYTES_MAX)).lines().map_while(Result::ok).peekable();
+    let is_frame = |line: &String| line.starts_with(' ');
+    // A logger that prefixes each line hides where the frames end.
+    lines.next_if(is_frame)?;
+    Some(lines.find(|line| !is_frame(line))?.chars().take(TEXT_CHARS_MAX).collect())
+}
+
+/// Where a line is in its log.
+#[derive(Clone, Copy, Debug)]
+pub struct Place {
+    pub number: u64,
+    /// The offset of the next line.
+    pub end: u64,
 }
 
 /// What a line with trouble becomes.
@@ -58,13 +88,13 @@ pub fn trouble(node: &str, text: &str, time: u64, data: BTreeMap<String, Json>) 
     Note { time, kind: "panic".into(), node: Some(node.to_owned()), text, data }
 }
 
-/// Reads whole lines until there were so many bytes or no more come, and tells of each with trouble, by its number.
+/// Reads whole lines until there were so many bytes or no more come, and tells of each with trouble.
 /// Gives how many bytes were read.
 pub fn look_through(
     reader: &mut impl BufRead,
     patterns: &[LogPattern],
     bytes: u64,
-    mut found: impl FnMut(u64, &str),
+    mut found: impl FnMut(Place, &str),
 ) -> std::io::Result<u64> {
     let (mut line, mut read) = (Vec::new(), 0);
     for number in 1u64.. {
@@ -73,7 +103,7 @@ pub fn look_through(
         read += length as u64;
         let text = String::from_utf8_lossy(&line);
         if patterns.iter().any(|p| text.contains(&p.text)) {
-            found(number, &text);
+            found(Place { number, end: read }, &text);
         }
         if length == 0 || read >= bytes {
             break;
@@ -101,9 +131,22 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join("server.log"), "fine\nthread 'main' panicked at x\nfine\n").unwrap();
         std::fs::write(dir.path().join("data.bin"), "panicked at").unwrap();
-        let notes = scan("n1", dir.path(), &[LogPattern::new("panicked at")], 5).unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("panicked at")], |_, end| Some(end)).unwrap();
+        assert_eq!(notes[0].data["written_nanos"], 33);
         assert_eq!(notes.len(), 1);
         assert_eq!(notes[0].data["line"], 2);
         assert_eq!(notes[0].node.as_deref(), Some("n1"));
+    }
+
+    #[test]
+    fn a_traceback_has_its_exception() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = format!(
+            "{TRACEBACK}\n  File \"a.py\"\n    1 / 0\nZeroDivisionError: no\nE {TRACEBACK}\nE   File\n"
+        );
+        std::fs::write(dir.path().join("app.log"), log).unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("Traceback")], |_, _| None).unwrap();
+        let exceptions: Vec<_> = notes.iter().map(|note| note.data.get("exception")).collect();
+        assert_eq!(exceptions, [Some(&"ZeroDivisionError: no".into()), None]);
     }
 }

@@ -10,7 +10,7 @@ use std::io::{self, BufReader, Seek as _, SeekFrom};
 use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use nix::fcntl::{FallocateFlags, OFlag, fallocate};
 use squall_cluster::Node;
@@ -35,6 +35,8 @@ struct Inner {
     patterns: Vec<LogPattern>,
     limit: u64,
     middles: Mutex<BTreeMap<PathBuf, Middle>>,
+    /// Each length that a log was seen to have, and when first.
+    growth: Mutex<BTreeMap<PathBuf, Vec<(u64, Instant)>>>,
 }
 
 /// The discarded range of a log, in whole lines.
@@ -59,7 +61,13 @@ impl LongLogs {
     }
 
     fn with_limit(nodes: Vec<(String, PathBuf)>, patterns: Vec<LogPattern>, limit: u64) -> Self {
-        LongLogs(Arc::new(Inner { nodes, patterns, limit, middles: Mutex::default() }))
+        LongLogs(Arc::new(Inner {
+            nodes,
+            patterns,
+            limit,
+            middles: Mutex::default(),
+            growth: Mutex::default(),
+        }))
     }
 
     /// Checks the size of all logs periodically; never returns.
@@ -70,6 +78,11 @@ impl LongLogs {
             // If the task fails, the next round catches up.
             let _ = tokio::task::spawn_blocking(move || logs.0.look()).await;
         }
+    }
+
+    /// The first look at which a log had this length, which is at most [`LOOK_EVERY`] after it was written.
+    pub fn written(&self, log: &Path, length: u64) -> Option<Instant> {
+        self.0.growth().get(log)?.iter().find(|(seen, _)| *seen >= length).map(|(_, at)| *at)
     }
 
     /// Joins the head and tail of each shortened log once its writers have exited. Returns notes for the run log.
@@ -86,6 +99,8 @@ impl LongLogs {
                 self.0.limit >> 20,
                 (to - from) >> 20
             );
+            // The lines of the tail get other offsets.
+            self.0.growth().remove(&path);
             // If the move fails, the tail stays in place after the hole.
             close_up(&path, from, to).ok();
             let kind = "warning".to_owned();
@@ -101,6 +116,18 @@ impl Inner {
         self.middles.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    fn growth(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Vec<(u64, Instant)>>> {
+        self.growth.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn note_length(&self, log: &Path, length: u64) {
+        let mut growth = self.growth();
+        let lengths = growth.entry(log.to_owned()).or_default();
+        if lengths.last().is_none_or(|(last, _)| *last < length) {
+            lengths.push((length, Instant::now()));
+        }
+    }
+
     fn look(&self) {
         let mut middles = self.middles();
         for (node, folder) in &self.nodes {
@@ -112,6 +139,7 @@ impl Inner {
                     && log
                     && meta.is_file()
                 {
+                    self.note_length(&path, meta.len());
                     // Ignore errors: the free-space monitor stops the run before the disk fills up.
                     self.shorten(node, path, meta.len(), &mut middles).ok();
                 }

@@ -71,8 +71,9 @@ pub(crate) fn note_exit(
 pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bool) -> Result<(), Error> {
     let mut notes = logs.close();
     for node in &deployment.nodes {
-        let time = deployment.recorder.clock().now();
-        match logscan::scan(node.name(), node.log_dir(), logs.patterns(), time) {
+        let written =
+            |log: &Path, length| logs.written(log, length).map(|at| deployment.recorder.clock().at(at));
+        match logscan::scan(node.name(), node.log_dir(), logs.patterns(), written) {
             Ok(found) => notes.extend(found),
             Err(e) if e.kind() == std::io::ErrorKind::NotFound => {}
             Err(e) => return Err(Error::io(format!("the logs of {} cannot be read", node.name()), e)),

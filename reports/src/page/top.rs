@@ -1,5 +1,7 @@
 //! The report's header (verdict, reason, key figures) and its section on reproducing the run.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use serde_json::Value as Json;
 use squall_checkers::Valid;
@@ -74,7 +76,11 @@ fn expectation(run: &Run<'_>) -> Option<String> {
     };
     let kinds = inert(&kinds);
     Some(match run.result.outcome {
-        RunOutcome::Pass => format!("This campaign found {kinds}, as expected."),
+        RunOutcome::Pass => {
+            let anomalies = run.result.checks.values().flat_map(|check| &check.anomalies);
+            let found: BTreeSet<&str> = anomalies.map(|anomaly| &*anomaly.kind).collect();
+            format!("This campaign found {}, as expected.", inert(&Vec::from_iter(found).join(", ")))
+        }
         RunOutcome::Fail | RunOutcome::Unknown | RunOutcome::Error => {
             format!("This campaign is expected to find {kinds}, and {beside}.")
         }

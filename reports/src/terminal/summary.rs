@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use squall_checkers::Valid;
 
-use crate::context::{file_systems, nearby_faults};
+use crate::context::{circumstances, file_systems};
 use crate::evidence::{AIM, phrases};
 use crate::fold::simplest_first;
 use crate::plain::found;
@@ -25,7 +25,8 @@ const EXPLANATION: usize = 2_000;
 pub fn summary(run: &RunResult) -> String {
     let mut out = String::new();
     let version =
-        if run.target_version.is_empty() { String::new() } else { format!(" {}", run.target_version) };
+        // Below a verdict, the version `unknown` would read as another one.
+        if ["", "unknown"].contains(&&*run.target_version) { String::new() } else { format!(" {}", run.target_version) };
     let (name, scheduled) = (&run.name, scheduled(run));
     let what =
         inert(&format!("{name}: {}{version}, {}{scheduled}, seed {}", run.target, run.workload, run.seed));
@@ -134,8 +135,8 @@ fn anomalies(out: &mut String, run: &RunResult) {
         for sentence in inert_lines(&cut(&anomaly.explanation, EXPLANATION)).lines() {
             line(out, &format!("    {sentence}"));
         }
-        if let Some(faults) = nearby_faults(anomaly) {
-            line(out, &format!("    {}", inert(&faults)));
+        if let Some(said) = circumstances(anomaly) {
+            line(out, &format!("    {}", inert(&said)));
         }
     }
     if all.len() > EXPLAINED {

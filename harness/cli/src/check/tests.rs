@@ -234,3 +234,27 @@ fn a_register_has_a_place_on_the_map_too() {
     assert_eq!(bad.details["models"]["linearizable"], "violated");
     assert!(bad.text().contains("ThinAirRead"), "{}", bad.text());
 }
+
+fn explanation(text: &str, words: &[&str]) -> String {
+    serde_json::json!(judge(text, words).unwrap()).to_string()
+}
+
+#[test]
+fn real_time_is_explained_in_one_step() {
+    let steps = (0..6).map(|key| format!("[\"w\", {key}, 1]")).chain(["[\"r\", 0, null]".to_owned()]);
+    let line = |(at, step)| {
+        format!("{{\"value\": [{step}], \"start\": {at}0, \"end\": {at}5, \"process\": {at}}}\n")
+    };
+    let text: String = (1..).zip(steps).map(line).collect();
+    let said = explanation(&text, &["--model", "rw-register", "--consistency", "strict-serializable"]);
+    assert!(said.contains("#0 was completed before #6 was invoked") && !said.contains("#3"), "{said}");
+}
+
+#[test]
+fn a_value_that_only_a_mismatch_offered_is_traced_to_it() {
+    let text = r#"{"f": "write", "value": 47, "start": 0, "end": 10}
+{"f": "cas", "input": [47, 62], "output": false, "start": 40, "end": 600}
+{"f": "read", "value": 62, "start": 100, "end": 110}"#;
+    let said = explanation(text, &["--model", "cas-register"]);
+    assert!(said.contains("the cas to 62 (#1) answered that it had not matched"), "{said}");
+}

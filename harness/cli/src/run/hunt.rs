@@ -101,7 +101,7 @@ fn print_problems(summary: &HuntSummary) {
     const LISTED: usize = 10;
     for problem in summary.problems.iter().take(LISTED) {
         let what = if problem.outcome == RunOutcome::Error { "broke" } else { "had no verdict" };
-        note(&format!("{} {what}: {}", counted(problem.runs, "run"), shorten(&problem.reason, 600)));
+        note(&format!("{} {what}: {}", counted(problem.runs, "run"), both_ends(&problem.reason, 300)));
         let folder = problem.run.as_ref().map(|run| format!("; example: {run}")).unwrap_or_default();
         note(&format!("  first with seed {}{folder}", problem.first_seed));
     }
@@ -112,6 +112,15 @@ fn print_problems(summary: &HuntSummary) {
     let unfinished: Vec<String> = unfinished.collect();
     if !unfinished.is_empty() {
         note(&format!("unfinished when the search ended: {}", unfinished.join(", ")));
+    }
+}
+
+/// Up to `each` characters from both ends of a reason. An error that quotes a traceback names its exception last.
+fn both_ends(reason: &str, each: usize) -> String {
+    let left_out = reason.chars().count().saturating_sub(each);
+    match reason.char_indices().nth(left_out).filter(|_| left_out > each) {
+        Some((end, _)) => format!("{} {}", shorten(reason, each), &reason[end..]),
+        None => reason.to_owned(),
     }
 }
 
@@ -184,5 +193,21 @@ fn print_first(summary: &HuntSummary, status: &str) {
     }
     for name in &summary.found_earlier {
         say(&format!("found before the hunt was resumed: {}", replay(&format!("{}/{name}", summary.store))));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_long_reason_keeps_its_end() {
+        let reason = format!("Traceback: {}KeyError: é", "frame é ".repeat(100));
+        let short = both_ends(&reason, 20);
+        assert!(
+            short.starts_with("Traceback") && short.ends_with("KeyError: é") && short.len() < 60,
+            "{short}"
+        );
+        assert_eq!(both_ends("just short enough", 9), "just short enough");
     }
 }

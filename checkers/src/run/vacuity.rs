@@ -12,7 +12,7 @@ use crate::{Budget, Check, Verdict};
 /// The check `vacuity`: `unknown`, with the reasons, if
 /// - fewer operations of a required function were `ok` in the main phase than its floor, or
 /// - a fault was asked for and no operation was invoked while any fault was on, or
-/// - the test sent nothing to any node once the faults had begun, or
+/// - the test sent nothing to any node once the faults had begun, or was only refused, or
 /// - the run ended for want of room on the disk that keeps it, or
 /// - of some kind of fault that was asked for no injection is proven to have taken effect, or none of any kind is.
 ///
@@ -67,6 +67,17 @@ impl Check for Vacuity {
                     reasons.push(format!("the test sent nothing to any node after the first fault; {advice}"))
                 }
             }
+        }
+        if history
+            .notes
+            .iter()
+            .any(|n| n.kind == TRAFFIC && n.data.get("only_refusals") == Some(&json!(true)))
+        {
+            let since = if windows.is_empty() { "" } else { " after the first fault" };
+            reasons.push(format!(
+                "no connection of the test carried any data{since}; check its ports, and that it fails when it \
+                 cannot connect"
+            ));
         }
         for (kind, (all, effective)) in &kinds {
             let asked = has_clients && self.faults.iter().any(|f| f == kind);

@@ -63,8 +63,8 @@ pub struct Deployment {
     // Single programs that faults keep down: the fault's id, the node and the program.
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
-    /// Set when the first fault begins: the packets that the test had sent by then.
-    pub(crate) sent_before_harm: std::sync::OnceLock<u64>,
+    /// Set when the first fault begins.
+    pub(crate) traffic_before_harm: std::sync::OnceLock<crate::traffic::Traffic>,
     pub(crate) duties: crate::duties::Duties,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
@@ -84,6 +84,8 @@ pub trait Undo: Send + Sync + std::fmt::Debug {
 struct Holds {
     down: BTreeSet<u32>,
     paused: BTreeSet<u32>,
+    // A fault has paused the node, and it is not yet known to run again.
+    needs_resuming: bool,
     // The node was released while paused, so it must be started when it resumes.
     owed: bool,
 }
@@ -127,7 +129,7 @@ impl Deployment {
             job_hosts: Vec::new(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
-            sent_before_harm: Default::default(),
+            traffic_before_harm: Default::default(),
             duties: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
@@ -349,6 +351,7 @@ impl Deployment {
     pub async fn pause(&self, id: u32, node: usize) -> Result<(), Error> {
         let mut holds = self.holds[node].lock().await;
         holds.paused.insert(id);
+        holds.needs_resuming = true;
         Ok(self.nodes[node].pause().await?)
     }
 
@@ -358,6 +361,7 @@ impl Deployment {
         holds.paused.remove(&id);
         if holds.paused.is_empty() {
             self.nodes[node].resume().await?;
+            holds.needs_resuming = self.nodes[node].is_paused().await?;
             if std::mem::take(&mut holds.owed) {
                 self.start(node).await?;
             }
@@ -470,7 +474,11 @@ impl Deployment {
         let node = &self.nodes[index];
         let mut holds = self.holds[index].lock().await;
         holds.paused.clear();
-        node.resume().await?;
+        // A program that has stopped itself must stay stopped, or healing would hide that it hangs.
+        let was_paused = std::mem::take(&mut holds.needs_resuming);
+        if was_paused {
+            node.resume().await?;
+        }
         let wants = std::mem::take(&mut *self.wants[index].lock().await);
         if let Some(disk) = node.disk() {
             disk.heal().await?;
@@ -499,7 +507,7 @@ impl Deployment {
         if (held || owed || self.excuses.ever(index)) && !self.is_stranger(index) {
             self.start(index).await?;
         }
-        self.healed(index, "pause", self.running(index) == 0 || !node.is_paused().await?)
+        self.healed(index, "pause", !was_paused || self.running(index) == 0 || !node.is_paused().await?)
     }
 
     fn healed(&self, node: usize, what: &str, so: bool) -> Result<(), Error> {
@@ -532,13 +540,13 @@ impl Deployment {
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {
-        self.sent_before_harm.get_or_init(|| crate::traffic::sent(self).unwrap_or(0));
+        self.traffic_before_harm.get_or_init(|| crate::traffic::count(self).unwrap_or_default());
     }
 
     /// Whether any fault has begun in this run.
     #[doc(hidden)]
     pub fn was_harmed(&self) -> bool {
-        self.sent_before_harm.get().is_some()
+        self.traffic_before_harm.get().is_some()
     }
 
     /// Marks a fault as active, or as ended if `description` is `None`.

@@ -16,6 +16,7 @@ use squall_history::Event;
 
 use crate::protocol::{Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;
+pub use crate::traffic::TrafficSince;
 use crate::{Deployment, Error, Operation, Stop};
 
 /// The workload whose operations the client program defines, and the entry of `supports` that it needs.

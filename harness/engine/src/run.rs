@@ -404,6 +404,11 @@ impl ActiveRun {
             Some(described) => described.test_commands(&self.deployment, Seed(self.spec.seed)).await?,
             None => None,
         };
+        if commands.is_some() && target.described().is_some_and(|it| it.test_hosts().is_none()) {
+            let what = "whether the test commands use the system at all, because they run on its own nodes";
+            let advice = "to have that checked, remove `on` from `test`, or name an idle role there";
+            self.note("warning", format!("{UNTESTED}{what}; {advice}"));
+        }
         let (workers, driven, recovery) = self.drive_and_recover(workers, commands.as_deref()).await?;
         // The traffic of final checks counts only if they are the whole test.
         let has_load = self.deployment.recorder.tally().started.load(Ordering::Relaxed) > 0;
@@ -417,6 +422,7 @@ impl ActiveRun {
                 traffic::note(&self.deployment);
             }
         }
+        traffic::note_refusals(&self.deployment);
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;
         // The final reads may also have hit a fatal error.

@@ -1,32 +1,93 @@
-//! Evidence that a described system's test talks to it. A test that answers from a cache, or asks another server, passes
-//! whatever the faults do.
+//! Evidence that a described system's test talks to it. A test that answers from a cache, asks another server, or ignores
+//! that its connections are refused, passes whatever the faults do.
 
+use serde_json::Value as Json;
 use squall_checkers::run::internal::TRAFFIC;
-use squall_cluster::{Endpoint, LinkCounters};
+use squall_cluster::Endpoint;
 use squall_history::{Entry, Note};
 
 use crate::Deployment;
 
-/// The packets that clients and test commands have sent towards the nodes. `None` if they cannot be counted.
-pub(crate) fn sent(deployment: &Deployment) -> Option<u64> {
+/// What clients and test commands have exchanged with the nodes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Traffic {
+    /// Packets towards the nodes, whether or not they arrived.
+    sent: u64,
+    /// Packets that arrived from the nodes.
+    replies: u64,
+    /// Bytes that a refused connection does not have.
+    content: u64,
+}
+
+/// The traffic so far. `None` if it cannot be counted.
+pub(crate) fn count(deployment: &Deployment) -> Option<Traffic> {
     let (described, links) = (deployment.target.described()?, deployment.links().ok()?);
     // Only a network that sees connections counts the packets of links without a fault.
     links.connections().ok()?;
     let hosts = described.test_hosts()?;
     let slots = (0..deployment.workers).chain(deployment.net.unbound_slot()).map(Endpoint::Client);
-    let of_sender = |from: Endpoint| -> u64 {
-        let receivers = (0..deployment.nodes.len()).filter(|node| !hosts.contains(node));
-        let counters = receivers.map(|node| links.counters(from, Endpoint::Node(node)));
-        counters.map(|LinkCounters { delivered, cut, lost, reset, .. }| delivered + cut + lost + reset).sum()
-    };
-    Some(slots.chain(hosts.clone().map(Endpoint::Node)).map(of_sender).sum())
+    let is_simulated = deployment.nodes.iter().any(|node| node.has_virtual_time());
+    // A real refusal is a packet of bare IP and TCP headers. A simulation counts only payload.
+    let refusal_bytes = if deployment.target.uses_ipv6() { 60 } else { 40 };
+    let mut traffic = Traffic::default();
+    for test in slots.chain(hosts.clone().map(Endpoint::Node)) {
+        for node in (0..deployment.nodes.len()).filter(|node| !hosts.contains(node)).map(Endpoint::Node) {
+            let (out, back) = (links.counters(test, node), links.counters(node, test));
+            traffic.sent += out.delivered + out.cut + out.lost + out.reset;
+            traffic.replies += back.delivered;
+            traffic.content += match is_simulated {
+                true => out.delivered_bytes + back.delivered_bytes,
+                false => back.delivered_bytes.saturating_sub(refusal_bytes * back.delivered),
+            };
+        }
+    }
+    Some(traffic)
 }
 
-/// Records the packets since the first fault, or all if there was none.
+/// Measures the traffic from a moment on.
+#[derive(Debug)]
+pub struct TrafficSince<'a> {
+    deployment: &'a Deployment,
+    before: Traffic,
+}
+
+impl<'a> TrafficSince<'a> {
+    /// From this moment.
+    pub fn now(deployment: &'a Deployment) -> Self {
+        TrafficSince { deployment, before: count(deployment).unwrap_or_default() }
+    }
+
+    /// From the first fault, or from the start if there was none.
+    fn harm(deployment: &'a Deployment) -> Self {
+        TrafficSince { deployment, before: deployment.traffic_before_harm.get().copied().unwrap_or_default() }
+    }
+
+    /// Whether the nodes have answered, and only with refusals.
+    pub fn is_only_refusals(&self) -> bool {
+        count(self.deployment)
+            .is_some_and(|now| now.replies > self.before.replies && now.content <= self.before.content)
+    }
+
+    fn sent(&self) -> Option<u64> {
+        Some(count(self.deployment)?.sent.saturating_sub(self.before.sent))
+    }
+}
+
+/// Records how many packets the test has sent.
 pub(crate) fn note(deployment: &Deployment) {
-    let Some(sent) = sent(deployment) else { return };
-    let packets = sent.saturating_sub(deployment.sent_before_harm.get().copied().unwrap_or(0));
-    let text = format!("the test sent {packets} packets to the nodes");
-    let (kind, data) = (TRAFFIC.to_owned(), [("packets".to_owned(), packets.into())].into());
+    let Some(sent) = TrafficSince::harm(deployment).sent() else { return };
+    record(deployment, format!("the test sent {sent} packets to the nodes"), "packets", sent.into());
+}
+
+/// Records it if the nodes have only refused the test. This waits for the final checks, because a node may have been down
+/// for the whole main phase.
+pub(crate) fn note_refusals(deployment: &Deployment) {
+    if TrafficSince::harm(deployment).is_only_refusals() {
+        record(deployment, "no connection of the test carried any data".into(), "only_refusals", true.into());
+    }
+}
+
+fn record(deployment: &Deployment, text: String, key: &str, value: Json) {
+    let (kind, data) = (TRAFFIC.to_owned(), [(key.to_owned(), value)].into());
     deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
 }

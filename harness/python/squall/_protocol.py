@@ -52,6 +52,13 @@ def _indexes(ops: list[Op]) -> list[int]:
     return [op.message["index"] for op in ops if "index" in op.message][:20]
 
 
+def _report(text: str) -> str:
+    """Shortens what an `eventually` says. The length stays, because it shows a list that shrinks."""
+    if len(text) <= 1000:
+        return text
+    return f"{text[:950]} … ({len(text)} characters)"
+
+
 def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -> None:
     if not isinstance(name, str):
         raise TypeError(f"{kind}() takes a name and then a condition, not {name!r}")
@@ -183,12 +190,12 @@ def _answer_of_eventually(name: str, result: object) -> object:
     if isinstance(result, bool):
         return result
     if isinstance(result, str):
-        return result[:1000]
+        return _report(result)
     if isinstance(result, tuple) and len(result) == 2:
         details, ops = result
         ops = list(ops) if isinstance(ops, Iterable) else [None]
         if isinstance(details, str) and all(isinstance(op, Op) for op in ops):
-            return {"details": details[:1000], "operations": _indexes(ops)}
+            return {"details": _report(details), "operations": _indexes(ops)}
     raise TypeError(
         f"`{name}` returned {result!r}, not True, False, a string, "
         "or a string and a list of operations"

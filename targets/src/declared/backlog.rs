@@ -47,6 +47,9 @@ impl Backlog {
     }
 }
 
+/// Why a final check has no result. It would take work that is still waiting for lost.
+pub(super) const TOO_EARLY: &str = "it was not run, because an `eventually` before it is undecided";
+
 /// Why a check with this last report has no verdict.
 pub(super) fn still_draining(report: &str, waited: Duration) -> String {
     format!(
@@ -55,8 +58,8 @@ pub(super) fn still_draining(report: &str, waited: Duration) -> String {
     )
 }
 
-/// What may stand for outstanding work in a text: its length in words, each whole number, and the distance between two
-/// that are compared, as in `3 of 10`. Times and addresses are not whole numbers.
+/// What may stand for outstanding work in a text: its length in words, its last whole number, each one, and the distance
+/// between two that are compared, as in `3 of 10`. Times and addresses are not whole numbers.
 fn amounts(text: &str) -> Vec<i128> {
     const COMPARISONS: [&str; 7] = ["of", "/", "==", "!=", "<", "got", "expected"];
     let text = text.replace('/', " / ");
@@ -69,7 +72,8 @@ fn amounts(text: &str) -> Vec<i128> {
             .ok()
             .map(i128::from)
     };
-    let mut amounts = vec![words.len() as i128];
+    // A list that was cut ends with its length, at a place that changes.
+    let mut amounts = vec![words.len() as i128, (0..words.len()).rev().find_map(number).unwrap_or(0)];
     for (at, amount) in (0..words.len()).filter_map(|at| Some((at, number(at)?))) {
         amounts.push(amount);
         amounts.extend(
@@ -97,6 +101,8 @@ mod tests {
         assert_eq!(end(|s| format!("assert {s} == 900")), (Prospect::Draining, 30));
         assert_eq!(end(|s| format!("{{\"waiting\":{}}}", 900 - s / 3)), (Prospect::Draining, 30));
         assert_eq!(end(|s| format!("missing: {:?}", Vec::from_iter(s..99))), (Prospect::Draining, 30));
+        let cut = |s| format!("missing: {:?} … ({} characters)", Vec::from_iter(s..s + 9 + s % 2), 9000 - s);
+        assert_eq!(end(cut), (Prospect::Draining, 30));
     }
 
     #[test]

@@ -12,7 +12,7 @@ use squall_engine::protocol::{Layout, Via};
 use squall_engine::{Deployment, Error, Operation};
 use squall_history::{Event, Value};
 
-use super::backlog::{Backlog, Prospect, still_draining};
+use super::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
 use super::clients::Clients;
 use super::part::Part;
 use crate::external::{self, ExternalClient, Program, Question, Reply};
@@ -216,19 +216,30 @@ impl OwnWorkload for Part {
         let (declared, properties) = (self.workload(on.via()).await?.1, &self.clients()?.properties);
         let mut evaluator =
             Evaluator { target: self, on, history: properties.history(), client: None, connections: 0 };
+        let mut is_settled = true;
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));
+            let begun = Instant::now();
             match evaluator.eventually(name, limit).await {
-                Ok(None) => properties.record("eventually", name, Some(true), "", &[]),
+                Ok(None) => {
+                    properties.record("eventually", name, Some(true), "", &[]);
+                    properties.warn_if_slow(name, begun.elapsed(), limit);
+                }
                 Ok(Some(NotYet { details, operations })) => {
                     properties.record("eventually", name, Some(false), &details, &operations);
                 }
-                Err(why) => properties.record("eventually", name, None, &why, &[]),
+                Err(why) => {
+                    properties.record("eventually", name, None, &why, &[]);
+                    is_settled = false;
+                }
             }
         }
         for name in &declared.r#final {
             on.set_awaited(Some(format!("the final check `{name}`")));
-            let error = evaluator.answered(name, Instant::now(), limit).await.err();
+            let error = match is_settled {
+                true => evaluator.answered(name, Instant::now(), limit).await.err(),
+                false => Some(TOO_EARLY.to_owned()),
+            };
             properties.record(
                 "final",
                 name,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use squall_engine::recorder::Recorder;
@@ -102,6 +103,16 @@ impl Properties {
 
     pub fn warn(&self, text: String) {
         self.note("warning", text, Json::Null);
+    }
+
+    /// Says how long an `eventually` took, if that is a noticeable part of its limit. The time of the recovery ends before it.
+    pub fn warn_if_slow(&self, name: &str, took: Duration, limit: Duration) {
+        if took > limit / 4 {
+            let (took, limit) = (took.as_secs(), limit.as_secs());
+            self.warn(format!(
+                "`{name}` became true only {took} s after recovery; `recovery_limit` allows {limit} s"
+            ));
+        }
     }
 
     fn note(&self, kind: &str, text: String, data: Json) {

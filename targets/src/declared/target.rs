@@ -8,7 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{NodeName, Program};
-use squall_engine::described::{Described, OwnWorkload, Role, TestCommands};
+use squall_engine::described::{Described, HEALTH, OwnWorkload, Role, TestCommands, UNTESTED};
 use squall_engine::protocol::{
     Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Status, Target, Via, merged,
 };
@@ -296,6 +296,13 @@ impl Described for Declared {
         if let Some(warning) = role_images::unused_templates(&self.system.roles, self.front.test.as_ref()) {
             Properties::new(on.recorder.clone()).warn(warning);
         }
+        if self.front.workload_without_client() == Some(HEALTH) {
+            for role in self.system.named_roles().iter().filter(|role| lacks_probe(&role.definition)) {
+                let (name, advice) = (&role.name, "give it a probe in `ready`");
+                Properties::new(on.recorder.clone())
+                    .warn(format!("{UNTESTED}whether `{name}` serves its ports; {advice}"));
+            }
+        }
         self.front.commands_on(&self.parts[self.role_of_test().unwrap_or(0)], on, seed).await
     }
 
@@ -309,6 +316,11 @@ impl Described for Declared {
         let is_spared = |at: &usize| self.roles.len() > 1 && self.front.spares(&self.parts[*at]);
         self.role_of_test().filter(is_spared).map_or(0..0, |at| self.roles[at].nodes.clone())
     }
+}
+
+/// Whether a server counts as ready just because its programs run.
+fn lacks_probe(role: &Definition) -> bool {
+    !role.programs.is_empty() && !role.ports.is_empty() && role.ready.is_empty() && role.healed.is_empty()
 }
 
 #[async_trait]

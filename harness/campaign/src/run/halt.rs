@@ -1,8 +1,9 @@
 //! What it means for the verdict that a simulation has made no progress.
 
-use squall_checkers::run::Recovery;
+use squall_checkers::run::{Properties, Recovery};
 use squall_checkers::{Anomaly, Check as _, Valid, Verdict};
-use squall_history::History;
+use squall_engine::described::COMMANDS;
+use squall_history::{History, Outcome};
 use squall_reports::Facts;
 use squall_simulated::internal::Halt;
 
@@ -43,11 +44,15 @@ pub(super) fn verdict(halt: &Halt, history: &History, others: &[Verdict], facts:
     Verdict::from_anomalies(CHECK, vec![anomaly])
 }
 
-/// Whether the system has not recovered, or the final reads have failed and `node` has left its last request unanswered.
-/// A cluster can count as recovered without a node that did not serve before the faults.
+/// Whether the system has not recovered, the last test command has failed, or the final reads have failed and `node` has left
+/// its last request unanswered. A cluster can count as recovered without a node that did not serve before the faults.
 fn has_stopped_serving(node: &str, history: &History, verdicts: &[Verdict]) -> bool {
     let has = |check: &str, valid| verdicts.iter().any(|it| it.check == check && it.valid == valid);
     let last = history.ops().rfind(|op| history.node_of(op.process).is_none_or(|name| name == node));
     let row = last.and_then(|op| history.meta(op.index as usize)?.row.as_deref());
-    has(Recovery.name(), Valid::No) || has("final-reads", Valid::Unknown) && row == Some("op-timeout")
+    let has_commands = history.run.as_ref().is_some_and(|run| run.workload == COMMANDS);
+    let ends_in_failure = history.ops().next_back().is_some_and(|op| op.outcome != Outcome::Ok);
+    has(Recovery.name(), Valid::No)
+        || has_commands && ends_in_failure && has(Properties::default().name(), Valid::No)
+        || has("final-reads", Valid::Unknown) && row == Some("op-timeout")
 }

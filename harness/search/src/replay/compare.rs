@@ -19,6 +19,8 @@ pub(super) struct Comparison {
     pub text: String,
     /// The keys of the description and the files that differ. None if the stored run has no digests.
     pub changes: Option<Vec<String>>,
+    /// Whether the description's `test` differs.
+    pub other_test: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
     differences: Differences,
@@ -47,6 +49,7 @@ impl Comparison {
             (!keys.is_empty()).then(|| format!("the description has changed in `{}`", keys.join("`, `")));
         Some(Comparison {
             same: before == now,
+            other_test: keys.iter().any(|key| key == "test"),
             text,
             changes: inputs
                 .as_ref()

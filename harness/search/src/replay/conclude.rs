@@ -132,6 +132,10 @@ impl Replay<'_> {
             Some("the search was interrupted")
         } else if hidden.is_some() {
             hidden.as_deref()
+        } else if self.comparison.as_ref().is_some_and(|it| it.other_test) {
+            Some(
+                "the description's `test` has changed, and may only check less. Verify the fix with the test that failed",
+            )
         } else if !changed {
             Some("no program is known to have changed, so the failure may only be hidden")
         } else if runs_before == 0 {

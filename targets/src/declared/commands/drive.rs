@@ -1,11 +1,12 @@
 //! Decides when each test command runs.
 
 use std::future::pending;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
-use squall_engine::described::TestCommands;
+use squall_engine::described::{TestCommands, TrafficSince};
 use squall_engine::{Error, Stop};
 use tokio::sync::RwLock;
 
@@ -13,13 +14,14 @@ use super::discover::{TEMPLATES, files_of_templates};
 use super::execute::{Ended, Execution, Executor};
 use super::judge::{AGAIN, EVENTUALLY, FINALLY, Judge};
 use super::plan::{self, Kind, TestCommand};
-use crate::declared::backlog::{Backlog, Prospect, still_draining};
+use crate::declared::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
 
 /// The properties that some driver of a template has passed, and that one of its final commands could run.
 const ANY_DRIVER: (&str, &str) = ("template-command", "any driver");
 const ANY_FINAL: (&str, &str) = ("template-command", "any eventually_ or finally_");
 const DRIVERS: [Kind; 3] = [Kind::Parallel, Kind::Serial, Kind::Singleton];
 const NOT_RUN: &str = "it was not run";
+const ONLY_REFUSED: &str = "it exited with 0, but none of its connections carried any data; check its ports, and that it fails when it cannot connect";
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The pause between two tries of a check is a tenth of the time so far, within these bounds.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
@@ -31,6 +33,8 @@ pub(super) struct Driver<'a> {
     commands: Vec<TestCommand>,
     /// Parallel drivers share this lock, and a serial one has it alone.
     turn: RwLock<()>,
+    /// Whether a check has ended while the system was still working off a backlog.
+    is_draining: AtomicBool,
 }
 
 impl<'a> Driver<'a> {
@@ -48,7 +52,8 @@ impl<'a> Driver<'a> {
             plan::listed(test)
         };
         let judge = Judge::new(test, executor.on.recorder.clone());
-        let driver = Driver { executor, judge, commands, turn: RwLock::new(()) };
+        let driver =
+            Driver { executor, judge, commands, turn: RwLock::new(()), is_draining: AtomicBool::new(false) };
         if test.has_templates() {
             driver.begin_template().await?
         } else {
@@ -207,9 +212,17 @@ impl<'a> Driver<'a> {
         let (begun, mut backlog) = (Instant::now(), Backlog::default());
         loop {
             let waited = begun.elapsed();
+            let traffic = TrafficSince::now(&self.executor.on);
             let Some(execution) = self.alone(command, node).await? else { return Ok(false) };
             let when = match execution.ended {
-                Ended::Passed => return Ok(true),
+                Ended::Passed if kind == EVENTUALLY && traffic.is_only_refusals() => {
+                    self.judge.expect(kind, &command.name, ONLY_REFUSED);
+                    return Ok(false);
+                }
+                Ended::Passed => {
+                    self.judge.warn_if_slow(&command.name, waited, limit);
+                    return Ok(true);
+                }
                 ended if kind == AGAIN && self.judge.is_always_violation(ended) => {
                     Some(" after recovery".to_owned())
                 }
@@ -217,6 +230,7 @@ impl<'a> Driver<'a> {
                     Prospect::TryAgain => None,
                     Prospect::Stuck => Some(format!(", still {} s after recovery", waited.as_secs())),
                     Prospect::Draining => {
+                        self.is_draining.store(true, Ordering::Relaxed);
                         self.judge.expect(kind, &command.name, &still_draining(&execution.summary(), waited));
                         return Ok(false);
                     }
@@ -235,8 +249,17 @@ impl<'a> Driver<'a> {
     }
 
     async fn once(&self, command: &TestCommand) -> Result<(), Error> {
-        if let Some(execution) = self.alone(command, None).await? {
-            self.judge.check(FINALLY, &command.name, &execution, " after recovery");
+        if self.is_draining.load(Ordering::Relaxed) {
+            self.judge.expect(FINALLY, &command.name, TOO_EARLY);
+            return Ok(());
+        }
+        let traffic = TrafficSince::now(&self.executor.on);
+        match self.alone(command, None).await? {
+            Some(execution) if execution.ended == Ended::Passed && traffic.is_only_refusals() => {
+                self.judge.expect(FINALLY, &command.name, ONLY_REFUSED);
+            }
+            Some(execution) => self.judge.check(FINALLY, &command.name, &execution, " after recovery"),
+            None => {}
         }
         Ok(())
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use squall_cluster::Exit;
 use squall_engine::recorder::Recorder;
@@ -142,6 +143,11 @@ impl Judge {
             &execution.output,
             execution.invoked.as_ref(),
         );
+    }
+
+    /// Warns of a check that passed only after it had failed for long.
+    pub fn warn_if_slow(&self, name: &str, took: Duration, limit: Duration) {
+        self.properties.warn_if_slow(name, took, limit);
     }
 
     /// Warns of failures that were no violations. A command that never passed has them in its result instead.

@@ -17,13 +17,17 @@ const SABOTAGE: [(&str, i32, &[&str]); 9] = [
     ("sound", 0, &["Valid"]),
     ("never-restarts", 1, &["ended by itself with code 1"]),
     ("crash-loop", 1, &["keeps ending with"]),
-    ("hangs", 1, &["no operation succeeds", "s after recovery", "not every node has recovered"]),
+    ("hangs", 1, HANGS),
     ("endless-loop", 1, &["endless-loop"]),
     ("loses-everything", 1, &["lost"]),
     ("shard-missing", 2, &["shard"]),
     ("sends-nothing", 2, &["sent nothing to any node", "never evaluated"]),
     ("asserts-nothing", 2, &["asserted nothing", "never evaluated", "only 0 `read` were ok"]),
 ];
+/// Sabotage that only the provider can reveal, so one description is enough.
+const SUBTLE: [(&str, i32, &[&str]); 2] =
+    [("stops-itself", 1, HANGS), ("ignores-refusals", 2, &["no connection of the test carried any data"])];
+const HANGS: &[&str] = &["no operation succeeds", "s after recovery", "not every node has recovered"];
 /// The cells that every change must pass.
 const SAMPLE: [(&str, &str, &str); 10] = [
     ("plain", "client", "hangs"),
@@ -47,6 +51,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("sabotage_stalls_have_signatures", stalls_have_signatures),
         Test::new("sabotage_what_is_left_out_is_said", what_is_left_out_is_said),
         Test::new("sabotage_a_backlog_is_no_loss", a_backlog_is_no_loss),
+        Test::new("sabotage_a_refused_audit_proves_nothing", a_refused_audit_proves_nothing),
+        Test::new("sabotage_a_weaker_test_is_no_fix", a_weaker_test_is_no_fix),
         Test::new("secrets_stay_out_of_simulated_runs", || secrets::stay_out("simulated")),
         clusters("secrets_stay_out_of_local_runs", || secrets::stay_out("local")),
     ];
@@ -70,6 +76,18 @@ pub fn tests() -> Vec<Test> {
                 expect(&run(), code, reasons)
             });
             tests.push(test.needs(crate::needs::can(squall_cluster::Capability::Links)).nightly());
+        }
+    }
+    for provider in ["simulated", "local"] {
+        for (sabotage, code, reasons) in SUBTLE {
+            let run = move || {
+                Project::new("roles", "commands", sabotage)
+                    .squall(&format!("run campaign.yaml --provider {provider}"))
+            };
+            let test =
+                Test::new(&format!("sabotage_{provider}_{sabotage}"), move || expect(&run(), code, reasons));
+            let links = crate::needs::can(squall_cluster::Capability::Links);
+            tests.push(if provider == "local" { test.needs(links).nightly() } else { test });
         }
     }
     tests.into_iter().map(|test| test.needs(python).needs_program("cc", "gcc")).collect()
@@ -120,19 +138,64 @@ fn what_is_left_out_is_said() {
         expect(&done, 0, &["of `db` are not run"]);
         expect(&done, 0, &["192.0.2.7 reaches nothing"]);
     }
+    project.write(
+        "target.yaml",
+        "name: q\nroles: {db: {command: [sleep, '900']}}\ntest: {on: db, workload: 'true'}",
+    );
+    expect(
+        &project.squall("run campaign.yaml"),
+        0,
+        &["not tested: whether the test commands use the system"],
+    );
+    project.write("target.yaml", "name: q\nroles: {db: {command: [sleep, '900'], ports: {client: 1}}}");
+    expect(&project.squall("run campaign.yaml"), 0, &["not tested: whether `db` serves its ports"]);
+}
+
+/// A description whose audit connects to `port`, and passes if it cannot.
+fn audited(port: u16) -> String {
+    let audit = format!("if exec 3<>/dev/tcp/$HOST/{port}; then echo 0 >&3; grep -q ^1 <&3; fi");
+    let store = "'{dir}/root/bin/store'";
+    format!(
+        "name: store\nroles: {{db: {{command: [{store}, serve], ports: {{client: 7000}}, ready: {{port: client}}}}}}\n\
+         test: {{env: {{HOST: '{{db.address}}'}}, workload: [{store}], finally: {{audit: [bash, -c, '{audit}']}}}}"
+    )
+}
+
+fn a_refused_audit_proves_nothing() {
+    let project = Project::new("roles", "commands", "sound");
+    for (port, code, reason) in [(7000, 0, "Valid"), (7001, 2, "none of its connections carried any data")] {
+        project.write("target.yaml", &audited(port));
+        expect(&project.squall("run campaign.yaml"), code, &[reason]);
+    }
+}
+
+fn a_weaker_test_is_no_fix() {
+    let project = Project::new("roles", "commands", "sound");
+    let describe = |check: &str| {
+        let text = format!(
+            "name: q\nroles: {{db: {{command: [sleep, '900']}}}}\ntest: {{on: db, finally: {{audit: '{check}'}}}}"
+        );
+        project.write("target.yaml", &text);
+    };
+    describe("false");
+    expect(&project.squall("run campaign.yaml --store old"), 1, &["audit"]);
+    expect(&project.squall("replay old/latest --nearby 8"), 1, &["8 of 8"]);
+    describe("true");
+    expect(&project.squall("replay old/latest --nearby 8"), 2, &["`test` has changed"]);
 }
 
 fn a_backlog_is_no_loss() {
     let project = Project::new("roles", "commands", "sound");
     // One job is done at each try, and about 30 tries fit into the limit.
     for (jobs, lost, code, reason) in
-        [(33, 0, 0, "Valid"), (900, 0, 2, "still making progress"), (33, 1, 1, "1 jobs wait")]
+        [(33, 0, 0, "became true only"), (900, 0, 2, "still making progress"), (33, 1, 1, "1 jobs wait")]
     {
         let check = format!(
             "echo >> done; n=$(({jobs} - $(wc -l < done))); n=$((n > {lost} ? n : {lost})); echo $n jobs wait; [ $n = 0 ]"
         );
         let roles = "roles: {db: {command: [sleep, '900']}}";
-        project.write("target.yaml", &format!("name: q\n{roles}\ntest: {{on: db, eventually: '{check}'}}"));
+        let test = format!("{{on: db, eventually: '{check}', finally: 'test $(wc -l < done) -ge {jobs}'}}");
+        project.write("target.yaml", &format!("name: q\n{roles}\ntest: {test}"));
         expect(&project.squall("run campaign.yaml"), code, &[reason]);
     }
 }

@@ -14,8 +14,8 @@ enum { PASSED, NO_ANSWER, WRONG_ANSWER = 3 };
 
 static char text[1 << 16];
 
-static struct sockaddr_in address(const char *host) {
-    return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(7000), .sin_addr.s_addr = inet_addr(host)};
+static struct sockaddr_in address(const char *host, int port) {
+    return (struct sockaddr_in){.sin_family = AF_INET, .sin_port = htons(port), .sin_addr.s_addr = inet_addr(host)};
 }
 
 static void assertion(const char *hit, const char *holds) {
@@ -28,8 +28,8 @@ static void assertion(const char *hit, const char *holds) {
 }
 
 /* The length of the answer, or 0. */
-static long ask(const char *host, int number) {
-    struct sockaddr_in to = address(host);
+static long ask(const char *host, int port, int number) {
+    struct sockaddr_in to = address(host, port);
     int link = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(link, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){.tv_sec = 2}, sizeof(struct timeval));
     FILE *in = fdopen(link, "r");
@@ -43,7 +43,8 @@ static int test(const char *host) {
     struct stat last = {0};
     int has_passed = !stat("/tmp/last", &last);
     if (IS("sends-nothing") && has_passed) return PASSED;
-    long length = ask(host, 1);
+    if (IS("ignores-refusals") && has_passed) return ask(host, 7001, 1) ? WRONG_ANSWER : PASSED;
+    long length = ask(host, 7000, 1);
     if (!length) return NO_ANSWER;
     FILE *out = fopen("/tmp/last", "w");
     fputs(text, out);
@@ -62,10 +63,11 @@ static int serve(int tests_itself) {
     if (restarted && IS("never-restarts")) return 1;
     if (restarted && IS("crash-loop")) alarm(1);
     if (restarted && IS("loses-everything")) unlink("numbers");
-    struct sockaddr_in any = address("0.0.0.0");
+    struct sockaddr_in any = address("0.0.0.0", 7000);
     int door = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(door, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (bind(door, (void *)&any, sizeof any) || listen(door, 4096)) return 2;
+    if (restarted && IS("stops-itself")) raise(SIGSTOP);
     if (tests_itself) assertion("false", "false");
     if (tests_itself && !IS("sends-nothing") && !fork())
         for (close(door);; usleep(300000)) test("127.0.0.1");
@@ -86,7 +88,7 @@ int main(int count, char **words) {
     signal(SIGPIPE, SIG_IGN);
     if (strstr(words[0], "sleep")) return pause();
     if (count > 1 && !strcmp(words[1], "serve")) return serve(count > 2);
-    if (count > 1 && !strcmp(words[1], "probe")) return !ask("127.0.0.1", 0);
+    if (count > 1 && !strcmp(words[1], "probe")) return !ask("127.0.0.1", 7000, 0);
     assertion("false", "false");
     return test(getenv("HOST"));
 }

@@ -59,4 +59,9 @@ pub trait Connections: Send + Sync {
 
     /// Removes the rules of the fault `id`, and returns how many replies they have discarded.
     fn keep_replies(&self, id: u32) -> Result<u64, Error>;
+
+    /// How many connections `to` has accepted from `from`, for a network whose counters of bytes leave out headers.
+    fn accepted(&self, _from: Endpoint, _to: Endpoint) -> Option<u64> {
+        None
+    }
 }

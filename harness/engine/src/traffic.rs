@@ -15,7 +15,7 @@ pub(crate) struct Traffic {
     sent: u64,
     /// Packets that arrived from the nodes.
     replies: u64,
-    /// Bytes that a refused connection does not have.
+    /// Grows with everything that a refused connection does not have.
     content: u64,
 }
 
@@ -23,11 +23,10 @@ pub(crate) struct Traffic {
 pub(crate) fn count(deployment: &Deployment) -> Option<Traffic> {
     let (described, links) = (deployment.target.described()?, deployment.links().ok()?);
     // Only a network that sees connections counts the packets of links without a fault.
-    links.connections().ok()?;
+    let connections = links.connections().ok()?;
     let hosts = described.test_hosts()?;
     let slots = (0..deployment.workers).chain(deployment.net.unbound_slot()).map(Endpoint::Client);
-    let is_simulated = deployment.nodes.iter().any(|node| node.has_virtual_time());
-    // A real refusal is a packet of bare IP and TCP headers. A simulation counts only payload.
+    // A real refusal is a packet of bare IP and TCP headers. The answer of an open port is longer.
     let refusal_bytes = if deployment.target.uses_ipv6() { 60 } else { 40 };
     let mut traffic = Traffic::default();
     for test in slots.chain(hosts.clone().map(Endpoint::Node)) {
@@ -35,9 +34,9 @@ pub(crate) fn count(deployment: &Deployment) -> Option<Traffic> {
             let (out, back) = (links.counters(test, node), links.counters(node, test));
             traffic.sent += out.delivered + out.cut + out.lost + out.reset;
             traffic.replies += back.delivered;
-            traffic.content += match is_simulated {
-                true => out.delivered_bytes + back.delivered_bytes,
-                false => back.delivered_bytes.saturating_sub(refusal_bytes * back.delivered),
+            traffic.content += match connections.accepted(test, node) {
+                Some(accepted) => accepted + out.delivered_bytes + back.delivered_bytes,
+                None => back.delivered_bytes.saturating_sub(refusal_bytes * back.delivered),
             };
         }
     }

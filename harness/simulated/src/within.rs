@@ -55,8 +55,8 @@ pub(crate) fn keep_replies(fault: u32) -> io::Result<u64> {
 }
 
 /// What a directed link has done: see [`squall_simulated_kernel::Counters::numbers`].
-pub fn read_link(from: usize, to: usize) -> io::Result<[u64; 11]> {
-    let mut numbers = [0; 11];
+pub fn read_link(from: usize, to: usize) -> io::Result<[u64; 12]> {
+    let mut numbers = [0; 12];
     // SAFETY: `numbers` has room for all that this call writes.
     unsafe { call(own::READ_LINK, [from as u64, to as u64, numbers.as_mut_ptr() as u64, 0]) }.map(|_| numbers)
 }

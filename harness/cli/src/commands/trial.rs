@@ -12,7 +12,7 @@ use squall_campaign::internal::{masked, scrub_run};
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
-use squall_engine::described::{COMMANDS, HEALTH, client_nodes, nodes_of_roles};
+use squall_engine::described::{COMMANDS, HEALTH, UNTESTED, client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -44,6 +44,8 @@ struct Document {
     /// The observed leader changes, in order.
     leaders: Vec<String>,
     problems: Vec<String>,
+    /// What runs of this target would leave untested. It does not keep them from running.
+    warnings: Vec<String>,
     /// The folder with the history and the nodes' logs; null if nothing was started.
     logs: Option<String>,
 }
@@ -199,6 +201,7 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
         operations: Counts::default(),
         leaders: Vec::new(),
         problems: Vec::new(),
+        warnings: Vec::new(),
         logs: None,
     };
     match ended {
@@ -333,6 +336,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
                     .problems
                     .push(format!("the cluster never healed, although no fault was injected: {}", note.text));
             }
+            "warning" if note.text.starts_with(UNTESTED) => document.warnings.push(note.text.clone()),
             "warning" if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
                 document.problems.push(note.text.clone());
             }
@@ -356,6 +360,9 @@ fn text(document: &Document) -> String {
     }
     for problem in &document.problems {
         let _ = writeln!(out, "  WRONG: {problem}");
+    }
+    for warning in &document.warnings {
+        let _ = writeln!(out, "  warning: {warning}");
     }
     if let Some(logs) = &document.logs {
         let _ = writeln!(out, "  logs: {logs}");

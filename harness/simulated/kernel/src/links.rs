@@ -32,14 +32,16 @@ pub struct Counters {
     pub reset: u64,
     /// Dropped because their connection is half-open.
     pub silenced: u64,
+    /// Connections that the receiver has accepted.
+    pub accepted: u64,
 }
 
 impl Counters {
     /// Encodes the counters as the result of a system call.
-    pub fn numbers(&self) -> [u64; 11] {
+    pub fn numbers(&self) -> [u64; 12] {
         let Counters { delivered: [delivered, bytes], cut, lost, delayed, overflowed, .. } = *self;
-        let Counters { duplicated, reordered, corrupted, reset, silenced, .. } = *self;
-        [delivered, bytes, cut, lost, delayed, overflowed, duplicated, reordered, corrupted, reset, silenced]
+        let Counters { duplicated, reordered, corrupted, reset: r, silenced: s, accepted, .. } = *self;
+        [delivered, bytes, cut, lost, delayed, overflowed, duplicated, reordered, corrupted, r, s, accepted]
     }
 }
 
@@ -112,6 +114,7 @@ impl Links {
             corrupted: 0,
             reset: 0,
             silenced: 0,
+            accepted: 0,
         };
         let state = LinkState { policy: Policy::CLEAR, counters, since: 0, model: squall_link::Link::IDLE };
         let port = PortState { link: [0; 2], port: 0, policy: Policy::CLEAR, since: 0 };
@@ -157,6 +160,13 @@ impl Links {
         let Some((policy, _, state)) = link.map(|route| self.find(route)) else { return false };
         state.counters.reset += u64::from(policy.resets());
         policy.resets()
+    }
+
+    /// Counts a connection that was established over a link.
+    pub(crate) fn count_accepted(&mut self, link: Link) {
+        if let Some(Route { from, to, .. }) = link {
+            self.states[from][to].counters.accepted += 1;
+        }
     }
 
     /// Decides whether a delivered packet has a flipped bit.

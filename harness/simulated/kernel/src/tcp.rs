@@ -126,7 +126,10 @@ impl Kernel {
             (REFUSAL, _) | (_, None) => _ = self.fail_to_connect(file, errno::ECONNREFUSED),
             // A listener with a full backlog does not answer.
             (_, Some(listener)) => match self.establish(file, listener, self.is_near(file)) {
-                true => self.announce(file, OUT),
+                true => {
+                    self.links.count_accepted(self.link(file));
+                    self.announce(file, OUT);
+                }
                 false => self.await_timeout(file),
             },
         }

@@ -64,7 +64,7 @@ impl Links for SimulatedLinks {
     fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters {
         let [delivered, delivered_bytes, cut, lost, delayed, overflowed, harms @ ..] =
             within::read_link(place(from), place(to)).unwrap_or_default();
-        let [duplicated, reordered, corrupted, reset, silenced] = harms;
+        let [duplicated, reordered, corrupted, reset, silenced, _] = harms;
         LinkCounters {
             delivered,
             delivered_bytes,
@@ -106,6 +106,10 @@ impl Connections for SimulatedLinks {
 
     fn keep_replies(&self, id: u32) -> Result<u64, Error> {
         within::keep_replies(id).map_err(|e| Error::io("removing a rule for lost replies", e))
+    }
+
+    fn accepted(&self, from: Endpoint, to: Endpoint) -> Option<u64> {
+        within::read_link(place(from), place(to)).ok().map(|[.., accepted]| accepted)
     }
 }
 

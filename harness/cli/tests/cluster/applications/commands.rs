@@ -171,8 +171,10 @@ pub fn no_verdict_without_proof() {
 
 /// A project whose role `tests` has these commands in its templates.
 fn templates(keys: &str, commands: &[(&str, &str)]) -> TempDir {
+    let server = format!("[{PYTHON}, -S, {:?}, back, '7001']", fixture("node.py"));
+    let db = format!("db: {{command: {server}, ports: {{a: 7001}}, ready: {{port: a}}}}");
     let dir = project(&format!(
-        "roles: {{{DB}, tests: {{env: {{WORD: hello}}}}}}\ntest: {{on: tests, templates: '{{dir}}/v1', pause: 50ms, {keys}}}"
+        "roles: {{{db}, tests: {{env: {{WORD: hello}}}}}}\ntest: {{on: tests, templates: '{{dir}}/v1', pause: 50ms, {keys}}}"
     ));
     for (name, script) in commands {
         let file = dir.path().join("v1").join(name);
@@ -188,7 +190,7 @@ pub fn templates_follow_their_rules(provider: &str, seeds: u64) {
     let commands = [
         ("main/first_a", "mkdir $WORD"),
         ("main/first_b", "mkdir $WORD"),
-        ("main/parallel_driver_p {x}.sh", "bash -c ': < /dev/tcp/db/1'; sleep 0.3; test -d hello"),
+        ("main/parallel_driver_p {x}.sh", "bash -c ': < /dev/tcp/db/7001'; sleep 0.3; test -d hello"),
         ("main/serial_driver_s", "sleep 0.2"),
         ("main/anytime_a", "sleep 0.1"),
         ("main/eventually_e", "rmdir hello"),

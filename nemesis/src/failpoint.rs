@@ -51,6 +51,19 @@ pub(crate) enum Action {
     Error,
 }
 
+impl Action {
+    /// The fault that a schedule uses for it.
+    fn fault(self) -> &'static str {
+        match self {
+            Action::Kill => Kills::NAME,
+            Action::PowerLoss => PowerLosses::NAME,
+            Action::Stop => "stop",
+            Action::Stall => Stalls::NAME,
+            Action::Error => Errors::NAME,
+        }
+    }
+}
+
 /// One of the failpoint faults.
 pub(crate) trait Kind: std::fmt::Debug + Send + Sync + 'static {
     const NAME: &'static str;

@@ -38,7 +38,7 @@ pub enum Origin {
 const SEEN_MIN: Duration = Duration::from_millis(200);
 
 /// Begins the fault, waits for `over`, ends the fault, and records both events. Returns true if the fault
-/// provably took effect or cut only idle links.
+/// need not be repeated: it provably took effect, cut only idle links, or is left out by an experiment.
 pub(crate) async fn perform(
     fault: &dyn Fault,
     planned: &Planned,
@@ -47,6 +47,12 @@ pub(crate) async fn perform(
 ) -> Result<bool, Error> {
     let lasts = Duration::from_nanos(planned.end.saturating_sub(planned.begin));
     let on = Injection { id: planned.id, deployment: deployment.clone(), lasts };
+    if let Some(interceptor) = deployment.nodes.first().and_then(|node| node.interceptor())
+        && !interceptor.permits(planned.id)?
+    {
+        over.await;
+        return Ok(true);
+    }
     deployment.measure().await?;
     deployment.announce_harm();
     let injected = fault.begin(&planned.plan, &on).await.map_err(|e| cannot(fault, "begin", e))?;

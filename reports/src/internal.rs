@@ -1,4 +1,7 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
+pub use crate::plain::plainly;
+pub use crate::story::{Experiment, Sample, Step, StepKind, Story};
+
 /// The check that a simulated run has if its seed may give another run. It is always valid; its reason says why.
 pub const MAY_NOT_REPEAT: &str = "may-not-repeat";

@@ -25,6 +25,7 @@ mod plain;
 mod plot;
 mod results;
 mod seen;
+mod story;
 pub mod terminal;
 pub mod text;
 mod trend;

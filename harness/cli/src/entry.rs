@@ -17,7 +17,7 @@ use squall_campaign::warnings;
 use crate::args::{Cli, Command};
 use crate::maelstrom::with_plain_dashes;
 use crate::output::{print, say};
-use crate::{Exit, Registry, check, dispatch, look};
+use crate::{Exit, Registry, check, dispatch, look, run};
 
 /// Runs the command that this process was started with, and gives its exit code. Call it first thing in
 /// `main`, before anything makes a thread.
@@ -63,14 +63,21 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
     }
     let nemesis = args.iter().any(|a| a.to_string_lossy().starts_with("--nemesis"));
     let typed = if args.get(1).is_some_and(|a| a == "maelstrom") { with_plain_dashes(args) } else { args };
-    let (cli, matches) = match parse(typed.clone()) {
-        Ok(parsed) => parsed,
+    let matches = match parse(typed.clone()) {
+        Ok(matches) => matches,
         Err(e) => return refuse(&e, &typed),
     };
-    look::choose(cli.color, cli.quiet);
-    warnings::listen(cli.verbose.then_some(|event| {
+    look::choose(matches.get_one("color").copied().unwrap_or_default(), matches.get_flag("quiet"));
+    warnings::listen(matches.get_flag("verbose").then_some(|event| {
         drop(writeln!(io::stderr(), "{}", squall_reports::text::inert_lines(&String::from_utf8_lossy(event))))
     }));
+    if let Some(flags) = matches.subcommand_matches(run::EXPLAIN) {
+        return exit_of(run::explain(registry, flags));
+    }
+    let cli = match Cli::from_arg_matches(&matches) {
+        Ok(cli) => cli,
+        Err(e) => return refuse(&e.format(&mut Cli::command()), &typed),
+    };
     if nemesis && matches!(cli.command, Command::Run(_)) {
         look::note("--nemesis is an alias of --faults");
     }
@@ -78,17 +85,14 @@ fn command(registry: &Registry, args: Vec<OsString>) -> Exit {
 }
 
 /// Parses the command line. Empty environment variables count as unset, because scripts clear them that way.
-fn parse(args: Vec<OsString>) -> Result<(Cli, clap::ArgMatches), clap::Error> {
+fn parse(args: Vec<OsString>) -> Result<clap::ArgMatches, clap::Error> {
     let is_empty = |name: &std::ffi::OsStr| std::env::var_os(name).is_some_and(|value| value.is_empty());
     // Clap has already read the variable. Discard its value by switching to `=`, a name that cannot be set.
     let cleared = |arg: clap::Arg| match arg.get_env().is_some_and(is_empty) {
         true => arg.env("=").hide_env(true),
         false => arg,
     };
-    let mut command = Cli::command().mut_subcommands(|sub| sub.mut_args(cleared));
-    let matches = command.try_get_matches_from_mut(args)?;
-    let cli = Cli::from_arg_matches(&matches).map_err(|e| e.format(&mut command))?;
-    Ok((cli, matches))
+    Cli::command().mut_subcommands(|sub| sub.mut_args(cleared)).try_get_matches_from(args)
 }
 
 /// Prints an error and maps it to its exit code.

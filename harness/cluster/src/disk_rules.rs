@@ -20,7 +20,7 @@ pub struct DiskDecision {
 }
 
 /// An active fault, compiled for matching.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Rule {
     LostFsync(Glob),
     Refuse { calls: Vec<DiskCall>, files: Glob, error: DiskError, share: f64 },
@@ -41,6 +41,18 @@ pub struct DiskRules {
     busy_until: Mutex<Option<Instant>>,
     /// Counters of calls and of the faults' effects.
     pub counts: DiskCounts,
+}
+
+impl Clone for DiskRules {
+    fn clone(&self) -> Self {
+        DiskRules {
+            any: self.any().into(),
+            faults: self.faults.read().unwrap_or_else(PoisonError::into_inner).clone().into(),
+            random: self.random.lock().unwrap_or_else(PoisonError::into_inner).clone().into(),
+            busy_until: (*self.busy_until.lock().unwrap_or_else(PoisonError::into_inner)).into(),
+            counts: self.counts.clone(),
+        }
+    }
 }
 
 impl DiskRules {
@@ -207,6 +219,12 @@ fn rule(fault: &DiskFault) -> Result<Rule, Error> {
 #[derive(Debug, Default)]
 pub struct DiskCount(AtomicU64);
 
+impl Clone for DiskCount {
+    fn clone(&self) -> Self {
+        DiskCount(self.get().into())
+    }
+}
+
 impl DiskCount {
     /// Adds to the count.
     pub fn add(&self, more: u64) {
@@ -223,7 +241,7 @@ impl DiskCount {
 
 /// What the disk has done; see [`DiskCounters`].
 #[allow(missing_docs, reason = "the fields are those of `DiskCounters`")]
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct DiskCounts {
     pub reads: DiskCount,
     pub writes: DiskCount,

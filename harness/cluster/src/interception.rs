@@ -89,4 +89,9 @@ pub trait Interceptor: Send + Sync + std::fmt::Debug {
 
     /// What schedules have done so far.
     fn stalls(&self) -> Result<Stalls, Error>;
+
+    /// Whether the injection with this id takes place. An experiment leaves some out, and the run is the same until then.
+    fn permits(&self, _injection: u32) -> Result<bool, Error> {
+        Ok(true)
+    }
 }

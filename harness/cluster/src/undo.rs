@@ -20,7 +20,7 @@ use crate::{Discarded, Random, Torn};
 const RUN_MOST: usize = 1024;
 
 /// A write or truncation as it can be undone.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Entry {
     offset: u64,
     /// What was there before, as far as the file reached.
@@ -115,6 +115,12 @@ impl Undo {
         self.file.get_or_insert_with(|| file.clone());
         self.entries.push(entry);
         cost
+    }
+
+    /// The same log for a copy of its file.
+    #[doc(hidden)]
+    pub fn for_copy(&self, copy: &Arc<File>) -> Undo {
+        Undo { entries: self.entries.clone(), file: self.file.as_ref().map(|_| copy.clone()), ..*self }
     }
 
     /// Whether all of the file is durable.

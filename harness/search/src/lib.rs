@@ -4,15 +4,25 @@
 //! returns a summary.
 
 mod deadline;
+mod explain;
 mod hunt;
+mod lab;
 mod observer;
 mod replay;
 mod rerun;
 mod shrink;
+mod slots;
 mod stored;
+mod visit;
 
 #[cfg(test)]
 mod tests;
+
+/// What the command line needs beyond the stable API.
+pub mod internal {
+    pub use crate::explain::{ExplainOptions, explain, export};
+    pub use crate::visit::{Look, Sight, visit};
+}
 
 pub use hunt::{Fixed, Hunt, HuntOptions, HuntSummary, Tally, merge_hunts};
 pub use observer::SearchObserver;

@@ -49,6 +49,10 @@ pub trait SearchObserver: RunObserver {
     /// The smallest campaign, which failed in `found` of `times` runs, was written to `file`.
     fn shrink_finished(&self, _file: &Path, _found: u32, _times: u32) {}
 
+    /// A failure of the run in `folder` was explained.
+    #[doc(hidden)]
+    fn explained(&self, _story: &squall_reports::internal::Story, _folder: &Path) {}
+
     /// A replay says what it does next, or what the user should do.
     fn replay_note(&self, _text: &str) {}
 

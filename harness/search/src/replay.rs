@@ -27,7 +27,7 @@ use crate::SearchObserver;
 use crate::deadline::Pace;
 use crate::rerun::Rerunner;
 use crate::stored::{Stored, findings};
-pub(crate) use branches::Budget;
+pub(crate) use branches::{Budget, deadline, origin};
 use compare::Comparison;
 pub use fix::Conclusion;
 pub use inspect::StopAt;

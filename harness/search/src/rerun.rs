@@ -30,8 +30,6 @@ pub(crate) struct Rerunner<'a> {
     result_only: bool,
     /// The error of the first try, for as long as every try has ended in a harness error.
     broken: Option<String>,
-    /// The anomalies of the latest of [`Rerunner::tries`].
-    pub shown: BTreeSet<Finding>,
     pub pace: Pace,
 }
 
@@ -67,7 +65,6 @@ impl<'a> Rerunner<'a> {
             count: 0,
             result_only: true,
             broken: None,
-            shown: BTreeSet::new(),
             pace: Pace::default(),
         }
     }
@@ -153,8 +150,7 @@ impl<'a> Rerunner<'a> {
         while tried < times && !decided(found, tried) && !self.is_interrupted() {
             // A live checker runs inside the simulation and would change the run.
             let result = self.once(plan, !self.is_deterministic()).await?;
-            self.shown = findings(&result);
-            let failed = !self.shown.is_disjoint(goal);
+            let failed = !findings(&result).is_disjoint(goal);
             // A run that was cut short does not show that the failure is gone.
             tried += u32::from(failed || !self.is_interrupted());
             found += u32::from(failed);

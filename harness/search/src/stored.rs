@@ -67,7 +67,7 @@ impl Stored {
 
     /// The injected faults as a schedule. With `exact`, steps name the same nodes regardless of their roles.
     pub fn steps(&self, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
-        injected(&self.dir, &self.plan, exact)
+        logged_steps(&self.history()?, &self.plan, exact)
     }
 
     /// The run's log.
@@ -94,17 +94,23 @@ pub(crate) fn history(dir: &Path) -> anyhow::Result<History> {
     Ok(read_log_file(&log).map_err(|e| Refused::new(format!("{}: {e}", log.display())))?.0)
 }
 
-/// The faults injected in the run in `dir`, as a schedule. See [`Stored::steps`].
-pub(crate) fn injected(dir: &Path, plan: &RunPlan, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
-    let history = history(dir)?;
-    let begun = history.faults.iter().filter(|f| f.phase == FaultPhase::Begin);
+/// The faults injected in a run of `plan`, as a schedule. See [`Stored::steps`].
+pub(crate) fn logged_steps(history: &History, plan: &RunPlan, exact: bool) -> anyhow::Result<Vec<StepPlan>> {
     let mut steps = Vec::new();
-    for fault in begun {
-        let Some(choice) = choice_of(fault, plan) else { continue };
-        steps.push(step(choice, fault, exact.then_some(&history))?);
+    for fault in history.faults.iter().filter(|f| f.phase == FaultPhase::Begin) {
+        steps.extend(logged_step(fault, plan, exact.then_some(history))?);
     }
     steps.sort_by_key(|step| step.at);
     Ok(steps)
+}
+
+/// The step that repeats one injection, unless `plan` has no such fault.
+pub(crate) fn logged_step(
+    fault: &squall_history::Fault,
+    plan: &RunPlan,
+    exact: Option<&History>,
+) -> anyhow::Result<Option<StepPlan>> {
+    choice_of(fault, plan).map(|choice| step(choice, fault, exact)).transpose()
 }
 
 /// Finds the plan entry that caused a logged fault. Without a logged origin, uses the first of the same kind.
@@ -144,7 +150,7 @@ fn step(choice: &Choice, fault: &squall_history::Fault, exact: Option<&History>)
 }
 
 /// Rounds down to milliseconds, to keep campaign files readable.
-fn millis(nanos: u64) -> Duration {
+pub(crate) fn millis(nanos: u64) -> Duration {
     Duration::from_millis(nanos / 1_000_000)
 }
 

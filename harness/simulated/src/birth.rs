@@ -46,6 +46,11 @@ impl Inherited {
         Ok(Inherited { files: [shim?, state?, null?, folder?, sender?, receiver?], fence })
     }
 
+    /// The sending and the receiving end of the socket pair.
+    pub fn depot(&self) -> [&File; 2] {
+        [&self.files[4], &self.files[5]]
+    }
+
     /// Starts a program, held before its first instruction.
     fn start(&self, command: &mut Command) -> io::Result<Pid> {
         let files = self.files.each_ref().map(AsRawFd::as_raw_fd);

@@ -1,9 +1,32 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
+pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
-pub use crate::run::Differences;
+pub use crate::run::{Differences, VISIT_OUTPUT, Visit, Visited};
+pub use crate::snapshot::{Snapshots, UNFAITHFUL};
+pub use crate::witness::{Blocked, LostReply, Testimony, Witnessed};
 use crate::{Controls, Inputs};
+
+/// Lets only the injections with these ids take place.
+pub fn limit_faults(controls: &mut Controls, only: Option<std::collections::BTreeSet<u32>>) {
+    controls.only_faults = only;
+}
+
+/// Makes a simulation write what is [`Witnessed`].
+pub fn witness(controls: &mut Controls, testimony: Testimony) {
+    controls.testimony = testimony;
+}
+
+/// Ends a simulation with a visit.
+pub fn visit(controls: &mut Controls, visit: Option<Visit>) {
+    controls.visit = visit;
+}
+
+/// Lets a simulation begin at a snapshot of an earlier one that was given the same `plan`.
+pub fn use_snapshots(controls: &mut Controls, snapshots: Snapshots, plan: Vec<u8>) {
+    controls.snapshots = Some((snapshots, plan));
+}
 
 /// Makes a simulation list these folders with these names, whatever they hold now.
 pub fn fix_listings(controls: &mut Controls, listings: Listings) {

@@ -24,11 +24,14 @@ mod root;
 mod run;
 mod simulation;
 mod sites;
+mod snapshot;
 mod spin;
 mod stall;
 mod start;
 mod traps;
 pub mod within;
+mod witness;
+mod world;
 
 pub use gaps::Gaps;
 pub use provider::{CLIENTS, Named, PROVIDER, Simulated};

@@ -6,6 +6,7 @@ mod hardware_random;
 mod inputs;
 mod monitor;
 mod trace;
+mod visit;
 
 use std::collections::BTreeSet;
 use std::ffi::OsString;
@@ -17,12 +18,13 @@ use squall_simulated_kernel::address::HARNESS;
 use squall_simulated_kernel::{BEGIN, EPOCH};
 
 use crate::root::{Search, Surroundings};
-use crate::simulation::{not_created, simulate_with};
+use crate::simulation::{Kept, not_created, simulate_with};
 use crate::start::FOLDER;
 use crate::{Failed, Finished, Simulation, Start};
 pub use differences::Differences;
 use monitor::Controls;
-pub(crate) use monitor::Monitor;
+pub(crate) use monitor::{Monitor, Past};
+pub use visit::{VISIT_OUTPUT, Visit, Visited};
 
 /// What the crate exports of this module.
 pub(crate) mod api {
@@ -87,13 +89,18 @@ pub async fn run_with(
     engine: Vec<OsString>,
     dir: PathBuf,
     seed: u64,
-    controls: Controls,
+    mut controls: Controls,
     stop: impl Fn() -> bool + Send + 'static,
 ) -> Result<Summary, Error> {
     let folder = dir.clone();
     // On one thread throughout: programs can only be traced, and only live on, with the thread that started them.
-    let ended =
-        tokio::task::spawn_blocking(move || monitored(&engine, &folder, seed, &controls, &stop)).await;
+    let ended = match controls.snapshots.take() {
+        Some((snapshots, plan)) => snapshots.simulate(engine, seed, plan, controls, Box::new(stop)).await,
+        None => {
+            let plain = move || monitored(&engine, &folder, seed, &controls, &stop);
+            tokio::task::spawn_blocking(plain).await.map_err(|e| e.to_string())
+        }
+    };
     let finished = ended.map_err(|e| Error::Broken(format!("the simulation's thread ended: {e}")))?;
     if let Some(why) = crate::limits::full_store(&dir) {
         return Err(Error::Broken(why));
@@ -110,7 +117,6 @@ pub async fn run_with(
     Ok(summary)
 }
 
-/// Simulates the engine, again from the start whenever a program needs another folder of the user's `PATH`.
 fn monitored(
     engine: &[OsString],
     dir: &Path,
@@ -118,18 +124,43 @@ fn monitored(
     controls: &Controls,
     stop: &dyn Fn() -> bool,
 ) -> Result<Finished, Failed> {
-    let unwritable = |e| Failed::Io(format!("cannot write to {}", dir.display()), e);
+    let around = surroundings(dir, controls)?;
+    with_whole_path(engine, dir, seed, around, |simulation, around| {
+        let mut monitor = Monitor::new(controls.clone(), dir).map_err(|e| unwritable(dir, e))?;
+        monitor.record_inputs().map_err(|e| unwritable(dir, e))?;
+        let finished = simulate_with(simulation, stop, &mut monitor, around, Kept::Calls);
+        let written = monitor.finish(around).map_err(|e| unwritable(dir, e));
+        finished.and_then(|finished| written.map(|()| finished))
+    })
+}
+
+pub(crate) fn unwritable(dir: &Path, error: std::io::Error) -> Failed {
+    Failed::Io(format!("cannot write to {}", dir.display()), error)
+}
+
+/// Takes over what was prepared in `dir` for the next simulation.
+pub(crate) fn surroundings(dir: &Path, controls: &Controls) -> Result<Surroundings, Failed> {
     let mut around = Surroundings::take(dir).map_err(not_created)?;
     around.search = Search::of(&std::env::var_os("PATH").unwrap_or_default());
     around.fixed.clone_from(&controls.listings);
+    Ok(around)
+}
+
+/// Simulates the engine, again from the start whenever a program needs another folder of the user's `PATH`.
+pub(crate) fn with_whole_path(
+    engine: &[OsString],
+    dir: &Path,
+    seed: u64,
+    mut around: Surroundings,
+    mut simulate: impl FnMut(&Simulation, &mut Surroundings) -> Result<Finished, Failed>,
+) -> Result<Finished, Failed> {
+    let unwritable = |e| unwritable(dir, e);
     let given = entries(dir).map_err(unwritable)?;
     loop {
         let simulation = Simulation { seed, dir: dir.to_owned(), first: first(engine, around.begin()) };
-        let mut monitor = Monitor::new(controls.clone(), dir).map_err(unwritable)?;
-        let finished = simulate_with(&simulation, stop, &mut monitor, &mut around);
-        let written = monitor.finish(&around).map_err(unwritable);
+        let finished = simulate(&simulation, &mut around);
         if !around.search.is_outdated() {
-            return finished.and_then(|finished| written.map(|()| finished));
+            return finished;
         }
         let made = entries(dir).map_err(unwritable)?;
         made.difference(&given).try_for_each(|path| crate::root::remove(path)).map_err(unwritable)?;

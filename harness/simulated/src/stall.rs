@@ -34,11 +34,15 @@ pub(crate) fn waits(state: &Shared) -> String {
     out
 }
 
-/// The call whose registers the shim has saved at the top of a stack, with its first argument.
-fn saved_call(stack: &Stack) -> String {
+/// The number and the first argument of the call whose registers the shim has saved at the top of a stack.
+pub(crate) fn saved_registers(stack: &Stack) -> [u64; 2] {
     // The last 16 words of the shim's `Frame`, which start with rax and rdi.
     let (words, _) = stack.0[stack.0.len() - 16 * 8..].as_chunks::<8>();
-    let [number, first] = [words[0], words[1]].map(u64::from_le_bytes);
+    [words[0], words[1]].map(u64::from_le_bytes)
+}
+
+fn saved_call(stack: &Stack) -> String {
+    let [number, first] = saved_registers(stack);
     match first as i32 {
         small if first >> 32 == 0 && small < 0x10_0000 || first as i64 == i64::from(small) && small < 0 => {
             format!("{}({small})", call_name(number))

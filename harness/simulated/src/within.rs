@@ -55,10 +55,16 @@ pub(crate) fn keep_replies(fault: u32) -> io::Result<u64> {
 }
 
 /// What a directed link has done: see [`squall_simulated_kernel::Counters::numbers`].
-pub fn read_link(from: usize, to: usize) -> io::Result<[u64; 12]> {
-    let mut numbers = [0; 12];
+pub fn read_link(from: usize, to: usize) -> io::Result<[u64; 11]> {
+    let mut numbers = [0; 11];
     // SAFETY: `numbers` has room for all that this call writes.
     unsafe { call(own::READ_LINK, [from as u64, to as u64, numbers.as_mut_ptr() as u64, 0]) }.map(|_| numbers)
+}
+
+/// How many connections were established over a directed link.
+pub(crate) fn accepted(from: usize, to: usize) -> io::Result<u64> {
+    // SAFETY: nothing is read or written.
+    unsafe { call(own::ACCEPTED, [from as u64, to as u64, 0, 0]) }
 }
 
 /// Sends every process of a node a signal: how many there are.

@@ -171,6 +171,7 @@ impl Victim {
         let (effect, stall) = self.draw_effect();
         let failpoint = Failpoint { effect, point: self.settings.point.clone(), mean };
         let Some((armed, point, age)) = self.reach(&failpoint).await? else { return Ok(None) };
+        let fired = self.on.deployment.recorder.clock().now().saturating_sub(age.as_nanos() as u64);
         if stall > age {
             sleep(&self.stop, stall - age).await;
         }
@@ -190,6 +191,8 @@ impl Victim {
         }
         let text = wording::hit(self.settings.action, effect, &deployment.name(self.node), &point, stalled);
         data.insert("fault".into(), self.on.id.into());
+        data.insert("way".into(), self.settings.action.fault().into());
+        data.insert("fired_nanos".into(), fired.into());
         data.extend(point.after.map(|after| ("after".to_owned(), after.into())));
         data.extend(point.before.map(|before| ("before".to_owned(), before.into())));
         data.extend(stalled.map(|time| ("stalled_seconds".to_owned(), json!(time.as_secs_f64()))));

@@ -214,7 +214,7 @@ impl Rotation {
             }
         };
         self.tally.halted += usize::from(is_halted);
-        self.note(node, done);
+        self.note(node, done, Some(way));
         Ok(())
     }
 
@@ -226,7 +226,7 @@ impl Rotation {
             Way::Pause => deployment.resume(id, node).await?,
             Way::Kill | Way::Stop | Way::PowerLoss => drop(deployment.let_up(id, node).await?),
         }
-        self.note(node, "returns");
+        self.note(node, "returns", None);
         Ok(())
     }
 
@@ -244,10 +244,13 @@ impl Rotation {
         cut_links(&self.on, &self.cut.0).await
     }
 
-    fn note(&self, node: usize, what: &str) {
+    /// Records a turn. `way` is how the node is taken out; without it, the node returns.
+    fn note(&self, node: usize, what: &str, way: Option<Way>) {
         let deployment = &self.on.deployment;
         let name = deployment.name(node);
-        let (text, data) = (format!("{name} {what}"), [("fault".to_owned(), self.on.id.into())].into());
+        let way = way.map(|way| ("way".to_owned(), way.fault().into()));
+        let data = [("fault".to_owned(), self.on.id.into())].into_iter().chain(way).collect();
+        let text = format!("{name} {what}");
         let kind = "rotation".to_owned();
         deployment
             .recorder

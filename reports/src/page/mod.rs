@@ -29,6 +29,7 @@ mod prose;
 mod run;
 pub mod site;
 mod spacetime;
+mod story;
 mod timeline;
 mod top;
 

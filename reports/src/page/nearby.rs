@@ -21,6 +21,8 @@ pub struct Nearby {
     pub rates: Vec<Rate>,
     /// When the failure became inevitable, if that was found.
     pub inevitable: Option<Inevitable>,
+    /// How often the branches were restored from a snapshot.
+    pub restored: u32,
 }
 
 /// How often branches from one time had the anomaly of the original run.
@@ -138,6 +140,7 @@ mod tests {
         let nearby = Nearby {
             rates: vec![Rate { at_nanos: 0, runs: 200, failed: 37, undecided: 0 }],
             inevitable: Some(inevitable),
+            restored: 0,
         };
         let once = nearby.add_to(page);
         assert!(once.contains("between 1.500000 s and 1.500100 s") && once.contains("18.5 %"), "{once}");

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_engine::protocol::options;
 use squall_engine::units;
-use squall_simulated::internal::{Listings, fix_listings};
+use squall_simulated::internal::{Listings, Visit, fix_listings, limit_faults, visit};
 use squall_simulated::{Controls, Named, PROVIDER, Simulated};
 
 use super::ProviderKind;
@@ -34,6 +34,9 @@ pub struct SimulationOptions {
     /// Where the run leaves the course that its seed would take.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
+    /// The ids in the run's log of the only injections that take place. The run is the same until it leaves one out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_faults: Option<std::collections::BTreeSet<u32>>,
     /// Names of the nodes, if they are not to be numbered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
@@ -56,6 +59,10 @@ pub struct Inspection {
     pub trace: Vec<(u8, String)>,
     /// A node, and the nanoseconds by the history's clock from which its next system call waits for a debugger.
     pub stop: Option<(u8, u64)>,
+    /// Where the run ends for a look inside.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub visit: Option<Visit>,
 }
 
 /// Names become folders of the run, so they must be plain and distinct.
@@ -92,7 +99,9 @@ impl SimulationOptions {
         let mut controls = Controls::default();
         controls.branches = self.branches.iter().map(|branch| (branch.at, branch.seed)).collect();
         fix_listings(&mut controls, self.listings.clone());
+        limit_faults(&mut controls, self.only_faults.clone());
         if let Some(inspect) = &self.inspect {
+            visit(&mut controls, inspect.visit.clone());
             controls.origin = Duration::from_nanos(inspect.origin);
             controls.trace.clone_from(&inspect.trace);
             controls.stop = inspect.stop.map(|(node, at)| (node, Duration::from_nanos(at)));

@@ -37,6 +37,7 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
         stop_on_anomaly: false,
         plan: String::new(),
         result_only: false,
+        simulator: Default::default(),
     };
     Ok(judge_and_store(dir, &*workload, &options, consistency, Log { history, skipped, ending })?)
 }

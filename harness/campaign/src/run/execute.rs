@@ -61,7 +61,7 @@ pub(crate) async fn run(
     let ended = if stored.is_err() {
         stored
     } else if provider.runs_in_simulator() {
-        simulation::run(spec, described, options.stop_on_anomaly, stop).await
+        simulation::run(spec, described, options, stop).await
     } else {
         let watcher =
             options.stop_on_anomaly.then(|| watch::watcher(workload.live(&spec.consistency), stop.clone()));
@@ -270,7 +270,7 @@ pub(super) fn judge_and_store(
         store::write(&dir.join("certificate.json"), &json(certificate)?)?;
     }
     let page = squall_reports::report(&history, &verdicts, &results.run, &facts);
-    store::write(&report, simulation::with_nearby(dir, page).as_bytes())?;
+    store::write(&report, simulation::with_later_sections(dir, page).as_bytes())?;
     if facts.talk {
         let page = squall_reports::messages(&history, &verdicts, &results.run, &facts, &talk);
         store::write(&dir.join(MESSAGES_PAGE), page.as_bytes())?;
@@ -296,6 +296,7 @@ mod tests {
             stop_on_anomaly: false,
             plan: String::new(),
             result_only: false,
+            simulator: Default::default(),
         }
     }
 

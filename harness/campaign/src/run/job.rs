@@ -10,6 +10,7 @@ use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::{History, RunHeader};
 use squall_reports::{Expected, Facts, RunResult};
+use squall_simulated::internal::{Snapshots, Testimony};
 
 use super::described::Described;
 use super::execute;
@@ -64,6 +65,7 @@ impl Job {
                 stop_on_anomaly,
                 plan: plan_text(plan)?,
                 result_only: false,
+                simulator: Default::default(),
             },
             provider,
         })
@@ -78,6 +80,20 @@ impl Job {
     /// Stops requiring that these kinds of faults have an effect.
     pub fn with_optional_faults(mut self, kinds: &[String]) -> Job {
         self.options.faults.retain(|kind| !kinds.contains(kind));
+        self
+    }
+
+    /// Lets a simulated run begin at one of these snapshots. The job's folder must be theirs.
+    #[doc(hidden)]
+    pub fn with_snapshots(mut self, snapshots: Snapshots) -> Job {
+        self.options.simulator.snapshots = Some(snapshots);
+        self
+    }
+
+    /// Makes a simulated run record what only the simulator sees.
+    #[doc(hidden)]
+    pub fn with_testimony(mut self, testimony: Testimony) -> Job {
+        self.options.simulator.testimony = testimony;
         self
     }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use squall_checkers::Check;
 use squall_reports::Expected;
+use squall_simulated::internal::{Snapshots, Testimony};
 
 /// The settings for checking and storing a run.
 #[derive(Clone)]
@@ -24,4 +25,12 @@ pub(crate) struct JudgeOptions {
     pub plan: String,
     /// Whether to skip writing the report and results, because the run's folder will be removed.
     pub result_only: bool,
+    pub simulator: Simulator,
+}
+
+/// What the simulator does beside the run, without changing it.
+#[derive(Clone, Default)]
+pub(crate) struct Simulator {
+    pub testimony: Testimony,
+    pub snapshots: Option<Snapshots>,
 }

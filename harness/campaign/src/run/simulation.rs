@@ -10,11 +10,14 @@ use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
+use squall_reports::internal::Story;
+use squall_simulated::internal::{use_snapshots, witness};
 use squall_simulated::{FOLDER, Named, show_containers};
 use squall_targets::declared::internal::System;
 
 use super::described::Described;
 use super::handover::Handover;
+use super::options::JudgeOptions;
 use super::watch;
 use crate::campaign::RunPlan;
 use crate::internal::parse_plan;
@@ -26,12 +29,14 @@ use crate::{Exit, Refused, Registry, store};
 pub const ENGINE: &str = "simulated-engine";
 /// What the runs near a failure showed, in its folder.
 const NEARBY: &str = "nearby.json";
+/// The story of a failure, in its folder.
+const STORY: &str = "story.json";
 
 /// Simulates the run whose `run.yaml` is in its folder already.
 pub(super) async fn run(
     spec: RunSpec,
     described: Option<Described>,
-    stop_on_anomaly: bool,
+    judging: &JudgeOptions,
     stop: Stop,
 ) -> Result<(), Error> {
     // Validate outside the simulator, where the error keeps its type.
@@ -42,7 +47,7 @@ pub(super) async fn run(
     plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
     // Nor the warnings, which say for example where a moved file was found.
     plan.warnings.clear();
-    let mut handover = Handover { plan, system: None, stop_on_anomaly };
+    let mut handover = Handover { plan, system: None, stop_on_anomaly: judging.stop_on_anomaly };
     if let Some(hosts) = spec.target.described().map(|described| described.hosts()) {
         show_containers(&spec.dir, &hosts).map_err(|e| Error::io("preparing the images", e))?;
     }
@@ -52,8 +57,14 @@ pub(super) async fn run(
     }
     let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
     let engine = ["/proc/self/exe", ENGINE].into_iter().map(OsString::from).chain(secrets).collect();
-    squall_simulated::run_with(engine, spec.dir, spec.seed, options.controls(), move || stop.is_stopped())
-        .await?;
+    let mut controls = options.controls();
+    witness(&mut controls, judging.simulator.testimony);
+    if let Some(snapshots) = judging.simulator.snapshots.clone() {
+        let given =
+            serde_json::to_vec(&(&handover, &options.listings)).map_err(|e| Error::Broken(e.to_string()))?;
+        use_snapshots(&mut controls, snapshots, given);
+    }
+    squall_simulated::run_with(engine, spec.dir, spec.seed, controls, move || stop.is_stopped()).await?;
     Ok(())
 }
 
@@ -80,16 +91,34 @@ pub fn nearby(dir: &Path) -> Option<Nearby> {
 /// Stores what the runs near the failure in `dir` showed, and adds it to the run's report if there is one.
 pub fn keep_nearby(dir: &Path, nearby: &Nearby) -> Result<(), Error> {
     store::write(&dir.join(NEARBY), &store::json(nearby)?)?;
+    update_report(dir)
+}
+
+/// The story of the failure in `dir`, if it was explained.
+#[doc(hidden)]
+pub fn story(dir: &Path) -> Option<Story> {
+    serde_json::from_slice(&std::fs::read(dir.join(STORY)).ok()?).ok()
+}
+
+/// Stores the story of the failure in `dir`, and adds it to the run's report if there is one.
+#[doc(hidden)]
+pub fn keep_story(dir: &Path, story: &Story) -> Result<(), Error> {
+    store::write(&dir.join(STORY), &store::json(story)?)?;
+    update_report(dir)
+}
+
+fn update_report(dir: &Path) -> Result<(), Error> {
     let report = dir.join("report.html");
     match std::fs::read_to_string(&report) {
-        Ok(page) => store::write(&report, nearby.add_to(&page).as_bytes()),
+        Ok(page) => store::write(&report, with_later_sections(dir, page).as_bytes()),
         Err(_) => Ok(()),
     }
 }
 
-/// A new report of the run in `dir`, with the section on nearby runs if they were measured.
-pub(super) fn with_nearby(dir: &Path, page: String) -> String {
-    nearby(dir).map(|nearby| nearby.add_to(&page)).unwrap_or(page)
+/// A report of the run in `dir`, with the sections that come from further runs, if there were any.
+pub(super) fn with_later_sections(dir: &Path, page: String) -> String {
+    let page = nearby(dir).map(|nearby| nearby.add_to(&page)).unwrap_or(page);
+    story(dir).map(|story| story.add_to(&page)).unwrap_or(page)
 }
 
 /// The engine's entry point inside the simulation.

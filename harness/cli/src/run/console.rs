@@ -129,6 +129,10 @@ impl SearchObserver for Console {
         say(&format!("the smallest campaign failed {found} of {times}: written to {}", file.display()));
     }
 
+    fn explained(&self, story: &squall_reports::internal::Story, folder: &Path) {
+        super::explain::print_story(story, folder);
+    }
+
     fn replay_note(&self, text: &str) {
         say(text);
     }

@@ -10,6 +10,7 @@ use squall_reports::text::{counted, gist, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
 use super::conclude::report_to_github;
+use super::explain::print_story;
 use super::{Console, interruptible};
 use crate::args::{Format, HuntArgs, MoreHuntArgs, RunArgs};
 use crate::campaign::{Prefer, load_for, with_subject};
@@ -150,6 +151,7 @@ fn print_findings(summary: &HuntSummary, status: &str) {
                 (_, times) => format!(", and {} of {times} repetitions", finding.confirmed),
             };
             say(&format!("NEW    {seen}{repeated}"));
+            finding.story.iter().for_each(|story| say(&story.text()));
             commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
         } else if finding.runs > 0 {
             note(&format!("known  {seen}"));
@@ -184,6 +186,8 @@ fn print_first(summary: &HuntSummary, status: &str) {
                     finding.signature, finding.confirmed, finding.repeated
                 ));
             }
+            let examples = summary.findings.iter().filter(|f| f.run.as_ref() == Some(folder));
+            examples.filter_map(|f| f.story.as_ref()).for_each(|story| print_story(story, Path::new(folder)));
             say(&format!("to reproduce: {}", replay(folder)));
         }
         _ if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),

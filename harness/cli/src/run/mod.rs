@@ -5,6 +5,7 @@ mod campaign;
 mod conclude;
 mod console;
 mod display;
+mod explain;
 mod hunt;
 mod preview;
 mod replay;
@@ -19,6 +20,7 @@ pub use search::shrink;
 
 pub(crate) use campaign::run_campaign;
 pub(crate) use console::Console;
+pub(crate) use explain::{EXPLAIN, explain, explain_command};
 pub(crate) use hunt::hunt_with;
 pub(crate) use replay::{replay_flags, replay_with};
 pub(crate) use signals::{Endings, Signals, interruptible};

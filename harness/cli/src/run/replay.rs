@@ -12,15 +12,16 @@ use clap::{Arg, ArgAction, ArgMatches, value_parser};
 use squall_campaign::run::runtime;
 use squall_engine::units::parse_duration;
 use squall_reports::text::inert_lines;
+use squall_search::internal::{Look, visit};
 use squall_search::{ReplayOptions, StopAt};
 
 use super::{Console, interruptible};
 use crate::args::{Format, ReplayArgs};
-use crate::output::{print_json, quietly, say};
+use crate::output::{print, print_json, quietly, say};
 use crate::{Exit, Refused, Registry, exit};
 
 /// The flags for simulated runs.
-pub(crate) fn replay_flags() -> [Arg; 7] {
+pub(crate) fn replay_flags() -> [Arg; 9] {
     let flag = |name: &'static str, value: &'static str, help: &'static str| {
         Arg::new(name).long(name).value_name(value).help(help)
     };
@@ -34,7 +35,11 @@ pub(crate) fn replay_flags() -> [Arg; 7] {
         flag("stop-at-op", "N", "Stop a simulated node when this operation is invoked, until gdb attaches")
             .value_parser(value_parser!(u32))
             .conflicts_with("stop-at"),
-        flag("node", "NODE", "The node to stop [default: that of the operation, or the only one]"),
+        flag("at", "TIME", "End a simulated run at this time of the report, and keep the nodes' files as they are then")
+            .value_parser(parse_duration)
+            .conflicts_with_all(["stop-at", "stop-at-op", "trace", "nearby", "exact", "times"]),
+        flag("exec", "COMMAND", "With --at: first run this shell command on a node, while the others go on").requires("at"),
+        flag("node", "NODE", "The node to stop or to run the command on [default: that of the operation, or the only one]"),
     ]
 }
 
@@ -50,6 +55,10 @@ pub(crate) fn replay_with(
     matches: &ArgMatches,
 ) -> anyhow::Result<Exit> {
     let flags = matches.subcommand().map_or(matches, |(_, flags)| flags);
+    if let Some(at) = flags.get_one("at").copied() {
+        let (command, node) = (flags.get_one("exec").cloned(), flags.get_one("node").cloned());
+        return look_inside(registry, args, &Look { store: args.store.clone(), at, command, node });
+    }
     let mut options = ReplayOptions::new(args.store.clone());
     options.nearby = flags.get_one("nearby").copied();
     options.time_limit = flags.get_one("time-limit").copied();
@@ -64,6 +73,22 @@ pub(crate) fn replay_with(
         );
     }
     run(registry, args, options)
+}
+
+/// Ends with 1 if the command fails.
+fn look_inside(registry: &Registry, args: &ReplayArgs, look: &Look) -> anyhow::Result<Exit> {
+    runtime()?.block_on(interruptible(async |stop| {
+        let sight = visit(registry, &args.run, look, stop, &Console).await?;
+        match args.format {
+            Format::Json => print_json(&sight)?,
+            Format::Human => print(&inert_lines(&sight.output))?,
+        }
+        if sight.code != 0 {
+            say(&format!("the command ended with {}", sight.code));
+        }
+        say(&format!("the nodes' files: {}", sight.nodes.display()));
+        Ok(if sight.code == 0 { Exit::Valid } else { Exit::Invalid })
+    }))
 }
 
 fn run(registry: &Registry, args: &ReplayArgs, mut options: ReplayOptions) -> anyhow::Result<Exit> {

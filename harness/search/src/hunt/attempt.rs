@@ -12,18 +12,21 @@ use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, Stop};
-use squall_history::SCHEMA_VERSION;
+use squall_history::{History, SCHEMA_VERSION};
 use squall_reports::hunt::AssertionRuns;
 use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::{SiteCount, Summary};
 
 use super::cause::cause;
+use super::causes::{Belongs, Causes, harms_of, needed};
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
 use super::signature::{Symptom, symptoms};
 use super::sometimes::Sometimes;
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
+use crate::lab::{Failure, Lab};
+use crate::stored::history;
 
 /// The folder, inside the hunt's, for runs that are discarded.
 pub(super) const SCRATCH: &str = ".tries";
@@ -42,6 +45,7 @@ pub(super) struct Shared<'a> {
     pub keep_going: bool,
     pub guided: bool,
     pub groups: RefCell<Groups>,
+    pub causes: RefCell<Causes>,
     /// In a hunt that ends at its first finding, whether a run has taken that role.
     pub decisive: Cell<bool>,
     /// The runs in progress, by number. Confirmations are not among them.
@@ -94,6 +98,8 @@ pub(super) struct Observed {
     pub sites: Vec<(String, u64)>,
     /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
     pub calls: Option<u64>,
+    /// Its log, if it failed.
+    history: Option<Arc<History>>,
 }
 
 /// A run whose files are in the hunt's folder.
@@ -116,7 +122,7 @@ impl Shared<'_> {
         let folder = self.dir.join(pick.folder());
         let seed = pick.recipe.id;
         // The search raises `halt` when the run hangs, because it knows how long the others take.
-        let (mut run, observed) = match deterministic {
+        let (mut run, mut observed) = match deterministic {
             true => self.discarded(&pick, (&halt, Duration::MAX), self.guided).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
@@ -133,6 +139,7 @@ impl Shared<'_> {
             if observed.sometimes.is_only_doubt {
                 run.outcome = RunOutcome::Pass;
             }
+            self.add_cause(&pick, &run, &mut observed, took).await?;
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
             let mut attempt = Attempt { pick, run, observed, naming, example_of, kept: None, took };
             self.confirm(&mut attempt).await?.then_some(attempt)
@@ -150,6 +157,36 @@ impl Shared<'_> {
             remove(&folder)?;
         }
         Ok(attempt)
+    }
+
+    /// Adds to the signatures of a simulated failure which faults it needs, if it is not the first with its symptom.
+    async fn add_cause(
+        &self,
+        pick: &Pick,
+        run: &RunResult,
+        observed: &mut Observed,
+        took: Duration,
+    ) -> anyhow::Result<()> {
+        let history = observed.history.take().filter(|_| self.provider.runs_in_simulator());
+        let Some((history, symptom)) = history.zip(observed.symptoms.first().map(|it| it.signature.clone()))
+        else {
+            return Ok(());
+        };
+        let belongs = self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &history));
+        let suffix = match belongs {
+            Belongs::To(suffix) => suffix,
+            Belongs::Unknown => {
+                let (wanted, scratch) = (vec![symptom.clone()], self.dir.join(SCRATCH));
+                let mut lab = Lab::new(self.registry, self.provider.clone(), wanted, &scratch, &self.stop);
+                lab.pace = Pace(Some(took));
+                let needed =
+                    needed(&mut lab, Failure { plan: pick.plan.clone(), result: run.clone(), history }, took)
+                        .await?;
+                self.causes.borrow_mut().after(&symptom, needed)
+            }
+        };
+        observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
+        Ok(())
     }
 
     /// Keeps the first run that hung as it is, because a repetition would hang again.
@@ -252,6 +289,7 @@ impl Shared<'_> {
 
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
+    observed.history = observed.symptoms.first().and_then(|_| history(dir).ok()).map(Arc::new);
     observed.assertions = super::assertions::of_run(dir, run);
     observed.sometimes = Sometimes::of(dir, run);
     if with_features {

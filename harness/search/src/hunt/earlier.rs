@@ -149,6 +149,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             if is_better {
                 finding.run = take(&finding.run)?;
                 finding.smallest = finding.smallest.filter(|_| finding.run.is_some());
+                finding.story = finding.story.filter(|_| finding.run.is_some());
             }
             report.findings.push(match own {
                 None => finding,

@@ -157,7 +157,7 @@ pub(super) fn last_failpoints(dir: &Path) -> Vec<String> {
     last.iter().map(|note| format!("{}: {}", squall_reports::text::at(note.time), note.text)).collect()
 }
 
-fn entries(dir: &Path) -> Vec<PathBuf> {
+pub(crate) fn entries(dir: &Path) -> Vec<PathBuf> {
     let mut paths: Vec<_> =
         std::fs::read_dir(dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
     paths.sort();
@@ -165,17 +165,17 @@ fn entries(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// The logs in a node's folder.
-pub(super) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+pub(crate) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(node).into_iter().filter(|path| path.extension().is_some_and(|name| name == "log"))
 }
 
 /// Continues an FNV-1a hash. Seeds and stored corpora rely on it, so it must not depend on the version of Rust.
-pub(super) fn mix(hash: u64, bytes: &[u8]) -> u64 {
+pub(crate) fn mix(hash: u64, bytes: &[u8]) -> u64 {
     squall_hash::fnv(hash ^ squall_hash::FNV_START, bytes)
 }
 
 /// Hashes the first words of a line, except those with digits, which vary between runs.
-fn template(line: &str) -> u64 {
+pub(crate) fn template(line: &str) -> u64 {
     let words = line.as_bytes().split(|byte| !byte.is_ascii_alphanumeric());
     let fixed = words.filter(|word| word.len() > 1 && !word.iter().any(u8::is_ascii_digit));
     fixed.take(TEMPLATE_WORDS).fold(2, mix)

@@ -10,6 +10,8 @@ use squall_engine::Error;
 use squall_reports::hunt::{Finding, HuntReport};
 use squall_reports::text::{inert, shorten};
 
+use super::causes::{Causes, suffix, symptom_of};
+
 /// The terminal shows `[` with a backslash after `##`, and people copy signatures from there.
 const ESCAPED: [char; 4] = ['\\', '*', '#', '['];
 
@@ -57,11 +59,19 @@ impl Known {
         Ok(Known(patterns))
     }
 
+    /// Whether a pattern matches. One that names no faults matches a symptom with every cause.
     pub fn has(&self, signature: &str) -> bool {
         let shown = inert(signature);
+        let forms = [signature, &shown, symptom_of(signature), symptom_of(&shown)];
+        self.0.iter().any(|pattern| forms.iter().any(|text| pattern == text || matches(pattern, text)))
+    }
+
+    /// Adds the causes that the patterns name.
+    pub fn add_causes(&self, mut causes: Causes) -> Causes {
         self.0
             .iter()
-            .any(|pattern| [signature, &shown].iter().any(|text| pattern == text || matches(pattern, text)))
+            .for_each(|pattern| causes.add_named(&String::from_iter(characters(pattern).map(|(_, c, _)| c))));
+        causes
     }
 }
 
@@ -99,8 +109,15 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
     let listed = Known::parse(&before).unwrap_or_default();
     let mut text = String::from(if before.is_empty() || before.ends_with('\n') { "" } else { "\n" });
     let missing = |finding: &Finding| -> String {
-        let signatures = [&finding.signature].into_iter().chain(&finding.also);
-        signatures
+        // A line that says what the finding needs leaves the other causes of its symptom new.
+        let needed = finding.story.as_ref().and_then(|story| story.needed.clone());
+        let name = match needed.filter(|_| symptom_of(&finding.signature) == finding.signature) {
+            Some(needed) => finding.signature.clone() + &suffix(&needed.into_iter().collect()),
+            None => finding.signature.clone(),
+        };
+        [&name]
+            .into_iter()
+            .chain(&finding.also)
             .filter(|signature| !listed.has(signature))
             .map(|signature| literal(signature) + "\n")
             .collect()

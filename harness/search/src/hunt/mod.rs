@@ -10,10 +10,11 @@ mod assertions;
 mod attempt;
 mod balance;
 mod cause;
+mod causes;
 mod corpus;
 mod earlier;
 mod effects;
-mod features;
+pub(crate) mod features;
 mod groups;
 mod guide;
 mod known;
@@ -25,7 +26,7 @@ mod record;
 mod search;
 mod seeds;
 mod shrinker;
-mod signature;
+pub(crate) mod signature;
 mod sites;
 mod sometimes;
 mod space;
@@ -214,6 +215,7 @@ impl<'a> Hunt<'a> {
             stop: stop.clone(),
             keep_going: options.keep_going,
             guided: options.guided,
+            causes: RefCell::new(groups.known.add_causes(record.state.causes.clone())),
             groups: RefCell::new(groups),
             decisive: Cell::new(false),
             active: RefCell::default(),

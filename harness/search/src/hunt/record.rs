@@ -18,6 +18,7 @@ use squall_reports::RunOutcome;
 use squall_reports::hunt::{Doubt, HuntReport, junit, page};
 
 use super::balance::Balance;
+use super::causes::Causes;
 use super::corpus::Corpus;
 use super::effects::Effects;
 use super::recipe::Recipe;
@@ -89,6 +90,7 @@ pub(super) struct State {
     /// The real time of each example run, by its folder.
     pub durations: BTreeMap<String, Duration>,
     pub effects: Effects,
+    pub causes: Causes,
     /// The digests of the description's keys in the latest execution.
     pub description: BTreeMap<String, u64>,
     /// Whether the hunt began anew on another provider, in another folder.

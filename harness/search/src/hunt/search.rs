@@ -15,7 +15,7 @@ use super::guide::Guide;
 use super::ledger;
 use super::pool::Pool;
 use super::record::Record;
-use super::shrinker::{Examined, Silent, Subject, examine};
+use super::shrinker::{Examined, Shrunk, Silent, Subject, examine};
 use super::tally::{Recent, Tally};
 use crate::deadline::{HUNG, Pace};
 use crate::{HuntOptions, SearchObserver};
@@ -242,6 +242,7 @@ impl<'a> Search<'a> {
         self.update_clocks();
         ledger::sample(&mut self.record.report, self.record.state.corpus.features());
         self.saved = Instant::now();
+        self.record.state.causes = self.shared.causes.borrow().clone();
         self.record.save()
     }
 
@@ -272,7 +273,10 @@ impl<'a> Search<'a> {
         let warn = |what: &str, e: anyhow::Error| {
             self.observer.hunt_noted(&format!("{signature} could not be {what}: {e:#}"))
         };
-        let smallest = smallest.map_err(|e| warn("shrunk", e)).ok().flatten();
+        let Shrunk { smallest, story } = smallest.map_err(|e| warn("shrunk", e)).unwrap_or_default();
+        if let Some(needed) = story.as_ref().and_then(|story| story.needed.clone()) {
+            self.shared.causes.borrow_mut().measure(&signature, needed.into_iter().collect());
+        }
         let nearby = nearby.map_err(|e| warn("studied", e)).ok().flatten();
         let finding = self.record.report.findings.iter_mut().find(|finding| finding.signature == signature);
         if let Some(finding) = finding {
@@ -284,6 +288,7 @@ impl<'a> Search<'a> {
                 None => Shrinking::NotReproduced,
             };
             finding.smallest = smallest.or(finding.smallest.take());
+            finding.story = story.or(finding.story.take());
             finding.nearby = nearby.or(finding.nearby);
         }
         self.examined.insert(signature);

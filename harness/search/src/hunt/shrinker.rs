@@ -4,11 +4,15 @@ use std::time::Duration;
 
 use squall_campaign::run::{INTERRUPTED, RunObserver};
 use squall_engine::Stop;
+use squall_reports::internal::Story;
 
 use super::attempt::{SCRATCH, Shared, remove};
+use super::causes::symptom_of;
 use super::signature::{family, symptoms};
 use crate::SearchObserver;
 use crate::deadline::Pace;
+use crate::explain::{Explained, Inquiry, wanted};
+use crate::lab::Lab;
 use crate::replay::{Budget, study};
 use crate::rerun::Rerunner;
 use crate::shrink::Shrinking;
@@ -37,11 +41,18 @@ pub(super) struct Subject {
     pub pace: Pace,
 }
 
+/// What shrinking has left. Both are `None` if the finding did not come again.
+#[derive(Default)]
+pub(super) struct Shrunk {
+    /// The path of the smallest campaign within the hunt's folder.
+    pub smallest: Option<String>,
+    pub story: Option<Story>,
+}
+
 /// What was learned about a finding. Each part can fail on its own.
 pub(super) struct Examined {
     pub signature: String,
-    /// The path of the smallest campaign within the hunt's folder; `None` if the finding did not come again.
-    pub smallest: anyhow::Result<Option<String>>,
+    pub smallest: anyhow::Result<Shrunk>,
     /// How many of how many nearby runs fail.
     pub nearby: anyhow::Result<Option<(u32, u32)>>,
 }
@@ -54,8 +65,10 @@ pub(super) async fn examine(
     parallel: usize,
     observer: &dyn SearchObserver,
 ) -> Examined {
-    let smallest =
-        if shrinks { shrink(shared, (&run, &signature), shrinking, pace, observer).await } else { Ok(None) };
+    let smallest = match shrinks {
+        true => shrink(shared, (&run, symptom_of(&signature)), (shrinking, pace, parallel), observer).await,
+        false => Ok(Shrunk::default()),
+    };
     let mut nearby = Ok(None);
     if shared.provider.runs_in_simulator() && !shared.stop.is_stopped() {
         observer.hunt_noted("measuring how often nearby runs fail, so that `squall replay` can verify a fix");
@@ -71,10 +84,9 @@ pub(super) async fn examine(
 async fn shrink(
     shared: &Shared<'_>,
     (run, signature): (&str, &str),
-    limit: Duration,
-    pace: Pace,
+    (limit, pace, parallel): (Duration, Pace, usize),
     observer: &dyn SearchObserver,
-) -> anyhow::Result<Option<String>> {
+) -> anyhow::Result<Shrunk> {
     let stored = Stored::read(&shared.dir.join(run))?;
     // A run can be the example of several findings.
     let numbered = (2..).map(|number| format!("smallest-{number}.yaml"));
@@ -84,6 +96,16 @@ async fn shrink(
     remove(&scratch)?;
     std::fs::create_dir_all(&scratch)?;
     let stop = Stop::following(&shared.stop);
+    let (file, path) = (stored.dir.join(&name), format!("{run}/{name}"));
+    if shared.provider.is_deterministic() {
+        let wanted = wanted(&stored, shared.keep_going.then_some(signature));
+        let mut lab = Lab::new(shared.registry, shared.provider.clone(), wanted, &scratch, &stop);
+        (lab.pace, lab.parallel) = (pace, parallel);
+        let inquiry = Inquiry { stored: &stored, file, times: TRIES, limit, is_thorough: false };
+        let explained = at_most(inquiry.run(&mut lab, observer), 2 * limit, shared, &stop).await?;
+        let Some(Explained { smallest, story }) = explained else { return Ok(Shrunk::default()) };
+        return Ok(Shrunk { smallest: smallest.expected.map(|_| path), story });
+    }
     let mut runs =
         Rerunner::for_results(shared.registry, scratch, shared.provider.clone(), stop.clone(), observer);
     runs.pace = pace;
@@ -95,15 +117,19 @@ async fn shrink(
         let related = anomalies.iter().filter(|anomaly| Some(family(anomaly)) == its_family);
         shrinking.keep_only(related.map(|anomaly| (symptom.check.clone(), anomaly.kind.clone())).collect());
     }
-    let file = stored.dir.join(&name);
-    let mut work = std::pin::pin!(shrinking.run(&stored, &file));
-    // Shrinking checks its limit only between runs, and only once the failure has come again.
-    let tried = tokio::select! {
-        tried = &mut work => tried,
+    let tried = at_most(shrinking.run(&stored, &file), limit, shared, &stop).await?;
+    Ok(Shrunk { smallest: (tried.found > 0).then_some(path), story: None })
+}
+
+/// Raises `stop` after `limit` in a hunt that keeps going. Shrinking itself checks its limit only between runs, and only
+/// once the failure has come again.
+async fn at_most<T>(work: impl Future<Output = T>, limit: Duration, shared: &Shared<'_>, stop: &Stop) -> T {
+    let mut work = std::pin::pin!(work);
+    tokio::select! {
+        done = &mut work => done,
         () = tokio::time::sleep(limit), if shared.keep_going => {
             stop.stop(INTERRUPTED);
             work.await
         }
-    };
-    Ok((tried?.found > 0).then(|| format!("{run}/{name}")))
+    }
 }

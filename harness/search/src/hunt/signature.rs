@@ -29,7 +29,7 @@ const ORDER_CYCLE: &str = "order-cycle";
 
 /// One thing that is wrong in a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Symptom {
+pub(crate) struct Symptom {
     pub signature: String,
     pub check: String,
     pub kind: String,
@@ -37,7 +37,7 @@ pub(super) struct Symptom {
 }
 
 /// The distinct symptoms of the run in `dir`, crashes first. There is at least one if the run failed.
-pub(super) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
+pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     if run.outcome != RunOutcome::Fail {
         return Vec::new();
     }
@@ -176,11 +176,26 @@ fn refusal(anomaly: &Anomaly) -> String {
 /// How a program ended, and the line of its log that says why, if there is one.
 fn exit_message(anomaly: &Anomaly) -> String {
     let how = anomaly.signature.rsplit('/').next().unwrap_or_default();
+    exit_line(anomaly).map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
+}
+
+fn exit_line(anomaly: &Anomaly) -> Option<&str> {
     let log = detail(anomaly, "log_end").unwrap_or_else(|| older::log_end(&anomaly.explanation));
     let with = |word: &&str| log.lines().rev().find(|line| line.to_lowercase().contains(*word));
     // After a signal such as SIGSEGV, ordinary errors in the log are a coincidence.
-    let words = if how.starts_with("signal") { &LAST_WORDS[..3] } else { &LAST_WORDS[..] };
-    words.iter().find_map(with).map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
+    let is_signal = anomaly.signature.rsplit('/').next().is_some_and(|how| how.starts_with("signal"));
+    (if is_signal { &LAST_WORDS[..3] } else { &LAST_WORDS[..] }).iter().find_map(with)
+}
+
+/// What a program of the run in `dir` said when it crashed, if the anomaly is a crash.
+pub(crate) fn last_words(dir: &Path, anomaly: &Anomaly) -> Option<String> {
+    match &*anomaly.kind {
+        "panic" if detail(anomaly, "complaint").is_none() => {
+            Some(panic_message(&dir.join("nodes").join(detail(anomaly, "node")?), anomaly))
+        }
+        "unexpected-exit" => exit_line(anomaly).map(str::to_owned),
+        _ => None,
+    }
 }
 
 /// The first words of a message, joined by hyphens, without what varies between runs: words with digits, identifiers

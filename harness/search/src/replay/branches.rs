@@ -1,7 +1,7 @@
 //! Runs branches of a stored run, several at a time, and says which of them have its anomaly.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::RunPlan;
@@ -10,10 +10,12 @@ use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
 use squall_history::History;
 use squall_reports::{Rate, RunOutcome, RunResult};
+use squall_simulated::internal::Snapshots;
 use tokio::task::JoinSet;
 
 use super::properties::Violated;
 use crate::deadline::{Pace, mark_if_hung, within};
+use crate::slots::Slots;
 use crate::stored::{Finding, Stored, findings};
 
 /// How much may be spent on the runs near a failure.
@@ -92,7 +94,9 @@ pub(super) struct Brancher<'a> {
     /// had to prove them, none of a fixed program would have a verdict.
     unproven: Vec<String>,
     origin: u64,
-    scratch: PathBuf,
+    slots: Slots,
+    /// The hash of the stored run.
+    hash: Option<String>,
     parallel: usize,
     stop: Stop,
     /// No run starts after this moment.
@@ -121,7 +125,8 @@ impl<'a> Brancher<'a> {
             goal: stored.findings(),
             unproven: stored.unproven_faults(),
             origin: origin(history),
-            scratch: scratch.to_owned(),
+            slots: Slots::new(scratch),
+            hash: stored.result.hash.clone(),
             parallel: budget.parallel.max(1),
             stop: stop.clone(),
             deadline: deadline(budget.time),
@@ -144,7 +149,8 @@ impl<'a> Brancher<'a> {
         loop {
             while running.len() < self.parallel && !done && !self.is_over() {
                 let Some(at) = times.next() else { break };
-                let (plan, job) = self.job(at)?;
+                let (plan, snapshots) = (self.branch(at), self.slots.take()?);
+                let job = self.job(&plan, &snapshots)?;
                 let (stop, violated, limit) =
                     (self.stop.clone(), self.violated.clone(), self.pace.limit(&plan, true));
                 running.spawn(async move {
@@ -152,37 +158,59 @@ impl<'a> Brancher<'a> {
                     let run = job.for_result_and(own.clone(), move |dir, _| violated.unevaluated(dir));
                     let (mut result, unevaluated) = within(limit, &stop, &own, run).await??;
                     mark_if_hung(&mut result, &own);
-                    anyhow::Ok((at, plan, result, unevaluated, begun.elapsed()))
+                    anyhow::Ok((at, plan, result, unevaluated, snapshots, begun.elapsed()))
                 });
             }
             let Some(ended) = running.join_next().await else { return Ok(()) };
-            let (at, plan, result, unevaluated, took) = ended??;
+            let (at, plan, result, unevaluated, snapshots, took) = ended??;
+            self.slots.give_back(snapshots, &result)?;
             self.pace.add(&result, took);
             let ending = Ending::of(&result, &self.goal);
             done |= enough(Tried { at, plan, ending, doubt: doubt(&result, ending, unevaluated) });
         }
     }
 
-    fn job(&mut self, at: u64) -> anyhow::Result<(RunPlan, Job)> {
+    /// Repeats the stored run through snapshots, and stops using them unless it is the same. Its programs must not have
+    /// changed.
+    pub async fn check_snapshots(&mut self) -> anyhow::Result<()> {
+        let (snapshots, own, begun) = (self.slots.take()?, Stop::default(), Instant::now());
+        let run = self.job(&self.plan, &snapshots)?.for_result(own.clone());
+        let result = within(self.pace.limit(&self.plan, true), &self.stop, &own, run).await??;
+        self.pace.add(&result, begun.elapsed());
+        self.slots.give_back(snapshots, &result)?;
+        if result.hash != self.hash {
+            self.slots.turn_off();
+        }
+        Ok(())
+    }
+
+    /// How often a snapshot was restored.
+    pub fn restored(&self) -> u32 {
+        self.slots.restored()
+    }
+
+    fn branch(&mut self, at: u64) -> RunPlan {
         self.started += 1;
         // Plans keep microseconds.
         let since_start = Duration::from_micros(if at == 0 { 0 } else { (self.origin + at) / 1000 });
         // A stored run may itself be a branch from this time, with a seed of an earlier search.
         let earlier = self.plan.simulation().branches.iter().fold(0, |sum, it| it.seed.wrapping_add(sum));
-        let plan = self.plan.branched(since_start, earlier.wrapping_add(self.started.into()));
-        let dir = self.scratch.join(format!(".nearby-{}-{}", std::process::id(), self.started));
+        self.plan.branched(since_start, earlier.wrapping_add(self.started.into()))
+    }
+
+    fn job(&self, plan: &RunPlan, snapshots: &Snapshots) -> anyhow::Result<Job> {
         let provider = plan.provider.make().map_err(Refused::from)?;
-        let job = Job::new(self.registry, &plan, false, dir, provider)?;
-        Ok((plan, job.with_optional_faults(&self.unproven)))
+        let job = Job::new(self.registry, plan, false, snapshots.run_folder(), provider)?;
+        Ok(job.with_optional_faults(&self.unproven).with_snapshots(snapshots.clone()))
     }
 }
 
 /// The moment `time` from now, or one far away if there is no such moment.
-pub(super) fn deadline(time: Duration) -> Instant {
+pub(crate) fn deadline(time: Duration) -> Instant {
     Instant::now() + time.min(Duration::from_secs(u32::MAX.into()))
 }
 
 /// Nanoseconds from the start of the simulation to time 0 of its history.
-pub(super) fn origin(history: &History) -> u64 {
+pub(crate) fn origin(history: &History) -> u64 {
     history.run.as_deref().map_or(0, |header| squall_simulated::origin(header.started_unix_nanos))
 }

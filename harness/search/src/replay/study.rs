@@ -51,7 +51,8 @@ pub(crate) async fn study(
     let mut start = Rate::at(0);
     measure(&mut brancher, &mut start, budget.runs).await?;
     brancher.deadline = Instant::now() + end.saturating_duration_since(Instant::now()) * 3 / 4;
-    if start.failed < start.runs {
+    if start.failed < start.runs && !brancher.is_over() {
+        brancher.check_snapshots().await?;
         nearby.inevitable = bisect(&mut brancher, (summary.virtual_seconds * 1e9) as u64).await?;
     }
     brancher.deadline = end;
@@ -70,6 +71,7 @@ pub(crate) async fn study(
         nearby.inevitable = Some(inevitable(None, 0, start.runs));
     }
     nearby.rates.insert(0, start);
+    nearby.restored = brancher.restored();
     if stop.is_stopped() {
         return Ok(None);
     }

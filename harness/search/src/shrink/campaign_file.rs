@@ -1,70 +1,82 @@
 //! Writes a resolved run as a standalone campaign file.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::Context as _;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{Campaign, Choice, RunPlan, StepPlan};
 use squall_campaign::{Refused, Registry};
 use squall_engine::units::format_duration;
 
+use super::flow::{flow, pairs};
 use crate::stored::Finding;
 
-/// Renders the campaign. It expects the anomalies in `goal`.
+/// Renders the campaign, without the values that are defaults. It expects the anomalies in `goal`.
 pub(crate) fn campaign(
     plan: &RunPlan,
     goal: &BTreeSet<Finding>,
-    (found, times): (u32, u32),
+    tries: (u32, u32),
+    registry: &Registry,
 ) -> anyhow::Result<String> {
-    let plan = &plan.with_absolute_paths();
+    let (plan, mut workload) = (&plan.with_absolute_paths(), plan.workload.clone());
+    let short = render(plan, &workload, goal, tries);
+    if first_plan(&short, registry).is_ok_and(|read| read.consistency == plan.consistency) {
+        return Ok(short);
+    }
+    workload.options["consistency"] = plan.consistency.clone().into();
+    Ok(render(plan, &workload, goal, tries))
+}
+
+fn render(plan: &RunPlan, workload: &Choice, goal: &BTreeSet<Finding>, (found, times): (u32, u32)) -> String {
     let anomalies: BTreeSet<&String> = goal.iter().map(|(_, kind)| kind).collect();
     let mut expect = json!({ "invalid": anomalies });
     if found < times {
         // The failure is intermittent, so one failure among the repeats is enough.
         expect["at_least"] = format!("1 of {times}").into();
     }
-    let mut workload = plan.workload.clone();
-    if !workload.options.is_object() {
-        workload.options = json!({});
-    }
-    workload.options["consistency"] = plan.consistency.clone().into();
-    let file = json!({
-        "name": "smallest",
-        "seed": plan.seed,
-        "nodes": plan.nodes,
-        "concurrency": plan.workers,
-        "rate": plan.rate,
-        "warm_up": format_duration(plan.warm_up),
-        "time_limit": format_duration(plan.time_limit),
-        "op_timeout": format_duration(plan.op_timeout),
-        "targets": [choice(&plan.target)],
-        "workloads": [choice(&workload)],
-        "schedule": plan.schedule.iter().map(step).collect::<Vec<_>>(),
-        "expect": expect,
-    });
-    let mut file = file.as_object().cloned().unwrap_or_default();
-    if plan.schedule.is_empty() {
-        file.remove("schedule");
-    }
-    let default = Campaign::default();
-    for (key, value, default) in [
-        ("ready_limit", Some(plan.ready_limit), Some(default.ready_limit)),
-        ("recovery_limit", Some(plan.recovery_limit), Some(default.recovery_limit)),
-        ("watchdog", plan.watchdog, default.watchdog),
-    ] {
-        if value != default {
-            file.insert(key.into(), value.map(format_duration).into());
-        }
-    }
-    if plan.liveness != default.liveness {
-        file.insert("liveness".into(), json!(plan.liveness));
-    }
     // The seed reproduces a run only on the same deterministic provider, and a provider's file names the cluster.
-    if plan.provider.kind().file.is_some() || plan.provider.make().is_ok_and(|p| p.is_deterministic()) {
-        file.insert("provider".into(), json!(plan.provider));
-    }
-    let yaml = serde_yaml::to_string(&file).context("a campaign cannot be written as YAML")?;
-    Ok(format!("# The smallest campaign that was found to fail: in {found} of {times} tries.\n{yaml}"))
+    let has_provider =
+        plan.provider.kind().file.is_some() || plan.provider.make().is_ok_and(|p| p.is_deterministic());
+    let default = Campaign::default();
+    let op_timeout = if has_provider { &plan.provider } else { &default.provider }.kind().op_timeout;
+    let unless = |value: Json, default: Json| (value != default).then_some(value);
+    let time = |value: Duration, default: Duration| (value != default).then(|| format_duration(value).into());
+    let rate =
+        plan.rate.0.filter(|rate| rate.fract() == 0.0).map_or(json!(plan.rate), |rate| json!(rate as u64));
+    let keys = [
+        ("name", Some("smallest".into())),
+        ("provider", has_provider.then(|| json!(plan.provider))),
+        ("seed", Some(plan.seed.into())),
+        ("targets", Some(json!([choice(&plan.target)]))),
+        ("nodes", Some(plan.nodes.into())),
+        ("workloads", Some(json!([choice(workload)]))),
+        ("concurrency", unless(plan.workers.into(), default.concurrency.workers(plan.nodes).into())),
+        ("rate", (plan.rate != default.rate).then_some(rate)),
+        ("warm_up", time(plan.warm_up, default.warm_up)),
+        ("time_limit", time(plan.time_limit, default.time_limit)),
+        ("op_timeout", time(plan.op_timeout, op_timeout)),
+        ("ready_limit", time(plan.ready_limit, default.ready_limit)),
+        ("recovery_limit", time(plan.recovery_limit, default.recovery_limit)),
+        ("watchdog", plan.watchdog.map(|delay| format_duration(delay).into())),
+        ("liveness", unless(json!(plan.liveness), json!(default.liveness))),
+    ];
+    let mut lines =
+        vec![format!("# The smallest campaign that was found to fail: in {found} of {times} tries.")];
+    lines.extend(keys.into_iter().filter_map(|(key, value)| Some(format!("{key}: {}", flow(&value?)))));
+    lines.extend(plan.schedule.first().map(|_| "schedule:".to_owned()));
+    lines.extend(plan.schedule.iter().map(|it| format!("  - {}", step(it))));
+    format!("{}\nexpect: {}\n", lines.join("\n"), flow(&expect))
+}
+
+/// A rendered campaign whose target has the path `name`.
+pub(crate) fn with_target(campaign: &str, target: &Choice, name: &str) -> String {
+    let moved =
+        format!("targets: {}", flow(&json!([choice(&Choice { name: name.to_owned(), ..target.clone() })])));
+    campaign
+        .lines()
+        .map(|line| format!("{}\n", if line.starts_with("targets: ") { moved.as_str() } else { line }))
+        .collect()
 }
 
 /// The plan as it will be read back from the written file, including its name.
@@ -73,34 +85,40 @@ pub(crate) fn as_written(
     goal: &BTreeSet<Finding>,
     registry: &Registry,
 ) -> anyhow::Result<RunPlan> {
-    let campaign = Campaign::parse("the smaller campaign", &campaign(plan, goal, (1, 1))?);
-    let plans = campaign.map_err(Refused::from)?.resolve(registry)?;
+    first_plan(&campaign(plan, goal, (1, 1), registry)?, registry)
+}
+
+fn first_plan(text: &str, registry: &Registry) -> anyhow::Result<RunPlan> {
+    let plans = Campaign::parse("the smaller campaign", text).map_err(Refused::from)?.resolve(registry)?;
     plans.into_iter().next().context("a campaign has no run")
 }
 
 fn choice(choice: &Choice) -> Json {
-    if choice.options.is_null() {
-        choice.name.clone().into()
-    } else {
-        json!({ &choice.name: choice.options })
+    match choice.options.as_object().is_some_and(|options| !options.is_empty()) {
+        true => json!({ &choice.name: choice.options }),
+        false => choice.name.clone().into(),
     }
 }
 
-fn step(step: &StepPlan) -> Json {
-    let mut map = Map::new();
-    if let Some(at) = step.at {
-        map.insert("at".into(), format_duration(at).into());
-    }
-    if let Some(after) = &step.after {
-        map.insert("after".into(), serde_json::to_value(after).unwrap_or_default());
-        map.insert("times".into(), step.times.into());
-    }
-    map.insert("fault".into(), step.faults.iter().map(choice).collect());
-    map.insert("for".into(), format_duration(step.lasts).into());
-    if !step.plan.is_empty() {
-        map.insert("plan".into(), step.plan.clone().into());
-    }
-    map.into()
+fn step(step: &StepPlan) -> String {
+    let (fault, on) = match &step.faults[..] {
+        [only] => {
+            let mut only = only.clone();
+            let on = only.options.as_object_mut().and_then(|options| options.remove("on"));
+            (choice(&only), on)
+        }
+        several => (several.iter().map(choice).collect(), None),
+    };
+    let keys = [
+        ("at", step.at.map(|at| format_duration(at).into())),
+        ("after", step.after.as_ref().map(|after| json!(after))),
+        ("times", step.after.as_ref().map(|_| step.times.into())),
+        ("fault", Some(fault)),
+        ("on", on),
+        ("for", Some(format_duration(step.lasts).into())),
+        ("plan", (!step.plan.is_empty()).then(|| step.plan.clone().into())),
+    ];
+    pairs(keys.iter().filter_map(|(key, value)| Some((*key, value.as_ref()?))))
 }
 
 #[cfg(test)]
@@ -113,7 +131,7 @@ mod tests {
         let registry = Registry::default();
         let plan = Campaign::parse("a", text).unwrap().resolve(&registry).unwrap().remove(0);
         let goal = [("linearizable".to_owned(), "nonlinearizable".to_owned())].into();
-        let written = campaign(&plan, &goal, (3, 3)).unwrap();
+        let written = campaign(&plan, &goal, (3, 3), &registry).unwrap();
         assert!(written.starts_with("# ") && written.contains("3 of 3"));
         let again = Campaign::parse("b", &written).unwrap().resolve(&registry).unwrap().remove(0);
         assert_eq!(
@@ -123,7 +141,7 @@ mod tests {
         assert_eq!((again.seed, again.nodes, again.workers), (plan.seed, plan.nodes, plan.workers));
         let limits = |plan: &RunPlan| (plan.watchdog, plan.ready_limit, plan.recovery_limit, plan.liveness);
         assert_eq!(limits(&again), limits(&plan));
-        let sometimes = campaign(&plan, &goal, (1, 3)).unwrap();
+        let sometimes = campaign(&plan, &goal, (1, 3), &registry).unwrap();
         let plans = Campaign::parse("b", &sometimes).unwrap().resolve(&registry).unwrap();
         assert_eq!(plans.len(), 3, "{sometimes}");
     }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{RunPlan, StepPlan};
 use squall_campaign::internal::descriptions;
@@ -23,22 +23,28 @@ const SHORTEST: Duration = Duration::from_millis(500);
 /// The time to keep after the last fault. Anomalies rarely appear later.
 const TAIL: Duration = Duration::from_secs(2);
 
-/// All candidates that are valid with this registry.
-pub(crate) fn candidates(plan: &RunPlan, registry: &Registry) -> Vec<Candidate> {
+/// The candidates for any provider. Only those that pass [`works`] can run.
+pub(crate) fn candidates(plan: &RunPlan) -> Vec<Candidate> {
     let mut all = Vec::new();
     fewer_faults(plan, &mut all);
     less_time(plan, &mut all);
-    fewer_nodes(plan, registry, &mut all);
+    fewer_nodes(plan, &mut all);
     fewer_clients(plan, &mut all);
     fewer_keys(plan, &mut all);
     shorter_faults(plan, &mut all);
-    let works = |c: &Candidate| {
-        let spec = c.plan.spec(registry, PathBuf::new());
-        spec.is_ok_and(|spec| squall_engine::run::check(&spec).is_ok())
-            && c.plan.check_feasible(registry).is_ok()
-    };
-    all.retain(|c| works(c));
     all
+}
+
+/// Whether a plan is valid with this registry.
+pub(crate) fn works(plan: &RunPlan, registry: &Registry) -> bool {
+    plan.nodes >= descriptions(registry).nodes_needed(&plan.target)
+        && plan.spec(registry, PathBuf::new()).is_ok_and(|spec| squall_engine::run::check(&spec).is_ok())
+        && plan.check_feasible(registry).is_ok()
+}
+
+/// A step in a few words.
+pub(super) fn label(step: &StepPlan) -> String {
+    format!("{} at {:.2} s", step.faults[0].name, step.at.unwrap_or_default().as_secs_f64())
 }
 
 fn push(all: &mut Vec<Candidate>, what: String, plan: RunPlan) {
@@ -53,9 +59,14 @@ fn fewer_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {
         for from in (0..count).step_by(chunk) {
             let gone = from..(from + chunk).min(count);
             let mut schedule = plan.schedule.clone();
-            let kinds: Vec<String> =
-                schedule.drain(gone).flat_map(|step| step.faults).map(|choice| choice.name).collect();
-            push(all, format!("without {}", kinds.join(", ")), RunPlan { schedule, ..plan.clone() });
+            let more =
+                if gone.len() > 1 { format!(" and the next {}", gone.len() - 1) } else { String::new() };
+            schedule.drain(gone);
+            push(
+                all,
+                format!("without {}{more}", label(&plan.schedule[from])),
+                RunPlan { schedule, ..plan.clone() },
+            );
         }
         chunk /= 2;
     }
@@ -84,11 +95,14 @@ fn less_time(plan: &RunPlan, all: &mut Vec<Candidate>) {
     }
 }
 
-fn fewer_nodes(plan: &RunPlan, registry: &Registry, all: &mut Vec<Candidate>) {
-    let allowed = descriptions(registry).nodes_needed(&plan.target)..plan.nodes;
-    for nodes in [1, 3, 5, 7].into_iter().filter(|nodes| allowed.contains(nodes)) {
-        let schedule: Option<Vec<StepPlan>> =
-            plan.schedule.iter().map(|s| fitted(s, nodes as usize)).collect();
+fn fewer_nodes(plan: &RunPlan, all: &mut Vec<Candidate>) {
+    for nodes in [1, 3, 5, 7].into_iter().filter(|nodes| *nodes < plan.nodes) {
+        let mut named = Vec::new();
+        let schedule: Option<Vec<StepPlan>> = plan
+            .schedule
+            .iter()
+            .map(|s| renamed(fitted(s, nodes as usize)?, (plan.nodes, nodes), &mut named))
+            .collect();
         if let Some(schedule) = schedule {
             let workers = plan.workers.min((plan.workers * nodes / plan.nodes).max(2));
             push(all, format!("{nodes} nodes"), RunPlan { nodes, workers, schedule, ..plan.clone() });
@@ -99,6 +113,34 @@ fn fewer_nodes(plan: &RunPlan, registry: &Registry, all: &mut Vec<Candidate>) {
 /// Adapts a step to a smaller cluster by dropping the removed nodes. Returns `None` if it cannot be adapted.
 fn fitted(step: &StepPlan, nodes: usize) -> Option<StepPlan> {
     Some(StepPlan { plan: for_fewer_nodes(&step.plan, nodes)?, ..step.clone() })
+}
+
+/// Gives the victims that a step names the first numbers, in the order of `named`. All nodes stay all, and a minority
+/// stays one.
+fn renamed(mut step: StepPlan, (before, nodes): (u32, u32), named: &mut Vec<Json>) -> Option<StepPlan> {
+    let Some(on) = step.faults[0].options.get_mut("on") else { return Some(step) };
+    let mut victims = on.as_array().cloned().unwrap_or_else(|| vec![on.clone()]);
+    if victims
+        .iter()
+        .any(|it| it.as_str().and_then(|name| name.strip_prefix('n')?.parse::<u32>().ok()).is_none())
+    {
+        return Some(step);
+    }
+    if victims.len() == before as usize {
+        *on = (1..=nodes).map(|number| format!("n{number}")).collect();
+        return Some(step);
+    }
+    victims.truncate(
+        if 2 * victims.len() < before as usize { (nodes - 1) / 2 } else { nodes - 1 }.max(1) as usize
+    );
+    for victim in &mut victims {
+        if !named.contains(victim) {
+            named.push(victim.clone());
+        }
+        *victim = format!("n{}", named.iter().position(|it| it == victim)? + 1).into();
+    }
+    *on = if victims.len() == 1 { victims.remove(0) } else { victims.into() };
+    Some(step)
 }
 
 fn fewer_clients(plan: &RunPlan, all: &mut Vec<Candidate>) {
@@ -128,7 +170,7 @@ fn shorter_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {
         if lasts < step.lasts {
             let mut schedule = plan.schedule.clone();
             schedule[place].lasts = lasts;
-            let what = format!("`{}` for {:.1} s", step.faults[0].name, lasts.as_secs_f64());
+            let what = format!("{} for {:.1} s", label(step), lasts.as_secs_f64());
             push(all, what, RunPlan { schedule, ..plan.clone() });
         }
     }
@@ -143,6 +185,10 @@ mod tests {
         Campaign::parse("c", text).unwrap().resolve(&Registry::default()).unwrap().remove(0)
     }
 
+    fn candidates(plan: &RunPlan, registry: &Registry) -> Vec<Candidate> {
+        super::candidates(plan).into_iter().filter(|it| works(&it.plan, registry)).collect()
+    }
+
     const FIVE: &str = "nodes: 5\nschedule:\n  - {at: 4s, fault: kill, for: 3s, plan: {targets: one, nodes: [4]}}\n  - {at: 6s, fault: pause, for: 2s, plan: {targets: minority, nodes: [0, 1]}}\n";
 
     #[test]
@@ -151,13 +197,13 @@ mod tests {
         let said: Vec<String> = candidates(&plan, &Registry::default()).into_iter().map(|c| c.what).collect();
         // A step targets the fifth node, so there is no candidate with fewer nodes.
         for what in [
-            "without kill",
-            "without pause",
+            "without kill at 4.00 s",
+            "without pause at 6.00 s",
             "a main phase of 10.0 s",
             "3.5 s earlier",
             "5 clients",
             "1 key",
-            "`kill` for 1.5 s",
+            "kill at 4.00 s for 1.5 s",
         ] {
             assert!(said.iter().any(|s| s == what), "{what} is not among {said:?}");
         }

@@ -3,10 +3,14 @@
 //! The run's injections become a fixed schedule. The plan is then reduced one change at a time while the anomaly still
 //! appears: fewer faults, less time, fewer nodes, fewer clients, fewer keys, shorter faults. Real clusters fail
 //! intermittently, so each candidate runs several times and is accepted if it fails at least half as often as the
-//! original.
+//! original. `reduce` does the same for deterministic providers, where one failing run is enough.
 
 pub(crate) mod campaign_file;
 mod candidates;
+pub(crate) mod events;
+mod finer;
+mod flow;
+pub(crate) mod reduce;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -19,9 +23,10 @@ use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
 
 use crate::SearchObserver;
+use crate::explain::{Explained, Inquiry, lab_in};
 use crate::rerun::Rerunner;
 use crate::stored::{Finding, Stored};
-use candidates::{Candidate, candidates};
+use candidates::{Candidate, candidates, works};
 
 /// How to shrink a run.
 #[derive(Clone, Debug)]
@@ -76,18 +81,44 @@ pub async fn shrink(
         let text = format!("{} found no anomaly: there is nothing to shrink", stored.dir.display());
         return Err(Refused::new(text).into());
     }
-    let runs =
-        Rerunner::new(registry, &options.store, "shrink", &stored.plan.provider, stop.clone(), observer)?;
     let file = options.output.clone().unwrap_or_else(|| stored.dir.join("smallest.yaml"));
-    let mut shrinking = Shrinking::new(registry, runs, &stored, options.times, options.time_limit);
-    let shrunk = shrinking.run(&stored, &file).await?;
-    Ok(shrinking.summary(&stored, &shrunk, &file))
+    let (mut goal, (times, limit)) = (stored.findings(), (options.times, options.time_limit));
+    let (Tried { plan, found, times }, runs) = if stored
+        .plan
+        .provider
+        .make()
+        .map_err(Refused::from)?
+        .is_deterministic()
+    {
+        let mut lab = lab_in(&options.store, registry, &stored, stop)?;
+        let inquiry = Inquiry { stored: &stored, file: file.clone(), times, limit, is_thorough: false };
+        let mut tried = Tried { plan: stored.plan.clone(), found: 0, times: 1 };
+        if let Some(Explained { smallest, story }) = inquiry.run(&mut lab, observer).await? {
+            story.iter().for_each(|story| observer.explained(story, &stored.dir));
+            (tried.plan, tried.found) = (smallest.failure.plan, smallest.expected.is_some().into());
+            goal = smallest.expected.unwrap_or(goal);
+        }
+        (tried, lab.runs)
+    } else {
+        let runs =
+            Rerunner::new(registry, &options.store, "shrink", &stored.plan.provider, stop.clone(), observer)?;
+        let mut shrinking = Shrinking::new(registry, runs, &stored, times, limit);
+        (shrinking.run(&stored, &file).await?, shrinking.tried)
+    };
+    Ok(ShrinkSummary {
+        schema_version: SCHEMA_VERSION,
+        run: stored.dir.to_string_lossy().into_owned(),
+        file: (found > 0).then(|| file.to_string_lossy().into_owned()),
+        anomalies: Vec::from_iter(goal.into_iter().map(|(_, kind)| kind).collect::<BTreeSet<_>>()),
+        found,
+        times,
+        runs,
+        steps: plan.schedule.len(),
+        nodes: plan.nodes,
+        workers: plan.workers,
+        time_limit_seconds: plan.time_limit.as_secs_f64(),
+    })
 }
-
-/// With a deterministic provider, the original run gets this many times more seeds than a candidate.
-const BASELINE_FACTOR: u32 = 10;
-/// If the first seeds, up to this number, all end in a harness error, further ones are not tried.
-const BROKEN_SEEDS_MAX: u32 = 3;
 
 /// A run that was tried, and how often it failed.
 pub(super) struct Tried {
@@ -96,6 +127,7 @@ pub(super) struct Tried {
     times: u32,
 }
 
+/// Shrinks a run of a provider that is not deterministic.
 pub(super) struct Shrinking<'a> {
     registry: &'a Registry,
     runs: Rerunner<'a>,
@@ -136,12 +168,7 @@ impl<'a> Shrinking<'a> {
     /// Shrinks the run and writes the campaign to `file`. Writes nothing if the failure cannot be reproduced.
     pub async fn run(&mut self, stored: &Stored, file: &Path) -> anyhow::Result<Tried> {
         let plan = RunPlan { schedule: stored.steps(false)?, faults: Vec::new(), ..stored.plan.clone() };
-        let first = match self.runs.is_deterministic() {
-            // Fixing the schedule changes the run, so it may take several seeds to fail again. The time limit does
-            // not apply: without a failure there is nothing to write.
-            true => self.try_seeds(&plan, BASELINE_FACTOR * self.times, None).await?,
-            false => self.attempt(&plan, None).await?,
-        };
+        let first = self.attempt(&plan, None).await?;
         if first.found == 0 && self.runs.is_interrupted() {
             self.runs.observer.shrink_stopped(true);
             return Ok(first);
@@ -154,13 +181,13 @@ impl<'a> Shrinking<'a> {
             return Ok(first);
         }
         let mut best = self.reduce(first).await?;
-        if !self.runs.is_interrupted() && !self.runs.is_deterministic() {
+        if !self.runs.is_interrupted() {
             // Measure the final campaign's failure rate without stopping early.
             let again = self.attempt(&best.plan, None).await?;
             // The campaign has failed before, even if it does not now.
             best = if again.found > 0 { again } else { Tried { times: best.times + again.times, ..best } };
         }
-        let text = campaign_file::campaign(&best.plan, &self.goal, (best.found, best.times))?;
+        let text = campaign_file::campaign(&best.plan, &self.goal, (best.found, best.times), self.registry)?;
         store::write(file, text.as_bytes())?;
         self.runs.observer.shrink_finished(file, best.found, best.times);
         Ok(best)
@@ -171,7 +198,9 @@ impl<'a> Shrinking<'a> {
     async fn reduce(&mut self, mut best: Tried) -> anyhow::Result<Tried> {
         let enough = best.found.div_ceil(2);
         'again: loop {
-            for Candidate { what, plan } in candidates(&best.plan, self.registry) {
+            for Candidate { what, plan } in
+                candidates(&best.plan).into_iter().filter(|it| works(&it.plan, self.registry))
+            {
                 if Instant::now() >= self.until || self.runs.is_interrupted() {
                     self.runs.observer.shrink_stopped(self.runs.is_interrupted());
                     break 'again;
@@ -195,72 +224,8 @@ impl<'a> Shrinking<'a> {
     }
 
     async fn attempt(&mut self, plan: &RunPlan, enough: Option<u32>) -> anyhow::Result<Tried> {
-        if self.runs.is_deterministic() {
-            return self.try_seeds(plan, self.times, Some(self.until)).await;
-        }
         let (found, times) = self.runs.tries(plan, &self.wanted, self.times, enough).await?;
         self.tried += times;
         Ok(Tried { plan: plan.clone(), found, times })
-    }
-
-    /// Tries successive seeds until one fails, because repeating a deterministic run shows nothing new.
-    async fn try_seeds(
-        &mut self,
-        plan: &RunPlan,
-        most: u32,
-        until: Option<Instant>,
-    ) -> anyhow::Result<Tried> {
-        let mut times = 0;
-        while times < most
-            && !self.runs.is_interrupted()
-            && (times < BROKEN_SEEDS_MAX || self.runs.only_errors().is_none())
-            && (times == 0 || until.is_none_or(|end| Instant::now() < end))
-        {
-            let seed = plan.seed.wrapping_add(times.into());
-            let failed = self.try_as_written(&RunPlan { seed, ..plan.clone() }).await?;
-            times += 1;
-            if let Some(plan) = failed {
-                return Ok(Tried { plan, found: 1, times: 1 });
-            }
-        }
-        Ok(Tried { plan: plan.clone(), found: 0, times })
-    }
-
-    /// Runs a plan as its campaign file would, and returns that form if it fails as the file expects. A smaller run can
-    /// show further anomalies. The file must expect them too, and that changes the run, so it is then tried again.
-    async fn try_as_written(&mut self, plan: &RunPlan) -> anyhow::Result<Option<RunPlan>> {
-        let mut goal = self.goal.clone();
-        for _ in 0..2 {
-            let written = campaign_file::as_written(plan, &goal, self.registry)?;
-            let (found, _) = self.runs.tries(&written, &self.wanted, 1, None).await?;
-            self.tried += 1;
-            if found == 0 {
-                break;
-            }
-            if self.runs.shown.is_subset(&goal) {
-                self.goal = goal;
-                return Ok(Some(written));
-            }
-            goal.extend(self.runs.shown.iter().cloned());
-        }
-        Ok(None)
-    }
-
-    fn summary(&self, stored: &Stored, shrunk: &Tried, file: &Path) -> ShrinkSummary {
-        let anomalies: BTreeSet<String> = self.goal.iter().map(|(_, kind)| kind.clone()).collect();
-        let Tried { plan, found, times } = shrunk;
-        ShrinkSummary {
-            schema_version: SCHEMA_VERSION,
-            run: stored.dir.to_string_lossy().into_owned(),
-            file: (*found > 0).then(|| file.to_string_lossy().into_owned()),
-            anomalies: anomalies.into_iter().collect(),
-            found: *found,
-            times: *times,
-            runs: self.tried,
-            steps: plan.schedule.len(),
-            nodes: plan.nodes,
-            workers: plan.workers,
-            time_limit_seconds: plan.time_limit.as_secs_f64(),
-        }
     }
 }

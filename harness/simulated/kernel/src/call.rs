@@ -112,6 +112,9 @@ impl Kernel {
                 program.put_u64(c, &self.links.counters(a as usize, b as usize).numbers());
                 0
             }
+            own::ACCEPTED if a.max(b) <= address::UNBOUND as u64 => {
+                self.links.accepted(a as usize, b as usize) as i64
+            }
             own::POINTS => self.points_call(call.args, program),
             own::DISK => {
                 self.ask = crate::Ask::Disk;

@@ -84,7 +84,7 @@ pub use signal::{Delivery, Info};
 pub use socket::ListedSocket;
 pub use squall_link::{Policy, Shape};
 #[doc(hidden)]
-pub use stream::ReplyRule;
+pub use stream::{LostReply, ReplyRule};
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
 pub use unsupported::{Text, Use, Uses};
@@ -136,6 +136,8 @@ pub mod own {
     pub const LOSE_REPLIES: u64 = 0x5351_0009;
     /// Removes the rules of a fault, by its id. Returns how many replies were lost.
     pub const KEEP_REPLIES: u64 = 0x5351_000a;
+    /// Returns how many connections were established over a link: from, to.
+    pub const ACCEPTED: u64 = 0x5351_000b;
     /// Controls failpoints and thread schedules: a [`crate::points::request`] and its arguments.
     pub const POINTS: u64 = 0x5351_0020;
 }

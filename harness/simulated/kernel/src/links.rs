@@ -32,16 +32,14 @@ pub struct Counters {
     pub reset: u64,
     /// Dropped because their connection is half-open.
     pub silenced: u64,
-    /// Connections that the receiver has accepted.
-    pub accepted: u64,
 }
 
 impl Counters {
     /// Encodes the counters as the result of a system call.
-    pub fn numbers(&self) -> [u64; 12] {
+    pub fn numbers(&self) -> [u64; 11] {
         let Counters { delivered: [delivered, bytes], cut, lost, delayed, overflowed, .. } = *self;
-        let Counters { duplicated, reordered, corrupted, reset: r, silenced: s, accepted, .. } = *self;
-        [delivered, bytes, cut, lost, delayed, overflowed, duplicated, reordered, corrupted, r, s, accepted]
+        let Counters { duplicated, reordered, corrupted, reset, silenced, .. } = *self;
+        [delivered, bytes, cut, lost, delayed, overflowed, duplicated, reordered, corrupted, reset, silenced]
     }
 }
 
@@ -51,6 +49,8 @@ impl Counters {
 struct LinkState {
     policy: Policy,
     counters: Counters,
+    /// Connections that the receiver has accepted.
+    accepted: u64,
     /// Since when it has this policy.
     since: u64,
     model: squall_link::Link,
@@ -114,9 +114,14 @@ impl Links {
             corrupted: 0,
             reset: 0,
             silenced: 0,
-            accepted: 0,
         };
-        let state = LinkState { policy: Policy::CLEAR, counters, since: 0, model: squall_link::Link::IDLE };
+        let state = LinkState {
+            policy: Policy::CLEAR,
+            counters,
+            accepted: 0,
+            since: 0,
+            model: squall_link::Link::IDLE,
+        };
         let port = PortState { link: [0; 2], port: 0, policy: Policy::CLEAR, since: 0 };
         Links { states: [[state; UNBOUND + 1]; UNBOUND + 1], ports: [port; PORTS], ports_len: 0 }
     };
@@ -124,7 +129,7 @@ impl Links {
     /// Sets a policy.
     pub fn set(&mut self, from: usize, to: usize, policy: Policy, now: u64) {
         let state = &mut self.states[from][to];
-        *state = LinkState { policy, counters: state.counters, since: now, model: squall_link::Link::IDLE };
+        *state = LinkState { policy, since: now, model: squall_link::Link::IDLE, ..*state };
     }
 
     /// Sets the policy of one port of a link, or removes it. Returns false if there is no room for it.
@@ -165,8 +170,12 @@ impl Links {
     /// Counts a connection that was established over a link.
     pub(crate) fn count_accepted(&mut self, link: Link) {
         if let Some(Route { from, to, .. }) = link {
-            self.states[from][to].counters.accepted += 1;
+            self.states[from][to].accepted += 1;
         }
+    }
+
+    pub(crate) fn accepted(&self, from: usize, to: usize) -> u64 {
+        self.states[from][to].accepted
     }
 
     /// Decides whether a delivered packet has a flipped bit.

@@ -9,7 +9,7 @@ mod splice;
 pub(crate) use buffers::{Buffers, PARTS_MAX, Span};
 pub(crate) use pipe::Pipe;
 pub(crate) use replies::Replies;
-pub use replies::ReplyRule;
+pub use replies::{LostReply, ReplyRule};
 pub(crate) use segments::ANSWER;
 
 use crate::end::Cargo;

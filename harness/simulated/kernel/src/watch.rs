@@ -1,6 +1,7 @@
 //! Lets the harness look at a running simulation without changing it: at a virtual time, or after certain system calls.
 
-use crate::{Call, Kernel, numbers as nr};
+use crate::file::Kind;
+use crate::{Call, Kernel, NEVER, State, address, numbers as nr};
 
 /// `O_WRONLY`, `O_RDWR`, `O_CREAT`, `O_DIRECTORY` and `O_PATH`: an `open` with one of these does not load a program.
 const NOT_LOADING: u64 = 0o10_200_103;
@@ -15,6 +16,8 @@ pub struct Watch {
     pub nodes: u64,
     /// Whether files that are opened for reading are reported.
     pub opens: bool,
+    /// Whether the nodes' writes to real files are reported.
+    pub writes: bool,
     /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
     pub looking: bool,
     /// The latest reported call and its result. The harness takes it.
@@ -27,6 +30,7 @@ impl Watch {
         from: 0,
         nodes: 0,
         opens: false,
+        writes: false,
         looking: false,
         reported: (Call { number: 0, args: [0; 6] }, 0),
         pending: false,
@@ -50,14 +54,33 @@ impl Watch {
 impl Kernel {
     /// Whether the harness wants to see this call, which is about to return.
     pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
+        let writes = self.watch.writes && self.has_written(call, result);
         let (host, watch) = (self.mine().host, &mut self.watch);
-        let wanted = (watch.from != 0 && self.now >= watch.from)
+        let wanted = writes
+            || (watch.from != 0 && self.now >= watch.from)
             || watch.nodes.checked_shr(host.into()).is_some_and(|nodes| nodes & 1 == 1)
             || (watch.opens && Watch::loads(call, result));
         if wanted {
             (watch.reported, watch.pending) = ((*call, result), true);
         }
         wanted
+    }
+
+    /// Whether this call of the running thread has written to a real file.
+    pub fn has_written(&self, call: &Call, result: i64) -> bool {
+        matches!(call.number, nr::WRITE | nr::WRITEV) && result > 0 && self.file(call.args[0]) == 0
+    }
+
+    /// Whether a thread waits without a timeout.
+    pub fn waits_for_ever(&self, thread: usize) -> bool {
+        self.threads[thread].state == State::Waiting && self.threads[thread].until == NEVER
+    }
+
+    /// The host and port at the other end of the TCP connection on which a thread is blocked.
+    pub fn awaited_peer(&self, thread: usize) -> Option<(u8, u16)> {
+        let file = &self.files[self.file_awaited_by(thread)];
+        let is_connected = file.kind == Kind::Stream && !file.is_unix();
+        Some((address::host_of(file.remote.ip, file.host).filter(|_| is_connected)?, file.remote.port))
     }
 
     /// Starts a branch: all later random decisions come from `seed`.

@@ -29,11 +29,15 @@ pub(crate) enum Ask {
     Lose(PowerLoss),
     SetFaults(Vec<DiskFault>),
     Counters,
+    /// Whether the injection with this id takes place. The question's node does not matter.
+    Permit(u32),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Answer {
     Done,
+    /// The injection does not take place.
+    Denied,
     Lost(Discarded),
     Counters(DiskCounters),
     /// Why not.

@@ -20,7 +20,7 @@ const CHUNK: u64 = 64 * PAGE as u64;
 pub(super) const WHOLE: Range<u64> = 0..u64::MAX;
 
 /// A file's contents as far as its undo log knows them.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Shadow {
     /// The pages that are not all zero, by offset.
     pages: BTreeMap<u64, Box<[u8; PAGE]>>,

@@ -5,6 +5,7 @@
 //! or be slow, by the same rules as on the disks of the provider `local`.
 
 mod asked;
+mod lost;
 mod mapped;
 mod names;
 mod node;
@@ -13,14 +14,16 @@ mod program;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use squall_simulated_kernel::Kernel;
 use squall_simulated_kernel::disk::Touched;
+use squall_simulated_kernel::{BEGIN, Kernel};
 
 pub(crate) use asked::{Answer, Ask, Question};
+pub use lost::{FileLoss, Loss};
 use node::NodeDisk;
 use program::Caller;
 
@@ -36,12 +39,26 @@ pub(crate) struct Disks {
     /// What stands for the beginning of virtual time.
     begun: Instant,
     nodes: BTreeMap<usize, NodeDisk>,
+    /// What the power losses so far have changed.
+    pub losses: Vec<Loss>,
 }
 
 impl Disks {
     /// `run` is the run's folder.
     pub fn new(run: PathBuf) -> Disks {
-        Disks { run, begun: Instant::now(), nodes: BTreeMap::new() }
+        Disks { run, begun: Instant::now(), nodes: BTreeMap::new(), losses: Vec::new() }
+    }
+
+    /// The files of which something may be lost.
+    pub fn files(&self) -> impl Iterator<Item = &File> {
+        self.nodes.values().flat_map(NodeDisk::files)
+    }
+
+    /// The same disks with each of [`Disks::files`] replaced by what `open` returns for it.
+    pub fn with_files(&self, open: &dyn Fn(&File) -> io::Result<File>) -> io::Result<Disks> {
+        let nodes = self.nodes.iter().map(|(node, disk)| Ok((*node, disk.with_files(open)?)));
+        let (run, losses) = (self.run.clone(), self.losses.clone());
+        Ok(Disks { run, begun: self.begun, nodes: nodes.collect::<io::Result<_>>()?, losses })
     }
 
     fn now(&self, kernel: &Kernel) -> Instant {
@@ -110,13 +127,17 @@ impl Disks {
             return Answer::Refused("disk faults are not enabled for it".into());
         };
         match &question.ask {
-            Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes => Answer::Done,
+            Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) => Answer::Done,
             Ask::Settle => {
                 disk.settle().map_or_else(|e| refused("removing the undo data", e), |()| Answer::Done)
             }
-            Ask::Lose(loss) => {
-                disk.lose(*loss, now).map_or_else(|e| refused("discarding unsynced writes", e), Answer::Lost)
-            }
+            Ask::Lose(loss) => match disk.lose(*loss, now) {
+                Ok((lost, files)) => {
+                    self.losses.push(Loss { at: kernel.now - BEGIN, node, files });
+                    Answer::Lost(lost)
+                }
+                Err(e) => refused("discarding unsynced writes", e),
+            },
             Ask::SetFaults(faults) => {
                 disk.rules.set(faults).map_or_else(|e| Answer::Refused(e.to_string()), |()| Answer::Done)
             }

@@ -11,7 +11,7 @@ use std::time::Instant;
 use squall_cluster::{Discarded, Random, exchange};
 
 /// A change of a folder. What went is kept aside until that is durable.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) enum Change {
     Appeared(PathBuf),
     Removed { path: PathBuf, aside: PathBuf },
@@ -52,7 +52,7 @@ impl Change {
 }
 
 /// The changes that are not durable, the oldest first.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Names {
     changes: VecDeque<(Instant, Change)>,
     /// How many have become durable.

@@ -17,6 +17,7 @@ use squall_cluster::{
 use squall_simulated_kernel::disk::{DONE, Touch, Touched};
 use squall_simulated_kernel::{NEVER, errno};
 
+use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
 use super::program::Caller;
@@ -68,7 +69,7 @@ impl AtRisk {
 }
 
 /// What becomes durable when a flush is over.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Flush {
     files: Vec<((u64, u64), UndoMark)>,
     names: Option<u64>,
@@ -93,6 +94,28 @@ impl NodeDisk {
         let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
         Ok(NodeDisk { root, names, files, flushes, searched: now, rules })
+    }
+
+    pub fn files(&self) -> impl Iterator<Item = &File> {
+        self.files.iter().map(|file| &*file.file)
+    }
+
+    /// See [`super::Disks::with_files`].
+    pub fn with_files(&self, open: &dyn Fn(&File) -> io::Result<File>) -> io::Result<NodeDisk> {
+        let (mut files, mut flushes) = (Vec::new(), self.flushes.clone());
+        for old in &self.files {
+            let file = Arc::new(open(&old.file)?);
+            let id = file.metadata().map(|new| (new.dev(), new.ino()))?;
+            files.push(AtRisk { id, undo: old.undo.for_copy(&file), file, shadow: old.shadow.clone() });
+        }
+        for flush in flushes.values_mut() {
+            let renamed = |(id, mark): &(_, UndoMark)| {
+                Some((files[self.files.iter().position(|old| old.id == *id)?].id, *mark))
+            };
+            flush.files = flush.files.iter().filter_map(renamed).collect();
+        }
+        let (root, names, rules) = (self.root.clone(), self.names.clone(), self.rules.clone());
+        Ok(NodeDisk { root, names, files, flushes, searched: self.searched, rules })
     }
 
     /// A program is about to change something. Returns what [`squall_simulated_kernel::Kernel::at_disk`] wants.
@@ -401,15 +424,17 @@ impl NodeDisk {
         self.names.commit(u64::MAX)
     }
 
-    /// The power fails. The node's programs are gone.
-    pub fn lose(&mut self, loss: PowerLoss, now: Instant) -> io::Result<Discarded> {
+    /// The power fails. The node's programs are gone. Returns the totals, and the files that have changed.
+    pub fn lose(&mut self, loss: PowerLoss, now: Instant) -> io::Result<(Discarded, Vec<FileLoss>)> {
         self.write_back(now)?;
         self.record_stores(now)?;
         self.flushes.clear();
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
-        let mut sum = Discarded::default();
+        let (mut sum, mut before) = (Discarded::default(), Before::of(&self.root));
         for mut file in std::mem::take(&mut self.files) {
+            let ranges = file.undo.ranges();
             let lost = file.undo.lose(loss.torn.map(|torn| (torn, &mut random)))?;
+            before.add(file.id, &lost, &ranges);
             sum.bytes += lost.bytes;
             sum.writes += lost.writes;
             sum.torn_writes += lost.torn_writes;
@@ -422,7 +447,7 @@ impl NodeDisk {
         counts.power_losses.add(1);
         counts.discarded_bytes.add(lost.bytes);
         counts.discarded_names.add(lost.names);
-        Ok(lost)
+        Ok((lost, before.changes(&self.root)))
     }
 
     /// Bytes that a power loss would take now.

@@ -91,7 +91,7 @@ fn what_was_flushed_survives_and_nothing_else_does() {
     let mut new = program.create("new");
     program.write(&mut new, "new");
     assert_eq!(program.disk.unsynced_bytes(), 7);
-    let lost = program.disk.lose(PowerLoss::default(), program.now).unwrap();
+    let (lost, _) = program.disk.lose(PowerLoss::default(), program.now).unwrap();
     assert_eq!((lost.bytes, lost.names, lost.files), (7, 1, 2));
     assert_eq!((program.read("log").as_deref(), program.read("new")), (Some("one "), None));
     assert_eq!(program.read("old").as_deref(), Some("old"));
@@ -195,7 +195,7 @@ fn faults_refuse_and_delay_and_a_flush_that_lies_keeps_nothing() {
     assert_eq!(program.begin_flush(&log), 3_000_000);
     program.disk.rules.set(&[DiskFault::LostFsync { files: "log".into() }]).unwrap();
     program.flush(&log);
-    assert_eq!(program.disk.lose(PowerLoss::default(), program.now).unwrap().bytes, 3);
+    assert_eq!(program.disk.lose(PowerLoss::default(), program.now).unwrap().0.bytes, 3);
     let counts = program.disk.rules.counts.all(0);
     assert_eq!((counts.io_errors, counts.delayed, counts.lost_fsyncs, counts.power_losses), (1, 1, 1, 1));
 }

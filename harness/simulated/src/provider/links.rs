@@ -64,7 +64,7 @@ impl Links for SimulatedLinks {
     fn counters(&self, from: Endpoint, to: Endpoint) -> LinkCounters {
         let [delivered, delivered_bytes, cut, lost, delayed, overflowed, harms @ ..] =
             within::read_link(place(from), place(to)).unwrap_or_default();
-        let [duplicated, reordered, corrupted, reset, silenced, _] = harms;
+        let [duplicated, reordered, corrupted, reset, silenced] = harms;
         LinkCounters {
             delivered,
             delivered_bytes,
@@ -109,7 +109,7 @@ impl Connections for SimulatedLinks {
     }
 
     fn accepted(&self, from: Endpoint, to: Endpoint) -> Option<u64> {
-        within::read_link(place(from), place(to)).ok().map(|[.., accepted]| accepted)
+        within::accepted(place(from), place(to)).ok()
     }
 }
 

@@ -7,6 +7,7 @@ use squall_cluster::interception::{Effect, Failpoint, Interceptor, Point, Schedu
 use squall_simulated_kernel::points::{self, Hit, Operation, Trigger, Verb, key_of, request};
 use squall_simulated_kernel::{Mode, own};
 
+use crate::disk::{Answer, Ask, Question};
 use crate::within;
 
 /// The interceptor of the node with this index.
@@ -103,6 +104,11 @@ impl Interceptor for SimulatedInterceptor {
     fn end_schedule(&self, schedule: Schedule) -> Result<(), Error> {
         // SAFETY: the request has no addresses.
         unsafe { self.ask([request::UNSCHEDULE, self.0 as u64, mode(schedule), 0]) }.map(drop)
+    }
+
+    fn permits(&self, injection: u32) -> Result<bool, Error> {
+        let answer = within::ask_disk(&Question { node: self.0, ask: Ask::Permit(injection) });
+        Ok(!matches!(answer.map_err(|e| Error::io("asking whether a fault takes place", e))?, Answer::Denied))
     }
 
     fn stalls(&self) -> Result<Stalls, Error> {

@@ -42,7 +42,7 @@ impl Stored {
 }
 
 /// What identifies a file in the simulated kernel.
-pub(super) fn key(metadata: &Metadata) -> u64 {
+pub(crate) fn key(metadata: &Metadata) -> u64 {
     let born =
         metadata.created().ok().and_then(|time| time.duration_since(UNIX_EPOCH).ok()).unwrap_or_default();
     let device = [libc::major(metadata.dev()), libc::minor(metadata.dev())];

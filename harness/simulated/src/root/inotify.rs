@@ -18,14 +18,14 @@ const OF_NAMES: u32 = libc::IN_CREATE | libc::IN_DELETE | libc::IN_MOVE;
 const OF_SELF: u32 = libc::IN_DELETE_SELF | libc::IN_MOVE_SELF;
 
 /// A host's inotify instances.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Inotify {
     instances: BTreeMap<u64, Instance>,
     /// The last number that has tied the two events of a rename together.
     cookie: u32,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Instance {
     /// The id and mask of each watch, by inode number.
     watches: BTreeMap<u64, (i32, u32)>,

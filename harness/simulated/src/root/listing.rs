@@ -54,7 +54,7 @@ fn as_fixed(names: &BTreeSet<String>, real: &BTreeMap<OsString, u8>) -> BTreeMap
 
 /// Positions in a folder: 0 is its start, 1 and 2 follow `.` and `..`, and each later one follows a name. So a position
 /// stays valid while entries are added and removed.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Positions {
     names: Vec<OsString>,
     known: HashMap<OsString, u64>,

@@ -23,6 +23,7 @@ mod listing;
 mod loader;
 mod overlay;
 mod requests;
+mod saved;
 mod sdk;
 mod search;
 mod surroundings;
@@ -49,11 +50,13 @@ use crate::Start;
 use crate::disk::{Answer, Ask, Disks, Question};
 use container::Contained;
 pub use container::show_containers;
+pub(crate) use entry::key;
 pub(crate) use kept::remove;
 pub(crate) use listing::Listing;
 pub use listing::Listings;
 use listing::Positions;
 pub(crate) use loader::COPIES;
+pub(crate) use saved::{FROZEN, SavedFiles};
 pub(crate) use search::Search;
 pub(crate) use surroundings::Surroundings;
 pub use systems::{SYSTEMS_FOLDER, show_folder};
@@ -63,7 +66,7 @@ pub use target::{TARGET_FOLDER, show_target_folder};
 pub(crate) const ROOTS: &str = ".roots";
 
 /// The hosts of a cluster.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Hosts {
     /// The nodes' names, in order.
     pub names: Vec<squall_cluster::NodeName>,
@@ -80,7 +83,7 @@ pub(crate) struct Files {
 }
 
 /// What all hosts share.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Machine {
     /// The run's folder.
     run: PathBuf,
@@ -99,7 +102,7 @@ struct Machine {
 }
 
 /// One host's root.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Root {
     host: u8,
     name: String,
@@ -148,6 +151,10 @@ impl Files {
 
     pub fn surroundings(&mut self) -> &mut Surroundings {
         &mut self.machine.around
+    }
+
+    pub fn disks(&self) -> &Disks {
+        &self.disks
     }
 
     /// Answers the running program's question about a path, or hears of its write to a disk.

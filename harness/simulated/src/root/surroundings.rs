@@ -14,7 +14,7 @@ use super::systems::{self, Shown};
 use super::{TARGET_FOLDER, container, target};
 
 /// The surroundings of a run. They outlast a simulation that has to begin again.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Surroundings {
     /// The folder that programs see as [`TARGET_FOLDER`].
     pub(super) target: Option<PathBuf>,

@@ -246,6 +246,7 @@ impl View<'_> {
     /// The path under which programs see a file of the machine.
     pub fn seen_as(&self, real: &Path) -> PathBuf {
         let (root, machine) = (&*self.root, &*self.machine);
+        let real = &*super::saved::thawed(real, &machine.run);
         let of_container = root.container.iter().flat_map(|container| {
             container.sources().chain([(root.own.with_extension(COPIES), Path::new("/"))])
         });

@@ -1,5 +1,7 @@
-//! Controls and observes a simulation from outside. Only a branch changes the run, and only from its time on.
+//! Controls and observes a simulation from outside. Only a branch, a fault that is left out and a visit change the run,
+//! and only from their time on.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -10,8 +12,12 @@ use squall_simulated_kernel::{Ask, BEGIN, Call, Kernel, Shared, Watch};
 use super::debugger;
 use super::inputs::Recorder;
 use super::trace::{self, Trace};
+use super::visit::{Visit, Visitor};
 use crate::Failed;
+use crate::disk::Loss;
 use crate::root::{Listings, Surroundings};
+use crate::snapshot::Snapshots;
+use crate::witness::{Testimony, Witness};
 
 /// What is done to a simulation from outside. Nodes are given by their index.
 #[derive(Clone, Debug, Default)]
@@ -27,9 +33,26 @@ pub struct Controls {
     pub stop: Option<(u8, Duration)>,
     /// Folders that are listed with these names instead of their own.
     pub(crate) listings: Listings,
+    /// The ids of the only injections that take place.
+    pub(crate) only_faults: Option<BTreeSet<u32>>,
+    pub(crate) testimony: Testimony,
+    pub(crate) visit: Option<Visit>,
+    /// Where snapshots are kept, and what else than these controls decides the run.
+    pub(crate) snapshots: Option<(Snapshots, Vec<u8>)>,
 }
 
-/// Carries out [`Controls`], and records the run's inputs. The default does neither.
+/// What the controls have done to a run so far. Runs with the same past are the same until now.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Past {
+    branches: Vec<(u64, u64)>,
+    /// Each injection that was due, and whether it took place.
+    injections: Vec<(u32, bool)>,
+    /// A branch at this time or earlier would have begun by now.
+    settled: u64,
+    witness: Witness,
+}
+
+/// Carries out [`Controls`], and records the run's inputs.
 #[derive(Debug, Default)]
 pub(crate) struct Monitor {
     dir: PathBuf,
@@ -39,6 +62,10 @@ pub(crate) struct Monitor {
     stop: Option<(u8, u64)>,
     trace: Option<Trace>,
     inputs: Option<Recorder>,
+    only_faults: Option<BTreeSet<u32>>,
+    testimony: Testimony,
+    pub visitor: Visitor,
+    past: Past,
 }
 
 impl Monitor {
@@ -54,12 +81,74 @@ impl Monitor {
             origin,
             stop: controls.stop.map(|(node, at)| (node, after(origin, at))),
             trace: (!controls.trace.is_empty()).then(|| Trace::create(dir, controls.trace)).transpose()?,
-            inputs: Some(Recorder::new(dir)?),
+            inputs: None,
+            only_faults: controls.only_faults,
+            testimony: controls.testimony,
+            visitor: Visitor::new(controls.visit, origin),
+            past: Past::default(),
         })
+    }
+
+    pub fn dir(&self) -> &Path {
+        &self.dir
+    }
+
+    /// Makes [`Monitor::finish`] write the run's inputs. It must see the run from its start.
+    pub fn record_inputs(&mut self) -> io::Result<()> {
+        self.inputs = Some(Recorder::new(&self.dir)?);
+        Ok(())
+    }
+
+    /// Whether the injection with this id takes place.
+    pub fn permit(&mut self, injection: u32) -> bool {
+        let is_permitted = self.permits(injection);
+        self.past.injections.push((injection, is_permitted));
+        is_permitted
+    }
+
+    pub fn permits(&self, injection: u32) -> bool {
+        self.only_faults.as_ref().is_none_or(|only| only.contains(&injection))
+    }
+
+    /// The time of the branch that begins at the next look, if one does.
+    pub fn due_branch(&self, kernel: &Kernel) -> Option<u64> {
+        self.branches.last().map(|(at, _)| *at).filter(|at| *at <= kernel.now)
+    }
+
+    /// Whether other runs are likely to have the same past: this one has yet to branch, or has done nothing unusual.
+    pub fn is_on_trunk(&self) -> bool {
+        let Past { branches, injections, .. } = &self.past;
+        !self.branches.is_empty()
+            || branches.is_empty() && injections.iter().all(|(_, took_place)| *took_place)
+    }
+
+    pub fn past(&self, kernel: &Kernel) -> Past {
+        Past { settled: self.due_branch(kernel).map_or(kernel.now, |at| at - 1), ..self.past.clone() }
+    }
+
+    /// Whether these controls, which have done nothing yet, lead to that past.
+    pub fn leads_to(&self, past: &Past) -> bool {
+        self.branches.iter().rev().filter(|(at, _)| *at <= past.settled).eq(&past.branches)
+            && past.injections.iter().all(|(id, took_place)| self.permits(*id) == *took_place)
+    }
+
+    /// Goes on after a past that these controls lead to.
+    pub fn resume(&mut self, past: &Past) {
+        self.branches.retain(|(at, _)| *at > past.settled);
+        self.past = past.clone();
+    }
+
+    /// Writes what was witnessed, if that was asked for.
+    pub fn testify(&self, kernel: &Kernel, losses: &[Loss]) -> io::Result<()> {
+        match self.testimony {
+            Testimony::Nothing => Ok(()),
+            _ => self.past.witness.keep(kernel, losses, &self.dir),
+        }
     }
 
     /// Called before the first instruction, and after the harness has answered `ask`.
     pub fn look(&mut self, state: &mut Shared, ask: Ask, stop: &dyn Fn() -> bool) -> Result<(), Failed> {
+        let next_survey = (self.testimony != Testimony::Nothing).then(|| self.past.witness.survey(state));
         let kernel = &mut state.kernel;
         kernel.watch.looking = ask == Ask::Records;
         self.record_programs(kernel, ask);
@@ -72,12 +161,14 @@ impl Monitor {
         }
         // Branches begin when a call returns, so they do not depend on what else the harness is asked.
         if reported.is_some() || kernel.calls == 0 {
-            while let Some((_, seed)) = self.branches.pop_if(|(at, _)| *at <= kernel.now) {
+            while let Some((at, seed)) = self.branches.pop_if(|(at, _)| *at <= kernel.now) {
+                self.past.branches.push((at, seed));
                 kernel.reseed(seed);
             }
         }
         let times = self.branches.last().map(|(at, _)| *at).into_iter().chain(self.stop.map(|(_, at)| at));
-        kernel.watch.from = times.min().unwrap_or(0);
+        kernel.watch.from = times.chain(next_survey).chain(self.visitor.due()).min().unwrap_or(0);
+        kernel.watch.writes = self.testimony == Testimony::Everything;
         kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
         kernel.watch.opens = self.inputs.is_some();
         Ok(())
@@ -111,6 +202,9 @@ impl Monitor {
         let process = &kernel.processes[kernel.process()];
         if let Some(inputs) = self.inputs.as_mut().filter(|_| Watch::loads(call, result)) {
             inputs.opened(process.real, result);
+        }
+        if self.testimony == Testimony::Everything && kernel.has_written(call, result) {
+            self.past.witness.written(kernel, call.args[0], &self.dir);
         }
         let line = || trace::line(kernel, &self.dir, self.origin, call, result);
         if let Some(trace) = &mut self.trace {

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Evidence;
 use crate::RunOutcome;
+use crate::story::Story;
 
 /// What a hunt has done and found, over all its resumptions.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -162,6 +163,8 @@ pub struct Finding {
     pub shrinking: Shrinking,
     /// The smallest campaign that shows it, relative to the hunt's folder.
     pub smallest: Option<String>,
+    /// What it needs and how it happens; null until it is shrunk. Its paths are relative to `run`.
+    pub story: Option<Story>,
 }
 
 impl Finding {

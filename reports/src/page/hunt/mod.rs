@@ -84,7 +84,7 @@ fn quoted(path: &str) -> String {
 }
 
 /// A relative link in which no character has a special meaning.
-fn href(path: &str) -> String {
+pub(super) fn href(path: &str) -> String {
     let byte = |byte: u8| match byte.is_ascii_alphanumeric() || b"-_./".contains(&byte) {
         true => char::from(byte).to_string(),
         false => format!("%{byte:02X}"),
@@ -136,7 +136,7 @@ fn status(finding: &Finding) -> Markup {
 fn overview(report: &HuntReport) -> Markup {
     html! { section id="findings" {
         h2 { "Findings" }
-        p.soft { "Failing runs are grouped by signature. One bug can have several, for example one for each workload. Rates are those of this hunt, which avoids what it has already found." }
+        p.soft { "Failing runs are grouped by signature, and apart if they need other faults. One bug can have several, for example one for each workload. Rates are those of this hunt, which avoids what it has already found." }
         div.scroll { table {
             thead { tr {
                 th { "#" } th {} th { "signature" } th.right { "runs" } th.right { "rate" }
@@ -171,7 +171,10 @@ fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
     let commands = commands(finding, folder);
     html! { section id=(format!("finding-{number}")) {
         h2 { (number) ". " code { (inert(&finding.signature)) } " " (status(finding)) }
-        pre { (inert_lines(&cut(&finding.explanation, 2000))) }
+        @match (&finding.story, &finding.run) {
+            (Some(story), Some(run)) => (super::story::told(story, &format!("{run}/"))),
+            _ => pre { (inert_lines(&cut(&finding.explanation, 2000))) },
+        }
         dl.meta {
             div { dt { "confirmed by" } dd { (confirmation) } }
             div { dt { "first seen" } dd { (inert(&finding.first_seen)) } }

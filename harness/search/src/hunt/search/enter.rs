@@ -8,6 +8,7 @@ use squall_reports::RunOutcome;
 use super::{Found, Search};
 use crate::deadline::HUNG;
 use crate::hunt::attempt::Attempt;
+use crate::hunt::causes::symptom_of;
 use crate::hunt::effects::effective;
 use crate::hunt::features::last_failpoints;
 use crate::hunt::record::{Record, SeedLine};
@@ -133,8 +134,11 @@ impl Search<'_> {
                 finding.run = Some(line.run.clone());
                 finding.explanation.clone_from(&symptom.explanation);
                 finding.repeated = kept.repetitions.len() as u32;
-                finding.confirmed =
-                    kept.repetitions.iter().filter(|s| s.contains(&symptom.signature)).count() as u32;
+                finding.confirmed = kept
+                    .repetitions
+                    .iter()
+                    .filter(|all| all.iter().any(|it| it == symptom_of(&symptom.signature)))
+                    .count() as u32;
                 finding.same = kept.same;
                 finding.failpoints = last_failpoints(&self.record.dir.join(&line.run));
                 self.record.state.examples.insert(symptom.signature.clone(), attempt.pick.recipe.clone());

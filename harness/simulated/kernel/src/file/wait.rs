@@ -64,6 +64,11 @@ impl Kernel {
         }
     }
 
+    /// The file on which a waiting thread is blocked; 0 if it waits for something else.
+    pub(crate) fn file_awaited_by(&self, thread: usize) -> usize {
+        if self.threads[thread].wait == Wait::File { self.tables.blocked[thread].file.into() } else { 0 }
+    }
+
     /// The file that the running call was blocked on; 0 at its first attempt.
     pub(crate) fn blocked_on(&mut self) -> usize {
         if !self.me().resumed {

@@ -125,6 +125,13 @@ impl Inodes {
         }
     }
 
+    /// Gives a copy of a file the properties of its original, if that was seen before.
+    pub fn inherit(&mut self, original: u64, copy: u64) {
+        if let Some(&mut inode) = self.known(original) {
+            *self.create(copy, inode.origin, Some(inode.number), inode.born) = Inode { key: copy, ..inode };
+        }
+    }
+
     /// The entry of a new file. Times of birth are coarse, so a removed file may have had the same key.
     pub fn create(&mut self, key: u64, origin: Origin, number: Option<u64>, now: Time) -> &mut Inode {
         let place = self.place(key);

@@ -9,6 +9,23 @@ const RULES: usize = 64;
 /// The words of a set of endpoints.
 const WORDS: usize = UNBOUND / 64 + 1;
 const PATTERN_MAX: usize = 64;
+/// How many selected requests, and how many lost replies, are remembered.
+const REMEMBERED: usize = 64;
+
+/// The first bytes of a message, padded with zeros.
+type Head = [u8; 96];
+
+/// A reply that was discarded.
+#[repr(C)]
+#[derive(Clone, Copy, Debug)]
+pub struct LostReply {
+    /// The virtual time.
+    pub time: u64,
+    /// The hosts of the client and of the server.
+    pub hosts: [u8; 2],
+    /// The beginnings of the request and of the reply.
+    pub heads: [Head; 2],
+}
 
 /// Selects requests. It consists of whole words, so that a system call can pass it as numbers.
 #[repr(C)]
@@ -86,6 +103,11 @@ pub(crate) struct Replies {
     active: [Active; RULES],
     len: usize,
     serial: u32,
+    /// The latest selected requests, each with the serial number of the socket that received it.
+    requests: [(u32, Head); REMEMBERED],
+    /// A ring of the latest lost replies, and how many there have been.
+    lost: [LostReply; REMEMBERED],
+    losses: usize,
 }
 
 impl Replies {
@@ -93,6 +115,9 @@ impl Replies {
         active: [Active { serial: 0, fault: 0, lost: 0, rule: ReplyRule::NONE }; RULES],
         len: 0,
         serial: 0,
+        requests: [(0, [0; 96]); REMEMBERED],
+        lost: [LostReply { time: 0, hosts: [0; 2], heads: [[0; 96]; 2] }; REMEMBERED],
+        losses: 0,
     };
 
     /// Answers [`crate::own::LOSE_REPLIES`].
@@ -125,6 +150,7 @@ impl Kernel {
             let sender = &self.files[usize::from(self.files[to].end.peer)].end;
             if sender.reply_rule == serial && sender.arrived >= sender.request_end {
                 self.replies.active[at].lost += 1;
+                self.remember_loss(to, bytes);
                 return true;
             }
             if self.files[to].end.reply_rule != serial
@@ -134,9 +160,34 @@ impl Kernel {
             {
                 let end = &mut self.files[to].end;
                 (end.reply_rule, end.request_end) = (serial, end.sent);
+                self.replies.requests[to % REMEMBERED] = (self.files[to].serial, self.head(to, bytes));
             }
         }
         false
+    }
+
+    /// The latest replies that were lost, in no order.
+    pub fn lost_replies(&self) -> &[LostReply] {
+        &self.replies.lost[..self.replies.losses.min(REMEMBERED)]
+    }
+
+    fn remember_loss(&mut self, client: usize, bytes: u64) {
+        let server = usize::from(self.files[client].end.peer);
+        let (socket, request) = self.replies.requests[server % REMEMBERED];
+        let request = if socket == self.files[server].serial { request } else { [0; 96] };
+        let (hosts, heads) =
+            ([client, server].map(|end| self.files[end].host), [request, self.head(client, bytes)]);
+        self.replies.lost[self.replies.losses % REMEMBERED] = LostReply { time: self.now, hosts, heads };
+        self.replies.losses += 1;
+    }
+
+    /// The beginning of the last `bytes` that were sent to the end `to`.
+    fn head(&mut self, to: usize, bytes: u64) -> Head {
+        let (end, mut head) = (&mut self.files[to].end, [0; 96]);
+        for (byte, at) in head.iter_mut().zip(end.sent - bytes..end.sent) {
+            *byte = self.buffers.piece(end, at, 1)[0];
+        }
+        head
     }
 
     fn has_pattern(&mut self, to: usize, bytes: u64, rule: &ReplyRule) -> bool {

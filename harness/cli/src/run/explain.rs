@@ -1,0 +1,85 @@
+//! `squall explain`. The released enum of commands cannot gain a variant, so it is added to the command line separately.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::{ArgMatches, Args, FromArgMatches as _};
+use squall_campaign::run::runtime;
+use squall_engine::units::parse_duration;
+use squall_reports::internal::Story;
+use squall_search::internal::{ExplainOptions, export};
+
+use super::{Console, interruptible};
+use crate::args::Format;
+use crate::look::note;
+use crate::output::{print, print_json, say};
+use crate::{Exit, Refused, Registry};
+
+pub(crate) const EXPLAIN: &str = "explain";
+
+#[derive(Debug, Args)]
+struct ExplainArgs {
+    /// The folder of a simulated run that found an anomaly
+    #[arg(value_name = "RUN", default_value = "store/latest")]
+    run: PathBuf,
+    /// Time after which no further experiment starts
+    #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "3min")]
+    time_limit: Duration,
+    /// Experiment again although the run has a story
+    #[arg(long)]
+    again: bool,
+    /// Create this folder with a bug report in Markdown and the files that reproduce the failure
+    #[arg(long, value_name = "DIR")]
+    export: Option<PathBuf>,
+    /// Folder for the experiments
+    #[arg(long, value_name = "DIR", default_value = "store")]
+    store: PathBuf,
+    /// Output format
+    #[arg(long, value_enum, default_value_t, env = "SQUALL_FORMAT")]
+    format: Format,
+}
+
+pub(crate) fn explain_command() -> clap::Command {
+    ExplainArgs::augment_args(clap::Command::new(EXPLAIN))
+        .about("Find by experiment which faults a simulated failure needs, and tell how it happens")
+}
+
+/// Explains a failed run, or prints the story that it has.
+pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result<Exit> {
+    let ExplainArgs { run, time_limit, again, export: to, store, format } =
+        ExplainArgs::from_arg_matches(flags)?;
+    if let Some(to) = to.as_ref().filter(|to| to.exists()) {
+        return Err(Refused(format!("--export: {} exists; name a new folder", to.display())).into());
+    }
+    let options = ExplainOptions { store, time_limit, again };
+    runtime()?.block_on(interruptible(async |stop| {
+        let (folder, story) =
+            squall_search::internal::explain(registry, &run, &options, stop, &Console).await?;
+        let Some(mut story) = story else { return Ok(Exit::Unknown) };
+        if let Some(to) = &to {
+            export(registry, &folder, &story, to)?;
+            say(&format!("bug report: {}", to.join("README.md").display()));
+        }
+        match format {
+            Format::Human => print(&(story.text() + "\n")).map(|()| print_paths(&story, &folder))?,
+            Format::Json => {
+                for path in [&mut story.run, &mut story.campaign] {
+                    *path = folder.join(&*path).to_string_lossy().into_owned();
+                }
+                print_json(&story)?;
+            }
+        }
+        Ok(Exit::Valid)
+    }))
+}
+
+/// Prints the story of the run in `folder` among other messages.
+pub(super) fn print_story(story: &Story, folder: &Path) {
+    say(&story.text());
+    print_paths(story, folder);
+}
+
+fn print_paths(story: &Story, folder: &Path) {
+    note(&format!("campaign: {}", folder.join(&story.campaign).display()));
+    note(&format!("report: {}", folder.join(&story.run).join("report.html").display()));
+}

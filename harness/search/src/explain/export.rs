@@ -1,0 +1,119 @@
+//! Writes a finding as a folder for the maintainers of the system: a bug report, and what reproduces it elsewhere.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+use squall_campaign::internal::{masked, remove_tree};
+use squall_campaign::{Refused, Registry};
+use squall_reports::internal::Story;
+use squall_reports::text::inert;
+use squall_simulated::Inputs;
+
+use super::logs;
+use crate::shrink::campaign_file::with_target;
+use crate::stored::Stored;
+
+/// The campaign of the smallest run, in that run's folder and in an export.
+pub(super) const CAMPAIGN: &str = "smallest.yaml";
+/// The folder of an export that has the description and its files.
+const SYSTEM: &str = "system";
+/// A larger file of the description's folder is named instead of copied.
+const FILE_MAX: u64 = 16 << 20;
+
+/// Creates the folder `to` for the story of the run in `run`.
+pub fn export(registry: &Registry, run: &Path, story: &Story, to: &Path) -> anyhow::Result<()> {
+    let smallest = Stored::read(&run.join(&story.run))?;
+    let campaign = fs::read_to_string(smallest.dir.join(CAMPAIGN)).map_err(|_| {
+        Refused(format!(
+            "{} has no campaign to hand on; explain it with `--again` and a longer `--time-limit`",
+            run.display()
+        ))
+    })?;
+    // Reading the description tells squall its secrets.
+    smallest.plan.spec(registry, PathBuf::new())?;
+    fs::create_dir(to).map_err(|e| {
+        Refused(format!("--export: {} cannot be created: {e}; name a new folder", to.display()))
+    })?;
+    let filled =
+        fill(&smallest, campaign, story, to).with_context(|| format!("cannot write {}", to.display()));
+    if filled.is_err() {
+        remove_tree(to).ok();
+    }
+    filled
+}
+
+fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> anyhow::Result<()> {
+    let write = |name: &Path, bytes: &[u8]| {
+        let path = to.join(name);
+        path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, bytes))
+    };
+    let read: Vec<PathBuf> =
+        Inputs::of(&smallest.dir).unwrap_or_default().files.into_keys().map(PathBuf::from).collect();
+    let (description, mut missing) = (Path::new(&smallest.plan.target.name), Vec::new());
+    if let (Some(folder), Some(name)) = (description.parent(), description.file_name())
+        && description.is_absolute()
+        && description.is_file()
+    {
+        let real = folder.canonicalize()?;
+        let own = read.iter().filter_map(|file| file.strip_prefix(&real).ok());
+        for name in own.filter(|it| !it.iter().any(|part| part == "__pycache__")).chain([Path::new(name)]) {
+            let (file, copy) = (real.join(name), Path::new(SYSTEM).join(name));
+            match withheld(&file) {
+                Some(why) => missing.push(format!("{}: {why}", copy.display())),
+                None => {
+                    write(&copy, &fs::read(&file)?)?;
+                    fs::set_permissions(to.join(&copy), file.metadata()?.permissions())?;
+                }
+            }
+        }
+        campaign = with_target(&campaign, &smallest.plan.target, &format!("./{SYSTEM}/{}", name.display()));
+    }
+    write(CAMPAIGN.as_ref(), campaign.as_bytes())?;
+    for name in ["report.html", "story.json", "inputs.json"]
+        .into_iter()
+        .filter(|name| smallest.dir.join(name).exists())
+    {
+        write(name.as_ref(), &fs::read(smallest.dir.join(name))?)?;
+    }
+    for log in logs::files(&smallest.dir) {
+        write(&Path::new("logs").join(&log.node).join(&log.name), &log.read())?;
+    }
+    Ok(write("README.md".as_ref(), report(story, &campaign, &missing).as_bytes())?)
+}
+
+/// Why a file of the description's folder is not handed on.
+fn withheld(file: &Path) -> Option<&'static str> {
+    let Ok(about) = file.metadata() else { return Some("it no longer exists") };
+    let has_secret = || {
+        let text = String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).into_owned();
+        masked(&text) != text || text.contains("PRIVATE KEY-----")
+    };
+    match file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".env")) {
+        _ if about.len() > FILE_MAX => Some("it is larger than 16 MiB"),
+        true => Some("it may hold secrets"),
+        false => has_secret().then_some("it holds a secret"),
+    }
+}
+
+fn report(story: &Story, campaign: &str, missing: &[String]) -> String {
+    // An indented block cannot be ended by its contents.
+    let block = |text: &str| text.lines().fold(String::new(), |out, line| out + "    " + &inert(line) + "\n");
+    let mut out = story.markdown();
+    let _ = write!(
+        out,
+        "\n## Reproduce\n\nThe run is simulated by squall {}: the real programs run unmodified, in virtual time. With the same \
+         programs installed, on Linux for x86-64:\n\n    squall run {CAMPAIGN}\n\nIt prints `INVALID (as expected)` if the failure \
+         comes again. Another build of a program or library can change the timing; then try further seeds with \
+         `--repeat 20`. The campaign is:\n\n{}\n`report.html` has every operation, `logs` the nodes' logs, and `inputs.json` the \
+         digests of all programs and libraries.\n",
+        env!("CARGO_PKG_VERSION"),
+        block(campaign)
+    );
+    if !missing.is_empty() {
+        let _ =
+            write!(out, "\nThe run needs these files, which are left out:\n\n{}", block(&missing.join("\n")));
+    }
+    out
+}

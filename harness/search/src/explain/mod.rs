@@ -1,0 +1,250 @@
+//! Explains a failure of a deterministic provider by experiment: shrinks it, takes each remaining fault away, and tells
+//! what happened in the smallest run.
+
+mod export;
+mod faults;
+mod logs;
+pub(crate) mod needs;
+mod operations;
+pub(crate) mod siblings;
+mod tell;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+use squall_campaign::internal::remove_tree;
+use squall_campaign::run::simulation::{keep_story, story};
+use squall_campaign::store;
+use squall_campaign::{Refused, Registry, home};
+use squall_checkers::run::windows;
+use squall_engine::Stop;
+use squall_history::SCHEMA_VERSION;
+use squall_reports::internal::{Story, plainly};
+
+use crate::SearchObserver;
+use crate::lab::{Failure, Lab, shown};
+use crate::replay::deadline;
+use crate::shrink::reduce::{Smallest, reduce};
+use crate::shrink::{campaign_file, events};
+use crate::stored::Stored;
+pub use export::export;
+use needs::Need;
+pub(crate) use tell::time_of;
+
+/// The share of the time that shrinking may take. The rest is for the experiments on the smallest run.
+const SHRINK_SHARE: f64 = 0.7;
+/// The most times from which the probability of the failure is measured.
+const TIMES_MAX: usize = 8;
+
+/// How to explain a run.
+#[derive(Clone, Debug)]
+pub struct ExplainOptions {
+    /// The store for the experiments.
+    pub store: PathBuf,
+    /// The time after which no further experiment starts.
+    pub time_limit: Duration,
+    /// Whether to experiment again although the run has a story.
+    pub again: bool,
+}
+
+/// Explains the failed run at or below `run`, unless that was done. Returns the run's folder and its story, which is `None`
+/// if it does not fail again.
+pub async fn explain(
+    registry: &Registry,
+    run: &Path,
+    options: &ExplainOptions,
+    stop: &Stop,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<(PathBuf, Option<Story>)> {
+    let stored = Stored::read_failed(run)?;
+    if let Some(story) = story(&stored.dir).filter(|_| !options.again) {
+        return Ok((stored.dir, Some(story)));
+    }
+    let (provider, folder) = (stored.plan.provider.make().map_err(Refused::from)?, stored.dir.display());
+    if stored.findings().is_empty() {
+        return Err(Refused(format!("{folder} found no anomaly: there is nothing to explain")).into());
+    } else if !provider.is_deterministic() {
+        return Err(Refused(format!(
+            "{folder} ran on `{}`, where no run repeats; run its campaign with `--provider simulated`, or use `squall shrink`",
+            provider.name()
+        ))
+        .into());
+    }
+    let mut lab = lab_in(&options.store, registry, &stored, stop)?;
+    let inquiry = Inquiry {
+        stored: &stored,
+        file: stored.dir.join("smallest.yaml"),
+        times: 3,
+        limit: options.time_limit,
+        is_thorough: true,
+    };
+    let story = inquiry.run(&mut lab, observer).await?.and_then(|it| it.story);
+    Ok((stored.dir, story))
+}
+
+/// A laboratory for a stored run, with a run for each processor, in a new folder of a store.
+pub(crate) fn lab_in<'a>(
+    store: &Path,
+    registry: &'a Registry,
+    stored: &Stored,
+    stop: &Stop,
+) -> anyhow::Result<Lab<'a>> {
+    let provider = stored.plan.provider.make().map_err(Refused::from)?;
+    // The link `latest` must go on naming the run, so the folder is no campaign of the store.
+    let scratch = home::expand(store).join("shrink");
+    std::fs::create_dir_all(&scratch)
+        .map_err(|e| Refused(format!("{} cannot be created: {e}", scratch.display())))?;
+    let mut lab = Lab::new(registry, provider, wanted(stored, None), &scratch, stop);
+    lab.parallel = std::thread::available_parallelism().map_or(1, usize::from);
+    Ok(lab)
+}
+
+/// The signatures that smaller runs must keep: `signature`, or else the run's first, and the first that is no crash.
+pub(crate) fn wanted(stored: &Stored, signature: Option<&str>) -> Vec<String> {
+    let all: Vec<String> = shown(&stored.dir, &stored.result).into_iter().map(|it| it.signature).collect();
+    let mut wanted: Vec<String> = match signature {
+        Some(signature) => vec![signature.to_owned()],
+        None => {
+            all.iter().find(|it| !it.contains("/crash/")).into_iter().chain(all.first()).cloned().collect()
+        }
+    };
+    wanted.dedup();
+    wanted
+}
+
+/// One explanation.
+pub(crate) struct Inquiry<'a> {
+    pub stored: &'a Stored,
+    /// Where the smallest campaign is written. Its run gets the same name in the stored run's folder.
+    pub file: PathBuf,
+    /// Tries per candidate.
+    pub times: u32,
+    pub limit: Duration,
+    /// Whether to measure how the probability of the failure rises.
+    pub is_thorough: bool,
+}
+
+/// What an inquiry has found.
+pub(crate) struct Explained {
+    pub smallest: Smallest,
+    /// `None` if it was interrupted.
+    pub story: Option<Story>,
+}
+
+impl Inquiry<'_> {
+    /// Writes the smallest campaign, its run and the story. `None` if the failure does not come again.
+    pub async fn run(
+        &self,
+        lab: &mut Lab<'_>,
+        observer: &dyn SearchObserver,
+    ) -> anyhow::Result<Option<Explained>> {
+        let (end, shrunk_by) = (deadline(self.limit), deadline(self.limit.mul_f64(SHRINK_SHARE)));
+        let Some(smallest) = reduce(lab, self.stored, (self.times, shrunk_by), observer).await? else {
+            return Ok(None);
+        };
+        if let Some(expected) = &smallest.expected {
+            let text = campaign_file::campaign(&smallest.failure.plan, expected, (1, 1), lab.registry)?;
+            store::write(&self.file, text.as_bytes())?;
+            observer.shrink_finished(&self.file, 1, 1);
+        }
+        // Shrinking may have used more than its share to make the failure come again.
+        lab.deadline = Some(
+            end.max(Instant::now() + self.limit.mul_f64(1.0 - SHRINK_SHARE).min(Duration::from_secs(60))),
+        );
+        let story = self.tell(lab, &smallest).await?;
+        Ok(Some(Explained { smallest, story }))
+    }
+
+    async fn tell(
+        &self,
+        lab: &mut Lab<'_>,
+        Smallest { failure, expected }: &Smallest,
+    ) -> anyhow::Result<Option<Story>> {
+        let (Failure { history, plan, .. }, found) = (failure, &self.stored.dir);
+        let experiments = needs::experiments(lab, failure).await?;
+        let is_beside = self.file.parent() == Some(found);
+        let name = self
+            .file
+            .file_stem()
+            .filter(|_| is_beside)
+            .map_or("smallest".into(), |name| name.to_string_lossy());
+        let dir = found.join(&*name);
+        if dir.join("run.yaml").exists() {
+            remove_tree(&dir)?;
+        }
+        let result = lab.keep(plan, dir.clone()).await?;
+        let symptom = shown(&dir, &result).into_iter().find(|it| lab.wanted.first() == Some(&it.signature));
+        let Some(symptom) = symptom.filter(|_| !lab.stop.is_stopped()) else {
+            anyhow::ensure!(
+                lab.stop.is_stopped(),
+                "the smallest run, {}, did not repeat its failure",
+                dir.display()
+            );
+            return Ok(remove_tree(&dir).map(|()| None)?);
+        };
+        let anomalies = result.checks.get(&symptom.check).map_or(&[][..], |check| &check.anomalies);
+        let Some(anomaly) = anomalies.iter().find(|it| it.explanation == symptom.explanation) else {
+            return Ok(None);
+        };
+        let kept = crate::stored::history(&dir)?;
+        let (all, events, found_events) =
+            (windows(history), events::count(history), events::count(&self.stored.history()?));
+        let times = std::iter::once(history.phase_start("warm-up").unwrap_or(0))
+            .chain([time_of(history, anomaly)])
+            .chain(all.iter().flat_map(|window| [window.from(), window.to()]))
+            .chain(
+                anomaly
+                    .operations
+                    .iter()
+                    .filter(|it| (**it as usize) < history.len())
+                    .map(|it| history.op(*it as usize).start),
+            );
+        let times = times
+            .filter(|at| *at <= time_of(history, anomaly))
+            .take(TIMES_MAX)
+            .map(|at| at / 1_000_000 * 1_000_000);
+        let rising = match self.is_thorough && lab.simulates() {
+            true => needs::rising(lab, failure, times.collect()).await?,
+            false => Vec::new(),
+        };
+        let needed =
+            all.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
+        let needed: BTreeSet<String> =
+            needed.flat_map(|(window, _)| needs::harms(lab.registry, history, window)).collect();
+        let version =
+            if ["", "unknown"].contains(&&*result.target_version) { "" } else { &result.target_version };
+        let file = if is_beside { self.file.file_name().map(Path::new) } else { None };
+        let mut story = Story {
+            schema_version: SCHEMA_VERSION,
+            signature: symptom.signature,
+            title: plainly(anomaly),
+            target: format!("{} {version}", result.target).trim_end().to_owned(),
+            needs: needs::sentence(&experiments, all.len(), found_events.saturating_sub(events)),
+            needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
+            experiments,
+            steps: tell::steps(&dir, &kept, anomaly, &lab.siblings),
+            rising,
+            run: ".".to_owned(),
+            campaign: "run.yaml".to_owned(),
+            operations: history.len() as u64,
+            events,
+            found_events,
+            runs: lab.runs,
+            restored: lab.restored(),
+        };
+        if expected.is_some() {
+            store::write(&dir.join(export::CAMPAIGN), &std::fs::read(&self.file)?)?;
+            export::CAMPAIGN.clone_into(&mut story.campaign);
+        }
+        keep_story(&dir, &story)?;
+        let beside = file.filter(|_| expected.is_some()).map(|file| file.display().to_string());
+        (story.campaign, story.run) =
+            (beside.unwrap_or_else(|| format!("{name}/{}", story.campaign)), name.to_string());
+        // A run that is the example of several findings shows the first.
+        if name == "smallest" {
+            keep_story(found, &story)?;
+        }
+        Ok(Some(story))
+    }
+}

@@ -1,0 +1,166 @@
+//! Finds out which faults a failure needs, by taking each away, and when it becomes likely.
+
+use std::collections::BTreeSet;
+
+use squall_campaign::Registry;
+use squall_campaign::campaign::RunPlan;
+use squall_checkers::run::{Window, windows};
+use squall_history::History;
+use squall_reports::Rate;
+use squall_reports::internal::{Experiment, Sample};
+use squall_reports::text::counted;
+
+use super::faults::event;
+use crate::lab::{Failure, Lab};
+use crate::shrink::events::parts;
+use crate::shrink::reduce::with_only;
+
+/// The number of runs with a fault, and without it, in one round, and the most rounds.
+const ROUND: u64 = 6;
+const ROUNDS: u64 = 4;
+/// A fault is needed if runs that fail as often without it would differ as much with at most this probability.
+const CHANCE: f64 = 0.05;
+/// The number of faults that are tested and named.
+const FAULTS_MAX: usize = 4;
+/// Branches begin this many nanoseconds before a fault.
+const LEAD: u64 = 1_000_000;
+/// The number of branches from each time of the rising probability.
+const PER_TIME: u64 = 6;
+
+/// What an experiment shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Need {
+    Needed,
+    Unneeded,
+    Unsettled,
+}
+
+impl Need {
+    pub fn of(with: Sample, without: Sample) -> Need {
+        // Fisher's exact test: the chance that all failures fall among the runs with the fault.
+        let each = (0..with.failed)
+            .map(|done| f64::from(with.runs - done) / f64::from(with.runs + without.runs - done));
+        match without.failed {
+            0 if each.product::<f64>() <= CHANCE => Need::Needed,
+            0 => Need::Unsettled,
+            _ => Need::Unneeded,
+        }
+    }
+}
+
+/// Compares branches that have the faults of `failure` with branches that lack those in `gone`, for up to `rounds`.
+pub(crate) async fn compare(
+    lab: &mut Lab<'_>,
+    failure: &Failure,
+    gone: &[Window<'_>],
+    rounds: u64,
+) -> anyhow::Result<[Sample; 2]> {
+    let at = gone.first().map_or(0, |first| first.from().saturating_sub(LEAD));
+    let kept = windows(&failure.history).into_iter().map(|it| it.begin.id);
+    let less = with_only(&failure.plan, kept.filter(|id| gone.iter().all(|it| it.begin.id != *id)));
+    let [mut with, mut without] = [Sample::default(); 2];
+    for round in 0..rounds {
+        let branches = |plan: &RunPlan| {
+            Vec::from_iter((1..=ROUND).map(|it| failure.branch(plan, at, round * ROUND + it)))
+        };
+        lab.count(&branches(&less), &mut without).await?;
+        lab.count(&branches(&failure.plan), &mut with).await?;
+        if Need::of(with, without) != Need::Unsettled {
+            break;
+        }
+    }
+    Ok([with, without])
+}
+
+/// One experiment for each of the first faults.
+pub(super) async fn experiments(lab: &mut Lab<'_>, failure: &Failure) -> anyhow::Result<Vec<Experiment>> {
+    let (all, mut experiments) = (windows(&failure.history), Vec::new());
+    for window in all.iter().take(FAULTS_MAX) {
+        let rounds = if lab.simulates() { ROUNDS } else { 0 };
+        let [with, without] = compare(lab, failure, &[*window], rounds).await?;
+        experiments.push(Experiment {
+            kind: window.begin.kind.clone(),
+            event: event(&failure.history, window),
+            with,
+            without,
+        });
+    }
+    Ok(experiments)
+}
+
+/// What the experiments show about a run with `injections` faults, which lacks `others` of the run that was found.
+pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u64) -> String {
+    let clause = |Experiment { event, with, without, .. }: &Experiment| {
+        let counts = format!(
+            "{} of {} runs fail with it, {} of {} without",
+            with.failed, with.runs, without.failed, without.runs
+        );
+        match Need::of(*with, *without) {
+            Need::Needed => format!("needs {event} ({counts})"),
+            Need::Unneeded => format!("also fails without {event} ({counts})"),
+            Need::Unsettled if with.runs + without.runs == 0 => format!("has {event}, which was not tested"),
+            Need::Unsettled => format!("may need {event} ({counts})"),
+        }
+    };
+    let mut clauses: Vec<String> = experiments.iter().map(clause).collect();
+    match (injections, injections - experiments.len()) {
+        (0, _) => clauses.push("needs no fault".to_owned()),
+        (_, 0) => {}
+        (_, more) => clauses.push(format!("has {} that were not tested", counted(more as u64, "more fault"))),
+    }
+    if others > 0 && injections > 0 {
+        clauses.push(format!(
+            "fails without the {}",
+            if others == 1 { "other fault".to_owned() } else { format!("other {others} faults") }
+        ));
+    }
+    format!("It {}.", clauses.join("; "))
+}
+
+/// The kinds of harm that an injection has done: its own, those of its turns and hits, and those that they include.
+pub(crate) fn harms(registry: &Registry, history: &History, window: &Window<'_>) -> BTreeSet<String> {
+    let mut kinds: BTreeSet<&str> = parts(history, window).map(|(_, way)| way).collect();
+    if kinds.is_empty() {
+        kinds.insert(&window.begin.kind);
+    }
+    let included =
+        |kind: &&str| registry.make_fault(kind, &serde_json::Value::Null).map(|it| it.variations().includes);
+    kinds
+        .iter()
+        .flat_map(|kind| included(kind).unwrap_or_default().into_iter().chain([(*kind).to_owned()]))
+        .collect()
+}
+
+/// How often branches fail that begin at these times.
+pub(super) async fn rising(
+    lab: &mut Lab<'_>,
+    failure: &Failure,
+    times: BTreeSet<u64>,
+) -> anyhow::Result<Vec<Rate>> {
+    let mut rates = Vec::new();
+    for at in times {
+        let (mut sample, mut rate) = (Sample::default(), Rate::at(at));
+        let branches: Vec<RunPlan> =
+            (1..=PER_TIME).map(|number| failure.branch(&failure.plan, at, number)).collect();
+        lab.count(&branches, &mut sample).await?;
+        (rate.failed, rate.runs) = (sample.failed, sample.runs);
+        rates.extend((rate.runs > 0).then_some(rate));
+    }
+    Ok(rates)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_rare_failure_proves_no_need() {
+        let need =
+            |with, without, runs| Need::of(Sample { failed: with, runs }, Sample { failed: without, runs });
+        assert_eq!(
+            [need(4, 0, 6), need(3, 0, 6), need(0, 0, 6), need(6, 1, 6)],
+            [Need::Needed, Need::Unsettled, Need::Unsettled, Need::Unneeded]
+        );
+        assert_eq!(Need::of(Sample { failed: 6, runs: 6 }, Sample::default()), Need::Unsettled);
+    }
+}

@@ -1,0 +1,203 @@
+//! Chooses the facts of a run that make its story. Each is read from the run's folder, and none knows a system.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use squall_checkers::Anomaly;
+use squall_checkers::run::windows;
+use squall_history::{History, Note};
+use squall_reports::internal::{Step, StepKind, Story};
+use squall_reports::text::{duration, gist, shorten};
+use squall_simulated::internal::Witnessed;
+
+use super::logs::{lines, readable};
+use super::siblings::{Siblings, of_wait, still_blocked};
+use crate::hunt::signature::last_words;
+use crate::replay::origin;
+
+/// The characters of a log line, and of the anomaly's explanation.
+const LINE: usize = 220;
+const EXPLANATION: usize = 500;
+/// A kind of log line is told if its share among failing runs exceeds that among passing ones by this much.
+const CONTRAST: f64 = 0.25;
+
+/// A time by the history's clock.
+pub(super) fn moment(nanos: u64) -> String {
+    format!("{:.3} s", nanos as f64 / 1e9)
+}
+
+/// When an anomaly shows, by the history's clock.
+pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
+    let ops = anomaly
+        .operations
+        .iter()
+        .filter(|it| (**it as usize) < history.len())
+        .map(|it| history.op(*it as usize));
+    let said = anomaly.details.get("time").and_then(|time| time.as_u64());
+    let said = said.or_else(|| Some((anomaly.details.get("at_seconds")?.as_f64()? * 1e9) as u64));
+    let seen = ops.map(|op| if op.end == u64::MAX { op.start } else { op.end }).max();
+    said.max(seen).unwrap_or_else(|| end_of(history))
+}
+
+fn end_of(history: &History) -> u64 {
+    history.phase_start("end").unwrap_or_else(|| squall_checkers::run::span(history).1)
+}
+
+/// Collects facts, each with a rank. Those of the lowest ranks are told.
+pub(super) struct Teller<'a> {
+    pub history: &'a History,
+    pub witnessed: &'a Witnessed,
+    /// When the anomaly shows.
+    pub until: u64,
+    facts: Vec<(u8, Step)>,
+}
+
+/// The steps that lead to an anomaly of the run in `dir`.
+pub(super) fn steps(dir: &Path, history: &History, anomaly: &Anomaly, siblings: &Siblings) -> Vec<Step> {
+    let (witnessed, until) = (&Witnessed::of(dir), time_of(history, anomaly));
+    let mut teller = Teller { history, witnessed, until, facts: Vec::new() };
+    teller.faults();
+    teller.losses();
+    teller.lost_replies();
+    teller.operations(anomaly);
+    teller.notes(anomaly);
+    teller.blocked(siblings);
+    teller.logs(dir, siblings);
+    let mut facts = teller.facts;
+    facts.sort_by_key(|(rank, _)| *rank);
+    let mut steps: Vec<Step> = facts.into_iter().take(Story::STEPS_MAX - 1).map(|(_, step)| step).collect();
+    steps.sort_by_key(|step| step.at_nanos);
+    let text = match last_words(dir, anomaly) {
+        Some(words) if !gist(&anomaly.explanation).contains(&words) => {
+            format!(
+                "{} It says: {}",
+                anomaly.explanation.lines().next().unwrap_or_default().trim_end_matches(" Its log ends:"),
+                readable(&words)
+            )
+        }
+        Some(_) => gist(&anomaly.explanation),
+        None => anomaly.explanation.split_whitespace().collect::<Vec<_>>().join(" "),
+    };
+    let node = anomaly.details.get("node").and_then(|node| node.as_str()).map(str::to_owned);
+    let place = steps.partition_point(|step| step.at_nanos <= until);
+    steps.insert(
+        place,
+        Step { at_nanos: until, node, kind: StepKind::Anomaly, text: shorten(&text, EXPLANATION) },
+    );
+    steps
+}
+
+impl Teller<'_> {
+    pub fn add(&mut self, rank: u8, at_nanos: u64, node: Option<String>, kind: StepKind, text: String) {
+        self.facts.push((rank, Step { at_nanos, node, kind, text }));
+    }
+
+    /// A time of the simulator by the history's clock.
+    pub fn since_origin(&self, at: u64) -> u64 {
+        at.saturating_sub(origin(self.history))
+    }
+
+    pub fn host(&self, host: u8) -> String {
+        let node = self.history.run.as_ref().and_then(|run| run.nodes.get(usize::from(host)));
+        node.map_or_else(|| "a client".to_owned(), |node| node.name.clone())
+    }
+
+    /// When the first fault begins, or else the first operation.
+    fn trouble_begins(&self) -> u64 {
+        let first = windows(self.history).first().map(|window| window.from());
+        first.or(self.history.phase_start("warm-up")).unwrap_or(0)
+    }
+
+    /// Elections and crashes. The terms of described systems are squall's own count, so they are not told.
+    fn notes(&mut self, anomaly: &Anomaly) {
+        let (history, from, until) = (self.history, self.trouble_begins(), self.until);
+        let is_the_anomaly =
+            |note: &Note| anomaly.details.contains_key("node") && note.time.abs_diff(until) < 1_000_000;
+        let (mut elections, mut crashes) = (0, 0);
+        for note in history.notes.iter().rev().filter(|note| note.time <= until) {
+            let node = note.node.as_deref().unwrap_or("a node");
+            let is_crash = note.kind == "panic"
+                || note.kind == "exit" && note.data.get("expected") == Some(&false.into());
+            if note.kind == "leader" && (note.time >= from || elections == 0 && history.faults.is_empty()) {
+                elections += 1;
+                let text = format!("{node} is seen to have been elected leader.");
+                self.add(
+                    if elections <= 2 { 2 } else { 6 },
+                    note.time,
+                    note.node.clone(),
+                    StepKind::Leader,
+                    text,
+                );
+            } else if is_crash && !is_the_anomaly(note) {
+                crashes += 1;
+                let last = note.data.get("log_end").and_then(|log| log.as_str()?.lines().next_back());
+                let last = last
+                    .map(|line| format!(" Its log ends: {}", shorten(&readable(line), LINE)))
+                    .unwrap_or_default();
+                let text = format!("{}.{last}", shorten(&note.text, LINE));
+                self.add(
+                    if crashes <= 1 { 2 } else { 6 },
+                    note.time,
+                    note.node.clone(),
+                    StepKind::Crash,
+                    text,
+                );
+            }
+        }
+    }
+
+    /// Calls that never return, and do in passing runs.
+    fn blocked(&mut self, siblings: &Siblings) {
+        let (witnessed, mut told) = (self.witnessed, BTreeSet::new());
+        let mut waits: Vec<_> =
+            still_blocked(witnessed).filter(|it| siblings.is_only_in_failing(of_wait(it))).collect();
+        waits.sort_by_key(|it| (it.peer.is_none(), it.since));
+        for wait in waits.into_iter().filter(|it| told.insert(of_wait(it))).take(2) {
+            let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
+            let peer = wait
+                .peer
+                .map(|(host, port)| format!(" on its connection to {}:{port}", self.host(host)))
+                .unwrap_or_default();
+            let text = format!(
+                "A thread of `{}` on {node} blocks in `{}`{peer}, without a timeout, and still waits {} later. No thread ends like that in {} passing runs.",
+                wait.program,
+                wait.call,
+                duration(wait.until - wait.since),
+                siblings.passing.runs
+            );
+            self.add(1, since, Some(node), StepKind::Blocked, text);
+        }
+    }
+
+    /// The first line of each kind that sets failing runs apart.
+    fn logs(&mut self, dir: &Path, siblings: &Siblings) {
+        let (from, mut told) = (self.trouble_begins(), BTreeSet::new());
+        let mut lines = lines(dir, self.witnessed);
+        // An indented line continues another, as in a traceback.
+        lines.retain(|line| {
+            let (at, is_special) = (self.since_origin(line.at), siblings.is_only_in_failing(line.template));
+            let is_telling = is_special || at >= from && siblings.contrast(line.template) >= CONTRAST;
+            is_telling
+                && at <= self.until
+                && line.text.contains(' ')
+                && !line.text.starts_with([' ', '\t'])
+                && told.insert(line.template)
+        });
+        lines.sort_by(|a, b| {
+            siblings.contrast(b.template).total_cmp(&siblings.contrast(a.template)).then(b.at.cmp(&a.at))
+        });
+        let (passing, mut special) = (&siblings.passing, 0);
+        for line in lines {
+            let is_special = siblings.is_only_in_failing(line.template);
+            special += u32::from(is_special);
+            let note = if is_special {
+                format!(" (no such line in {} passing runs)", passing.runs)
+            } else {
+                String::new()
+            };
+            let text = format!("{} logs{note}: {}", line.node, shorten(&readable(&line.text), LINE));
+            let rank = if is_special && special <= 3 { 3 } else { 5 };
+            self.add(rank, self.since_origin(line.at), Some(line.node), StepKind::Log, text);
+        }
+    }
+}

@@ -1,0 +1,202 @@
+//! Tells failures with one signature apart by the faults that they need.
+//!
+//! A run belongs to a finding if it has one of the faults that the finding needs. One that has none of them gets an
+//! experiment, and only if it needs its own faults it becomes another finding, `SIGNATURE@needs:FAULT+FAULT`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use serde::{Deserialize, Serialize};
+use squall_campaign::Registry;
+use squall_checkers::run::{Window, windows};
+use squall_history::History;
+
+use crate::explain::needs::{Need, compare, harms};
+use crate::lab::{Failure, Lab, Plans};
+use crate::shrink::reduce::with_only;
+
+const MARK: &str = "@needs:";
+/// What a signature says in place of faults if it needs none.
+const NOTHING: &str = "no-fault";
+/// The most findings of one signature, and the most experiments on it.
+const CAUSES_MAX: usize = 4;
+const EXPERIMENTS_MAX: u32 = 6;
+/// The time of one experiment, as a multiple of its run's, and the least.
+const TIME: (u32, Duration) = (20, Duration::from_secs(20));
+
+/// Kinds of fault.
+pub(super) type Harms = BTreeSet<String>;
+
+/// A signature without the faults that it needs.
+pub(super) fn symptom_of(signature: &str) -> &str {
+    signature.rsplit_once(MARK).map_or(signature, |(symptom, _)| symptom)
+}
+
+/// What follows the symptom in the signature of a failure that needs these faults.
+pub(super) fn suffix(needed: &Harms) -> String {
+    format!(
+        "{MARK}{}",
+        if needed.is_empty() { NOTHING.to_owned() } else { Vec::from_iter(needed.iter().cloned()).join("+") }
+    )
+}
+
+/// One finding of a signature.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Cause {
+    /// What follows the symptom in its signature.
+    suffix: String,
+    /// It needs some of these, or none if there are none.
+    harms: Harms,
+    /// Whether an experiment has shown that. If not, they are those of its first run.
+    is_measured: bool,
+}
+
+/// The findings of each symptom.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Causes {
+    all: BTreeMap<String, Vec<Cause>>,
+    #[serde(skip)]
+    experiments: BTreeMap<String, u32>,
+}
+
+/// Which finding a run belongs to.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Belongs {
+    /// The one with this suffix.
+    To(String),
+    /// That takes an experiment.
+    Unknown,
+}
+
+impl Causes {
+    /// Adds a finding from its signature, if that says what it needs.
+    pub fn add_named(&mut self, signature: &str) {
+        if let Some((symptom, needed)) = signature.rsplit_once(MARK) {
+            self.add(symptom, needed.split('+').filter(|it| *it != NOTHING).map(str::to_owned).collect());
+        }
+    }
+
+    /// Adds a finding that was shown to need these faults. Returns its suffix.
+    pub fn add(&mut self, symptom: &str, harms: Harms) -> String {
+        let (causes, suffix) = (self.all.entry(symptom.to_owned()).or_default(), suffix(&harms));
+        if causes.iter().all(|cause| cause.suffix != suffix) {
+            causes.push(Cause { suffix: suffix.clone(), harms, is_measured: true });
+        }
+        suffix
+    }
+
+    /// Records what the finding with this signature was shown to need.
+    pub fn measure(&mut self, signature: &str, harms: Harms) {
+        let (symptom, suffix) = signature.split_at(symptom_of(signature).len());
+        if let Some(cause) =
+            self.all.get_mut(symptom).and_then(|all| all.iter_mut().find(|it| it.suffix == suffix))
+        {
+            (cause.harms, cause.is_measured) = (harms, true);
+        }
+    }
+
+    /// The finding of a run that has this symptom and these faults.
+    pub fn of(&mut self, symptom: &str, harms: &Harms) -> Belongs {
+        let causes = self.all.entry(symptom.to_owned()).or_default();
+        if causes.is_empty() {
+            causes.push(Cause { suffix: String::new(), harms: harms.clone(), is_measured: false });
+        }
+        let shares = causes.iter().find(|cause| !cause.harms.is_disjoint(harms));
+        if let Some(cause) = shares.or(causes.iter().find(|cause| cause.harms.is_empty())) {
+            return Belongs::To(cause.suffix.clone());
+        }
+        let experiments = self.experiments.entry(symptom.to_owned()).or_default();
+        *experiments += 1;
+        match causes.len() < CAUSES_MAX && *experiments <= EXPERIMENTS_MAX {
+            true => Belongs::Unknown,
+            false => Belongs::To(causes[0].suffix.clone()),
+        }
+    }
+
+    /// The suffix of a run after its experiment. `needed` is `None` if that has settled nothing.
+    pub fn after(&mut self, symptom: &str, needed: Option<Harms>) -> String {
+        match (self.all.get_mut(symptom).and_then(|all| all.first_mut()), needed) {
+            // Nothing shows that the first run needed its faults either.
+            (Some(first), Some(needed)) if needed.is_empty() && !first.is_measured => {
+                first.harms.clear();
+                first.suffix.clone()
+            }
+            (_, Some(needed)) => self.add(symptom, needed),
+            (first, None) => first.map(|first| first.suffix.clone()).unwrap_or_default(),
+        }
+    }
+}
+
+fn effective(history: &History) -> Vec<Window<'_>> {
+    windows(history).into_iter().filter(|window| window.effective() != Some(false)).collect()
+}
+
+/// The kinds of harm of a run's faults that had an effect.
+pub(super) fn harms_of(registry: &Registry, history: &History) -> Harms {
+    effective(history).iter().flat_map(|window| harms(registry, history, window)).collect()
+}
+
+/// The faults that a failure needs, if branches with and without them settle that. Its run `took` so long.
+pub(super) async fn needed(
+    lab: &mut Lab<'_>,
+    mut failure: Failure,
+    took: Duration,
+) -> anyhow::Result<Option<Harms>> {
+    lab.deadline = Some(Instant::now() + (took * TIME.0).max(TIME.1));
+    let history = Arc::clone(&failure.history);
+    let all = effective(&history);
+    if all.is_empty() {
+        return Ok(Some(Harms::new()));
+    }
+    let [with, without] = compare(lab, &failure, &windows(&history), 1).await?;
+    match Need::of(with, without) {
+        Need::Unsettled => return Ok(None),
+        Need::Unneeded => return Ok(Some(Harms::new())),
+        Need::Needed => {}
+    }
+    for kind in all.iter().map(|window| &window.begin.kind).collect::<BTreeSet<_>>() {
+        let others: Vec<u32> = effective(&failure.history)
+            .iter()
+            .filter(|it| it.begin.kind != *kind)
+            .map(|it| it.begin.id)
+            .collect();
+        if !others.is_empty()
+            && let Some((_, less)) = lab.first(&[with_only(&failure.plan, others)], Plans::Same).await?
+        {
+            failure = less;
+        }
+    }
+    Ok(Some(harms_of(lab.registry, &failure.history)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn harms(kinds: &[&str]) -> Harms {
+        kinds.iter().map(|kind| (*kind).to_owned()).collect()
+    }
+
+    #[test]
+    fn only_a_run_that_needs_other_faults_is_another_finding() {
+        let (mut causes, to) = (Causes::default(), |suffix: &str| Belongs::To(suffix.to_owned()));
+        assert_eq!(causes.of("t/a", &harms(&["kill", "clock"])), to(""));
+        assert_eq!(causes.of("t/a", &harms(&["clock"])), to(""));
+        causes.measure("t/a", harms(&["kill"]));
+        assert_eq!(causes.of("t/a", &harms(&["clock", "pause"])), Belongs::Unknown);
+        assert_eq!(
+            (causes.after("t/a", None), causes.after("t/a", Some(harms(&["pause"])))),
+            (String::new(), "@needs:pause".into())
+        );
+        assert_eq!(causes.of("t/a", &harms(&["pause", "loss"])), to("@needs:pause"));
+    }
+
+    #[test]
+    fn a_known_cause_does_not_take_the_runs_of_another() {
+        let mut causes = Causes::default();
+        causes.add_named("t/a@needs:kill+power-loss");
+        assert_eq!(causes.of("t/a", &harms(&["kill"])), Belongs::To("@needs:kill+power-loss".into()));
+        assert_eq!(causes.of("t/a", &harms(&["pause"])), Belongs::Unknown);
+    }
+}

@@ -1,0 +1,118 @@
+//! Further candidates for deterministic providers, where one failing run is enough to accept a change.
+
+use std::time::Duration;
+
+use serde_json::Value as Json;
+use squall_campaign::campaign::{Rate, RunPlan, StepPlan};
+
+use super::candidates::{Candidate, label};
+use crate::lab::Failure;
+
+/// The description of the candidate without branches.
+pub(super) const UNBRANCHED: &str = "without branches";
+/// Times are rounded to this, and are not made shorter.
+const GRAIN: Duration = Duration::from_millis(100);
+/// The lowest rate, in operations per second.
+const RATE_MIN: f64 = 5.0;
+
+pub(super) fn unbranched(plan: &RunPlan) -> RunPlan {
+    let (mut plan, mut options) = (plan.clone(), plan.simulation());
+    options.branches.clear();
+    plan.set_simulation(&options);
+    plan
+}
+
+fn rounded(time: Duration) -> Duration {
+    GRAIN * ((time + GRAIN / 2).as_millis() / GRAIN.as_millis()) as u32
+}
+
+fn start(step: &StepPlan) -> Duration {
+    step.at.unwrap_or_default()
+}
+
+fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
+    let schedule = plan.schedule.iter().filter(|step| start(step) < time_limit);
+    let schedule =
+        schedule.map(|it| StepPlan { lasts: it.lasts.min(time_limit - start(it)), ..it.clone() }).collect();
+    let what = format!("a main phase of {:.1} s", time_limit.as_secs_f64());
+    (time_limit < plan.time_limit)
+        .then(|| Candidate { what, plan: RunPlan { time_limit, schedule, ..plan.clone() } })
+}
+
+/// The candidates that save the most time of the later ones: the run ends after its first anomaly.
+pub(super) fn first(Failure { plan, result, history }: &Failure) -> Option<Candidate> {
+    let anomalies = result.checks.values().flat_map(|check| &check.anomalies);
+    let seen = anomalies.map(|anomaly| crate::explain::time_of(history, anomaly)).min()?;
+    until(plan, rounded(Duration::from_nanos(seen.saturating_sub(history.main_phase().0))) + 2 * GRAIN)
+}
+
+/// Less load, less time, fewer victims, and then what makes the file easier to read.
+pub(super) fn last(Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    let end = plan.schedule.iter().map(|step| start(step) + step.lasts).max();
+    all.extend(until(plan, end.map_or(rounded(plan.time_limit / 4), |end| rounded(end) + GRAIN).max(GRAIN)));
+    all.extend(
+        until(plan, rounded(plan.time_limit / 2).max(GRAIN))
+            .filter(|it| it.plan.schedule.len() == plan.schedule.len()),
+    );
+    let mut push = |what: String, plan: RunPlan| all.push(Candidate { what, plan });
+    let measured = history.len() as f64 / (plan.warm_up + plan.time_limit).max(GRAIN).as_secs_f64();
+    let now = plan.rate.0.unwrap_or(measured);
+    for rate in
+        [4.0, 2.0].map(|factor| (now / factor).round().max(RATE_MIN)).into_iter().filter(|rate| *rate < now)
+    {
+        push(format!("{rate} operations per second"), RunPlan { rate: Rate(Some(rate)), ..plan.clone() });
+    }
+    if !plan.warm_up.is_zero() {
+        push("no warm-up".into(), RunPlan { warm_up: Duration::ZERO, ..plan.clone() });
+    }
+    let mut before = Duration::ZERO;
+    for (place, step) in plan.schedule.iter().enumerate() {
+        let changed = |step: StepPlan| {
+            let mut plan = plan.clone();
+            plan.schedule[place] = step;
+            plan
+        };
+        let saved = rounded(start(step).saturating_sub(before) / 2);
+        if saved > 2 * GRAIN {
+            let mut earlier =
+                RunPlan { time_limit: plan.time_limit.saturating_sub(saved).max(GRAIN), ..plan.clone() };
+            earlier.schedule[place..]
+                .iter_mut()
+                .for_each(|step| step.at = Some(start(step).saturating_sub(saved)));
+            push(format!("{} earlier by {:.1} s", label(step), saved.as_secs_f64()), earlier);
+        }
+        before = before.max(start(step) + step.lasts);
+        let options = &step.faults[0].options;
+        for victim in options["on"].as_array().filter(|all| all.len() > 1).into_iter().flatten() {
+            let (mut fewer, rest) =
+                (step.clone(), options["on"].as_array().into_iter().flatten().filter(|it| *it != victim));
+            fewer.faults[0].options["on"] = match rest.cloned().collect::<Vec<Json>>() {
+                mut one if one.len() == 1 => one.remove(0),
+                several => several.into(),
+            };
+            push(format!("{} without {}", label(step), victim.as_str().unwrap_or_default()), changed(fewer));
+        }
+        if let Some((operation, _)) = options["before"].as_str().and_then(|point| point.rsplit_once(" @")) {
+            let mut anywhere = step.clone();
+            anywhere.faults[0].options["before"] = operation.into();
+            push(format!("{} from any caller", label(step)), changed(anywhere));
+        }
+    }
+    let round = |step: &StepPlan| StepPlan {
+        at: step.at.map(rounded),
+        lasts: rounded(step.lasts).max(GRAIN),
+        ..step.clone()
+    };
+    let schedule: Vec<StepPlan> = plan.schedule.iter().map(round).collect();
+    if schedule != plan.schedule || rounded(plan.time_limit) != plan.time_limit {
+        push(
+            "round times".into(),
+            RunPlan { schedule, time_limit: rounded(plan.time_limit).max(GRAIN), ..plan.clone() },
+        );
+    }
+    if !plan.simulation().branches.is_empty() {
+        push(UNBRANCHED.into(), unbranched(plan));
+    }
+    all
+}

@@ -1,0 +1,255 @@
+//! Shrinks a failure of a deterministic provider.
+//!
+//! First faults are left out of the run itself, which stays the same until then. The rest becomes a schedule of plain
+//! steps, which is reduced one change at a time. A change moves the timing, so a candidate that passes is tried again with
+//! branches and other seeds, but only once every other candidate has had as many tries.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Instant;
+
+use squall_campaign::campaign::{RunPlan, StepPlan};
+use squall_checkers::run::windows;
+use squall_reports::text::counted;
+
+use super::campaign_file::as_written;
+use super::candidates::{Candidate, candidates, works};
+use super::{events, finer};
+use crate::SearchObserver;
+use crate::lab::{Failure, Lab, Plans};
+use crate::stored::{Finding, Stored, findings, logged_steps};
+
+/// The original run, and then its schedule, get this many times more tries than a candidate.
+const BASELINE_FACTOR: u32 = 10;
+/// If this many first runs all end in a harness error, no further ones are tried.
+const BROKEN_MAX: u32 = 3;
+/// A run with more fault events or operations is not small yet, and its candidates get `PERSISTENCE` times the tries.
+const SMALL: (u64, usize) = (3, 100);
+const PERSISTENCE: u32 = 4;
+
+/// The smallest failure that was found.
+pub(crate) struct Smallest {
+    pub failure: Failure,
+    /// The anomalies that its campaign file expects. `None` if it fails only with its random faults, and has no such file.
+    pub expected: Option<BTreeSet<Finding>>,
+}
+
+/// Shrinks a stored run. Each candidate gets `times` tries, until the time `until`. `None` if it does not fail again.
+pub(crate) async fn reduce(
+    lab: &mut Lab<'_>,
+    stored: &Stored,
+    (times, until): (u32, Instant),
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<Option<Smallest>> {
+    // Without a failure there is nothing to write, so the time limit does not apply yet.
+    let found = reproduce(lab, stored, BASELINE_FACTOR * times).await?;
+    if let Some(error) = lab.broken.as_ref().filter(|_| !lab.stop.is_stopped()) {
+        anyhow::bail!("nothing was shrunk, because {error}");
+    }
+    let Some(mut failure) = found else {
+        match lab.stop.is_stopped() {
+            true => observer.shrink_stopped(true),
+            false => observer.baseline_tried(stored.result.faults.len(), 0, lab.runs),
+        }
+        return Ok(None);
+    };
+    observer.baseline_tried(failure.result.faults.len(), 1, 1);
+    if lab.simulates() {
+        let now = Instant::now();
+        lab.deadline = Some(now + until.saturating_duration_since(now) / 3);
+        failure = leave_out_faults(lab, failure, observer).await?;
+        lab.deadline = None;
+    }
+    let mut reduction =
+        Reduction { lab, best: failure, expected: stored.findings(), tries: BTreeMap::new(), observer };
+    let is_written = reduction.schedule(BASELINE_FACTOR * times, until).await?;
+    reduction.lab.deadline = Some(until);
+    while is_written && reduction.step(times).await? {}
+    if reduction.lab.is_over() {
+        observer.shrink_stopped(reduction.lab.stop.is_stopped());
+    }
+    Ok(Some(Smallest { failure: reduction.best, expected: is_written.then_some(reduction.expected) }))
+}
+
+/// The stored run, or else one with another seed, because the programs may have changed.
+async fn reproduce(lab: &mut Lab<'_>, stored: &Stored, most: u32) -> anyhow::Result<Option<Failure>> {
+    let mut found =
+        lab.repeat(&stored.plan, stored.result.hash.as_ref()).await?.and_then(|it| it.into_failure());
+    let others: Vec<RunPlan> = (1..most)
+        .map(|more| RunPlan { seed: stored.plan.seed.wrapping_add(more.into()), ..stored.plan.clone() })
+        .collect();
+    for batch in others.chunks(lab.parallel) {
+        if found.is_some() || lab.is_over() || lab.broken.is_some() && lab.runs >= BROKEN_MAX {
+            break;
+        }
+        found = lab.first(batch, Plans::Different).await?.map(|(_, failure)| failure);
+    }
+    Ok(found)
+}
+
+/// `plan` with only these of its injections.
+pub(crate) fn with_only(plan: &RunPlan, injections: impl IntoIterator<Item = u32>) -> RunPlan {
+    let (mut plan, mut options) = (plan.clone(), plan.simulation());
+    options.only_faults = Some(injections.into_iter().collect());
+    plan.set_simulation(&options);
+    plan
+}
+
+/// Leaves out all, a half, a quarter, … of the injections (Zeller and Hildebrandt's delta debugging, 2002). The late ones
+/// come first, because their runs begin at late snapshots.
+async fn leave_out_faults(
+    lab: &mut Lab<'_>,
+    mut best: Failure,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<Failure> {
+    let injections = |of: &Failure| windows(&of.history).iter().map(|it| it.begin.id).collect::<Vec<u32>>();
+    let mut size = injections(&best).len();
+    // The injections of chunks that were tried at the present size.
+    let mut tried: BTreeSet<u32> = BTreeSet::new();
+    while size > 0 && !lab.is_over() {
+        let all = injections(&best);
+        let open: Vec<u32> = all.iter().copied().filter(|id| !tried.contains(id)).collect();
+        let chunks: Vec<&[u32]> = open.rchunks(size).collect();
+        let without =
+            |chunk: &&[u32]| with_only(&best.plan, all.iter().copied().filter(|id| !chunk.contains(id)));
+        match lab.first(&chunks.iter().map(without).collect::<Vec<_>>(), Plans::Same).await? {
+            Some((place, smaller)) => {
+                observer.candidate_tried(
+                    &format!("without {}", counted(chunks[place].len() as u64, "fault")),
+                    1,
+                    1,
+                    true,
+                );
+                tried.extend(chunks[..=place].iter().copied().flatten());
+                best = smaller;
+            }
+            None => {
+                (size, tried) = (
+                    if size == 1 || all.len() <= 1 { 0 } else { size.min(all.len()).div_ceil(2) },
+                    BTreeSet::new(),
+                )
+            }
+        }
+    }
+    Ok(best)
+}
+
+struct Reduction<'a, 'b> {
+    lab: &'a mut Lab<'b>,
+    best: Failure,
+    expected: BTreeSet<Finding>,
+    /// How often each candidate has passed, by its description.
+    tries: BTreeMap<String, u32>,
+    observer: &'a dyn SearchObserver,
+}
+
+impl Reduction<'_, '_> {
+    fn with_schedule(&self, schedule: Vec<StepPlan>) -> RunPlan {
+        let mut plan = RunPlan { schedule, faults: Vec::new(), lanes: None, ..self.best.plan.clone() };
+        let mut options = plan.simulation();
+        options.only_faults = None;
+        plan.set_simulation(&options);
+        plan
+    }
+
+    fn plain_schedule(&self) -> anyhow::Result<RunPlan> {
+        let is_valid = |step: &StepPlan| works(&self.with_schedule(vec![step.clone()]), self.lab.registry);
+        Ok(self.with_schedule(events::plain_steps(&self.best.history, &self.best.plan, is_valid)?))
+    }
+
+    /// Replaces the random faults with a schedule. Returns whether one of `most` tries has failed. After `until`, only the
+    /// first few are made.
+    async fn schedule(&mut self, most: u32, until: Instant) -> anyhow::Result<bool> {
+        let logged = self.with_schedule(logged_steps(&self.best.history, &self.best.plan, false)?);
+        let plain = self.plain_schedule()?;
+        // Plain steps are worth more tries, because they can be reduced further.
+        let order = (0..most)
+            .flat_map(|nth| [Some((&plain, nth)), (nth % 3 == 2).then_some((&logged, nth / 3))])
+            .flatten();
+        let order: Vec<(&RunPlan, u32)> = order.collect();
+        for (batch, done) in order.chunks(self.lab.parallel).zip((0..).step_by(self.lab.parallel)) {
+            if self.lab.is_over() || done >= BASELINE_FACTOR && Instant::now() >= until {
+                break;
+            }
+            let plans = batch.iter().map(|(plan, nth)| self.variant(plan, *nth)).collect();
+            if self.try_all(plans).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// A plan for its `nth` try. A branch keeps the operations and the first leader; another seed changes both.
+    fn variant(&self, plan: &RunPlan, nth: u32) -> RunPlan {
+        let fresh = u64::from(self.lab.runs + nth);
+        if nth % 2 == 1 && self.lab.simulates() {
+            let ready = self.best.history.phase_start("warm-up").unwrap_or(0);
+            return self.best.branch(&finer::unbranched(plan), ready, fresh);
+        }
+        match nth {
+            0 => plan.clone(),
+            _ => RunPlan { seed: plan.seed.wrapping_add(fresh), ..finer::unbranched(plan) },
+        }
+    }
+
+    /// Tries the candidates that have had the fewest tries. Returns false if there is nothing left to try.
+    async fn step(&mut self, times: u32) -> anyhow::Result<bool> {
+        let (plan, history) = (&self.best.plan, &self.best.history);
+        let is_small = events::count(history) <= SMALL.0 && history.len() <= SMALL.1;
+        let most = if is_small { times } else { times * PERSISTENCE };
+        let plain = self.plain_schedule()?;
+        let mut all = Vec::from_iter(
+            (plain.schedule != plan.schedule).then(|| Candidate { what: "plain steps".into(), plan: plain }),
+        );
+        all.extend(finer::first(&self.best));
+        all.extend(candidates(plan));
+        all.extend(finer::last(&self.best));
+        let tries = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
+        all.retain(|it| tries(it) < most);
+        all.sort_by_key(tries);
+        let mut seen = BTreeSet::new();
+        all.retain(|it| seen.insert(it.what.clone()));
+        let batch: Vec<Candidate> =
+            all.into_iter().filter(|it| works(&it.plan, self.lab.registry)).take(self.lab.parallel).collect();
+        // A branch would undo the candidate that removes the branches.
+        let nth = |it: &Candidate| tries(it) * if it.what == finer::UNBRANCHED { 2 } else { 1 };
+        let plans = batch.iter().map(|it| self.variant(&it.plan, nth(it))).collect();
+        if batch.is_empty() || self.lab.is_over() {
+            return Ok(false);
+        }
+        let accepted = self.try_all(plans).await?;
+        for (place, Candidate { what, .. }) in
+            batch.iter().enumerate().take(accepted.map_or(usize::MAX, |it| it + 1))
+        {
+            let (tries, is_accepted) = (self.tries.entry(what.clone()).or_default(), accepted == Some(place));
+            *tries += 1;
+            if is_accepted || *tries == most {
+                self.observer.candidate_tried(what, is_accepted.into(), *tries, is_accepted);
+            }
+        }
+        Ok(true)
+    }
+
+    /// Runs plans as their campaign files would, and accepts the first that fails. Returns its place.
+    async fn try_all(&mut self, plans: Vec<RunPlan>) -> anyhow::Result<Option<usize>> {
+        let written = plans.iter().map(|plan| as_written(plan, &self.expected, self.lab.registry));
+        let written = written.collect::<anyhow::Result<Vec<_>>>()?;
+        let Some((place, mut failure)) = self.lab.first(&written, Plans::Different).await? else {
+            return Ok(None);
+        };
+        // The file expects the anomalies that its run has. That is an input of the run, so it is then tried again.
+        let shown = findings(&failure.result);
+        if shown != self.expected {
+            let again = self
+                .lab
+                .first(&[as_written(&plans[place], &shown, self.lab.registry)?], Plans::Different)
+                .await?;
+            match again.filter(|(_, again)| findings(&again.result).is_subset(&shown)) {
+                Some((_, again)) => (failure, self.expected) = (again, shown),
+                None if shown.is_subset(&self.expected) => {}
+                None => return Ok(None),
+            }
+        }
+        self.best = failure;
+        Ok(Some(place))
+    }
+}

@@ -1,0 +1,61 @@
+//! Gives each of several simultaneous runs its own snapshots.
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
+
+use squall_campaign::Refused;
+use squall_reports::RunResult;
+use squall_simulated::internal::{Snapshots, UNFAITHFUL};
+
+/// Snapshots below one folder. They are removed with this.
+pub(crate) struct Slots {
+    scratch: PathBuf,
+    all: Vec<Snapshots>,
+    idle: Vec<Snapshots>,
+    is_off: bool,
+}
+
+/// A name below `scratch` that no other search of any process uses.
+pub(crate) fn scratch_name(scratch: &Path) -> PathBuf {
+    static NUMBER: AtomicU32 = AtomicU32::new(0);
+    scratch.join(format!(".nearby-{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed)))
+}
+
+impl Slots {
+    pub fn new(scratch: &Path) -> Slots {
+        Slots { scratch: scratch.to_owned(), all: Vec::new(), idle: Vec::new(), is_off: false }
+    }
+
+    /// Snapshots that no run uses, until they are given back.
+    pub fn take(&mut self) -> Result<Snapshots, Refused> {
+        if let Some(idle) = self.idle.pop() {
+            return Ok(idle);
+        }
+        let folder = scratch_name(&self.scratch);
+        let new = Snapshots::new(&folder)
+            .map_err(|e| Refused(format!("no snapshots in {}: {e}", folder.display())))?;
+        if self.is_off {
+            new.turn_off();
+        }
+        self.all.push(new.clone());
+        Ok(new)
+    }
+
+    /// Fails if the run that gave `result` was verified, and was not repeated by its snapshot.
+    pub fn give_back(&mut self, snapshots: Snapshots, result: &RunResult) -> anyhow::Result<()> {
+        self.idle.push(snapshots);
+        anyhow::ensure!(!result.reason.contains(UNFAITHFUL), "{}", result.reason);
+        Ok(())
+    }
+
+    /// How often a snapshot was restored.
+    pub fn restored(&self) -> u32 {
+        self.all.iter().map(Snapshots::restored).sum()
+    }
+
+    /// Makes all further runs begin at their start.
+    pub fn turn_off(&mut self) {
+        self.is_off = true;
+        self.all.iter().for_each(Snapshots::turn_off);
+    }
+}

@@ -1,0 +1,198 @@
+//! The story of a finding: what it needs, and what happened, step by step. `story.json` has these names.
+
+use std::fmt::Write as _;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Rate;
+use crate::text::{counted, inert};
+
+/// How a failure came about. Times and operations are those of the run in [`Story::run`].
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Story {
+    /// [`squall_history::SCHEMA_VERSION`].
+    pub schema_version: u32,
+    /// The finding's signature.
+    pub signature: String,
+    /// The anomaly in a few words.
+    pub title: String,
+    /// The target's name and version.
+    pub target: String,
+    /// What the experiments show, in one sentence.
+    pub needs: String,
+    /// The kinds of fault that it is shown to need; null if that is not settled.
+    pub needed: Option<Vec<String>>,
+    /// One for each fault of the smallest run.
+    pub experiments: Vec<Experiment>,
+    /// What happened, in order of time. One of them is the anomaly.
+    pub steps: Vec<Step>,
+    /// How often branches from different times fail.
+    pub rising: Vec<Rate>,
+    /// The folder of the smallest run, relative to that of this file.
+    pub run: String,
+    /// Its campaign, likewise.
+    pub campaign: String,
+    /// The operations of the smallest run.
+    pub operations: u64,
+    /// Its fault events.
+    pub events: u64,
+    /// The fault events of the run that was found, with each turn of `rotate` and each failpoint hit.
+    pub found_events: u64,
+    /// The runs that were made for the story.
+    pub runs: u32,
+    /// How often they were restored from a snapshot.
+    pub restored: u32,
+}
+
+/// Runs that are the same until a fault is due, and then have it or lack it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Experiment {
+    /// The fault's kind.
+    pub kind: String,
+    /// The fault in words.
+    pub event: String,
+    /// The runs with it.
+    pub with: Sample,
+    /// The runs without it.
+    pub without: Sample,
+}
+
+/// How many runs with a verdict have the anomaly.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sample {
+    /// Those that have it.
+    pub failed: u32,
+    /// All of them.
+    pub runs: u32,
+}
+
+/// One fact of a run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Step {
+    /// Nanoseconds by the history's clock.
+    pub at_nanos: u64,
+    /// The node, if it concerns one.
+    pub node: Option<String>,
+    /// Where it comes from.
+    pub kind: StepKind,
+    /// A sentence.
+    pub text: String,
+}
+
+/// The source of a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum StepKind {
+    /// An injection, or a hit of a failpoint.
+    Fault,
+    /// What a power loss took from a disk.
+    Loss,
+    /// A reply that was discarded.
+    Reply,
+    /// A new leader.
+    Leader,
+    /// A program that ended or panicked.
+    Crash,
+    /// A line of a node's log.
+    Log,
+    /// A call that never returned.
+    Blocked,
+    /// An operation of a client.
+    Operation,
+    /// What later reads show of a missing value.
+    Aftermath,
+    /// The verdict's explanation.
+    Anomaly,
+}
+
+impl Step {
+    pub(crate) fn time(&self) -> String {
+        format!("{:.3} s", self.at_nanos as f64 / 1e9)
+    }
+}
+
+impl Story {
+    /// The most steps. With the two lines before them, they fill 15 lines.
+    pub const STEPS_MAX: usize = 13;
+
+    /// The story for a terminal.
+    pub fn text(&self) -> String {
+        let mut out = inert(&format!("{}: {}", self.target, self.title)) + "\n" + &inert(&self.needs);
+        for (step, number) in self.steps.iter().zip(1..) {
+            let _ = write!(out, "\n{number:>3}. {:>9}  {}", step.time(), inert(&step.text));
+        }
+        out
+    }
+
+    /// How much smaller the smallest run is.
+    pub(crate) fn size(&self) -> String {
+        let (events, operations) = (counted(self.events, "fault"), counted(self.operations, "operation"));
+        format!(
+            "{events} and {operations}; the run that was found had {}",
+            counted(self.found_events, "fault")
+        )
+    }
+
+    /// The story as the beginning of a bug report in Markdown.
+    pub fn markdown(&self) -> String {
+        let mut out = format!(
+            "# {}\n\n{}\n\n## What happens\n\n",
+            plain(&format!("{}: {}", self.target, self.title)),
+            plain(&self.needs)
+        );
+        for (step, number) in self.steps.iter().zip(1..) {
+            let _ = writeln!(out, "{number}. **{}** {}", step.time(), plain(&step.text));
+        }
+        let _ = writeln!(out, "\nThis is the smallest run that was found to fail. It has {}.", self.size());
+        if !self.experiments.is_empty() {
+            out += "\n| fault | runs that fail with it | without it |\n| --- | --- | --- |\n";
+        }
+        for Experiment { event, with, without, .. } in &self.experiments {
+            let _ = writeln!(
+                out,
+                "| {} | {} of {} | {} of {} |",
+                plain(event),
+                with.failed,
+                with.runs,
+                without.failed,
+                without.runs
+            );
+        }
+        out
+    }
+}
+
+/// Text that stays text in Markdown. GitHub would link `#12` to an issue and `@name` to a person, even when escaped.
+fn plain(text: &str) -> String {
+    let mut out = String::new();
+    for c in inert(text).chars() {
+        match c {
+            '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '&' | '~' | '!' | '$' => {
+                out.extend(['\\', c])
+            }
+            '#' | '@' => out.extend([c, '\u{2060}']),
+            _ => out.push(c),
+        }
+    }
+    out
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_node_logged_stays_text_in_every_form() {
+        let text = "n1 logs </section><script>[a](b) @c \u{1b}[2J\n".to_owned();
+        let step = Step { at_nanos: 1_500_000_000, node: None, kind: StepKind::Log, text };
+        let story = Story { steps: vec![step; Story::STEPS_MAX], ..Story::default() };
+        assert!(story.text().lines().count() == 15 && !story.text().contains('\u{1b}'), "{}", story.text());
+        assert!(
+            story.markdown().contains("**1.500 s** n1 logs \\</section\\>\\<script\\>\\[a\\](b) @\u{2060}c")
+        );
+        let page = story.add_to(r#"<main id="main"><section id="why"></section></main>"#);
+        assert!(!page.contains("<script>") && page.starts_with(r#"<main id="main"><section id="story">"#));
+        assert_eq!(story.add_to(&page), page);
+    }
+}

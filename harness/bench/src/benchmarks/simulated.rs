@@ -6,14 +6,15 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::sync::Arc;
 use std::thread::available_parallelism;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use squall_campaign::Registry;
-use squall_campaign::campaign::{Campaign, Choice};
+use squall_campaign::campaign::{Campaign, Choice, RunPlan};
 use squall_campaign::run::Job;
 use squall_engine::{Error, Stop};
 use squall_reports::RunOutcome;
-use squall_simulated::Simulated;
+use squall_simulated::internal::Snapshots;
+use squall_simulated::{Simulated, Summary};
 use tokio::task::JoinSet;
 
 use super::Row;
@@ -67,17 +68,45 @@ pub(super) async fn rows() -> anyhow::Result<Vec<Row>> {
         Row { note: Some(format!("the same on {cores} cores")), ..many },
         Row { note: Some("getppid, kept in the run's folder".into()), ..call },
     ];
+    rows.push(branch(dir.path()).await?);
     rows.extend(share::rows(dir.path()).await?);
     Ok(rows)
 }
 
-/// A run of the hunt's campaign with partitions and kills.
-fn run(seed: u64, dir: &Path) -> anyhow::Result<impl Future<Output = anyhow::Result<()>> + use<>> {
+/// The hunt's campaign with partitions and kills.
+fn plan(seed: u64, registry: &Registry) -> anyhow::Result<RunPlan> {
     let faults = vec![["partition", "kill"].map(Choice::named).to_vec()];
     let provider = squall_simulated::PROVIDER.parse().map_err(squall_campaign::Refused)?;
-    let campaign = Campaign { seed, faults, provider, swarm: false, ..Campaign::to_hunt() };
+    Ok(Campaign { seed, faults, provider, swarm: false, ..Campaign::to_hunt() }.resolve(registry)?.remove(0))
+}
+
+/// The time of a branch from the last tenth of a run, as a share of the whole run's.
+async fn branch(dir: &Path) -> anyhow::Result<Row> {
+    let (registry, snapshots) = (Registry::default(), Snapshots::new(&dir.join("snapshots"))?);
+    let timed = async |plan: &RunPlan, snapshots: Option<&Snapshots>| {
+        let folder = snapshots.map_or_else(|| dir.join("whole"), Snapshots::run_folder);
+        let job = Job::new(&registry, plan, false, folder, Arc::new(Simulated))?;
+        let (job, begun) = (snapshots.cloned().into_iter().fold(job, Job::with_snapshots), Instant::now());
+        let (run, summary) = job.for_result_and(Stop::default(), |dir, _| Summary::of(dir)).await?;
+        let summary = summary.ok_or_else(|| Error::Broken(format!("a run has not ended: {}", run.reason)))?;
+        anyhow::Ok((begun.elapsed().as_secs_f64(), summary.virtual_seconds))
+    };
+    let (plan, mut shares) = (plan(1, &registry)?, Vec::new());
+    // The first branch takes the snapshot, and is not the median.
+    for seed in 1..=RUNS {
+        let (whole, lasted) = timed(&plan, None).await?;
+        let late = plan.branched(Duration::from_millis((lasted * 900.0) as u64), seed);
+        shares.push(timed(&late, Some(&snapshots)).await?.0 / whole);
+    }
+    shares.sort_by(f64::total_cmp);
+    let row = Row::new("simulated/branch", shares[shares.len() / 2], "of a run").reach(0.2);
+    Ok(Row { note: Some("a branch from the last tenth of such a run, restored and judged".into()), ..row })
+}
+
+/// One run of [`plan`].
+fn run(seed: u64, dir: &Path) -> anyhow::Result<impl Future<Output = anyhow::Result<()>> + use<>> {
     let registry = Registry::default();
-    let plan = campaign.resolve(&registry)?.remove(0);
+    let plan = plan(seed, &registry)?;
     let job = Job::new(&registry, &plan, false, dir.join(seed.to_string()), Arc::new(Simulated))?;
     Ok(async {
         let run = job.for_result(Stop::default()).await?;

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use crate::support::{finish, squall, wait_until};
 
 /// Commands that are not run, by how they begin.
-const NOT_RUN: [(&str, &str); 18] = [
+const NOT_RUN: [(&str, &str); 19] = [
     ("pip install ", "`.ci/installed` installs the wheel"),
     ("squall new-target myshop", "the test of the tutorial runs it"),
     ("squall doctor myshop", "the test of the tutorial runs it"),
@@ -28,6 +28,7 @@ const NOT_RUN: [(&str, &str); 18] = [
     ("squall run compose.yaml", "it needs an image, which the tests of `images` build"),
     ("squall hunt", "a test of `simulated` runs it"),
     ("squall replay", "a test of `simulated` repeats what it found"),
+    ("squall explain", "the tests of `explained` run it"),
     ("squall shrink", "a test of `simulated` reduces what it found"),
     ("squall doctor --provider", "it needs hosts that may be broken; the tests of `ssh` have some"),
     ("sudo ", "it changes the machine"),

@@ -14,6 +14,7 @@ mod descriptions;
 mod documented;
 mod evidence;
 mod examples;
+mod explained;
 mod faults;
 mod gate;
 mod hunts;
@@ -58,8 +59,15 @@ fn main() -> ExitCode {
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
     squall_testing::main(
         6,
-        [gate::tests(), maelstrom::tests(), replay::tests(), sabotage::tests(), nightly::tests()]
-            .into_iter()
-            .flatten(),
+        [
+            gate::tests(),
+            explained::tests(),
+            maelstrom::tests(),
+            replay::tests(),
+            sabotage::tests(),
+            nightly::tests(),
+        ]
+        .into_iter()
+        .flatten(),
     )
 }

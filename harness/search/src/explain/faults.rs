@@ -11,6 +11,8 @@ use crate::shrink::events::parts;
 
 /// The number of files that one power loss names.
 const FILES_NAMED: usize = 3;
+/// The number of injections that are tested and told.
+const NEAREST: usize = 4;
 
 /// The victims of a fault at a time, with the leader marked.
 fn victims(history: &History, nodes: &[String], time: u64) -> String {
@@ -21,6 +23,15 @@ fn victims(history: &History, nodes: &[String], time: u64) -> String {
         .iter()
         .map(|node| if leads(node) { format!("{node} (last seen to lead)") } else { node.clone() });
     names.collect::<Vec<_>>().join(", ")
+}
+
+/// The injections that are tested and told: the last ones up to the time `until`, or all if there are few.
+pub(super) fn nearest(history: &History, until: u64) -> Vec<Window<'_>> {
+    let mut all = windows(history);
+    if all.len() > NEAREST {
+        all.retain(|window| window.from() <= until);
+    }
+    all.split_off(all.len().saturating_sub(NEAREST))
 }
 
 /// An injection in a few words.
@@ -36,14 +47,22 @@ pub(super) fn event(history: &History, window: &Window<'_>) -> String {
 impl Teller<'_> {
     pub(super) fn faults(&mut self) {
         let history = self.history;
-        for window in windows(history) {
+        let (all, near) = (windows(history), nearest(history, self.until));
+        for window in all {
+            let rank = if near.iter().any(|it| it.begin.id == window.begin.id) { 0 } else { 7 };
             let hits: Vec<_> = parts(history, &window).collect();
             for (number, (hit, _)) in hits.iter().rev().enumerate() {
                 let was_leader =
                     leader_at(&reigns(history), hit.time).is_some_and(|it| it.node == hit.node.as_deref());
                 let text =
                     format!("{}{}.", hit.text, if was_leader { "; it was last seen to lead" } else { "" });
-                self.add(if number < 2 { 0 } else { 6 }, hit.time, hit.node.clone(), StepKind::Fault, text);
+                self.add(
+                    if number < 2 { rank } else { rank.max(6) },
+                    hit.time,
+                    hit.node.clone(),
+                    StepKind::Fault,
+                    text,
+                );
             }
             if hits.is_empty() {
                 let (begin, leader) = (
@@ -59,7 +78,7 @@ impl Teller<'_> {
                 });
                 let text = format!("The fault {}{lasts}: {}{effect}.{leader}", begin.kind, begin.description);
                 let only = begin.nodes.first().filter(|_| begin.nodes.len() == 1).cloned();
-                self.add(0, begin.time, only, StepKind::Fault, text);
+                self.add(rank, begin.time, only, StepKind::Fault, text);
             }
         }
     }

@@ -21,12 +21,13 @@ use squall_checkers::run::windows;
 use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
+use squall_reports::text::shorten;
 
 use crate::SearchObserver;
 use crate::lab::{Failure, Lab, shown};
 use crate::replay::deadline;
 use crate::shrink::reduce::{Smallest, reduce};
-use crate::shrink::{campaign_file, events};
+use crate::shrink::{campaign_file, events, finer};
 use crate::stored::Stored;
 pub use export::export;
 use needs::Need;
@@ -162,7 +163,8 @@ impl Inquiry<'_> {
         Smallest { failure, expected }: &Smallest,
     ) -> anyhow::Result<Option<Story>> {
         let (Failure { history, plan, .. }, found) = (failure, &self.stored.dir);
-        let experiments = needs::experiments(lab, failure).await?;
+        let tested = faults::nearest(history, finer::first_anomaly(failure));
+        let experiments = needs::experiments(lab, failure, &tested).await?;
         let is_beside = self.file.parent() == Some(found);
         let name = self
             .file
@@ -209,7 +211,7 @@ impl Inquiry<'_> {
             false => Vec::new(),
         };
         let needed =
-            all.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
+            tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
         let needed: BTreeSet<String> =
             needed.flat_map(|(window, _)| needs::harms(lab.registry, history, window)).collect();
         let version =
@@ -219,7 +221,7 @@ impl Inquiry<'_> {
             schema_version: SCHEMA_VERSION,
             signature: symptom.signature,
             title: plainly(anomaly),
-            target: format!("{} {version}", result.target).trim_end().to_owned(),
+            target: shorten(format!("{} {version}", result.target).trim_end(), 60),
             needs: needs::sentence(&experiments, all.len(), found_events.saturating_sub(events)),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
             experiments,

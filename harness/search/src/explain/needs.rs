@@ -20,8 +20,6 @@ const ROUND: u64 = 6;
 const ROUNDS: u64 = 4;
 /// A fault is needed if runs that fail as often without it would differ as much with at most this probability.
 const CHANCE: f64 = 0.05;
-/// The number of faults that are tested and named.
-const FAULTS_MAX: usize = 4;
 /// Branches begin this many nanoseconds before a fault.
 const LEAD: u64 = 1_000_000;
 /// The number of branches from each time of the rising probability.
@@ -64,7 +62,9 @@ pub(crate) async fn compare(
             Vec::from_iter((1..=ROUND).map(|it| failure.branch(plan, at, round * ROUND + it)))
         };
         lab.count(&branches(&less), &mut without).await?;
-        lab.count(&branches(&failure.plan), &mut with).await?;
+        if without.failed == 0 {
+            lab.count(&branches(&failure.plan), &mut with).await?;
+        }
         if Need::of(with, without) != Need::Unsettled {
             break;
         }
@@ -72,10 +72,14 @@ pub(crate) async fn compare(
     Ok([with, without])
 }
 
-/// One experiment for each of the first faults.
-pub(super) async fn experiments(lab: &mut Lab<'_>, failure: &Failure) -> anyhow::Result<Vec<Experiment>> {
-    let (all, mut experiments) = (windows(&failure.history), Vec::new());
-    for window in all.iter().take(FAULTS_MAX) {
+/// One experiment for each of these faults.
+pub(super) async fn experiments(
+    lab: &mut Lab<'_>,
+    failure: &Failure,
+    faults: &[Window<'_>],
+) -> anyhow::Result<Vec<Experiment>> {
+    let mut experiments = Vec::new();
+    for window in faults {
         let rounds = if lab.simulates() { ROUNDS } else { 0 };
         let [with, without] = compare(lab, failure, &[*window], rounds).await?;
         experiments.push(Experiment {
@@ -91,27 +95,26 @@ pub(super) async fn experiments(lab: &mut Lab<'_>, failure: &Failure) -> anyhow:
 /// What the experiments show about a run with `injections` faults, which lacks `others` of the run that was found.
 pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u64) -> String {
     let clause = |Experiment { event, with, without, .. }: &Experiment| {
-        let counts = format!(
-            "{} of {} runs fail with it, {} of {} without",
-            with.failed, with.runs, without.failed, without.runs
-        );
+        let lacking = format!("{} of {}", without.failed, without.runs);
+        let counts = format!("{} of {} runs fail with it, {lacking} without", with.failed, with.runs);
         match Need::of(*with, *without) {
-            Need::Needed => format!("needs {event} ({counts})"),
-            Need::Unneeded => format!("also fails without {event} ({counts})"),
-            Need::Unsettled if with.runs + without.runs == 0 => format!("has {event}, which was not tested"),
-            Need::Unsettled => format!("may need {event} ({counts})"),
+            Need::Needed => Some(format!("needs {event} ({counts})")),
+            Need::Unneeded => Some(format!("does not need {event} ({lacking} runs fail without it)")),
+            Need::Unsettled => {
+                (with.runs > 0 && without.runs > 0).then(|| format!("may need {event} ({counts})"))
+            }
         }
     };
-    let mut clauses: Vec<String> = experiments.iter().map(clause).collect();
-    match (injections, injections - experiments.len()) {
+    let mut clauses: Vec<String> = experiments.iter().filter_map(clause).collect();
+    match (injections, injections - clauses.len()) {
         (0, _) => clauses.push("needs no fault".to_owned()),
         (_, 0) => {}
-        (_, more) => clauses.push(format!("has {} that were not tested", counted(more as u64, "more fault"))),
+        (_, more) => clauses.push(format!("has {} without an experiment", counted(more as u64, "fault"))),
     }
     if others > 0 && injections > 0 {
         clauses.push(format!(
-            "fails without the {}",
-            if others == 1 { "other fault".to_owned() } else { format!("other {others} faults") }
+            "fails without the other {}",
+            if others == 1 { "fault".to_owned() } else { format!("{others} faults") }
         ));
     }
     format!("It {}.", clauses.join("; "))

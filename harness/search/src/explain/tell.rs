@@ -173,7 +173,8 @@ impl Teller<'_> {
     fn logs(&mut self, dir: &Path, siblings: &Siblings) {
         let (from, mut told) = (self.trouble_begins(), BTreeSet::new());
         let mut lines = lines(dir, self.witnessed);
-        // An indented line continues another, as in a traceback.
+        // Further lines of one write, and indented ones, continue another line.
+        lines.dedup_by(|line, before| (line.at, &line.node) == (before.at, &before.node));
         lines.retain(|line| {
             let (at, is_special) = (self.since_origin(line.at), siblings.is_only_in_failing(line.template));
             let is_telling = is_special || at >= from && siblings.contrast(line.template) >= CONTRAST;

@@ -1,5 +1,6 @@
 //! Further candidates for deterministic providers, where one failing run is enough to accept a change.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value as Json;
@@ -12,6 +13,8 @@ use crate::lab::Failure;
 pub(super) const UNBRANCHED: &str = "without branches";
 /// Times are rounded to this, and are not made shorter.
 const GRAIN: Duration = Duration::from_millis(100);
+/// The time that stays before and after faults whose neighbours are removed.
+const MARGIN: Duration = Duration::from_secs(1);
 /// The lowest rate, in operations per second.
 const RATE_MIN: f64 = 5.0;
 
@@ -39,11 +42,50 @@ fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
         .then(|| Candidate { what, plan: RunPlan { time_limit, schedule, ..plan.clone() } })
 }
 
-/// The candidates that save the most time of the later ones: the run ends after its first anomaly.
-pub(super) fn first(Failure { plan, result, history }: &Failure) -> Option<Candidate> {
+/// When the first anomaly shows, by the history's clock.
+pub(crate) fn first_anomaly(Failure { result, history, .. }: &Failure) -> u64 {
     let anomalies = result.checks.values().flat_map(|check| &check.anomalies);
-    let seen = anomalies.map(|anomaly| crate::explain::time_of(history, anomaly)).min()?;
-    until(plan, rounded(Duration::from_nanos(seen.saturating_sub(history.main_phase().0))) + 2 * GRAIN)
+    anomalies.map(|anomaly| crate::explain::time_of(history, anomaly)).min().unwrap_or(0)
+}
+
+/// The candidates that save the most: the run ends after its first anomaly, has only the last faults before that, or
+/// lacks a whole kind of them.
+pub(super) fn first(failure @ Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
+    let seen = Duration::from_nanos(first_anomaly(failure).saturating_sub(history.main_phase().0));
+    let mut all = Vec::from_iter(until(plan, rounded(seen) + 2 * GRAIN));
+    let before: Vec<&StepPlan> = plan.schedule.iter().filter(|step| start(step) <= seen).collect();
+    let kinds: BTreeSet<&str> = plan.schedule.iter().map(|step| &*step.faults[0].name).collect();
+    all.extend(plan.schedule.first().map(|_| Candidate {
+        what: "no faults".into(),
+        plan: RunPlan { schedule: Vec::new(), ..plan.clone() },
+    }));
+    for kind in kinds.iter().filter(|_| plan.schedule.len() > 1) {
+        let last = before.iter().rev().find(|step| step.faults[0].name == *kind);
+        all.extend(last.map(|last| alone(plan, &[last], format!("only the last {kind}"))));
+    }
+    for count in [2, 4].into_iter().filter(|count| *count < before.len()) {
+        all.push(alone(plan, &before[before.len() - count..], format!("only the last {count} faults")));
+    }
+    for kind in kinds.iter().filter(|_| kinds.len() > 1 && plan.schedule.len() > kinds.len()) {
+        let schedule = plan.schedule.iter().filter(|step| step.faults[0].name != *kind).cloned().collect();
+        all.push(Candidate {
+            what: format!("without any {kind}"),
+            plan: RunPlan { schedule, ..plan.clone() },
+        });
+    }
+    all
+}
+
+/// A run with only these steps, which begin early.
+fn alone(plan: &RunPlan, steps: &[&StepPlan], what: String) -> Candidate {
+    let saved = steps.first().map_or(Duration::ZERO, |first| start(first).saturating_sub(MARGIN));
+    let schedule: Vec<StepPlan> =
+        steps.iter().map(|step| StepPlan { at: Some(start(step) - saved), ..(*step).clone() }).collect();
+    let end = schedule.iter().map(|step| start(step) + step.lasts).max().unwrap_or_default();
+    Candidate {
+        what,
+        plan: RunPlan { time_limit: (rounded(end) + MARGIN).min(plan.time_limit), schedule, ..plan.clone() },
+    }
 }
 
 /// Less load, less time, fewer victims, and then what makes the file easier to read.

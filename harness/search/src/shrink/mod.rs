@@ -8,7 +8,7 @@
 pub(crate) mod campaign_file;
 mod candidates;
 pub(crate) mod events;
-mod finer;
+pub(crate) mod finer;
 mod flow;
 pub(crate) mod reduce;
 

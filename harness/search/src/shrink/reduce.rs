@@ -5,7 +5,7 @@
 //! branches and other seeds, but only once every other candidate has had as many tries.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::{RunPlan, StepPlan};
 use squall_checkers::run::windows;
@@ -25,6 +25,8 @@ const BROKEN_MAX: u32 = 3;
 /// A run with more fault events or operations is not small yet, and its candidates get `PERSISTENCE` times the tries.
 const SMALL: (u64, usize) = (3, 100);
 const PERSISTENCE: u32 = 4;
+/// The virtual time that starting and ending a run are taken to cost.
+const STARTING: Duration = Duration::from_secs(1);
 
 /// The smallest failure that was found.
 pub(crate) struct Smallest {
@@ -55,7 +57,7 @@ pub(crate) async fn reduce(
     observer.baseline_tried(failure.result.faults.len(), 1, 1);
     if lab.simulates() {
         let now = Instant::now();
-        lab.deadline = Some(now + until.saturating_duration_since(now) / 3);
+        lab.deadline = Some(now + until.saturating_duration_since(now) / 5);
         failure = leave_out_faults(lab, failure, observer).await?;
         lab.deadline = None;
     }
@@ -94,7 +96,7 @@ pub(crate) fn with_only(plan: &RunPlan, injections: impl IntoIterator<Item = u32
     plan
 }
 
-/// Leaves out all, a half, a quarter, … of the injections (Zeller and Hildebrandt's delta debugging, 2002). The late ones
+/// Leaves out the injections after the anomaly, and then a half, a quarter, … of the others (Zeller and Hildebrandt's delta debugging, 2002). The late ones
 /// come first, because their runs begin at late snapshots.
 async fn leave_out_faults(
     lab: &mut Lab<'_>,
@@ -102,7 +104,17 @@ async fn leave_out_faults(
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<Failure> {
     let injections = |of: &Failure| windows(&of.history).iter().map(|it| it.begin.id).collect::<Vec<u32>>();
-    let mut size = injections(&best).len();
+    let seen = finer::first_anomaly(&best);
+    let early: Vec<u32> =
+        windows(&best.history).iter().filter(|it| it.from() <= seen).map(|it| it.begin.id).collect();
+    let late = injections(&best).len() - early.len();
+    if late > 0
+        && let Some((_, smaller)) = lab.first(&[with_only(&best.plan, early)], Plans::Same).await?
+    {
+        observer.candidate_tried(&format!("without {}", counted(late as u64, "later fault")), 1, 1, true);
+        best = smaller;
+    }
+    let mut size = injections(&best).len().div_ceil(2);
     // The injections of chunks that were tried at the present size.
     let mut tried: BTreeSet<u32> = BTreeSet::new();
     while size > 0 && !lab.is_over() {
@@ -204,8 +216,11 @@ impl Reduction<'_, '_> {
         all.extend(candidates(plan));
         all.extend(finer::last(&self.best));
         let tries = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
-        all.retain(|it| tries(it) < most);
-        all.sort_by_key(tries);
+        // A candidate that takes a fraction of the time gets that many times the tries.
+        let length = |plan: &RunPlan| (plan.warm_up + plan.time_limit + STARTING).as_millis();
+        let rounds = |it: &Candidate| tries(it) / (length(plan) / length(&it.plan)).max(1) as u32;
+        all.retain(|it| rounds(it) < most);
+        all.sort_by_key(|it| (rounds(it), length(&it.plan) * 2 > length(plan), tries(it)));
         let mut seen = BTreeSet::new();
         all.retain(|it| seen.insert(it.what.clone()));
         let batch: Vec<Candidate> =
@@ -222,8 +237,8 @@ impl Reduction<'_, '_> {
         {
             let (tries, is_accepted) = (self.tries.entry(what.clone()).or_default(), accepted == Some(place));
             *tries += 1;
-            if is_accepted || *tries == most {
-                self.observer.candidate_tried(what, is_accepted.into(), *tries, is_accepted);
+            if is_accepted {
+                self.observer.candidate_tried(what, 1, *tries, true);
             }
         }
         Ok(true)

@@ -1,0 +1,177 @@
+//! Findings that explain themselves: snapshots, stories, causes, visits and exports.
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::needs::{etcd, python};
+use crate::postgresql;
+use crate::support::{Done, finish, only_run, squall};
+
+/// Appends numbers to a file that it never flushes, and forgets them after it has stood still.
+const SERVER: &str = r#"
+import fcntl, mmap, socket, time
+store = open("numbers", "ab+", buffering=0)
+fcntl.flock(store, fcntl.LOCK_EX)
+shared = mmap.mmap(-1, 4096)
+listener = socket.create_server(("0.0.0.0", 7000))
+listener.settimeout(0.1)
+last = time.monotonic()
+while True:
+    try:
+        peer, _ = listener.accept()
+        with peer:
+            peer.settimeout(0.2)
+            store.write(peer.recv(99)[3:])
+            shared[0] = (shared[0] + 1) % 256
+            store.seek(0)
+            peer.sendall(b"ok" + b" " * (shared[0] % 3) + store.read())
+    except OSError:
+        pass
+    if time.monotonic() - last > 0.5:
+        print("woke up, dropping everything", flush=True)
+        store.truncate(0)
+    last = time.monotonic()
+"#;
+const CLIENT: &str = r#"
+import squall
+
+def ask(node, text):
+    with node.socket(1) as peer:
+        peer.sendall(text.encode())
+        reply = peer.makefile().read().split()
+    if not reply:
+        raise squall.Info("no reply")
+    return reply
+
+@squall.operation(value=lambda draw: draw.unique)
+def add(node, op):
+    ask(node, f"add {op.value}")
+
+@squall.final
+def audit(node, history):
+    stored = ask(node, "get")
+    lost = [op for op in history.of("add", "ok") if str(op.value) not in stored]
+    squall.always("nothing is lost", not lost, f"{len(lost)} lost", lost[:8])
+
+squall.main()
+"#;
+const TARGET: &str = "name: numbers\nclient: {command: [/usr/bin/python3, -S, client.py]}\nroles:\n  \
+    db: {command: [/usr/bin/python3, -S, '{dir}/server.py'], ports: {client: 7000}, ready: {port: client}}\n";
+const LOAD: &str =
+    "provider: simulated\nseed: 1\ntargets: [./target.yaml]\nconcurrency: 2\nrate: 5\nwarm_up: 500ms\n";
+const SIGNATURE: &str = "numbers/properties/nothing-is-lost";
+
+pub fn tests() -> Vec<Test> {
+    let of_etcd = || runs_through_snapshots_are_the_same("etcd", 3);
+    let of_postgresql = || runs_through_snapshots_are_the_same("postgresql", 1);
+    let of_zookeeper = || runs_through_snapshots_are_the_same("zookeeper", 1);
+    vec![
+        Test::new("a_story_tells_the_needed_fault_and_the_lost_bytes", a_story_is_true).needs(python),
+        Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
+        Test::new("snapshots_repeat_etcd", of_etcd).needs(etcd).nightly(),
+        Test::new("snapshots_repeat_postgresql", of_postgresql).needs(postgresql::missing).nightly(),
+        Test::new("snapshots_repeat_a_jvm", of_zookeeper)
+            .needs_program("/usr/share/java/zookeeper.jar", "zookeeper")
+            .nightly(),
+    ]
+}
+
+fn project(campaign: &str) -> TempDir {
+    let dir = tempfile::tempdir().expect("a folder");
+    for (name, text) in
+        [("server.py", SERVER), ("client.py", CLIENT), ("target.yaml", TARGET), ("c.yaml", campaign)]
+    {
+        std::fs::write(dir.path().join(name), text).expect("a file");
+    }
+    dir
+}
+
+fn command(dir: &Path, code: i32, words: &[&str]) -> Done {
+    let done = finish(
+        squall().current_dir(dir).env("SQUALL_SNAPSHOTS", "verify").args(words).args(["--format", "json"]),
+    );
+    assert_eq!(done.code, Some(code), "{words:?}: {}", done.stderr);
+    done
+}
+
+fn a_story_is_true() {
+    let project = project(&format!(
+        "{LOAD}time_limit: 2s\nschedule:\n  - {{at: 100ms, fault: kill, for: 100ms}}\n  - {{at: 1s, fault: power-loss, for: 100ms}}\n"
+    ));
+    let dir = project.path();
+    command(dir, 1, &["run", "c.yaml"]);
+    let run = only_run(&dir.join("store")).canonicalize().expect("a run");
+    let story = command(dir, 0, &["explain", "--time-limit", "20s", "--export", "out"]).json;
+    assert!(story["restored"].as_u64() > Some(0), "{story}");
+    assert_eq!((&story["events"], &story["found_events"]), (&1.into(), &2.into()), "{story}");
+    assert_eq!(story["experiments"][0]["kind"], "power-loss");
+    assert_eq!(story["experiments"][0]["without"]["failed"], 0);
+    let page = std::fs::read_to_string(run.join("report.html")).expect("a report");
+    assert!(page.contains("<section id=\"story\">") && page.contains("<code>numbers</code>"));
+
+    // The story's size of the file is the one that a command sees on the node just before the power loss.
+    let steps = story["steps"].as_array().expect("steps");
+    let loss = steps.iter().find(|step| step["kind"] == "loss").unwrap_or_else(|| panic!("{story}"));
+    let at = loss["at_nanos"].as_u64().expect("a time") / 1000;
+    let smallest = story["run"].as_str().expect("a folder");
+    let visit = |at: u64, more: &[&str]| {
+        command(dir, 0, &[&["replay", smallest, "--at", &format!("{at}us")], more].concat()).json
+    };
+    let file = |at| Path::new(visit(at, &[])["nodes"].as_str().expect("a folder")).join("db/data/numbers");
+    let size = std::fs::metadata(dir.join(file(at - 1))).expect("it is there before").len();
+    assert!(
+        size > 0
+            && loss["text"]
+                .as_str()
+                .is_some_and(|text| text.contains(&format!("`numbers` ({size} bytes) is gone"))),
+        "{loss}"
+    );
+    assert!(!dir.join(file(at + 1000)).exists());
+    assert_eq!(visit(at + 1000, &["--exec", "hostname; ls"])["output"], "db\n");
+
+    // The export needs nothing of the project.
+    let elsewhere = tempfile::tempdir().expect("a folder");
+    std::fs::rename(dir.join("out"), elsewhere.path().join("bug")).expect("own folder");
+    drop(project);
+    let bug = elsewhere.path().join("bug");
+    assert!(std::fs::read_to_string(bug.join("README.md")).expect("a report").contains("power-loss"));
+    assert_eq!(command(&bug, 0, &["run", "smallest.yaml"]).json["valid"], false);
+}
+
+fn a_known_cause_hides_no_other() {
+    let project =
+        project(&format!("{LOAD}time_limit: 1500ms\nschedule: {{at: 200ms, fault: pause, for: 1s}}\n"));
+    let (dir, known) = (project.path(), project.path().join("known.txt"));
+    let hunt = |line: &str, code| {
+        std::fs::write(&known, format!("{SIGNATURE}{line}\n")).expect("a file");
+        let mut hunt = squall();
+        hunt.current_dir(dir).args(
+            "hunt c.yaml --seeds 1 --keep-going --no-shrink --known known.txt --format json".split(' '),
+        );
+        let done = finish(&mut hunt);
+        assert_eq!(done.code, Some(code), "{line}: {}", done.stderr);
+        done.json["findings"][0]["signature"].clone()
+    };
+    assert_eq!(hunt("@needs:power-loss", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
+    hunt("@needs:pause", 0);
+    assert_eq!(hunt("", 0), SIGNATURE);
+}
+
+/// A run of a shipped system with a kill and a power loss, which fails only by its last check, has the same hash through
+/// snapshots: `SQUALL_SNAPSHOTS=verify` makes `explain` fail otherwise.
+fn runs_through_snapshots_are_the_same(system: &str, count: u32) {
+    let project = project(
+        "provider: simulated\nseed: 1\ntargets: [./target.yaml]\nrate: 50\nwarm_up: 1s\ntime_limit: 6s\nschedule:\n  \
+         - {at: 1s, fault: kill, on: db, for: 200ms}\n  - {at: 4s, fault: power-loss, on: db, for: 200ms}\n",
+    );
+    let target = format!(
+        "name: t\nroles: {{db: {{system: {system}, count: {count}, clients: true}}}}\ntest: {{finally: 'false'}}\n"
+    );
+    std::fs::write(project.path().join("target.yaml"), target).expect("a file");
+    command(project.path(), 1, &["run", "c.yaml"]);
+    let story = command(project.path(), 0, &["explain", "--time-limit", "1s"]).json;
+    assert!(story["restored"].as_u64() > Some(0), "{story}");
+}

@@ -16,12 +16,12 @@ fn read(path: &str) -> String {
 
 /// Whether the command line understands this. Nothing is run.
 fn understood(args: &[String]) -> Result<(), String> {
-    use clap::Parser as _;
+    use clap::CommandFactory as _;
     let all = std::iter::once("squall".to_owned()).chain(args.iter().cloned());
     if args.first().is_some_and(|a| a == "raftkv") {
         return Ok(());
     }
-    match squall::args::Cli::try_parse_from(all) {
+    match squall::args::Cli::command().try_get_matches_from(all) {
         Ok(_) => Ok(()),
         Err(e) if !e.use_stderr() => Ok(()),
         Err(e) => Err(e.to_string()),

@@ -14,6 +14,7 @@ mod tree;
 use std::ffi::OsString;
 use std::fs;
 use std::io;
+use std::panic::AssertUnwindSafe;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::sync::{Arc, mpsc};
@@ -60,7 +61,8 @@ struct Server {
     folder: PathBuf,
     tally: Arc<Tally>,
     orders: Option<mpsc::Sender<Order>>,
-    thread: Option<JoinHandle<()>>,
+    /// Only `drop` uses it, so no panic can leave it half changed.
+    thread: AssertUnwindSafe<Option<JoinHandle<()>>>,
 }
 
 impl Snapshots {
@@ -89,7 +91,12 @@ impl Snapshots {
                 let _ = reply.send(session.serve(&request));
             }
         })?;
-        Ok(Snapshots(Arc::new(Server { folder, tally, orders: Some(orders), thread: Some(thread) })))
+        Ok(Snapshots(Arc::new(Server {
+            folder,
+            tally,
+            orders: Some(orders),
+            thread: AssertUnwindSafe(Some(thread)),
+        })))
     }
 
     /// The folder in which each run must be prepared.

@@ -261,7 +261,8 @@ fn between_processes() {
 fn many_sockets() {
     let mut limit = [0_u64; 2];
     sys!(SYS_prlimit64, 0, libc::RLIMIT_NOFILE, 0, limit.as_mut_ptr());
-    sys!(SYS_prlimit64, 0, libc::RLIMIT_NOFILE, [limit[1]; 2].as_ptr(), 0);
+    limit[0] = limit[1];
+    sys!(SYS_prlimit64, 0, libc::RLIMIT_NOFILE, limit.as_ptr(), 0);
     let [inner, outer] = [(); 2].map(|()| sys!(SYS_epoll_create1, 0));
     println!("{}", sys::epoll_control(outer, EPOLL_CTL_ADD, inner, EPOLLIN, 7));
     println!("{}", show(sys::epoll_control(inner, EPOLL_CTL_ADD, outer, EPOLLIN, 7)));

@@ -14,10 +14,11 @@ def order(app: squall.Node, op: squall.Op) -> str:
 
 
 @squall.eventually("every charge has its event")
-def events(app: squall.Node, history: squall.History) -> bool | str:
+def events(app: squall.Node, history: squall.History) -> bool | tuple[str, list[squall.Op]]:
     books = app.http("GET", "/books").json()
     missing = set(books["charges"]) - set(books["events"])
-    return not missing or f"no event for {sorted(missing)}"
+    orders = [op for op in history.of("order") if op.value in missing]
+    return not missing or (f"no event for {sorted(missing)}", orders)
 
 
 @squall.final
@@ -30,7 +31,9 @@ def audit(app: squall.Node, history: squall.History) -> None:
         squall.always("no order is charged twice", times <= 1, text, [op])
         squall.always("a sale is charged", times or op.result != "sold", text, [op])
     for article, units in books["stock"]:
-        squall.always("stock is not negative", units >= 0, f"{units} of {article}")
+        sales = [op for op in history.of("order", "ok") if op.key == article]
+        text = f"{units} of article {article}"
+        squall.always("stock is not negative", units >= 0, text, sales)
 
 
 squall.main()

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use serde::{Deserialize, Serialize};
 
 use crate::Rate;
-use crate::text::{counted, inert};
+use crate::text::{at, counted, inert};
 
 /// How a failure came about. Times and operations are those of the run in [`Story::run`].
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -90,6 +90,8 @@ pub enum StepKind {
     Loss,
     /// A reply that was discarded.
     Reply,
+    /// Requests between nodes that carry an operation's value, or that lack it.
+    Message,
     /// A new leader.
     Leader,
     /// A program that ended or panicked.
@@ -106,12 +108,6 @@ pub enum StepKind {
     Anomaly,
 }
 
-impl Step {
-    pub(crate) fn time(&self) -> String {
-        format!("{:.3} s", self.at_nanos as f64 / 1e9)
-    }
-}
-
 impl Story {
     /// The most steps. With the two lines before them, they fill 15 lines.
     pub const STEPS_MAX: usize = 13;
@@ -120,7 +116,7 @@ impl Story {
     pub fn text(&self) -> String {
         let mut out = inert(&format!("{}: {}", self.target, self.title)) + "\n" + &inert(&self.needs);
         for (step, number) in self.steps.iter().zip(1..) {
-            let _ = write!(out, "\n{number:>3}. {:>9}  {}", step.time(), inert(&step.text));
+            let _ = write!(out, "\n{number:>3}. {:>9}  {}", at(step.at_nanos), inert(&step.text));
         }
         out
     }
@@ -142,7 +138,7 @@ impl Story {
             plain(&self.needs)
         );
         for (step, number) in self.steps.iter().zip(1..) {
-            let _ = writeln!(out, "{number}. **{}** {}", step.time(), plain(&step.text));
+            let _ = writeln!(out, "{number}. **{}** {}", at(step.at_nanos), plain(&step.text));
         }
         let _ = writeln!(out, "\nThis is the smallest run that was found to fail. It has {}.", self.size());
         if !self.experiments.is_empty() {

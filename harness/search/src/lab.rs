@@ -208,13 +208,18 @@ impl<'a> Lab<'a> {
         let mut trials = Vec::new();
         for (_, trial, traits, snapshots, took) in ended {
             snapshots.map(|it| self.slots.give_back(it, &trial.result)).transpose()?;
-            self.enter(&trial, &traits, took);
+            self.enter(&trial, traits.as_ref(), took);
             trials.push(trial);
         }
         Ok(if self.stop.is_stopped() { Vec::new() } else { trials })
     }
 
-    fn enter(&mut self, Trial { result, failure, .. }: &Trial, traits: &BTreeSet<u64>, took: Duration) {
+    fn enter(
+        &mut self,
+        Trial { result, failure, .. }: &Trial,
+        traits: Option<&BTreeSet<u64>>,
+        took: Duration,
+    ) {
         self.runs += 1;
         self.pace.add(result, took);
         // A hang depends on the seed, so it is no sign that all runs will break.
@@ -223,6 +228,7 @@ impl<'a> Lab<'a> {
         } else if self.runs == 1 {
             self.broken = Some(result.reason.clone());
         }
+        let Some(traits) = traits else { return };
         if failure.is_some() {
             self.siblings.failing.add(traits);
         } else if result.valid == squall_checkers::Valid::Yes && result.liveness.recovered != Some(false) {

@@ -28,6 +28,7 @@ mod snapshot;
 mod spin;
 mod stall;
 mod start;
+mod traffic;
 mod traps;
 pub mod within;
 mod witness;

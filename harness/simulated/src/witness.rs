@@ -12,7 +12,8 @@ use crate::disk::Loss;
 use crate::gaps::call_name;
 use crate::stall::saved_registers;
 
-const FILE: &str = "witness.json";
+/// Its name in a run's folder.
+pub const WITNESS_FILE: &str = "witness.json";
 /// The virtual time between two looks at the threads, and the shortest wait that is noted.
 const SURVEY_EVERY: u64 = 1_000_000_000;
 const WAITS_MAX: usize = 4096;
@@ -25,7 +26,7 @@ pub enum Testimony {
     /// There is no such file.
     #[default]
     Nothing,
-    /// Everything but [`Witnessed::writes`], which slow a run down.
+    /// Everything but [`Witnessed::writes`] and the traffic, which slow a run down.
     Cheap,
     /// Everything.
     Everything,
@@ -47,9 +48,9 @@ pub struct Witnessed {
 }
 
 impl Witnessed {
-    /// Reads it from a run's folder. It is empty if nothing was witnessed.
-    pub fn of(dir: &Path) -> Witnessed {
-        serde_json::from_slice(&std::fs::read(dir.join(FILE)).unwrap_or_default()).unwrap_or_default()
+    /// Reads it from a run's folder. `None` if there is no readable file.
+    pub fn of(dir: &Path) -> Option<Witnessed> {
+        serde_json::from_slice(&std::fs::read(dir.join(WITNESS_FILE)).ok()?).ok()
     }
 }
 
@@ -146,7 +147,7 @@ impl Witness {
         replies.sort_by_key(|reply| reply.at);
         let (blocked, writes) = (self.blocked.values().cloned().collect(), self.writes.clone());
         let witnessed = Witnessed { losses: losses.to_vec(), blocked, replies, writes };
-        std::fs::write(dir.join(FILE), serde_json::to_vec(&witnessed)?)
+        std::fs::write(dir.join(WITNESS_FILE), serde_json::to_vec(&witnessed)?)
     }
 }
 

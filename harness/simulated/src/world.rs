@@ -142,7 +142,7 @@ impl<'a> World<'a> {
         mut self,
         status: Result<u32, Failed>,
         dir: &Path,
-        monitor: &Monitor,
+        monitor: &mut Monitor,
         around: &mut Surroundings,
     ) -> Result<Finished, Failed> {
         *around = std::mem::take(self.files.surroundings());
@@ -161,7 +161,7 @@ impl<'a> World<'a> {
         gaps.map_err(|e| Failed::Io("cannot write the list of unsupported calls".into(), e))?;
         let kept = self.keep().and_then(|()| self.calls.take().map_or(Ok(()), Writer::finish));
         kept.map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?;
-        let kernel = &self.state.kernel;
+        let kernel = &mut self.state.kernel;
         crate::sites::keep(kernel, dir).map_err(|e| Failed::Io("cannot write sites.json".into(), e))?;
         let testified = monitor.testify(kernel, &self.files.disks().losses);
         testified.map_err(|e| Failed::Io("cannot write witness.json".into(), e))?;

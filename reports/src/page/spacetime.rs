@@ -2,7 +2,8 @@
 
 use std::fmt::Write;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
+use squall_checkers::run::node_of;
 use squall_history::Op;
 
 use super::cluster::ticks;
@@ -35,6 +36,7 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>]) -> String {
     // Those nearest to the anomaly's operations first; then back into the order of time.
     let near = |m: &Message| ops.iter().map(|op| op.start.abs_diff(m.sent)).min().unwrap_or(0);
     let all = messages.len();
+    keep_causes(run, ops, &mut messages);
     messages.sort_by_key(|m| (near(m), m.sent));
     // Draw only one of several overlapping messages.
     let mut drawn = FxHashSet::default();
@@ -80,6 +82,36 @@ pub fn around(run: &Run<'_>, ops: &[Op<'_>]) -> String {
          anomaly\">{svg}</svg></figure>{left_out}",
         height + 26
     )
+}
+
+/// Leaves out the messages that cannot have influenced an answer to one of `ops`. One that never arrived stays if it was
+/// sent while its receiver still could.
+fn keep_causes<'a>(run: &Run<'a>, ops: &[Op<'_>], messages: &mut Vec<&'a Message>) {
+    // For each node, the latest time at which something there can still reach an answer.
+    let mut latest: FxHashMap<&str, u64> = FxHashMap::default();
+    let raise = |latest: &mut FxHashMap<&'a str, u64>, node: &'a str, time: u64| {
+        latest.entry(node).and_modify(|it| *it = time.max(*it)).or_insert(time);
+    };
+    for op in ops {
+        let Some(node) = node_of(run.history, op) else { return };
+        raise(&mut latest, node, run.end_of(op));
+    }
+    let is_in_time = |latest: &FxHashMap<&str, u64>, m: &Message| {
+        latest.get(&*m.to).is_some_and(|time| m.arrived.unwrap_or(m.sent) <= *time)
+    };
+    messages.sort_by_key(|m| std::cmp::Reverse(m.sent));
+    for m in messages.iter().filter(|m| m.arrived.is_some()) {
+        if is_in_time(&latest, m) {
+            raise(&mut latest, &m.from, m.sent);
+        }
+    }
+    // A lost message from a node that matters is as telling as one to it.
+    let is_lost =
+        |m: &Message| m.arrived.is_none() && latest.get(&*m.from).is_some_and(|time| m.sent <= *time);
+    // Where a node answers without hearing from any other, the messages around it are what there is to see.
+    if messages.iter().any(|m| is_in_time(&latest, m) || is_lost(m)) {
+        messages.retain(|m| is_in_time(&latest, m) || is_lost(m));
+    }
 }
 
 /// Nodes in the cluster's order, then whoever else spoke.

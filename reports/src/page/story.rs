@@ -28,7 +28,7 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
         p { b { (prose(&story.needs, false)) } }
         div.scroll { table.story { tbody { @for (step, number) in story.steps.iter().zip(1..) { tr {
             td.right.num.soft { (number) "." }
-            td.right.num style="white-space:nowrap" { (step.time()) }
+            td.right.num style="white-space:nowrap" { (at(step.at_nanos)) }
             td style="white-space:normal;overflow-wrap:anywhere" { @match step.kind {
                 StepKind::Fault | StepKind::Anomaly => b { (prose(&step.text, is_this_run)) },
                 _ => (prose(&step.text, is_this_run)),

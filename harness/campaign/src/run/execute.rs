@@ -110,6 +110,8 @@ pub(crate) async fn run(
             }
         })?;
         let log = scrub::log(&dir, &mask, log)?;
+        messages::keep_simulated(&dir, &log.history)
+            .map_err(|e| Error::io("cannot store the messages", e))?;
         match options.result_only {
             true => judge_log(&dir, &*workload, &options, None, log).map(JudgedLog::result),
             false => judge_and_store(&dir, &*workload, &options, None, log),

@@ -20,6 +20,7 @@ use crate::declared::mask::Mask;
 use crate::declared::secrets::for_each_text;
 use crate::declared::vault;
 use crate::store;
+use squall_simulated::internal::WITNESS_FILE;
 
 /// The fields of notes that checks compare with names. A password may be any word, and must not change a verdict.
 const NAMES: [&str; 14] = [
@@ -153,12 +154,20 @@ pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
     let is_own = |path: &Path| path.extension().is_some_and(|it| it == "json" || it == "yaml" || it == "zst");
     let all = || {
         fs::read_dir(dir)?.try_for_each(|entry| match entry?.path() {
+            path if path.ends_with(WITNESS_FILE) => witness(&path, mask),
             path if is_own(&path) && !path.ends_with(super::model::FILE) => Ok(()),
             path => tree(&path, mask),
         })
     };
     let result = if mask.is_empty() { Ok(()) } else { all() };
     result.map_err(|e| Error::io(format!("cannot remove the secrets from {}", dir.display()), e))
+}
+
+/// Masks the texts that a simulation has witnessed, such as the first words of a request.
+fn witness(path: &Path, mask: &Mask) -> io::Result<()> {
+    let mut all: serde_json::Map<String, Json> = serde_json::from_slice(&fs::read(path)?)?;
+    fields(&mut all.iter_mut(), mask);
+    fs::write(path, serde_json::to_vec(&all)?)
 }
 
 /// Links are never followed, because they may lead to the user's files.

@@ -3,10 +3,10 @@
 use squall_checkers::run::{Window, leader_at, reigns, windows};
 use squall_history::History;
 use squall_reports::internal::StepKind;
-use squall_reports::text::{counted, duration, shorten};
+use squall_reports::text::{self, counted, duration, shorten};
 use squall_simulated::internal::FileLoss;
 
-use super::tell::{Teller, moment};
+use super::tell::Teller;
 use crate::shrink::events::parts;
 
 /// The number of files that one power loss names.
@@ -39,8 +39,8 @@ pub(super) fn event(history: &History, window: &Window<'_>) -> String {
     let hits: Vec<_> = parts(history, window).collect();
     let time = if let [(hit, _)] = hits[..] { hit.time } else { window.from() };
     match victims(history, &window.begin.nodes, time) {
-        names if names.is_empty() => format!("the {} at {}", window.begin.kind, moment(time)),
-        names => format!("the {} of {names} at {}", window.begin.kind, moment(time)),
+        names if names.is_empty() => format!("the {} at {}", window.begin.kind, text::at(time)),
+        names => format!("the {} of {names} at {}", window.begin.kind, text::at(time)),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Explains a failure of a deterministic provider by experiment: shrinks it, takes each remaining fault away, and tells
 //! what happened in the smallest run.
 
+mod exchanges;
 mod export;
 mod faults;
 mod logs;
@@ -8,6 +9,7 @@ pub(crate) mod needs;
 mod operations;
 pub(crate) mod siblings;
 mod tell;
+mod waits;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -22,6 +24,7 @@ use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
+use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
 
 use crate::SearchObserver;
 use crate::lab::{Failure, Lab, shown};
@@ -176,6 +179,9 @@ impl Inquiry<'_> {
             remove_tree(&dir)?;
         }
         let result = lab.keep(plan, dir.clone()).await?;
+        // What nodes say to each other does not stay in the store.
+        let traffic = Traffic::of(&dir);
+        std::fs::remove_file(dir.join(TRAFFIC_FILE)).ok();
         let symptom = shown(&dir, &result).into_iter().find(|it| lab.wanted.first() == Some(&it.signature));
         let Some(symptom) = symptom.filter(|_| !lab.stop.is_stopped()) else {
             anyhow::ensure!(
@@ -225,7 +231,7 @@ impl Inquiry<'_> {
             needs: needs::sentence(&experiments, all.len(), found_events.saturating_sub(events)),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
             experiments,
-            steps: tell::steps(&dir, &kept, anomaly, &lab.siblings),
+            steps: tell::steps(&dir, (&kept, traffic.as_ref()), anomaly, &lab.siblings),
             rising,
             run: ".".to_owned(),
             campaign: "run.yaml".to_owned(),

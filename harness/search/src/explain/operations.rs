@@ -4,9 +4,9 @@ use squall_checkers::Anomaly;
 use squall_checkers::run::node_of;
 use squall_history::{History, Op, Outcome, Value};
 use squall_reports::internal::StepKind;
-use squall_reports::text::{counted, operation, shorten, value};
+use squall_reports::text::{self, counted, operation, shorten, value};
 
-use super::tell::{Teller, moment};
+use super::tell::Teller;
 
 /// The number of an anomaly's operations that are told.
 const TOLD: usize = 4;
@@ -111,7 +111,7 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
     }
     let tail = overwritten.map_or_else(
         || "nothing overwrites it".to_owned(),
-        |op| format!("#{} may overwrite it at {}", op.index, moment(op.start)),
+        |op| format!("#{} may overwrite it at {}", op.index, text::at(op.start)),
     );
     (reads > 0).then(|| {
         (last, format!("{what} is in none of the {} of its key; {tail}.", counted(reads, "later read")))
@@ -127,12 +127,14 @@ impl Teller<'_> {
             let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
             let error = error.map(|error| format!(": {}", shorten(error, 100))).unwrap_or_default();
             let end = match op.outcome {
-                Outcome::Ok => format!("succeeds at {}", moment(op.end)),
-                Outcome::Fail => format!("fails at {}{error}", moment(op.end)),
+                Outcome::Ok => format!("succeeds at {}", text::at(op.end)),
+                Outcome::Fail => format!("fails at {}{error}", text::at(op.end)),
                 Outcome::Info => format!("has no known outcome{error}"),
             };
+            let writes = accesses(op).iter().any(|it| it.writes) || accesses(op).is_empty();
+            let unawaited = node.as_ref().map(|node| self.not_awaited(op, node, writes)).unwrap_or_default();
             let text = format!(
-                "#{} of client {}{on}: {}; it {end}.",
+                "#{} of client {}{on}: {}; it {end}.{unawaited}",
                 op.index,
                 op.process,
                 shorten(&operation(op), 160)
@@ -140,6 +142,7 @@ impl Teller<'_> {
             self.add(if number < 3 { 1 } else { 4 }, op.start, node, StepKind::Operation, text);
         }
         ops.sort_by_key(|op| op.index);
+        self.exchanges(&ops);
         if let Some((at, text)) = aftermath(history, &ops) {
             self.add(2, at, None, StepKind::Aftermath, text);
         }

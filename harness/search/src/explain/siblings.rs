@@ -49,13 +49,13 @@ impl Siblings {
     }
 }
 
-/// The traits of the run in `dir`.
-pub(crate) fn traits(dir: &Path) -> BTreeSet<u64> {
-    let mut all: BTreeSet<u64> = still_blocked(&Witnessed::of(dir)).map(of_wait).collect();
+/// The traits of the run in `dir`. `None` if it was not witnessed, because it would seem to lack them.
+pub(crate) fn traits(dir: &Path) -> Option<BTreeSet<u64>> {
+    let mut all: BTreeSet<u64> = still_blocked(&Witnessed::of(dir)?).map(of_wait).collect();
     for log in logs::files(dir) {
         all.extend(String::from_utf8_lossy(&log.read()).lines().map(template));
     }
-    all
+    Some(all)
 }
 
 /// The waits that were seen at the last look that saw any.

@@ -8,7 +8,7 @@ use squall_checkers::run::windows;
 use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
 use squall_reports::text::{duration, gist, shorten};
-use squall_simulated::internal::Witnessed;
+use squall_simulated::internal::{Traffic, Witnessed};
 
 use super::logs::{lines, readable};
 use super::siblings::{Siblings, of_wait, still_blocked};
@@ -20,11 +20,6 @@ const LINE: usize = 220;
 const EXPLANATION: usize = 500;
 /// A kind of log line is told if its share among failing runs exceeds that among passing ones by this much.
 const CONTRAST: f64 = 0.25;
-
-/// A time by the history's clock.
-pub(super) fn moment(nanos: u64) -> String {
-    format!("{:.3} s", nanos as f64 / 1e9)
-}
 
 /// When an anomaly shows, by the history's clock.
 pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
@@ -47,15 +42,21 @@ fn end_of(history: &History) -> u64 {
 pub(super) struct Teller<'a> {
     pub history: &'a History,
     pub witnessed: &'a Witnessed,
+    pub traffic: Option<&'a Traffic>,
     /// When the anomaly shows.
     pub until: u64,
     facts: Vec<(u8, Step)>,
 }
 
 /// The steps that lead to an anomaly of the run in `dir`.
-pub(super) fn steps(dir: &Path, history: &History, anomaly: &Anomaly, siblings: &Siblings) -> Vec<Step> {
-    let (witnessed, until) = (&Witnessed::of(dir), time_of(history, anomaly));
-    let mut teller = Teller { history, witnessed, until, facts: Vec::new() };
+pub(super) fn steps(
+    dir: &Path,
+    (history, traffic): (&History, Option<&Traffic>),
+    anomaly: &Anomaly,
+    siblings: &Siblings,
+) -> Vec<Step> {
+    let (witnessed, until) = (&Witnessed::of(dir).unwrap_or_default(), time_of(history, anomaly));
+    let mut teller = Teller { history, witnessed, traffic, until, facts: Vec::new() };
     teller.faults();
     teller.losses();
     teller.lost_replies();
@@ -97,9 +98,13 @@ impl Teller<'_> {
         at.saturating_sub(origin(self.history))
     }
 
+    /// The name of a host of the simulator, if it is a node.
+    pub fn node(&self, host: u8) -> Option<&str> {
+        Some(&self.history.run.as_ref()?.nodes.get(usize::from(host))?.name)
+    }
+
     pub fn host(&self, host: u8) -> String {
-        let node = self.history.run.as_ref().and_then(|run| run.nodes.get(usize::from(host)));
-        node.map_or_else(|| "a client".to_owned(), |node| node.name.clone())
+        self.node(host).unwrap_or("a client").to_owned()
     }
 
     /// When the first fault begins, or else the first operation.

@@ -95,8 +95,6 @@ pub(super) struct Brancher<'a> {
     unproven: Vec<String>,
     origin: u64,
     slots: Slots,
-    /// The hash of the stored run.
-    hash: Option<String>,
     parallel: usize,
     stop: Stop,
     /// No run starts after this moment.
@@ -126,7 +124,6 @@ impl<'a> Brancher<'a> {
             unproven: stored.unproven_faults(),
             origin: origin(history),
             slots: Slots::new(scratch),
-            hash: stored.result.hash.clone(),
             parallel: budget.parallel.max(1),
             stop: stop.clone(),
             deadline: deadline(budget.time),
@@ -170,15 +167,15 @@ impl<'a> Brancher<'a> {
         }
     }
 
-    /// Repeats the stored run through snapshots, and stops using them unless it is the same. Its programs must not have
-    /// changed.
-    pub async fn check_snapshots(&mut self) -> anyhow::Result<()> {
+    /// Repeats the stored run through snapshots, and stops using them unless it has `hash`, which the present
+    /// programs give from the start.
+    pub async fn check_snapshots(&mut self, hash: Option<&String>) -> anyhow::Result<()> {
         let (snapshots, own, begun) = (self.slots.take()?, Stop::default(), Instant::now());
         let run = self.job(&self.plan, &snapshots)?.for_result(own.clone());
         let result = within(self.pace.limit(&self.plan, true), &self.stop, &own, run).await??;
         self.pace.add(&result, begun.elapsed());
         self.slots.give_back(snapshots, &result)?;
-        if result.hash != self.hash {
+        if result.hash.is_none() || result.hash.as_ref() != hash {
             self.slots.turn_off();
         }
         Ok(())

@@ -102,6 +102,9 @@ impl Replay<'_> {
         self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
         let mut brancher =
             Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop);
+        if search.branches_late() {
+            brancher.check_snapshots(self.summary.runs.last().and_then(|run| run.hash.as_ref())).await?;
+        }
         search.run(&mut brancher, budget.runs).await?;
         let [(failed_before, runs_before), (_, runs)] = search.totals();
         if let Some(plan) = &search.same {

@@ -68,6 +68,11 @@ impl Search {
         }
     }
 
+    /// Whether some branches begin after the start, and so at a snapshot.
+    pub fn branches_late(&self) -> bool {
+        self.rates.iter().any(|(old, _)| old.at_nanos > 0)
+    }
+
     /// Runs up to `runs` branches, until one has the stored anomaly or hangs.
     pub async fn run(&mut self, brancher: &mut Brancher<'_>, runs: u32) -> anyhow::Result<()> {
         let times: Vec<u64> = self.rates.iter().map(|(old, _)| old.at_nanos).collect();

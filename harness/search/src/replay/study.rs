@@ -52,7 +52,7 @@ pub(crate) async fn study(
     measure(&mut brancher, &mut start, budget.runs).await?;
     brancher.deadline = Instant::now() + end.saturating_duration_since(Instant::now()) * 3 / 4;
     if start.failed < start.runs && !brancher.is_over() {
-        brancher.check_snapshots().await?;
+        brancher.check_snapshots(stored.result.hash.as_ref()).await?;
         nearby.inevitable = bisect(&mut brancher, (summary.virtual_seconds * 1e9) as u64).await?;
     }
     brancher.deadline = end;

@@ -1,7 +1,8 @@
 //! Shrinks a failure of a deterministic provider.
 //!
-//! First faults are left out of the run itself, which stays the same until then. The rest becomes a schedule of plain
-//! steps, which is reduced one change at a time. A change moves the timing, so a candidate that passes is tried again with
+//! First short runs are tried, with only the last faults before the anomaly. If none fails, faults are left out of the run
+//! itself, which stays the same until then, and the rest becomes a schedule of plain steps. The schedule is reduced one
+//! change at a time. A change moves the timing, so a candidate that passes is tried again with
 //! branches and other seeds, but only once every other candidate has had as many tries.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +26,8 @@ const BROKEN_MAX: u32 = 3;
 /// A run with more fault events or operations is not small yet, and its candidates get `PERSISTENCE` times the tries.
 const SMALL: (u64, usize) = (3, 100);
 const PERSISTENCE: u32 = 4;
+/// The most tries of each short run before the whole schedule is reduced.
+const SHORT_TRIES: u128 = 4;
 /// The virtual time that starting and ending a run are taken to cost.
 const STARTING: Duration = Duration::from_secs(1);
 
@@ -47,7 +50,7 @@ pub(crate) async fn reduce(
     if let Some(error) = lab.broken.as_ref().filter(|_| !lab.stop.is_stopped()) {
         anyhow::bail!("nothing was shrunk, because {error}");
     }
-    let Some(mut failure) = found else {
+    let Some(failure) = found else {
         match lab.stop.is_stopped() {
             true => observer.shrink_stopped(true),
             false => observer.baseline_tried(stored.result.faults.len(), 0, lab.runs),
@@ -55,15 +58,19 @@ pub(crate) async fn reduce(
         return Ok(None);
     };
     observer.baseline_tried(failure.result.faults.len(), 1, 1);
-    if lab.simulates() {
-        let now = Instant::now();
-        lab.deadline = Some(now + until.saturating_duration_since(now) / 5);
-        failure = leave_out_faults(lab, failure, observer).await?;
-        lab.deadline = None;
-    }
     let mut reduction =
         Reduction { lab, best: failure, expected: stored.findings(), tries: BTreeMap::new(), observer };
-    let is_written = reduction.schedule(BASELINE_FACTOR * times, until).await?;
+    let share = |parts: u32| Some(Instant::now() + until.saturating_duration_since(Instant::now()) / parts);
+    reduction.lab.deadline = share(2);
+    let mut is_written = reduction.short_runs().await?;
+    if !is_written {
+        if reduction.lab.simulates() {
+            reduction.lab.deadline = share(5);
+            reduction.best = leave_out_faults(reduction.lab, reduction.best, observer).await?;
+        }
+        reduction.lab.deadline = None;
+        is_written = reduction.schedule(BASELINE_FACTOR * times, until).await?;
+    }
     reduction.lab.deadline = Some(until);
     while is_written && reduction.step(times).await? {}
     if reduction.lab.is_over() {
@@ -145,6 +152,11 @@ async fn leave_out_faults(
     Ok(best)
 }
 
+/// What a run costs, in virtual milliseconds.
+fn length(plan: &RunPlan) -> u128 {
+    (plan.warm_up + plan.time_limit + STARTING).as_millis()
+}
+
 struct Reduction<'a, 'b> {
     lab: &'a mut Lab<'b>,
     best: Failure,
@@ -166,6 +178,25 @@ impl Reduction<'_, '_> {
     fn plain_schedule(&self) -> anyhow::Result<RunPlan> {
         let is_valid = |step: &StepPlan| works(&self.with_schedule(vec![step.clone()]), self.lab.registry);
         Ok(self.with_schedule(events::plain_steps(&self.best.history, &self.best.plan, is_valid)?))
+    }
+
+    /// Tries the runs that have only the last faults before the anomaly and take a fraction of the time, for as long as
+    /// two whole runs would take each. Returns whether one has failed.
+    async fn short_runs(&mut self) -> anyhow::Result<bool> {
+        let plain = Failure { plan: self.plain_schedule()?, ..self.best.clone() };
+        let mut all = finer::first(&plain);
+        all.retain(|it| length(&it.plan) * 2 <= length(&plain.plan) && works(&it.plan, self.lab.registry));
+        let most = |it: &Candidate| (2 * length(&plain.plan) / length(&it.plan)).min(SHORT_TRIES) as u32;
+        let order = (0..SHORT_TRIES as u32).flat_map(|nth| all.iter().map(move |it| (it, nth)));
+        let order: Vec<(&Candidate, u32)> = order.filter(|(it, nth)| *nth < most(it)).collect();
+        for batch in order.chunks(self.lab.parallel) {
+            let plans = batch.iter().map(|(it, nth)| self.variant(&it.plan, *nth)).collect();
+            if let Some(place) = self.try_all(plans).await? {
+                self.observer.candidate_tried(&batch[place].0.what, 1, batch[place].1 + 1, true);
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Replaces the random faults with a schedule. Returns whether one of `most` tries has failed. After `until`, only the
@@ -217,7 +248,6 @@ impl Reduction<'_, '_> {
         all.extend(finer::last(&self.best));
         let tries = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
         // A candidate that takes a fraction of the time gets that many times the tries.
-        let length = |plan: &RunPlan| (plan.warm_up + plan.time_limit + STARTING).as_millis();
         let rounds = |it: &Candidate| tries(it) / (length(plan) / length(&it.plan)).max(1) as u32;
         all.retain(|it| rounds(it) < most);
         all.sort_by_key(|it| (rounds(it), length(&it.plan) * 2 > length(plan), tries(it)));

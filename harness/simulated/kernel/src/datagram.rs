@@ -311,6 +311,8 @@ impl Kernel {
         let (times, len) = (Times { now: self.now, made: self.now }, span.len as u64);
         let fate =
             if near { Some((0, false)) } else { self.links.pass(link, len, times, self.streams.link(link)) };
+        let ends = ([self.files[file].host, host], [from.port, to.port]);
+        self.note_datagram(ends, fate.map(|(takes, _)| takes), span, program);
         let Some((takes, twice)) = fate else { return Ok(len as i64) };
         let head = Head { at: self.now + takes, from, to: to.ip, hops, class, ..Head::ZERO };
         if let Some(receiver) = self.socket_at(Kind::Datagram, to, host, from) {

@@ -200,6 +200,7 @@ impl Kernel {
     pub(crate) fn flush(&mut self, late: u64, result: u64) -> Step {
         let host = self.mine().host;
         let until = self.now + FLUSH + self.streams.disk(host).below(3 * FLUSH) + late;
+        self.note_flush(host, until);
         self.wait(Wait::Flush, result, until)
     }
 

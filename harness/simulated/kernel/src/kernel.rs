@@ -147,6 +147,9 @@ pub struct Kernel {
     pub(crate) buffers: Rings,
     /// Paths, inodes and file locks.
     pub fs: FileSystem,
+    /// What the harness has yet to hear of the network and the disks.
+    #[doc(hidden)]
+    pub traffic: crate::TrafficEvents,
 }
 
 impl Kernel {
@@ -189,6 +192,7 @@ impl Kernel {
         files: [File::FREE; FILES],
         buffers: Rings::EMPTY,
         fs: FileSystem::EMPTY,
+        traffic: crate::TrafficEvents::NONE,
     };
 
     /// Makes zeroed memory the beginning of the simulation of this seed.

@@ -65,6 +65,7 @@ mod testing;
 mod tests;
 mod thread;
 mod timers;
+mod traffic;
 mod unsupported;
 mod wall;
 mod watch;
@@ -87,6 +88,8 @@ pub use squall_link::{Policy, Shape};
 pub use stream::{LostReply, ReplyRule};
 pub use thread::{Action, Island, Life, Process, State, Thread};
 pub use timers::Timers;
+#[doc(hidden)]
+pub use traffic::{Happened, TrafficEvent, TrafficEvents};
 pub use unsupported::{Text, Use, Uses};
 pub use wall::{Change, TRUE_RATE, Wall};
 pub use watch::Watch;

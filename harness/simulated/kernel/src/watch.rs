@@ -54,9 +54,9 @@ impl Watch {
 impl Kernel {
     /// Whether the harness wants to see this call, which is about to return.
     pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
-        let writes = self.watch.writes && self.has_written(call, result);
+        let is_due = self.watch.writes && self.has_written(call, result) || self.traffic.is_filling();
         let (host, watch) = (self.mine().host, &mut self.watch);
-        let wanted = writes
+        let wanted = is_due
             || (watch.from != 0 && self.now >= watch.from)
             || watch.nodes.checked_shr(host.into()).is_some_and(|nodes| nodes & 1 == 1)
             || (watch.opens && Watch::loads(call, result));

@@ -17,6 +17,7 @@ use crate::Failed;
 use crate::disk::Loss;
 use crate::root::{Listings, Surroundings};
 use crate::snapshot::Snapshots;
+use crate::traffic::Tap;
 use crate::witness::{Testimony, Witness};
 
 /// What is done to a simulation from outside. Nodes are given by their index.
@@ -64,6 +65,7 @@ pub(crate) struct Monitor {
     inputs: Option<Recorder>,
     only_faults: Option<BTreeSet<u32>>,
     testimony: Testimony,
+    tap: Option<Tap>,
     pub visitor: Visitor,
     past: Past,
 }
@@ -84,6 +86,7 @@ impl Monitor {
             inputs: None,
             only_faults: controls.only_faults,
             testimony: controls.testimony,
+            tap: (controls.testimony == Testimony::Everything).then(Tap::default),
             visitor: Visitor::new(controls.visit, origin),
             past: Past::default(),
         })
@@ -139,7 +142,11 @@ impl Monitor {
     }
 
     /// Writes what was witnessed, if that was asked for.
-    pub fn testify(&self, kernel: &Kernel, losses: &[Loss]) -> io::Result<()> {
+    pub fn testify(&mut self, kernel: &mut Kernel, losses: &[Loss]) -> io::Result<()> {
+        if let Some(tap) = &mut self.tap {
+            tap.collect(kernel);
+            tap.keep(&self.dir)?;
+        }
         match self.testimony {
             Testimony::Nothing => Ok(()),
             _ => self.past.witness.keep(kernel, losses, &self.dir),
@@ -151,6 +158,7 @@ impl Monitor {
         let next_survey = (self.testimony != Testimony::Nothing).then(|| self.past.witness.survey(state));
         let kernel = &mut state.kernel;
         kernel.watch.looking = ask == Ask::Records;
+        self.tap.iter_mut().for_each(|tap| tap.collect(kernel));
         self.record_programs(kernel, ask);
         let reported = kernel.watch.take();
         if let Some((call, result)) = &reported {

@@ -150,14 +150,16 @@ impl Kernel {
             return;
         }
         end.arrived = end.arrived.max(until);
+        self.note_arrived(file);
         match cargo {
             Cargo::Bytes => self.announce(file, IN),
             Cargo::Finish => {
+                let end = &mut self.files[file].end;
                 (end.finished, end.fin, end.closed) = (true, true, end.shut);
                 self.announce(file, ALL);
             }
             Cargo::Reset | Cargo::Rejection => {
-                let error = if end.fin { errno::EPIPE } else { errno::ECONNRESET };
+                let error = if self.files[file].end.fin { errno::EPIPE } else { errno::ECONNRESET };
                 self.abort(file, error);
             }
         }

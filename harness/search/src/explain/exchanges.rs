@@ -1,0 +1,201 @@
+//! The steps of a story that tell what nodes said to each other about an operation's value, and what they did not say.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_history::{Op, Outcome};
+use squall_reports::internal::StepKind;
+use squall_reports::text::{counted, shorten};
+use squall_simulated::internal::{Sent, Traffic};
+
+use super::tell::Teller;
+
+/// The most connections that are told for one operation, the most requests of one, and the characters of a request.
+const CONNECTIONS: usize = 3;
+const REQUESTS: usize = 8;
+const CHARS: usize = 70;
+/// A kind of request is usual if this share of the earlier operations has one, and at least that many.
+const USUAL: (f64, usize) = (0.75, 2);
+/// The number of words that make a kind of request.
+const KIND_WORDS: usize = 3;
+
+/// The hosts and the ports of a connection, the client's first.
+type Connection = ([u8; 2], [u16; 2]);
+
+/// A request, with what came back before the next one.
+struct Exchange<'a> {
+    request: &'a Sent,
+    replies: Vec<&'a Sent>,
+}
+
+impl Exchange<'_> {
+    fn has(&self, word: &str) -> bool {
+        has(self.request, word) || self.replies.iter().any(|reply| has(reply, word))
+    }
+}
+
+/// Signs such as `$` count as letters, so that a length, an offset or a fraction is not taken for a value.
+fn has(message: &Sent, word: &str) -> bool {
+    message.text.split(|c: char| !c.is_ascii_alphanumeric() && !"_.-$*%".contains(c)).any(|it| it == word)
+}
+
+/// A message without what frames it in most protocols: single letters, and lengths after a sign.
+fn gist(message: &Sent) -> String {
+    let is_length =
+        |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
+    let is_noise = |word: &&str| is_length(word) || word.len() == 1 && !word.contains(char::is_numeric);
+    let mut words = message.text.split(' ').skip_while(|word| word.len() == 1).collect::<Vec<_>>();
+    if words.first().is_some_and(|first| is_length(first)) {
+        words.retain(|word| !is_noise(word));
+    }
+    words.join(" ")
+}
+
+fn kind(message: &Sent) -> String {
+    let text = gist(message);
+    let words = text.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
+    words.take(KIND_WORDS).collect::<Vec<_>>().join(" ")
+}
+
+/// The side with the lower port is taken for the server.
+fn is_request(message: &Sent) -> bool {
+    message.ports[1] < message.ports[0]
+}
+
+fn exchanges<'a>(messages: impl Iterator<Item = &'a Sent>) -> BTreeMap<Connection, Vec<Exchange<'a>>> {
+    let mut all: BTreeMap<Connection, Vec<Exchange<'a>>> = BTreeMap::new();
+    for message @ Sent { hosts: [from, to], ports: [a, b], .. } in messages {
+        if is_request(message) {
+            let exchange = Exchange { request: message, replies: Vec::new() };
+            all.entry((message.hosts, message.ports)).or_default().push(exchange);
+        } else if let Some(last) = all.get_mut(&([*to, *from], [*b, *a])).and_then(|it| it.last_mut()) {
+            last.replies.push(message);
+        }
+    }
+    all
+}
+
+/// An operation's value as a message would have it.
+fn word(op: &Op<'_>) -> Option<String> {
+    op.input.as_int().map(|it| it.to_string()).or_else(|| op.input.as_str().map(str::to_owned))
+}
+
+impl Teller<'_> {
+    /// Follows the values of these operations through the messages between nodes, if no other operation has the same.
+    pub(super) fn exchanges(&mut self, ops: &[Op<'_>]) {
+        let (history, Some(traffic)) = (self.history, self.traffic) else { return };
+        let is_unique = |op: &Op<'_>| history.ops().filter(|it| it.input == op.input).count() == 1;
+        let followed = ops.iter().filter(|op| is_unique(op)).filter_map(|op| Some((op, word(op)?)));
+        for (number, (op, word)) in followed.take(2).enumerate() {
+            // Two operations are compared if they overlap. Otherwise the second only repeats the story of the first.
+            if number == 0
+                || ops.iter().any(|it| it.index != op.index && it.start < op.end && op.start < it.end)
+            {
+                self.connections(traffic, op, &word, number == 0);
+            }
+            if number == 0 {
+                self.missing(traffic, op, &word);
+            }
+        }
+    }
+
+    fn is_between_nodes(&self, message: &Sent) -> bool {
+        message.hosts.iter().all(|host| self.node(*host).is_some())
+    }
+
+    /// For the first connections that carry the value: their requests from the first with it to the one after the last.
+    fn connections(&mut self, traffic: &Traffic, op: &Op<'_>, word: &str, is_first: bool) {
+        let all = exchanges(traffic.messages.iter().filter(|it| self.is_between_nodes(it)));
+        let mut found: Vec<(u64, Connection, &[Exchange<'_>])> = Vec::new();
+        for (connection, exchanges) in &all {
+            let when = |it: &Exchange<'_>| {
+                let first =
+                    [it.request].into_iter().chain(it.replies.iter().copied()).find(|it| has(it, word));
+                first.map(|it| self.since_origin(it.at)).filter(|at| (op.start..=self.until).contains(at))
+            };
+            let Some((first, at)) =
+                exchanges.iter().enumerate().find_map(|(place, it)| Some((place, when(it)?)))
+            else {
+                continue;
+            };
+            let near = &exchanges[first..exchanges.len().min(first + REQUESTS)];
+            let last = near.iter().rposition(|it| it.has(word)).unwrap_or(0);
+            found.push((at, *connection, &near[..near.len().min(last + 2)]));
+        }
+        found.sort_by_key(|(at, ..)| *at);
+        // Reads that return the value again and again are told once.
+        let mut seen = BTreeSet::new();
+        found.retain(|(_, _, all)| has(all[0].request, word) || seen.insert(kind(all[0].request)));
+        found.retain(|(_, _, all)| all[0].request.text.contains(|c: char| c.is_ascii_alphabetic()));
+        for (number, (at, (hosts, _), exchanges)) in found.into_iter().take(CONNECTIONS).enumerate() {
+            let [client, server] = hosts.map(|host| self.host(host));
+            let told = exchanges.iter().filter(|it| !it.request.text.is_empty()).map(|it| {
+                let remarks = [
+                    (it.request.arrived.is_none(), "it never arrives".to_owned()),
+                    (it.replies.iter().any(|reply| has(reply, word)), format!("the reply contains {word}")),
+                    (
+                        it.replies.iter().any(|reply| reply.arrived.is_none()),
+                        "the reply never arrives".to_owned(),
+                    ),
+                ];
+                let remarks = Vec::from_iter(remarks.into_iter().filter(|it| it.0).map(|it| it.1)).join("; ");
+                let text = shorten(&gist(it.request), CHARS);
+                if remarks.is_empty() { format!("“{text}”") } else { format!("“{text}” ({remarks})") }
+            });
+            let text =
+                format!("{client} sends to {server} on one connection: {}.", Vec::from_iter(told).join(", "));
+            let rank = if is_first && number < 2 || number == 0 { 2 } else { 4 };
+            self.add(rank, at, Some(client), StepKind::Message, text);
+        }
+    }
+
+    /// A kind of request that carries the values of most earlier operations, and never that of `op`.
+    fn missing(&mut self, traffic: &Traffic, op: &Op<'_>, own: &str) {
+        let earlier = self.history.ops().take(op.index as usize);
+        let earlier = earlier.filter(|it| it.f == op.f && it.outcome == Outcome::Ok);
+        let earlier: Vec<String> = earlier.filter_map(|it| word(&it)).collect();
+        let earlier = &earlier[earlier.len().saturating_sub(20)..];
+        let mut kinds: BTreeMap<String, Vec<&Sent>> = BTreeMap::new();
+        for message in traffic.messages.iter().filter(|it| self.is_between_nodes(it) && is_request(it)) {
+            kinds.entry(kind(message)).or_default().push(message);
+        }
+        let lacking = kinds.iter().filter(|(kind, all)| {
+            !kind.is_empty() && all.iter().all(|message| message.is_whole && !has(message, own))
+        });
+        let usual = lacking.filter_map(|(_, all)| {
+            let examples = earlier.iter().filter_map(|word| all.iter().find(|it| has(it, word)));
+            let (count, example) = (examples.clone().count(), examples.clone().next_back()?);
+            (count >= USUAL.1 && count as f64 >= USUAL.0 * earlier.len() as f64).then_some((count, *example))
+        });
+        if let Some((count, example)) = usual.min_by_key(|(_, example)| example.at) {
+            let [client, server] = example.hosts.map(|host| self.host(host));
+            let text = format!(
+                "No node ever sends a request like “{}” ({client} to {server}) with {own}, the value of #{}. There is one for {count} of the {} before it.",
+                shorten(&gist(example), CHARS),
+                op.index,
+                counted(earlier.len() as u64, "successful operation"),
+            );
+            self.add(1, self.until, None, StepKind::Message, text);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sent(text: &str) -> Sent {
+        Sent { text: text.into(), ..Sent::default() }
+    }
+
+    #[test]
+    fn a_value_is_not_found_in_a_length_or_another_number() {
+        assert!(has(&sent("values (17)"), "17") && has(&sent("$2 17"), "17"));
+        assert!(!has(&sent("$17 117 1.17 -17 a17 17.5"), "17"));
+    }
+
+    #[test]
+    fn frames_are_left_out() {
+        assert_eq!(gist(&sent("*3 $4 SADD $6 events $1 7")), "SADD events 7");
+        assert_eq!(gist(&sent("Q 5 update t set a = a - 1")), "update t set a = a - 1");
+    }
+}

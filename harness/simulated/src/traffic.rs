@@ -1,0 +1,183 @@
+//! The messages and flushes of a run, for its story and its diagram of messages.
+//!
+//! They are kept in a file of plain text, so that secrets are masked in it as in a log. It is removed once the story is told.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt::Write as _;
+use std::io;
+use std::path::Path;
+
+use squall_simulated_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
+
+/// Its name in a run's folder.
+pub const TRAFFIC_FILE: &str = "traffic.txt";
+/// The most messages, and the most bytes of their texts. A run with more has no traffic on record.
+const MESSAGES_MAX: usize = 500_000;
+const TEXT_MAX: usize = 64 << 20;
+/// A message is text if this share of it is printable.
+const PRINTABLE: f64 = 0.4;
+
+/// All messages between hosts and all flushes of a run. Times are nanoseconds since the start of the simulation, and hosts
+/// are indexes of nodes, or 255 for the clients.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Traffic {
+    /// In the order in which they were sent.
+    pub messages: Vec<Sent>,
+    /// In the order in which they began.
+    pub flushes: Vec<Flush>,
+}
+
+/// The bytes that one system call has sent.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sent {
+    /// When.
+    pub at: u64,
+    /// When the last of them reached the other host, if ever.
+    pub arrived: Option<u64>,
+    /// The sender and the receiver.
+    pub hosts: [u8; 2],
+    /// Their ports.
+    pub ports: [u16; 2],
+    /// Their number.
+    pub bytes: u64,
+    /// Whether `text` has all their printable words.
+    pub is_whole: bool,
+    /// The printable words of their beginning; empty for binary data.
+    pub text: String,
+}
+
+/// A call such as `fsync`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Flush {
+    /// Its host.
+    pub host: u8,
+    /// When it began.
+    pub from: u64,
+    /// When it was due to return.
+    pub until: u64,
+}
+
+impl Traffic {
+    /// Reads it from a run's folder. `None` if the run's traffic is not on record, or not all of it.
+    pub fn of(dir: &Path) -> Option<Traffic> {
+        let mut traffic = Traffic::default();
+        for line in std::fs::read_to_string(dir.join(TRAFFIC_FILE)).ok()?.lines() {
+            let (numbers, text) = line.split_once('\t')?;
+            let numbers: Vec<u64> = numbers.split(' ').map(|it| it.parse().ok()).collect::<Option<_>>()?;
+            match numbers[..] {
+                [host, from, until] => traffic.flushes.push(Flush { host: host as u8, from, until }),
+                [at, arrived, from, to, from_port, to_port, bytes, is_whole] => traffic.messages.push(Sent {
+                    at,
+                    arrived: (arrived > 0).then_some(arrived),
+                    hosts: [from as u8, to as u8],
+                    ports: [from_port as u16, to_port as u16],
+                    bytes,
+                    is_whole: is_whole == 1,
+                    text: text.split_whitespace().collect::<Vec<_>>().join(" "),
+                }),
+                _ => return None,
+            }
+        }
+        Some(traffic)
+    }
+
+    fn write(&self, dir: &Path) -> io::Result<()> {
+        let mut out = String::new();
+        for Flush { host, from, until } in &self.flushes {
+            let _ = writeln!(out, "{host} {from} {until}\t");
+        }
+        for Sent { at, arrived, hosts: [from, to], ports: [a, b], bytes, is_whole, text } in &self.messages {
+            let (arrived, is_whole) = (arrived.unwrap_or(0), u8::from(*is_whole));
+            let _ = writeln!(out, "{at} {arrived} {from} {to} {a} {b} {bytes} {is_whole}\t{text}");
+        }
+        std::fs::write(dir.join(TRAFFIC_FILE), out)
+    }
+}
+
+/// Collects the [`Traffic`] from the kernel.
+#[derive(Debug, Default)]
+pub(crate) struct Tap {
+    traffic: Traffic,
+    /// For each socket, the messages on their way to it: the place of their end in its stream, and their index.
+    under_way: BTreeMap<u32, VecDeque<(u64, usize)>>,
+    text_bytes: usize,
+    /// Whether events are missing. Stories say what did not happen, so a part of the traffic is of no use.
+    has_gap: bool,
+}
+
+impl Tap {
+    pub fn collect(&mut self, kernel: &mut Kernel) {
+        match kernel.traffic.take() {
+            Some(events) => events.iter().for_each(|event| self.add(event)),
+            None => self.has_gap = true,
+        }
+        self.has_gap |= self.traffic.messages.len() > MESSAGES_MAX || self.text_bytes > TEXT_MAX;
+        kernel.traffic.is_on = !self.has_gap;
+    }
+
+    fn add(&mut self, event: &TrafficEvent) {
+        let (at, messages) = (event.time - BEGIN, &mut self.traffic.messages);
+        let arrived = match event.what {
+            Happened::Flush => {
+                let flush = Flush { host: event.hosts[0], from: at, until: event.until - BEGIN };
+                return self.traffic.flushes.push(flush);
+            }
+            Happened::Arrived => {
+                let waiting = self.under_way.entry(event.socket).or_default();
+                let count = waiting.partition_point(|(end, _)| *end <= event.until);
+                return waiting.drain(..count).for_each(|(_, index)| messages[index].arrived = Some(at));
+            }
+            Happened::Sent => {
+                self.under_way.entry(event.socket).or_default().push_back((event.until, messages.len()));
+                None
+            }
+            Happened::Datagram => event.until.checked_sub(BEGIN),
+        };
+        let (text, is_whole) = readable(event.head(), event.len);
+        self.text_bytes += text.len();
+        let (hosts, ports, bytes) = (event.hosts, event.ports, event.len as u64);
+        messages.push(Sent { at, arrived, hosts, ports, bytes, is_whole, text });
+    }
+
+    pub fn keep(&self, dir: &Path) -> io::Result<()> {
+        if self.has_gap { Ok(()) } else { self.traffic.write(dir) }
+    }
+}
+
+/// The text in the beginning of a message of `len` bytes, and whether that is all. A word that may be cut off is left out,
+/// because the beginning of a secret would not be masked.
+fn readable(head: &[u8], len: usize) -> (String, bool) {
+    let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
+    if (printable as f64) < PRINTABLE * head.len() as f64 {
+        return (String::new(), false);
+    }
+    let text =
+        String::from_iter(head.iter().map(|it| if it.is_ascii_graphic() { char::from(*it) } else { ' ' }));
+    match head.len() == len {
+        true => (text.trim().to_owned(), true),
+        false => (text.rsplit_once(' ').unwrap_or_default().0.trim().to_owned(), false),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_whole_words_of_texts_are_kept() {
+        assert_eq!(readable(b"Q\0\0\0\x0bCOMMIT\0", 12), ("Q    COMMIT".to_owned(), true));
+        assert_eq!(readable(b"AUTH hunter", 12), ("AUTH".to_owned(), false));
+        assert_eq!(readable(b"\0\x0117\0\0\0\0", 8), (String::new(), false));
+    }
+
+    #[test]
+    fn a_damaged_file_is_no_record() {
+        let dir = tempfile::tempdir().unwrap();
+        let sent = Sent { at: 5, arrived: Some(9), hosts: [0, 255], text: "a b".into(), ..Sent::default() };
+        let traffic = Traffic { messages: vec![sent], flushes: vec![Flush { host: 1, from: 2, until: 3 }] };
+        traffic.write(dir.path()).unwrap();
+        assert_eq!(Traffic::of(dir.path()), Some(traffic));
+        std::fs::write(dir.path().join(TRAFFIC_FILE), "1 2 *\t\n").unwrap();
+        assert_eq!(Traffic::of(dir.path()), None);
+    }
+}

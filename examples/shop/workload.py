@@ -14,7 +14,9 @@ def order(app: squall.Node, op: squall.Op) -> str:
 
 
 @squall.eventually("every charge has its event")
-def events(app: squall.Node, history: squall.History) -> bool | tuple[str, list[squall.Op]]:
+def events(
+    app: squall.Node, history: squall.History
+) -> bool | tuple[str, list[squall.Op]]:
     books = app.http("GET", "/books").json()
     missing = set(books["charges"]) - set(books["events"])
     orders = [op for op in history.of("order") if op.value in missing]

@@ -20,6 +20,7 @@ mod limits;
 mod memory;
 mod processor;
 mod provider;
+mod readable;
 mod root;
 mod run;
 mod simulation;

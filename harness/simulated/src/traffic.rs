@@ -9,6 +9,8 @@ use std::path::Path;
 
 use squall_simulated_kernel::{BEGIN, Happened, Kernel, TrafficEvent};
 
+use crate::readable::text_of;
+
 /// Its name in a run's folder.
 pub const TRAFFIC_FILE: &str = "traffic.txt";
 /// The most messages, and the most bytes of their texts. A run with more has no traffic on record.
@@ -73,7 +75,7 @@ impl Traffic {
                     ports: [from_port as u16, to_port as u16],
                     bytes,
                     is_whole: is_whole == 1,
-                    text: text.split_whitespace().collect::<Vec<_>>().join(" "),
+                    text: text.to_owned(),
                 }),
                 _ => return None,
             }
@@ -133,7 +135,11 @@ impl Tap {
             }
             Happened::Datagram => event.until.checked_sub(BEGIN),
         };
-        let (text, is_whole) = readable(event.head(), event.len);
+        let (head, is_cut) = (event.head(), event.head().len() < event.len);
+        let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
+        let is_text = printable as f64 >= PRINTABLE * head.len() as f64;
+        let (text, is_whole) =
+            (if is_text { text_of(head, is_cut) } else { String::new() }, is_text && !is_cut);
         self.text_bytes += text.len();
         let (hosts, ports, bytes) = (event.hosts, event.ports, event.len as u64);
         messages.push(Sent { at, arrived, hosts, ports, bytes, is_whole, text });
@@ -144,31 +150,9 @@ impl Tap {
     }
 }
 
-/// The text in the beginning of a message of `len` bytes, and whether that is all. A word that may be cut off is left out,
-/// because the beginning of a secret would not be masked.
-fn readable(head: &[u8], len: usize) -> (String, bool) {
-    let printable = head.iter().filter(|byte| byte.is_ascii_graphic() || **byte == b' ').count();
-    if (printable as f64) < PRINTABLE * head.len() as f64 {
-        return (String::new(), false);
-    }
-    let text =
-        String::from_iter(head.iter().map(|it| if it.is_ascii_graphic() { char::from(*it) } else { ' ' }));
-    match head.len() == len {
-        true => (text.trim().to_owned(), true),
-        false => (text.rsplit_once(' ').unwrap_or_default().0.trim().to_owned(), false),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_whole_words_of_texts_are_kept() {
-        assert_eq!(readable(b"Q\0\0\0\x0bCOMMIT\0", 12), ("Q    COMMIT".to_owned(), true));
-        assert_eq!(readable(b"AUTH hunter", 12), ("AUTH".to_owned(), false));
-        assert_eq!(readable(b"\0\x0117\0\0\0\0", 8), (String::new(), false));
-    }
 
     #[test]
     fn a_damaged_file_is_no_record() {

@@ -10,6 +10,7 @@ use squall_simulated_kernel::{BEGIN, Kernel, Life, Shared};
 
 use crate::disk::Loss;
 use crate::gaps::call_name;
+use crate::readable::text_of;
 use crate::stall::saved_registers;
 
 /// Its name in a run's folder.
@@ -78,9 +79,9 @@ pub struct LostReply {
     pub at: u64,
     /// The hosts of the client and of the server.
     pub hosts: [u8; 2],
-    /// The printable words at the beginning of the request.
+    /// The text at the beginning of the request.
     pub request: String,
-    /// Those of the reply.
+    /// That of the reply.
     pub reply: String,
 }
 
@@ -140,7 +141,7 @@ impl Witness {
 
     pub fn keep(&self, kernel: &Kernel, losses: &[Loss], dir: &Path) -> io::Result<()> {
         let reply = |lost: &squall_simulated_kernel::LostReply| {
-            let [request, reply] = lost.heads.map(|head| words(&head));
+            let [request, reply] = lost.heads.map(|head| text_of(&head, head.last() != Some(&0)));
             LostReply { at: lost.time - BEGIN, hosts: lost.hosts, request, reply }
         };
         let mut replies: Vec<LostReply> = kernel.lost_replies().iter().map(reply).collect();
@@ -148,23 +149,5 @@ impl Witness {
         let (blocked, writes) = (self.blocked.values().cloned().collect(), self.writes.clone());
         let witnessed = Witnessed { losses: losses.to_vec(), blocked, replies, writes };
         std::fs::write(dir.join(WITNESS_FILE), serde_json::to_vec(&witnessed)?)
-    }
-}
-
-/// The runs of at least two printable characters in the beginning of a message. One that may be cut off is left out,
-/// because the beginning of a secret would not be masked.
-fn words(head: &[u8]) -> String {
-    let mut words: Vec<&[u8]> = head.split(|byte| !byte.is_ascii_graphic()).collect();
-    words.pop();
-    words.retain(|word| word.len() > 1);
-    String::from_utf8_lossy(&words.join(&b' ')).into_owned()
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn a_message_is_shown_by_its_whole_words() {
-        assert_eq!(super::words(b"*2\r\n$5\r\nBRPOP\r\n\x01x\x02jobs\0\0"), "*2 $5 BRPOP jobs");
-        assert_eq!(super::words(b"AUTH hunter"), "AUTH");
     }
 }

@@ -71,6 +71,8 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("a_story_tells_the_needed_fault_and_the_lost_bytes", a_story_is_true).needs(python),
         Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
+        Test::new("a_story_follows_a_value_and_keeps_no_secret", a_value_is_followed).needs(python),
+        Test::new("a_story_tells_of_an_answer_without_a_round_trip", an_answer_is_given_alone),
         Test::new("snapshots_repeat_etcd", of_etcd).needs(etcd).nightly(),
         Test::new("snapshots_repeat_postgresql", of_postgresql).needs(postgresql::missing).nightly(),
         Test::new("snapshots_repeat_a_jvm", of_zookeeper)
@@ -139,6 +141,93 @@ fn a_story_is_true() {
     let bug = elsewhere.path().join("bug");
     assert!(std::fs::read_to_string(bug.join("README.md")).expect("a report").contains("power-loss"));
     assert_eq!(command(&bug, 0, &["run", "smallest.yaml"]).json["valid"], false);
+}
+
+/// `front` reserves each number at `back`, and then confirms it, unless the reservation got no reply.
+const RELAY: &str = r#"
+import os, socket
+listener = socket.create_server(("0.0.0.0", 7000))
+numbers = []
+def ask(text):
+    with socket.create_connection((os.environ["BACK"], 7000), 1) as back:
+        back.sendall(f"{text} {os.environ['BACK_PASSWORD']}\n".encode())
+        return back.recv(999)
+while True:
+    peer, _ = listener.accept()
+    with peer:
+        try:
+            verb, number, *_ = peer.recv(99).decode().split() + ["", ""]
+            if verb == "add":
+                try:
+                    ask(f"reserve {number}")
+                    ask(f"confirm {number}")
+                except OSError:
+                    pass
+            numbers += [number] if verb == "confirm" else []
+            peer.sendall(ask("list") if verb == "get" else " ".join(["ok"] + numbers * (verb == "list")).encode())
+        except OSError:
+            pass
+"#;
+
+fn texts(story: &Json, kind: &str) -> Vec<String> {
+    let steps = story["steps"].as_array().expect("steps").iter().filter(|step| step["kind"] == kind);
+    steps.map(|step| step["text"].as_str().expect("a text").to_owned()).collect()
+}
+
+fn a_value_is_followed() {
+    const SECRET: &str = "sw0rdfish-of-the-back";
+    let project = project(&format!(
+        "{LOAD}time_limit: 2s\nschedule: {{at: 1200ms, for: 600ms, fault: {{lost-reply: {{from: front, to: back, contains: reserve}}}}}}\n"
+    ));
+    let (dir, role) = (
+        project.path(),
+        "command: [/usr/bin/python3, -S, '{dir}/server.py'], ports: {client: 7000}, ready: {port: client}",
+    );
+    let target = format!(
+        "name: numbers\nclient: {{command: [/usr/bin/python3, -S, client.py]}}\nroles:\n  back: {{{role}, clients: false}}\n  \
+         front: {{{role}, clients: true, env: {{BACK: '{{back.address}}', BACK_PASSWORD: {SECRET}}}}}\n"
+    );
+    std::fs::write(dir.join("target.yaml"), target).expect("a file");
+    std::fs::write(dir.join("server.py"), RELAY).expect("a file");
+    command(dir, 1, &["run", "c.yaml"]);
+    let run = only_run(&dir.join("store"));
+    let story = command(dir, 0, &["explain", "--time-limit", "1ms"]).json;
+    let told = texts(&story, "message").join("\n");
+    let (_, rest) = told
+        .split_once("front sends to back on one connection: “reserve ")
+        .unwrap_or_else(|| panic!("{story}"));
+    let (number, rest) = rest.split_once(' ').expect("a number");
+    assert!(rest.starts_with(&format!("{}” (the reply never arrives)", "*".repeat(SECRET.len()))), "{told}");
+    assert!(
+        texts(&story, "operation").iter().any(|text| text.contains(&format!("add({number})"))),
+        "{story}"
+    );
+    assert!(
+        told.contains("a request like “confirm ")
+            && told.contains(&format!("(front to back) with {number},")),
+        "{told}"
+    );
+    let found = std::process::Command::new("grep").args(["-rlF", SECRET]).arg(&run).output().expect("grep");
+    assert_eq!(String::from_utf8_lossy(&found.stdout), "");
+    assert!(!run.join("smallest/traffic.txt").exists());
+}
+
+fn an_answer_is_given_alone() {
+    let project = project(
+        "provider: simulated\nseed: 1\ntargets: [{raftkv: {bug: follower-reads-as-linearizable}}]\nnodes: 3\nrate: 100\n\
+         workloads: [{register: {keys: 1}}]\nwarm_up: 200ms\ntime_limit: 2s\nschedule: {at: 0s, fault: delay, for: 2s}\n",
+    );
+    let dir = project.path();
+    command(dir, 1, &["run", "c.yaml"]);
+    let run = only_run(&dir.join("store"));
+    let story = command(dir, 0, &["explain", "--time-limit", "1ms"]).json;
+    // Only reads have the bug: a write waits for a majority.
+    let (alone, others): (Vec<_>, Vec<_>) =
+        texts(&story, "operation").into_iter().partition(|text| text.contains("without a round trip"));
+    assert!(!alone.is_empty() && alone.iter().all(|text| text.contains(": read(")), "{story}");
+    assert!(!others.is_empty() && others.iter().all(|text| !text.contains(": read(")), "{story}");
+    let page = std::fs::read_to_string(run.join("smallest/report.html")).expect("a report");
+    assert!(page.contains("<g class=\"message\">"));
 }
 
 fn a_known_cause_hides_no_other() {

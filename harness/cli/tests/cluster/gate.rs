@@ -33,12 +33,14 @@ pub fn tests() -> Vec<Test> {
 
 fn simulated_time() -> Vec<Test> {
     vec![
-        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed),
+        Test::new("simulated_disks_and_clocks_are_harmed", simulated::disks_and_clocks_are_harmed).nightly(),
         Test::new(
             "a_bug_is_found_repeated_and_reduced_in_virtual_time",
             simulated::the_example_of_the_page_works,
-        ),
-        Test::new("classic_mistakes_are_found_by_their_workloads", workloads::classic_mistakes_are_found),
+        )
+        .nightly(),
+        Test::new("classic_mistakes_are_found_by_their_workloads", workloads::classic_mistakes_are_found)
+            .nightly(),
         Test::new(
             "a_simulated_power_loss_takes_what_was_not_flushed",
             simulated::a_power_loss_takes_what_was_not_flushed,

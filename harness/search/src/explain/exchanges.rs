@@ -18,6 +18,8 @@ const USUAL: (f64, usize) = (0.75, 2);
 /// The number of words that make a kind of request.
 const KIND_WORDS: usize = 3;
 
+const NO_REPLY: &str = "the reply never arrives";
+
 /// The hosts and the ports of a connection, the client's first.
 type Connection = ([u8; 2], [u16; 2]);
 
@@ -38,20 +40,19 @@ fn has(message: &Sent, word: &str) -> bool {
     message.text.split(|c: char| !c.is_ascii_alphanumeric() && !"_.-$*%".contains(c)).any(|it| it == word)
 }
 
-/// A message without what frames it in most protocols: single letters, and lengths after a sign.
-fn gist(message: &Sent) -> String {
+/// The text of a message without what frames it in most protocols: single letters at its start, and lengths after a sign.
+pub(super) fn gist(text: &str) -> String {
     let is_length =
         |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
-    let is_noise = |word: &&str| is_length(word) || word.len() == 1 && !word.contains(char::is_numeric);
-    let mut words = message.text.split(' ').skip_while(|word| word.len() == 1).collect::<Vec<_>>();
+    let mut words: Vec<&str> = text.split_whitespace().skip_while(|word| word.len() == 1).collect();
     if words.first().is_some_and(|first| is_length(first)) {
-        words.retain(|word| !is_noise(word));
+        words.retain(|word| !is_length(word));
     }
     words.join(" ")
 }
 
 fn kind(message: &Sent) -> String {
-    let text = gist(message);
+    let text = gist(&message.text);
     let words = text.split(' ').filter(|word| !word.contains(|c: char| c.is_ascii_digit()));
     words.take(KIND_WORDS).collect::<Vec<_>>().join(" ")
 }
@@ -132,17 +133,15 @@ impl Teller<'_> {
                 let remarks = [
                     (it.request.arrived.is_none(), "it never arrives".to_owned()),
                     (it.replies.iter().any(|reply| has(reply, word)), format!("the reply contains {word}")),
-                    (
-                        it.replies.iter().any(|reply| reply.arrived.is_none()),
-                        "the reply never arrives".to_owned(),
-                    ),
+                    (it.replies.iter().any(|reply| reply.arrived.is_none()), NO_REPLY.to_owned()),
                 ];
                 let remarks = Vec::from_iter(remarks.into_iter().filter(|it| it.0).map(|it| it.1)).join("; ");
-                let text = shorten(&gist(it.request), CHARS);
+                let text = shorten(&gist(&it.request.text), CHARS);
                 if remarks.is_empty() { format!("“{text}”") } else { format!("“{text}” ({remarks})") }
             });
             let text =
                 format!("{client} sends to {server} on one connection: {}.", Vec::from_iter(told).join(", "));
+            self.has_told_loss |= text.contains(NO_REPLY);
             let rank = if is_first && number < 2 || number == 0 { 2 } else { 4 };
             self.add(rank, at, Some(client), StepKind::Message, text);
         }
@@ -170,7 +169,7 @@ impl Teller<'_> {
             let [client, server] = example.hosts.map(|host| self.host(host));
             let text = format!(
                 "No node ever sends a request like “{}” ({client} to {server}) with {own}, the value of #{}. There is one for {count} of the {} before it.",
-                shorten(&gist(example), CHARS),
+                shorten(&gist(&example.text), CHARS),
                 op.index,
                 counted(earlier.len() as u64, "successful operation"),
             );
@@ -195,7 +194,7 @@ mod tests {
 
     #[test]
     fn frames_are_left_out() {
-        assert_eq!(gist(&sent("*3 $4 SADD $6 events $1 7")), "SADD events 7");
-        assert_eq!(gist(&sent("Q 5 update t set a = a - 1")), "update t set a = a - 1");
+        assert_eq!(gist("*3  $4  SADD  $6  events  $1  7"), "SADD events 7");
+        assert_eq!(gist("Q    update t set a = a - 1"), "update t set a = a - 1");
     }
 }

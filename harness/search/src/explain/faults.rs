@@ -6,6 +6,7 @@ use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, duration, shorten};
 use squall_simulated::internal::FileLoss;
 
+use super::exchanges::gist;
 use super::tell::Teller;
 use crate::shrink::events::parts;
 
@@ -112,13 +113,14 @@ impl Teller<'_> {
         for reply in
             witnessed.replies.iter().filter(|it| self.since_origin(it.at) <= self.until).collect::<Vec<_>>()
         {
-            let kind = crate::hunt::features::template(&shorten(&reply.request, 30));
+            let kind = crate::hunt::features::template(&shorten(&gist(&reply.request), 30));
             if kinds.insert(kind) {
                 let [client, server] = reply.hosts.map(|host| self.host(host));
                 let quoted = |what: &str, text: &str| {
                     if text.is_empty() { String::new() } else { format!(" The {what} begins “{text}”.") }
                 };
-                let (request, answer) = (quoted("request", &reply.request), quoted("reply", &reply.reply));
+                let (request, answer) =
+                    (quoted("request", &gist(&reply.request)), quoted("reply", &gist(&reply.reply)));
                 let text = format!(
                     "{server} has handled a request from {client}, but its reply is lost.{request}{answer}"
                 );

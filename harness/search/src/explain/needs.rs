@@ -16,8 +16,8 @@ use crate::shrink::events::parts;
 use crate::shrink::reduce::with_only;
 
 /// The number of runs with a fault, and without it, in one round, and the most rounds.
-const ROUND: u64 = 6;
-const ROUNDS: u64 = 4;
+const ROUND: u64 = 4;
+const ROUNDS: u64 = 6;
 /// A fault is needed if runs that fail as often without it would differ as much with at most this probability.
 const CHANCE: f64 = 0.05;
 /// Branches begin this many nanoseconds before a fault.

@@ -71,6 +71,23 @@ fn accesses<'a>(op: &Op<'a>) -> Vec<Access<'a>> {
     }
 }
 
+/// The operations that have written single values which `ops` have read, where there is only one such, and it is not among
+/// `ops`.
+fn writers<'a>(history: &'a History, ops: &[Op<'a>]) -> Vec<Op<'a>> {
+    let mut all: Vec<Op<'a>> = Vec::new();
+    for seen in ops.iter().flat_map(accesses).filter(|it| !it.writes && it.value.as_list().is_none()) {
+        let stores = |it: &Access<'_>| it.writes && (it.key, it.value) == (seen.key, seen.value);
+        let mut found = history.ops().filter(|op| op.f != "add" && accesses(op).iter().any(stores));
+        if let (Some(writer), None) = (found.next(), found.next())
+            && ops.iter().chain(&all).all(|op| op.index != writer.index)
+            && ops.len() + all.len() <= TOLD
+        {
+            all.push(writer);
+        }
+    }
+    all
+}
+
 /// Whether a confirmed value that a later one of `ops` lacks was late or stays away, with the time of that knowledge.
 fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
     let with =
@@ -121,7 +138,7 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
 impl Teller<'_> {
     pub(super) fn operations(&mut self, anomaly: &Anomaly) {
         let (history, mut ops) = (self.history, decisive(self.history, anomaly));
-        for (number, op) in ops.iter().enumerate() {
+        for (number, op) in ops.iter().chain(&writers(history, &ops)).enumerate() {
             let node = node_of(history, op).map(str::to_owned);
             let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
             let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());

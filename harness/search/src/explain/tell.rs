@@ -45,6 +45,8 @@ pub(super) struct Teller<'a> {
     pub traffic: Option<&'a Traffic>,
     /// When the anomaly shows.
     pub until: u64,
+    /// Whether a step has a lost reply that concerns the anomaly. Other lost replies would only distract from it.
+    pub has_told_loss: bool,
     facts: Vec<(u8, Step)>,
 }
 
@@ -56,11 +58,13 @@ pub(super) fn steps(
     siblings: &Siblings,
 ) -> Vec<Step> {
     let (witnessed, until) = (&Witnessed::of(dir).unwrap_or_default(), time_of(history, anomaly));
-    let mut teller = Teller { history, witnessed, traffic, until, facts: Vec::new() };
+    let mut teller = Teller { history, witnessed, traffic, until, has_told_loss: false, facts: Vec::new() };
     teller.faults();
     teller.losses();
-    teller.lost_replies();
     teller.operations(anomaly);
+    if !teller.has_told_loss {
+        teller.lost_replies();
+    }
     teller.notes(anomaly);
     teller.blocked(siblings);
     teller.logs(dir, siblings);
@@ -156,6 +160,9 @@ impl Teller<'_> {
         let (witnessed, mut told) = (self.witnessed, BTreeSet::new());
         let mut waits: Vec<_> =
             still_blocked(witnessed).filter(|it| siblings.is_only_in_failing(of_wait(it))).collect();
+        // A thread that falls idle late in the run has nothing to do with the faults.
+        let healed = windows(self.history).iter().map(|it| it.to()).max().unwrap_or(0).min(self.until);
+        waits.retain(|it| self.since_origin(it.since) <= healed.midpoint(self.since_origin(it.until)));
         waits.sort_by_key(|it| (it.peer.is_none(), it.since));
         for wait in waits.into_iter().filter(|it| told.insert(of_wait(it))).take(2) {
             let (node, since) = (self.host(wait.host), self.since_origin(wait.since));

@@ -149,7 +149,7 @@ pub(super) async fn needed(
     if all.is_empty() {
         return Ok(Some(Harms::new()));
     }
-    let [with, without] = compare(lab, &failure, &windows(&history), 1).await?;
+    let [with, without] = compare(lab, &failure, &windows(&history), 2).await?;
     match Need::of(with, without) {
         Need::Unsettled => return Ok(None),
         Need::Unneeded => return Ok(Some(Harms::new())),

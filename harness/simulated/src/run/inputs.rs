@@ -7,8 +7,8 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256};
 
 use super::hardware_random;
 use crate::root::{COPIES, Listing, ROOTS, Surroundings};
@@ -172,15 +172,15 @@ fn digest(path: &Path, about: &Metadata) -> Option<String> {
     if let Some(digest) = known.get(&version(about)) {
         return Some(digest.clone());
     }
-    let (mut file, mut hash) = (File::open(path).ok()?.take(HASHED_MAX), Sha256::new());
+    let (mut file, mut hash) = (File::open(path).ok()?.take(HASHED_MAX), Context::new(&SHA256));
     let mut piece = vec![0; 1 << 16];
     while let read @ 1.. = file.read(&mut piece).ok()? {
         hash.update(&piece[..read]);
     }
     if about.size() > HASHED_MAX {
-        hash.update(about.size().to_le_bytes());
+        hash.update(&about.size().to_le_bytes());
     }
-    let digest = format!("{:x}", hash.finalize());
+    let digest: String = hash.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
     known.insert(version(about), digest.clone());
     Some(digest)
 }

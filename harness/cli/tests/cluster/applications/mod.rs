@@ -40,7 +40,8 @@ pub fn simulated() -> Vec<Test> {
         Test::new("commands_that_prove_nothing_give_no_verdict", commands::no_verdict_without_proof),
         Test::new("simulated_templates_run_by_their_rules", || {
             commands::templates_follow_their_rules("simulated", 4)
-        }),
+        })
+        .nightly(),
         Test::new("the_python_package_runs_and_checks", own::the_package_runs_and_checks),
     ];
     let own = own.map(|test| test.needs_program(PYTHON, "python3"));

@@ -42,9 +42,9 @@ pub fn gate() -> Vec<Test> {
         Test::new("a_job_beside_a_system_has_the_options_of_its_own_description", job_beside_a_system),
         Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
     ];
-    // Each starts PostgreSQL at least twice, so the gate has only a sample.
+    // Most start PostgreSQL at least twice, so the gate has only a sample.
     let sampled = |name| {
-        if ["redis-lock", "clock-ids"].contains(&name) { example(name) } else { example(name).nightly() }
+        if name == "clock-ids" { example(name) } else { example(name).nightly() }
     };
     let applications = applications.into_iter().chain(EXAMPLES.map(sampled));
     let others = [

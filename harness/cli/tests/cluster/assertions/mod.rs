@@ -22,7 +22,7 @@ pub fn tests() -> Vec<Test> {
         clusters("local_assertions_draw_from_the_seed", || draws_from_the_seed("local")),
         Test::new("a_torn_assertion_is_no_verdict", a_torn_line_is_no_verdict),
         Test::new("assertions_go_to_the_users_own_file", the_users_variable_wins),
-        Test::new("a_hunt_uses_assertions", a_hunt_uses_them),
+        Test::new("a_hunt_uses_assertions", a_hunt_uses_them).nightly(),
         Test::new("assertions_of_the_python_sdk_arrive", the_python_sdk_works).needs(|| {
             (!python_sdk().join("antithesis").is_dir())
                 .then(|| "the Python SDK is missing (see .ci/run)".into())

@@ -50,6 +50,7 @@ pub(crate) async fn perform(
     if let Some(interceptor) = deployment.nodes.first().and_then(|node| node.interceptor())
         && !interceptor.permits(planned.id)?
     {
+        deployment.spare();
         over.await;
         return Ok(true);
     }

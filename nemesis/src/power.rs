@@ -20,7 +20,7 @@ use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
 use crate::variations::{hunted, only};
-use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve};
+use crate::victims::{EVERY_KIND, Victims, aimed, counted, draw, field, names, resolve};
 
 const SECTORS: [u32; 2] = [512, 4096];
 const NOTHING_WRITTEN: &str =
@@ -172,7 +172,7 @@ async fn cut_power(
         let bytes = &measured["discarded_bytes"];
         Ok(Evidence {
             effective: without_power > 0 && used,
-            description: format!("{ended} programs killed, {bytes} unsynced bytes discarded"),
+            description: format!("{} killed, {bytes} unsynced bytes discarded", counted(ended, "program")),
             measured,
         })
     }))

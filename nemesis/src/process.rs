@@ -14,7 +14,7 @@ use crate::aim::aimed_or_all;
 use crate::held::held;
 use crate::validate::{Reach, Validate};
 use crate::variations::{hunted, only};
-use crate::victims::{EVERY_KIND, Victims, aimed, draw, names, resolve};
+use crate::victims::{EVERY_KIND, Victims, aimed, counted, draw, names, resolve};
 
 /// Kills (SIGKILL) the programs of some nodes; they are started again when the fault ends.
 #[derive(Clone, Debug, Default, Deserialize, JsonSchema)]
@@ -146,7 +146,11 @@ async fn kill_all(nodes: Vec<usize>, on: &Injection) -> Result<Box<dyn Injected>
         measured.insert("nodes_restarted".into(), restarted.into());
         Ok(Evidence {
             effective: ended > 0 && gone,
-            description: format!("{ended} programs killed with SIGKILL, {restarted} nodes restarted"),
+            description: format!(
+                "{} killed with SIGKILL, {} restarted",
+                counted(ended, "program"),
+                counted(restarted, "node")
+            ),
             measured,
         })
     }))
@@ -222,7 +226,7 @@ impl Fault for Pause {
             measured.insert("nodes_stopped".into(), stopped.into());
             Ok(Evidence {
                 effective: stopped > 0,
-                description: format!("{stopped} nodes paused and resumed"),
+                description: format!("{} paused and resumed", counted(stopped, "node")),
                 measured,
             })
         }))

@@ -18,7 +18,7 @@ use crate::held::held;
 use crate::plan::Draft;
 use crate::validate::Validate;
 use crate::variations::{hunted, only};
-use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, names, resolve, seconds};
+use crate::victims::{EVERY_KIND, Victims, aimed, counted, draw, field, names, resolve, seconds};
 
 /// How long a program may take to end when it is asked to.
 pub(crate) const GRACE: Duration = Duration::from_secs(5);
@@ -150,7 +150,8 @@ impl Fault for GracefulStop {
             measured.insert("programs_ended".into(), ends.len().into());
             measured.insert("had_to_be_killed".into(), killed.into());
             measured.insert("gone".into(), gone.into());
-            let description = format!("{} programs stopped, {killed} of them needed SIGKILL", ends.len());
+            let description =
+                format!("{} stopped, {killed} of them needed SIGKILL", counted(ends.len(), "program"));
             Ok(Evidence { effective: !ends.is_empty() && gone, description, measured })
         }))
     }
@@ -210,7 +211,10 @@ impl Fault for RollingRestart {
             }
             Ok(Evidence {
                 effective: ended > 0 && restarted > 0,
-                description: format!("{restarted} nodes restarted, of which {served} became ready"),
+                description: format!(
+                    "{} restarted, of which {served} became ready",
+                    counted(restarted, "node")
+                ),
                 measured: counts([
                     ("programs_ended", ended),
                     ("nodes_restarted", restarted),

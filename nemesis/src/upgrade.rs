@@ -15,7 +15,7 @@ use squall_engine::{Error, Injection};
 use crate::background::Background;
 use crate::restarts::{counts, serves};
 use crate::validate::Validate;
-use crate::victims::{Victims, draw, resolve};
+use crate::victims::{Victims, counted, draw, resolve};
 
 /// The fault `upgrade`. `to` holds the target's options after the upgrade, beside those that it has.
 #[derive(Debug, Default, Deserialize, JsonSchema)]
@@ -84,7 +84,10 @@ impl Fault for Upgrade {
             measured.insert("version".into(), version.into());
             Ok(Evidence {
                 effective: started > 0,
-                description: format!("{started} nodes restarted, of which {served} became ready"),
+                description: format!(
+                    "{} restarted, of which {served} became ready",
+                    counted(started, "node")
+                ),
                 measured,
             })
         }))

@@ -218,6 +218,11 @@ pub(crate) fn names(deployment: &Deployment, nodes: &[usize]) -> String {
     nodes.iter().map(|n| deployment.name(*n)).collect::<Vec<_>>().join(", ")
 }
 
+/// `1 node`, `2 nodes`.
+pub(crate) fn counted(number: usize, what: &str) -> String {
+    format!("{number} {what}{}", if number == 1 { "" } else { "s" })
+}
+
 #[cfg(test)]
 mod tests {
     use squall_engine::seed::Seed;

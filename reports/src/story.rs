@@ -88,6 +88,8 @@ pub enum StepKind {
     Fault,
     /// What a power loss took from a disk.
     Loss,
+    /// A file that a node has made shorter after a restart.
+    Cut,
     /// A reply that was discarded.
     Reply,
     /// Requests between nodes that carry an operation's value, or that lack it.

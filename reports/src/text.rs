@@ -157,10 +157,13 @@ pub fn operation(op: &Op<'_>) -> String {
     if let Some(steps) = transaction(op) {
         return format!("{}({})", inert(op.f), cut(&steps, TRANSACTION_SHOWN));
     }
-    let shown: Vec<String> = [op.key, op.input].into_iter().filter(|v| !v.is_nil()).map(value).collect();
+    // A write of nothing is a deletion, and must not read like a write of its key.
+    let input = (!op.input.is_nil() || op.f == "write").then_some(op.input);
+    let shown: Vec<String> =
+        (!op.key.is_nil()).then_some(op.key).into_iter().chain(input).map(value).collect();
     let call = format!("{}({})", inert(op.f), shown.join(", "));
     match op.outcome {
-        Outcome::Ok if op.input.is_nil() || op.output != op.input => format!("{call} → {}", value(op.output)),
+        Outcome::Ok if input.is_none() || op.output != op.input => format!("{call} → {}", value(op.output)),
         Outcome::Ok | Outcome::Fail | Outcome::Info => call,
     }
 }

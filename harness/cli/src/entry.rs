@@ -139,12 +139,17 @@ fn refuse(error: &clap::Error, args: &[OsString]) -> Exit {
 
 /// Reports panics as internal errors, with their location.
 fn report_panics() {
-    panic::set_hook(Box::new(|info| {
+    let is_raftkv = std::env::args_os().nth(1).is_some_and(|word| word == "raftkv");
+    panic::set_hook(Box::new(move |info| {
         if lost_reader(info.payload()) {
             return;
         }
         let place = info.location().map_or(String::new(), |l| format!(" at {}:{}", l.file(), l.line()));
         let what = text(info.payload()).unwrap_or("no message");
+        if is_raftkv {
+            // Raft KV is a system under test, and may have been asked for a bug.
+            return say(&format!("squall raftkv: internal error{place}: {what}"));
+        }
         say(&format!("squall: internal error{place}: {what}"));
         say("This is a bug in squall or in a check, not in the system under test. Please report it.");
     }));

@@ -65,6 +65,8 @@ pub struct Deployment {
     active: RwLock<BTreeMap<u32, String>>,
     /// Set when the first fault begins.
     pub(crate) traffic_before_harm: std::sync::OnceLock<crate::traffic::Traffic>,
+    /// Set when an experiment leaves a fault out.
+    pub(crate) spared: std::sync::OnceLock<()>,
     pub(crate) duties: crate::duties::Duties,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
@@ -130,6 +132,7 @@ impl Deployment {
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
             traffic_before_harm: Default::default(),
+            spared: Default::default(),
             duties: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
@@ -541,6 +544,13 @@ impl Deployment {
     #[doc(hidden)]
     pub fn announce_harm(&self) {
         self.traffic_before_harm.get_or_init(|| crate::traffic::count(self).unwrap_or_default());
+    }
+
+    /// Says that an experiment leaves a fault out. Clients go on as long as they would after it, so that fewer operations
+    /// are not taken for the effect of its absence.
+    #[doc(hidden)]
+    pub fn spare(&self) {
+        self.spared.get_or_init(|| ());
     }
 
     /// Whether any fault has begun in this run.

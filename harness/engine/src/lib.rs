@@ -18,6 +18,7 @@ pub mod scheduler;
 #[doc(hidden)]
 pub mod sdk;
 pub mod seed;
+mod selection;
 pub mod units;
 pub mod vary;
 

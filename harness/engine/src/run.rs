@@ -34,6 +34,7 @@ use crate::room::Room;
 use crate::scheduler::{Driven, Load, Stage, Worker, close, drive_with_failover};
 use crate::sdk::Collector;
 use crate::seed::Seed;
+use crate::selection::Selection;
 use crate::stop::Stop;
 use crate::{Error, exits, monitor, opening, ready, sparse, traffic};
 use recovery::Recovery;
@@ -527,6 +528,8 @@ impl ActiveRun {
         let nemesis = std::mem::replace(&mut self.spec.nemesis, Box::new(Calm));
         let deployment = self.deployment.clone();
         let (over, has_clients) = (Stop::default(), !workers.is_empty());
+        let only = Selection::of(&self.spec.options);
+        let is_whole = only.is_none();
         let faults = async {
             let stop = deployment.stop.clone();
             tokio::select! {
@@ -536,7 +539,7 @@ impl ActiveRun {
             self.phase("main");
             let floors = Floors::from_now(&*self.spec.workload, &deployment);
             let harmed = nemesis.run(deployment.clone(), until).await;
-            if harmed.is_ok() && deployment.was_harmed() {
+            if harmed.is_ok() && is_whole && (deployment.was_harmed() || deployment.spared.get().is_some()) {
                 floors.reach(until).await;
             }
             if harmed.is_ok() && !has_clients {
@@ -550,6 +553,7 @@ impl ActiveRun {
             harmed
         };
         let mut load = Load::new(&self.stage(), generator, workers, Some(deployment.clone()));
+        load.only = only.map(Arc::new);
         let (driven, harmed) = tokio::join!(load.drive(Some(until), &over), faults);
         harmed.and(driven)?;
         self.trouble()?;

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use squall_cluster::ClientNet;
-use squall_history::{Entry, EventKind, ProcessInfo};
+use squall_history::{Entry, Event, EventKind, ProcessInfo};
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 
@@ -19,6 +19,7 @@ use crate::operation::{Completion, Operation};
 use crate::protocol::{Client, Layout, Target, Via};
 use crate::recorder::Recorder;
 use crate::seed::Seed;
+use crate::selection::Selection;
 use crate::stop::Stop;
 use crate::timer::Timer;
 use crate::{Deployment, Error};
@@ -163,6 +164,8 @@ pub(crate) struct Load {
     /// What was due before this time counts as offered.
     until: u64,
     resumed: Option<u64>,
+    /// What [`Load::drive`] sends, if not everything.
+    pub only: Option<Arc<Selection>>,
 }
 
 impl Load {
@@ -173,7 +176,16 @@ impl Load {
         observer: Option<Arc<Deployment>>,
     ) -> Load {
         let (stage, generator) = (stage.clone(), Arc::new(Mutex::new(generator)));
-        Load { stage, generator, workers, observer, driven: Driven::default(), until: 0, resumed: None }
+        Load {
+            stage,
+            generator,
+            workers,
+            observer,
+            driven: Driven::default(),
+            until: 0,
+            resumed: None,
+            only: None,
+        }
     }
 
     /// Like [`drive`], but continues past `until` as long as `over` has not been signalled.
@@ -192,13 +204,14 @@ impl Load {
 
     /// Counts the operations that were due but not sent because their worker was busy, which uses up the generator.
     pub fn finish(self) -> Result<Spent, Error> {
-        let Load { stage, generator, mut workers, mut driven, until, .. } = self;
+        let Load { stage, generator, mut workers, mut driven, until, only, .. } = self;
         let mut generator = Arc::into_inner(generator)
             .ok_or_else(|| Error::Broken("a worker task did not release the generator".into()))?
             .into_inner()
             .unwrap_or_else(PoisonError::into_inner);
         let (count, now) = (workers.len(), stage.recorder.clock().now());
-        let most = if (1..=now).contains(&until) && !stage.stop.is_stopped() { OVERDUE_MAX } else { 0 };
+        let has_overdue = (1..=now).contains(&until) && !stage.stop.is_stopped() && only.is_none();
+        let most = if has_overdue { OVERDUE_MAX } else { 0 };
         for worker in &mut workers {
             let mut held = worker.held.take().map(|(op, due)| Next::Op(op, due));
             for _ in 0..most {
@@ -230,6 +243,8 @@ impl Load {
                 over: over.clone(),
                 failover,
                 timer: Timer::new()?,
+                only: self.only.clone(),
+                left_out: 0,
             };
             tasks.spawn(async move {
                 let before = worker.index;
@@ -239,7 +254,7 @@ impl Load {
                 }
                 // Others may wait at a barrier for this worker.
                 task.told.notify_waiters();
-                (worker.index - before, worker)
+                (worker.index - before - task.left_out, worker)
             });
         }
         while let Some(joined) = tasks.join_next().await {
@@ -265,6 +280,8 @@ struct Task {
     over: Stop,
     failover: bool,
     timer: Timer,
+    only: Option<Arc<Selection>>,
+    left_out: u64,
 }
 
 impl Task {
@@ -275,9 +292,18 @@ impl Task {
             if over && now >= self.until {
                 break;
             }
+            if self.only.as_ref().is_some_and(|only| only.is_exhausted(worker.id, worker.index)) {
+                self.sleep_until(self.until, over).await;
+                break;
+            }
             match self.ask(worker, now) {
                 Next::Done => break,
                 Next::Pending => self.wait().await,
+                Next::Op(op, due)
+                    if self.only.as_ref().is_some_and(|only| !only.has(worker.id, worker.index)) =>
+                {
+                    self.leave_out(worker, op, due);
+                }
                 Next::Op(op, due) => {
                     if over && due >= self.until || due > now && !self.sleep_until(due, over).await {
                         worker.held = Some((op, due));
@@ -322,6 +348,17 @@ impl Task {
         self.perform(worker, &op, due).await;
         // A client that answers without ever waiting must not starve the others.
         tokio::task::consume_budget().await;
+    }
+
+    /// The generator hears that the operation has failed, which any operation may. The log does not have it.
+    fn leave_out(&mut self, worker: &mut Worker, Operation { f, key, value, .. }: Operation, due: u64) {
+        (worker.index, self.left_out) = (worker.index + 1, self.left_out + 1);
+        if self.listens {
+            let (kind, process) = (EventKind::Fail, worker.process);
+            let failed = Event { kind, process, time: due, intended: due, f, key, value, meta: None };
+            self.generator.lock().unwrap_or_else(PoisonError::into_inner).update(&failed);
+            self.told.notify_waiters();
+        }
     }
 
     fn own_workload(&self) -> Option<&dyn OwnWorkload> {

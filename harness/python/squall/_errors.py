@@ -30,13 +30,16 @@ class SquallError(Exception):
     """squall refused its input or could not finish, so there is no verdict."""
 
 
-def is_driver_error(error: BaseException) -> bool:
-    """Whether an exception is about the system under test, not a bug in the test."""
+def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
+    """Whether an exception is about the system under test, not a bug in the test.
+
+    If the function that raised it `has_worked`, it calls its libraries correctly.
+    """
     if isinstance(error, (OSError, EOFError)):
         return True
     if type(error).__module__ != "builtins":
         return isinstance(error, Exception)
-    return type(error) in _GENERIC and _is_from_library(error)
+    return (has_worked or type(error) in _GENERIC) and _is_from_library(error)
 
 
 def _is_from_library(error: BaseException) -> bool:

@@ -24,6 +24,8 @@ _FAILURES_MAX = 10
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 _output: int | None = None
 _writing = threading.Lock()
+# The functions that have returned at least once, each with its kind of object.
+_worked: set[tuple[object, object]] = set()
 _running = threading.local()
 _sent: dict[tuple[str, str, bool], int] = {}
 
@@ -121,15 +123,19 @@ class _Process:
                 _send_error()
 
     def answer(self, request: Message) -> Message:
+        function = (request.get("on"), request.get("f"))
         try:
-            return self.perform(request)
+            answer = self.perform(request)
         except Fail as error:
             return {"type": "fail", "error": describe(error), "closed": error.closed}
         except Exception as error:
-            if not is_driver_error(error):
+            if not is_driver_error(error, has_worked=function in _worked):
                 raise
             outcome = "fail" if request["type"] in ("open", "setup") else "info"
             return {"type": outcome, "error": describe(error)}
+        if request["type"] == "invoke":
+            _worked.add(function)
+        return answer
 
     def perform(self, request: Message) -> Message:
         kind = request["type"]

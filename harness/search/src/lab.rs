@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::Job;
+use squall_checkers::Valid;
 use squall_cluster::Provider;
 use squall_engine::{Progress, Stop};
 use squall_history::History;
@@ -21,7 +22,7 @@ use crate::explain::siblings::{Siblings, traits};
 use crate::hunt::signature::{Symptom, symptoms};
 use crate::replay::origin;
 use crate::slots::{Slots, scratch_name};
-use crate::stored::history;
+use crate::stored::{findings, history};
 
 /// A variant that has run.
 #[derive(Clone)]
@@ -67,7 +68,7 @@ pub(crate) enum Plans {
 
 /// The symptoms of the run in `dir`, whether or not its campaign expects them.
 pub(crate) fn shown(dir: &Path, result: &RunResult) -> Vec<Symptom> {
-    match crate::stored::findings(result).is_empty() {
+    match findings(result).is_empty() {
         true => Vec::new(),
         false => symptoms(dir, &RunResult { outcome: RunOutcome::Fail, ..result.clone() }),
     }
@@ -89,6 +90,8 @@ pub(crate) struct Lab<'a> {
     pub runs: u32,
     /// The error of the first run, for as long as every run has ended in a harness error.
     pub broken: Option<String>,
+    /// The checks that have shown the failure.
+    checks: BTreeSet<String>,
     scratch: PathBuf,
     slots: Slots,
 }
@@ -113,6 +116,7 @@ impl<'a> Lab<'a> {
             siblings: Siblings::default(),
             runs: 0,
             broken: None,
+            checks: BTreeSet::new(),
             scratch: scratch.to_owned(),
             slots: Slots::new(scratch),
         }
@@ -170,7 +174,7 @@ impl<'a> Lab<'a> {
         for batch in plans.chunks(self.parallel) {
             for trial in self.together(batch.to_vec(), Plans::Same).await? {
                 sample.failed += u32::from(trial.failure.is_some());
-                sample.runs += u32::from(trial.failure.is_some() || is_decided(&trial.result));
+                sample.runs += u32::from(trial.failure.is_some() || self.is_decided(&trial.result));
             }
         }
         Ok(())
@@ -228,12 +232,24 @@ impl<'a> Lab<'a> {
         } else if self.runs == 1 {
             self.broken = Some(result.reason.clone());
         }
+        if failure.is_some() {
+            self.checks.extend(findings(result).into_iter().map(|(check, _)| check));
+        }
         let Some(traits) = traits else { return };
         if failure.is_some() {
             self.siblings.failing.add(traits);
-        } else if result.valid == squall_checkers::Valid::Yes && result.liveness.recovered != Some(false) {
+        } else if self.is_decided(result) && findings(result).is_empty() {
             self.siblings.passing.add(traits);
         }
+    }
+
+    /// Whether a run was checked far enough to have shown the failure. A small run is `unknown` as a whole, because it has
+    /// too few operations to vouch for the system.
+    fn is_decided(&self, result: &RunResult) -> bool {
+        let has_decided = |name| result.checks.get(name).is_some_and(|check| check.valid != Valid::Unknown);
+        let mut checks = self.checks.iter().filter(|name| result.checks.contains_key(*name)).peekable();
+        result.outcome != RunOutcome::Error
+            && (result.valid != Valid::Unknown || checks.peek().is_some() && checks.all(has_decided))
     }
 
     fn job(&self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<Job> {
@@ -246,9 +262,4 @@ impl<'a> Lab<'a> {
         within(Pace::default().limit(plan, true), &self.stop, &own, job.run(own.clone(), Progress::default()))
             .await
     }
-}
-
-/// Whether a run was checked far enough to have shown an anomaly.
-fn is_decided(result: &RunResult) -> bool {
-    result.outcome != RunOutcome::Error && result.valid != squall_checkers::Valid::Unknown
 }

@@ -6,7 +6,7 @@ pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
 pub use crate::run::{Differences, VISIT_OUTPUT, Visit, Visited};
 pub use crate::snapshot::{Snapshots, UNFAITHFUL};
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
-pub use crate::witness::{Blocked, LostReply, Testimony, WITNESS_FILE, Witnessed};
+pub use crate::witness::{Blocked, Cut, Held, LostReply, Testimony, WITNESS_FILE, Witnessed};
 use crate::{Controls, Inputs};
 
 /// Lets only the injections with these ids take place.

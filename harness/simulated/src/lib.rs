@@ -9,6 +9,7 @@
 //!
 //! Only x86-64 has a shim. Elsewhere every simulation is refused.
 
+mod backtrace;
 mod birth;
 pub mod calls;
 mod disk;

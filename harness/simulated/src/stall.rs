@@ -36,9 +36,17 @@ pub(crate) fn waits(state: &Shared) -> String {
 
 /// The number and the first argument of the call whose registers the shim has saved at the top of a stack.
 pub(crate) fn saved_registers(stack: &Stack) -> [u64; 2] {
-    // The last 16 words of the shim's `Frame`, which start with rax and rdi.
-    let (words, _) = stack.0[stack.0.len() - 16 * 8..].as_chunks::<8>();
-    [words[0], words[1]].map(u64::from_le_bytes)
+    [0, 1].map(|place| saved(stack, place))
+}
+
+/// Its rbp, rsp and rip.
+pub(crate) fn saved_frame(stack: &Stack) -> [u64; 3] {
+    [8, 14, 15].map(|place| saved(stack, place))
+}
+
+/// One of the last 16 words of the shim's `Frame`, which start with rax and rdi.
+fn saved(stack: &Stack, place: usize) -> u64 {
+    u64::from_le_bytes(stack.0[stack.0.len() - 16 * 8..].as_chunks::<8>().0[place])
 }
 
 fn saved_call(stack: &Stack) -> String {

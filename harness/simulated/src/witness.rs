@@ -2,12 +2,15 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use squall_simulated_kernel::address::HARNESS;
-use squall_simulated_kernel::{BEGIN, Kernel, Life, Shared};
+use squall_simulated_kernel::numbers::FTRUNCATE;
+use squall_simulated_kernel::{BEGIN, Call, Kernel, Life, Shared};
 
+use crate::backtrace::Symbols;
 use crate::disk::Loss;
 use crate::gaps::call_name;
 use crate::readable::text_of;
@@ -27,7 +30,7 @@ pub enum Testimony {
     /// There is no such file.
     #[default]
     Nothing,
-    /// Everything but [`Witnessed::writes`] and the traffic, which slow a run down.
+    /// Power losses, waits and lost replies. The rest slows a run down.
     Cheap,
     /// Everything.
     Everything,
@@ -46,6 +49,36 @@ pub struct Witnessed {
     pub replies: Vec<LostReply>,
     /// For each file that nodes have written, by its path in the run's folder: the time and the size after each write.
     pub writes: BTreeMap<String, Vec<(u64, u64)>>,
+    /// The files that nodes have made shorter, in order.
+    pub cuts: Vec<Cut>,
+    /// The threads that failpoints have held, in order.
+    pub held: Vec<Held>,
+}
+
+/// A call of `ftruncate` that leaves a file shorter than its last write did.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Cut {
+    /// When.
+    pub at: u64,
+    /// Its host.
+    pub host: u8,
+    /// The file's path in the run's folder.
+    pub name: String,
+    /// The time of the last write, and the size after it.
+    pub written: (u64, u64),
+    /// The new size.
+    pub size: u64,
+}
+
+/// A thread at a failpoint.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Held {
+    /// When the failpoint fired.
+    pub at: u64,
+    /// Its host.
+    pub host: u8,
+    /// The innermost functions that are the program's own, the innermost first. Empty without symbols.
+    pub functions: Vec<String>,
 }
 
 impl Witnessed {
@@ -92,6 +125,10 @@ pub(crate) struct Witness {
     /// By the thread's id and the beginning of the wait.
     blocked: BTreeMap<(u32, u64), Blocked>,
     writes: BTreeMap<String, Vec<(u64, u64)>>,
+    /// The time of the last write to each file, and the size after it, by its name and inode.
+    latest: BTreeMap<(String, u64), (u64, u64)>,
+    cuts: Vec<Cut>,
+    held: Vec<Held>,
 }
 
 impl Witness {
@@ -125,16 +162,31 @@ impl Witness {
         self.next_survey
     }
 
-    /// The running thread has written to a descriptor.
-    pub fn written(&mut self, kernel: &Kernel, descriptor: u64, dir: &Path) {
+    /// A failpoint holds the thread at this place since this time.
+    pub fn held(&mut self, state: &Shared, (thread, since): (usize, u64), symbols: &mut Symbols) {
+        let process = &state.kernel.processes[usize::from(state.kernel.threads[thread].process)];
+        let (at, host) = (since - BEGIN, process.host);
+        if process.life == Life::Alive && self.held.iter().all(|it| (it.at, it.host) != (at, host)) {
+            self.held.push(Held { at, host, functions: symbols.functions(process, &state.stacks[thread]) });
+        }
+    }
+
+    /// The running thread has written to a descriptor, or has set the length of its file.
+    pub fn written(&mut self, kernel: &Kernel, call: &Call, dir: &Path) {
         let process = &kernel.processes[kernel.process()];
-        let link = format!("/proc/{}/fd/{}", process.real, descriptor as u32);
+        let link = format!("/proc/{}/fd/{}", process.real, call.args[0] as u32);
         if let (Ok(path), Ok(about)) = (std::fs::read_link(&link), std::fs::metadata(&link))
             && let Some(name) = path.strip_prefix(dir).ok().filter(|_| process.host != HARNESS)
         {
-            let writes = self.writes.entry(name.display().to_string()).or_default();
+            let (name, at, size) = (name.display().to_string(), kernel.now - BEGIN, about.len());
+            let last = self.latest.insert((name.clone(), about.ino()), (at, size));
+            let is_cut = |(_, before): &(u64, u64)| call.number == FTRUNCATE && size < *before;
+            if let Some(written) = last.filter(is_cut).filter(|_| self.cuts.len() < WRITES_MAX) {
+                self.cuts.push(Cut { at, host: process.host, name: name.clone(), written, size });
+            }
+            let writes = self.writes.entry(name).or_default();
             if writes.len() < WRITES_MAX {
-                writes.push((kernel.now - BEGIN, about.len()));
+                writes.push((at, size));
             }
         }
     }
@@ -147,7 +199,8 @@ impl Witness {
         let mut replies: Vec<LostReply> = kernel.lost_replies().iter().map(reply).collect();
         replies.sort_by_key(|reply| reply.at);
         let (blocked, writes) = (self.blocked.values().cloned().collect(), self.writes.clone());
-        let witnessed = Witnessed { losses: losses.to_vec(), blocked, replies, writes };
+        let (cuts, held) = (self.cuts.clone(), self.held.clone());
+        let witnessed = Witnessed { losses: losses.to_vec(), blocked, replies, writes, cuts, held };
         std::fs::write(dir.join(WITNESS_FILE), serde_json::to_vec(&witnessed)?)
     }
 }

@@ -37,6 +37,9 @@ pub struct SimulationOptions {
     /// The ids in the run's log of the only injections that take place. The run is the same until it leaves one out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_faults: Option<std::collections::BTreeSet<u32>>,
+    /// For each client, the numbers of the only operations that it sends until the main phase ends.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub only_operations: Option<Vec<std::collections::BTreeSet<u64>>>,
     /// Names of the nodes, if they are not to be numbered.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,

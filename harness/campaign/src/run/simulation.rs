@@ -44,7 +44,8 @@ pub(super) async fn run(
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
-    plan.set_simulation(&SimulationOptions { names: options.names.clone(), ..SimulationOptions::default() });
+    let (names, only_operations) = (options.names.clone(), options.only_operations.clone());
+    plan.set_simulation(&SimulationOptions { names, only_operations, ..SimulationOptions::default() });
     // Nor the warnings, which say for example where a moved file was found.
     plan.warnings.clear();
     let mut handover = Handover { plan, system: None, stop_on_anomaly: judging.stop_on_anomaly };
@@ -137,6 +138,9 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     };
     // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
     spec.options["reproduce"] = plan.command().into();
+    if let Some(only) = plan.simulation().only_operations {
+        spec.options["only_operations"] = serde_json::json!(only);
+    }
     let provider = provider_inside(&plan)?;
     let stop = Stop::default();
     let watcher =

@@ -33,5 +33,6 @@ def act(words):
 
 class Server(socketserver.ThreadingTCPServer):
     allow_reuse_address = daemon_threads = True
+    request_queue_size = 128  # all clients connect at once
 
 Server((address, port), Serve).serve_forever()

@@ -365,7 +365,8 @@ pub fn a_node_that_is_slow_at_first_is_waited_for() {
 pub fn a_slow_question_for_the_leader_is_waited_for() {
     let slow = "leader: {command: \"flock -w 1.5 asked sleep 1 || echo panic: twice >> asked.log; [ {name} = n2 ]\"}\n\
                 logs: [asked.log]\n#";
-    let isolate = "schedule: [{at: 1s, fault: {partition: {shapes: [isolate-leader]}}, for: 1s}]";
+    // The partition outlasts the timeouts of a client, so that a busy machine still sends something into it.
+    let isolate = "schedule: [{at: 0s, fault: {partition: {shapes: [isolate-leader]}}, for: 3s}]";
     let done = changed_with("target.yaml", "# leader:", slow, isolate);
     assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
     assert_eq!(done.json["runs"][0]["faults"][0]["nodes"], serde_json::json!(["n2"]), "{}", done.json);

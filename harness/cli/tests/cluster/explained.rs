@@ -73,6 +73,10 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
         Test::new("a_story_follows_a_value_and_keeps_no_secret", a_value_is_followed).needs(python),
         Test::new("a_story_tells_of_an_answer_without_a_round_trip", an_answer_is_given_alone),
+        Test::new("a_story_names_the_function_at_a_failpoint", a_function_is_named),
+        Test::new("a_story_names_a_function_of_stripped_go", a_function_of_go_is_named).needs(etcd).nightly(),
+        Test::new("only_the_chosen_operations_are_sent", only_chosen_operations_are_sent),
+        Test::new("a_library_that_breaks_later_costs_an_operation", a_library_may_break).needs(python),
         Test::new("snapshots_repeat_etcd", of_etcd).needs(etcd).nightly(),
         Test::new("snapshots_repeat_postgresql", of_postgresql).needs(postgresql::missing).nightly(),
         Test::new("snapshots_repeat_a_jvm", of_zookeeper)
@@ -111,6 +115,11 @@ fn a_story_is_true() {
     assert_eq!((&story["events"], &story["found_events"]), (&1.into(), &2.into()), "{story}");
     assert_eq!(story["experiments"][0]["kind"], "power-loss");
     assert_eq!(story["experiments"][0]["without"]["failed"], 0);
+    assert_eq!(
+        story["needed"].as_array().map(|all| all.contains(&"power-loss".into())),
+        Some(true),
+        "{story}"
+    );
     let page = std::fs::read_to_string(run.join("report.html")).expect("a report");
     assert!(page.contains("<section id=\"story\">") && page.contains("<code>numbers</code>"));
 
@@ -228,6 +237,86 @@ fn an_answer_is_given_alone() {
     assert!(!others.is_empty() && others.iter().all(|text| !text.contains(": read(")), "{story}");
     let page = std::fs::read_to_string(run.join("smallest/report.html")).expect("a report");
     assert!(page.contains("<g class=\"message\">"));
+}
+
+/// The story of a short campaign as it is, without shrinking.
+fn story_of(campaign: &str) -> Json {
+    let project = project(&format!("provider: simulated\nseed: 1\nwarm_up: 200ms\n{campaign}\n"));
+    std::fs::write(
+        project.path().join("etcd.yaml"),
+        "name: t\nroles: {db: {system: etcd, count: 1, clients: true}}\ntest: {finally: 'false'}\n",
+    )
+    .expect("a file");
+    command(project.path(), 1, &["run", "c.yaml"]);
+    command(project.path(), 0, &["explain", "--time-limit", "1ms"]).json
+}
+
+fn a_function_is_named() {
+    let story = story_of(
+        "targets: [{raftkv: {bug: no-fsync}}]\nnodes: 1\nrate: 50\nworkloads: [{register: {keys: 1}}]\ntime_limit: 1s\n\
+         schedule: {at: 500ms, for: 400ms, fault: {failpoint-power-loss: {before: 'write log-*.wal', times: 1}}}",
+    );
+    let all = |kind| texts(&story, kind).join("\n");
+    assert!(
+        all("fault").contains("The thread was in `squall_raftkv::wal::log::Wal::write_frame`"),
+        "{story}"
+    );
+    assert!(
+        all("loss").contains(".wal` had unflushed data since 0.") && all("loss").contains("writes confirmed"),
+        "{story}"
+    );
+    assert!(
+        all("operation").contains("Its request: “GET /kv/r0?consistency=linearizable”, answered “"),
+        "{story}"
+    );
+    assert!(all("log").contains("serving clients=") && !all("log").contains("carries"), "{story}");
+}
+
+fn a_function_of_go_is_named() {
+    let story = story_of(
+        "targets: [./etcd.yaml]\nrate: 20\ntime_limit: 2s\n\
+         schedule: {at: 0s, for: 2s, fault: {failpoint-kill: {before: 'flush *-*.wal', times: 1}}}",
+    );
+    assert!(texts(&story, "fault").concat().contains("`wal.(*WAL).sync`"), "{story}");
+}
+
+fn only_chosen_operations_are_sent() {
+    let writes = |provider: &str, code| {
+        let project = project(&format!(
+            "provider: {provider}\nseed: 1\ntargets: [raftkv]\nnodes: 1\nconcurrency: 2\nrate: 100\nwarm_up: 0s\n\
+             time_limit: 2s\nworkloads: [set]\nfaults: [none]\n"
+        ));
+        command(project.path(), code, &["run", "c.yaml"]);
+        let log = only_run(&project.path().join("store")).join(squall_engine::run::LOG_FILE);
+        let history = squall_history::runlog::read_log_file(&log).expect("a log").0;
+        let main = history.ops().filter(|op| op.start < history.main_phase().1);
+        Vec::from_iter(main.map(|op| (op.process, op.f.to_owned(), op.input.to_string())))
+    };
+    let all = writes("simulated", 0);
+    let nth = |process, nth| all.iter().filter(|op| op.0 == process).nth(nth).expect("an operation").clone();
+    // So few operations prove nothing, so the run is unknown.
+    let mut some = writes("{simulated: {only_operations: [[1, 7], [4]]}}", 2);
+    some.sort_by_key(|op| op.0);
+    assert_eq!(some, [nth(0, 1), nth(0, 7), nth(1, 4)]);
+}
+
+/// `textwrap.dedent(None)` raises a TypeError inside the standard library.
+fn a_library_may_break() {
+    let run = |first_bad: u32, code| {
+        let project = project(&format!("{LOAD}time_limit: 3s\nfaults: [none]\n"));
+        let client = CLIENT
+            .replace("import squall", "import itertools, squall, textwrap\ncalls = itertools.count()")
+            .replace(
+                "def add(node, op):",
+                &format!(
+                    "def add(node, op):\n    textwrap.dedent(None if next(calls) == {first_bad} else '')"
+                ),
+            );
+        std::fs::write(project.path().join("client.py"), client).expect("a file");
+        command(project.path(), code, &["run", "c.yaml"]).json
+    };
+    assert_eq!(run(5, 0)["runs"][0]["operations"]["info"], 1);
+    assert!(run(0, 255).to_string().contains("an error in its own code"));
 }
 
 fn a_known_cause_hides_no_other() {

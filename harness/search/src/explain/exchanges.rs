@@ -13,6 +13,8 @@ use super::tell::Teller;
 const CONNECTIONS: usize = 3;
 const REQUESTS: usize = 8;
 const CHARS: usize = 70;
+/// The characters of a client's request, and of its reply.
+const WIRE_CHARS: usize = 130;
 /// A kind of request is usual if this share of the earlier operations has one, and at least that many.
 const USUAL: (f64, usize) = (0.75, 2);
 /// The number of words that make a kind of request.
@@ -22,6 +24,8 @@ const NO_REPLY: &str = "the reply never arrives";
 
 /// The hosts and the ports of a connection, the client's first.
 type Connection = ([u8; 2], [u16; 2]);
+
+type Exchanges<'a> = BTreeMap<Connection, Vec<Exchange<'a>>>;
 
 /// A request, with what came back before the next one.
 struct Exchange<'a> {
@@ -42,6 +46,12 @@ fn has(message: &Sent, word: &str) -> bool {
 
 /// The text of a message without what frames it in most protocols: single letters at its start, and lengths after a sign.
 pub(super) fn gist(text: &str) -> String {
+    // Of HTTP, the first line and the body. A line break has become two spaces.
+    if let Some((first, rest)) = text.split_once("  ").filter(|(first, _)| first.contains("HTTP/1.")) {
+        let body = rest.split_once("    ").map_or("", |(_, body)| body);
+        let first = first.split(' ').filter(|word| !word.starts_with("HTTP/1."));
+        return Vec::from_iter(first.chain(body.split_whitespace())).join(" ");
+    }
     let is_length =
         |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
     let mut words: Vec<&str> = text.split_whitespace().skip_while(|word| word.len() == 1).collect();
@@ -62,8 +72,8 @@ fn is_request(message: &Sent) -> bool {
     message.ports[1] < message.ports[0]
 }
 
-fn exchanges<'a>(messages: impl Iterator<Item = &'a Sent>) -> BTreeMap<Connection, Vec<Exchange<'a>>> {
-    let mut all: BTreeMap<Connection, Vec<Exchange<'a>>> = BTreeMap::new();
+fn exchanges<'a>(messages: impl Iterator<Item = &'a Sent>) -> Exchanges<'a> {
+    let mut all: Exchanges<'a> = BTreeMap::new();
     for message @ Sent { hosts: [from, to], ports: [a, b], .. } in messages {
         if is_request(message) {
             let exchange = Exchange { request: message, replies: Vec::new() };
@@ -85,13 +95,14 @@ impl Teller<'_> {
     pub(super) fn exchanges(&mut self, ops: &[Op<'_>]) {
         let (history, Some(traffic)) = (self.history, self.traffic) else { return };
         let is_unique = |op: &Op<'_>| history.ops().filter(|it| it.input == op.input).count() == 1;
+        let all = exchanges(traffic.messages.iter().filter(|it| self.is_between_nodes(it)));
         let followed = ops.iter().filter(|op| is_unique(op)).filter_map(|op| Some((op, word(op)?)));
         for (number, (op, word)) in followed.take(2).enumerate() {
             // Two operations are compared if they overlap. Otherwise the second only repeats the story of the first.
             if number == 0
                 || ops.iter().any(|it| it.index != op.index && it.start < op.end && op.start < it.end)
             {
-                self.connections(traffic, op, &word, number == 0);
+                self.connections(&all, op, &word, number == 0);
             }
             if number == 0 {
                 self.missing(traffic, op, &word);
@@ -99,15 +110,43 @@ impl Teller<'_> {
         }
     }
 
+    /// What the client of a successful operation has sent and got, as a sentence with a space before it. The first request
+    /// after the operation's start and the last reply before its end must be of one connection to its node.
+    pub(super) fn on_the_wire(&self, op: &Op<'_>, node: &str) -> Option<String> {
+        let during = |at: u64| (op.start..=op.end).contains(&self.since_origin(at));
+        let messages = &self.traffic.filter(|_| op.outcome == Outcome::Ok)?.messages;
+        let is_with_node =
+            |client: u8, other: u8| self.node(client).is_none() && self.node(other) == Some(node);
+        let first = messages.iter().find(|it| is_with_node(it.hosts[0], it.hosts[1]) && during(it.at))?;
+        let replies = messages.iter().filter(|it| is_with_node(it.hosts[1], it.hosts[0]));
+        let last = replies.filter(|it| it.arrived.is_some_and(during)).max_by_key(|it| it.arrived)?;
+        let own = messages
+            .iter()
+            .filter(|it| during(it.at) && it.hosts.iter().any(|host| self.node(*host).is_none()));
+        let all = exchanges(own);
+        let exchanges =
+            all.get(&(first.hosts, first.ports)).filter(|_| first.ports == [last.ports[1], last.ports[0]])?;
+        // A header and its body may be sent with two calls.
+        let asked = exchanges.iter().rev().skip(1).take_while(|it| it.replies.is_empty()).count();
+        let (earlier, asked) = exchanges.split_at(exchanges.len() - asked - 1);
+        let joined = |parts: Vec<&Sent>| {
+            let text = gist(&Vec::from_iter(parts.iter().map(|it| &*it.text)).join("    "));
+            parts.iter().all(|it| !it.text.is_empty()).then(|| shorten(&text, WIRE_CHARS))
+        };
+        let request = joined(asked.iter().map(|it| it.request).collect()).filter(|it| it.len() > 2)?;
+        let reply = joined(asked.last()?.replies.clone()).filter(|it| !it.is_empty());
+        let reply = reply.map(|reply| format!(", answered “{reply}”")).unwrap_or_default();
+        Some(format!(" Its {}request: “{request}”{reply}.", if earlier.is_empty() { "" } else { "last " }))
+    }
+
     fn is_between_nodes(&self, message: &Sent) -> bool {
         message.hosts.iter().all(|host| self.node(*host).is_some())
     }
 
     /// For the first connections that carry the value: their requests from the first with it to the one after the last.
-    fn connections(&mut self, traffic: &Traffic, op: &Op<'_>, word: &str, is_first: bool) {
-        let all = exchanges(traffic.messages.iter().filter(|it| self.is_between_nodes(it)));
+    fn connections(&mut self, all: &Exchanges<'_>, op: &Op<'_>, word: &str, is_first: bool) {
         let mut found: Vec<(u64, Connection, &[Exchange<'_>])> = Vec::new();
-        for (connection, exchanges) in &all {
+        for (connection, exchanges) in all {
             let when = |it: &Exchange<'_>| {
                 let first =
                     [it.request].into_iter().chain(it.replies.iter().copied()).find(|it| has(it, word));
@@ -195,6 +234,8 @@ mod tests {
     #[test]
     fn frames_are_left_out() {
         assert_eq!(gist("*3  $4  SADD  $6  events  $1  7"), "SADD events 7");
+        assert_eq!(gist("PUT /a HTTP/1.1  host: n1  content-length: 7    {\"v\":1}"), "PUT /a {\"v\":1}");
+        assert_eq!(gist("HTTP/1.0 409 Conflict  set-cookie: a"), "409 Conflict");
         assert_eq!(gist("Q    update t set a = a - 1"), "update t set a = a - 1");
     }
 }

@@ -1,13 +1,16 @@
 //! The steps of a story that tell what the faults did: to nodes, to files and to replies.
 
+use std::collections::BTreeSet;
+
 use squall_checkers::run::{Window, leader_at, reigns, windows};
-use squall_history::History;
+use squall_history::{History, Note, Op, Outcome};
 use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, duration, shorten};
-use squall_simulated::internal::FileLoss;
+use squall_simulated::internal::{Cut, FileLoss};
 
 use super::exchanges::gist;
-use super::tell::Teller;
+use super::operations::writes;
+use super::tell::{SAME_MOMENT, Teller};
 use crate::shrink::events::parts;
 
 /// The number of files that one power loss names.
@@ -55,8 +58,8 @@ impl Teller<'_> {
             for (number, (hit, _)) in hits.iter().rev().enumerate() {
                 let was_leader =
                     leader_at(&reigns(history), hit.time).is_some_and(|it| it.node == hit.node.as_deref());
-                let text =
-                    format!("{}{}.", hit.text, if was_leader { "; it was last seen to lead" } else { "" });
+                let led = if was_leader { "; it was last seen to lead" } else { "" };
+                let text = format!("{}{led}.{}", hit.text, self.functions(hit).unwrap_or_default());
                 self.add(
                     if number < 2 { rank } else { rank.max(6) },
                     hit.time,
@@ -84,6 +87,55 @@ impl Teller<'_> {
         }
     }
 
+    /// Where the thread of a failpoint's hit was, as a sentence with a space before it.
+    fn functions(&self, hit: &Note) -> Option<String> {
+        let fired = hit.data.get("fired_nanos")?.as_u64()?;
+        // A send is made by the same functions of a library whatever it is for.
+        hit.data
+            .get("before")
+            .or(hit.data.get("after"))?
+            .as_str()
+            .filter(|call| !call.starts_with("send "))?;
+        let own = self.witnessed.held.iter().filter(|it| self.node(it.host) == hit.node.as_deref());
+        let held = own.min_by_key(|it| self.since_origin(it.at).abs_diff(fired))?;
+        let is_it = self.since_origin(held.at).abs_diff(fired) < SAME_MOMENT && !held.functions.is_empty();
+        // The path of a Go package is mostly the address of its repository.
+        let names =
+            held.functions.iter().map(|it| format!("`{}`", shorten(it.rsplit('/').next().unwrap_or(it), 90)));
+        is_it.then(|| format!(" The thread was in {}.", Vec::from_iter(names).join(", within ")))
+    }
+
+    /// The files that nodes have made shorter after a restart, as they do to repair them.
+    pub(super) fn cuts(&mut self) {
+        let (history, witnessed, mut told) = (self.history, self.witnessed, BTreeSet::new());
+        for Cut { at, host, name, written: (written, before), size } in witnessed.cuts.iter().rev() {
+            let (at, written, node) = (self.since_origin(*at), self.since_origin(*written), self.host(*host));
+            let ended = |it: &Note| {
+                it.kind == "exit" && it.node.as_ref() == Some(&node) && (written..at).contains(&it.time)
+            };
+            let name = name.split_once("/data/").map_or(&**name, |(_, within)| within);
+            if at <= self.until && history.notes.iter().any(ended) && told.insert(*host) {
+                let text = format!(
+                    "After its restart, {node} itself cuts `{name}` to {size} bytes; it had {before} after the last write, at {}.",
+                    text::at(written)
+                );
+                self.add(if told.len() <= 2 { 2 } else { 5 }, at, Some(node), StepKind::Cut, text);
+            }
+        }
+    }
+
+    /// How many writes were confirmed while a file that a power loss has changed was not flushed, as a sentence with a space
+    /// before it.
+    fn unflushed(&self, files: &[&FileLoss], at: u64) -> Option<String> {
+        let file = files.iter().take(FILES_NAMED).filter(|it| it.bytes > 0).max_by_key(|it| it.age)?;
+        let (since, at) = (self.since_origin(at.saturating_sub(file.age)), self.since_origin(at));
+        let is_since = |op: &Op<'_>| op.outcome == Outcome::Ok && since < op.end && op.end <= at;
+        let count = self.history.ops().filter(is_since).filter(writes).count() as u64;
+        let confirmed = format!("; clients got {} confirmed meanwhile", counted(count, "write"));
+        let confirmed = if count > 0 { &*confirmed } else { "" };
+        Some(format!(" `{}` had unflushed data since {}{confirmed}.", file.name, text::at(since)))
+    }
+
     pub(super) fn losses(&mut self) {
         let witnessed = self.witnessed;
         for (number, loss) in witnessed.losses.iter().rev().filter(|it| !it.files.is_empty()).enumerate() {
@@ -95,7 +147,8 @@ impl Teller<'_> {
                 format!("and {} changed", counted((files.len() - FILES_NAMED) as u64, "more file"))
             }));
             let node = self.host(loss.node as u8);
-            let text = format!("On the disk of {node}, {}.", told.join("; "));
+            let unflushed = self.unflushed(&files, loss.at).unwrap_or_default();
+            let text = format!("On the disk of {node}, {}.{unflushed}", told.join("; "));
             self.add(
                 if number < 2 { 1 } else { 5 },
                 self.since_origin(loss.at),
@@ -109,7 +162,7 @@ impl Teller<'_> {
     pub(super) fn lost_replies(&mut self) {
         let witnessed = self.witnessed;
         // Replies to one kind of request are told once.
-        let mut kinds = std::collections::BTreeSet::new();
+        let mut kinds = BTreeSet::new();
         for reply in
             witnessed.replies.iter().filter(|it| self.since_origin(it.at) <= self.until).collect::<Vec<_>>()
         {
@@ -137,7 +190,7 @@ impl Teller<'_> {
 }
 
 /// What a power loss did to a file.
-fn lost(FileLoss { name, before, after, is_replaced, bytes, span, is_torn }: &FileLoss) -> String {
+fn lost(FileLoss { name, before, after, is_replaced, bytes, span, is_torn, .. }: &FileLoss) -> String {
     let (Some(before), Some(after)) = (before, after) else {
         return match after {
             Some(size) => {

@@ -7,6 +7,7 @@ mod faults;
 mod logs;
 pub(crate) mod needs;
 mod operations;
+mod quotes;
 pub(crate) mod siblings;
 mod tell;
 mod waits;
@@ -167,6 +168,10 @@ impl Inquiry<'_> {
     ) -> anyhow::Result<Option<Story>> {
         let (Failure { history, plan, .. }, found) = (failure, &self.stored.dir);
         let tested = faults::nearest(history, finer::first_anomaly(failure));
+        if lab.simulates() {
+            // Experiments begin at snapshots, which must repeat this run.
+            lab.repeat(plan, failure.result.hash.as_ref()).await?;
+        }
         let experiments = needs::experiments(lab, failure, &tested).await?;
         let is_beside = self.file.parent() == Some(found);
         let name = self
@@ -220,8 +225,7 @@ impl Inquiry<'_> {
             tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
         let needed: BTreeSet<String> =
             needed.flat_map(|(window, _)| needs::harms(lab.registry, history, window)).collect();
-        let version =
-            if ["", "unknown"].contains(&&*result.target_version) { "" } else { &result.target_version };
+        let version = version(&result.target_version);
         let file = if is_beside { self.file.file_name().map(Path::new) } else { None };
         let mut story = Story {
             schema_version: SCHEMA_VERSION,
@@ -254,5 +258,29 @@ impl Inquiry<'_> {
             keep_story(found, &story)?;
         }
         Ok(Some(story))
+    }
+}
+
+/// The numbers in what a target says about its version, each after the name of its role if there are several.
+fn version(said: &str) -> String {
+    let of_role = |part: &str| {
+        let is_number = |word: &&str| word.starts_with(|c: char| c.is_ascii_digit()) && word.contains('.');
+        let number = part
+            .split([' ', '=', '/', ',', '(', ')'])
+            .map(|it| it.trim_start_matches('v'))
+            .find(is_number)?;
+        let role = part.split_once(": ").map(|(role, _)| role).filter(|_| said.contains("; "));
+        Some(role.map_or_else(|| number.to_owned(), |role| format!("{role} {number}")))
+    };
+    let all = Vec::from_iter(said.split("; ").filter_map(of_role));
+    if said.contains("; ") && !all.is_empty() { format!("({})", all.join(", ")) } else { all.concat() }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_version_is_told_without_its_build() {
+        let said = ["3.4.23", "unknown", "a: Redis server v=7.0.15 sha=0:0; b: nginx/1.22.1"];
+        assert_eq!(said.map(super::version), ["3.4.23", "", "(a 7.0.15, b 1.22.1)"]);
     }
 }

@@ -99,14 +99,21 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u6
         let counts = format!("{} of {} runs fail with it, {lacking} without", with.failed, with.runs);
         match Need::of(*with, *without) {
             Need::Needed => Some(format!("needs {event} ({counts})")),
-            Need::Unneeded => Some(format!("does not need {event} ({lacking} runs fail without it)")),
+            Need::Unneeded => None,
             Need::Unsettled => {
                 (with.runs > 0 && without.runs > 0).then(|| format!("may need {event} ({counts})"))
             }
         }
     };
     let mut clauses: Vec<String> = experiments.iter().filter_map(clause).collect();
-    match (injections, injections - clauses.len()) {
+    let unneeded =
+        Vec::from_iter(experiments.iter().filter(|it| Need::of(it.with, it.without) == Need::Unneeded));
+    let untested = injections - clauses.len() - unneeded.len();
+    if !unneeded.is_empty() {
+        let events = Vec::from_iter(unneeded.iter().map(|it| &*it.event)).join(", or ");
+        clauses.push(format!("also fails without {events}"));
+    }
+    match (injections, untested) {
         (0, _) => clauses.push("needs no fault".to_owned()),
         (_, 0) => {}
         (_, more) => clauses.push(format!("has {} without an experiment", counted(more as u64, "fault"))),

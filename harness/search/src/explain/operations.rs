@@ -1,5 +1,7 @@
 //! The steps of a story that tell what clients did and saw.
 
+use std::collections::BTreeSet;
+
 use squall_checkers::Anomaly;
 use squall_checkers::run::node_of;
 use squall_history::{History, Op, Outcome, Value};
@@ -7,27 +9,36 @@ use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, operation, shorten, value};
 
 use super::tell::Teller;
+use crate::hunt::features::template;
 
 /// The number of an anomaly's operations that are told.
-const TOLD: usize = 4;
+const TOLD: usize = 5;
+/// The number of them whose requests are quoted.
+const QUOTED: usize = 4;
+/// The characters of a long answer that are told before and after the place that matters.
+const WINDOW: usize = 50;
+/// A list that was read is told by its length if it has more values than this.
+const LIST_TOLD: usize = 12;
+
+/// The rows of errors that come from squall's own client, and not from the system.
+const OWN_ERRORS: [&str; 3] = ["no-connection", "op-timeout", "connection-broke"];
+/// An error is told up to this many nanoseconds after the anomaly.
+const SOON_AFTER: u64 = 1_000_000_000;
 
 /// The operations of an anomaly: those that its explanation names first, and then the last ones.
 fn decisive<'a>(history: &'a History, anomaly: &Anomaly) -> Vec<Op<'a>> {
     let number = |rest: &str| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u32>().ok();
-    let named = anomaly
-        .explanation
-        .split('#')
-        .skip(1)
-        .filter_map(number)
-        .filter(|it| anomaly.operations.contains(it));
-    let mut all: Vec<u32> = Vec::new();
-    for index in
-        named.chain(anomaly.operations.iter().rev().copied()).filter(|it| (*it as usize) < history.len())
-    {
-        if !all.contains(&index) && all.len() < TOLD {
+    let named =
+        anomaly.explanation.split('#').skip(1).filter_map(number).filter(|_| !anomaly.operations.is_empty());
+    // An explanation ends with the operation that is wrong.
+    let (mut all, named): (Vec<u32>, Vec<u32>) = (Vec::new(), named.collect());
+    for index in named.iter().rev().chain(anomaly.operations.iter().rev()).copied() {
+        if (index as usize) < history.len() && !all.contains(&index) && all.len() < TOLD {
             all.push(index);
         }
     }
+    let count = all.iter().filter(|it| named.contains(it)).count();
+    all[..count].reverse();
     all.into_iter().map(|index| history.op(index as usize)).collect()
 }
 
@@ -69,6 +80,64 @@ fn accesses<'a>(op: &Op<'a>) -> Vec<Access<'a>> {
             .collect(),
         _ => Vec::new(),
     }
+}
+
+/// Whether an operation may have changed something, as far as squall knows its function.
+pub(super) fn writes(op: &Op<'_>) -> bool {
+    accesses(op).iter().any(|it| it.writes)
+}
+
+/// An operation in words. Of a long list that it has read, only what concerns the values that `others` have written.
+fn in_words(op: &Op<'_>, others: &[Op<'_>], numbers: &[i64]) -> String {
+    let Some(list) = op.output.as_list().filter(|all| op.f == "read" && all.len() > LIST_TOLD) else {
+        return around(op, numbers).unwrap_or_else(|| shorten(&operation(op), 200));
+    };
+    let written = others.iter().flat_map(accesses).filter(|it| it.writes && it.key == op.key);
+    let found = written.map(|it| match list.iter().filter(|other| *other == it.value).count() {
+        0 => format!(", without {}", value(it.value)),
+        1 => format!(", with {}", value(it.value)),
+        times => format!(", with {} {times} times", value(it.value)),
+    });
+    let key = if op.key.is_nil() { String::new() } else { value(op.key) };
+    format!("read({key}) → {} values{}", list.len(), String::from_iter(found))
+}
+
+/// An operation with the part of its long answer that has the greatest of these numbers.
+fn around(op: &Op<'_>, numbers: &[i64]) -> Option<String> {
+    let (answer, number) = (op.output.to_string(), numbers.iter().max()?);
+    let at = answer
+        .find(&format!("[{number},"))
+        .filter(|at| *at > WINDOW && answer.is_ascii() && op.f != "txn")?;
+    let from = answer[..at - WINDOW].rfind('[')?;
+    let to = answer
+        .get(at + WINDOW..)
+        .and_then(|rest| rest.find(']'))
+        .map_or(answer.len(), |end| at + WINDOW + end + 1);
+    Some(format!("{}({}) → … {} …", op.f, value(op.input), shorten(&answer[from..to], 4 * WINDOW)))
+}
+
+/// The numbers that an explanation has, other than those of operations.
+fn numbers(explanation: &str) -> Vec<i64> {
+    explanation.split(' ').filter_map(|word| word.trim_end_matches(['.', ',', ':']).parse().ok()).collect()
+}
+
+/// Operations that the anomaly does not name, but that have shaped what its last one saw: those whose answer is a number
+/// of the explanation, and the last that changed something of its key.
+fn context<'a>(history: &'a History, ops: &[Op<'a>], numbers: &[i64]) -> Vec<Op<'a>> {
+    let Some(last) = ops.iter().max_by_key(|op| op.index).filter(|op| op.outcome == Outcome::Ok) else {
+        return Vec::new();
+    };
+    let is_change =
+        |op: &Op<'_>| op.f != last.f && !["read", "watch"].contains(&op.f) && op.outcome == Outcome::Ok;
+    let earlier = history.ops().filter(|op| is_change(op) && op.end <= last.end && op.key == last.key);
+    let earlier = Vec::from_iter(earlier);
+    let is_named =
+        |op: &&Op<'_>| op.output != op.input && op.output.as_int().is_some_and(|it| numbers.contains(&it));
+    let mut all = Vec::from_iter(earlier.iter().rev().filter(is_named).take(2));
+    if all.is_empty() {
+        all.extend(earlier.iter().rev().take(if ops.len() == 1 { TOLD - 1 } else { 1 }));
+    }
+    all.into_iter().filter(|op| ops.iter().all(|it| it.index != op.index)).copied().collect()
 }
 
 /// The operations that have written single values which `ops` have read, where there is only one such, and it is not among
@@ -117,14 +186,31 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
     let overwrites = |op: &Op<'_>| seen.value.as_list().is_none() && of_key(op).contains(&(true, false));
     let overwritten =
         history.ops().find(|op| op.index != writer.index && op.end > writer.start && overwrites(op));
-    for op in history.ops().filter(|op| op.start > reader.start) {
-        if of_key(&op).contains(&(false, true)) {
-            let on = node_of(history, &op).map(|node| format!(" on {node}")).unwrap_or_default();
-            return Some((op.end, format!("{what} was late, not lost: #{}{on} reads it.", op.index)));
-        }
-        if of_key(&op).contains(&(false, false)) {
-            (reads, last) = (reads + 1, last.max(op.end));
-        }
+    let later = || history.ops().filter(|op| op.start > reader.start);
+    let (has, lacks) = (
+        |op: &Op<'_>| of_key(op).contains(&(false, true)),
+        |op: &Op<'_>| of_key(op).contains(&(false, false)),
+    );
+    if let Some(op) = later().find(has) {
+        let on = |op: &Op<'_>| node_of(history, op).map(|node| format!(" on {node}")).unwrap_or_default();
+        // A replica that has diverged lacks the value for good, although others have it.
+        let here = || later().filter(|it| it.start > op.end && on(it) == on(reader));
+        let here = || here().take_while(|it| overwritten.is_none_or(|other| it.end < other.start));
+        let misses = here().filter(lacks).count() as u64;
+        let text = match misses > 0 && !here().any(|it| has(&it)) && on(&op) != on(reader) {
+            true => format!(
+                "{what} is read{} (#{}), but is in none of the {}{} after that.",
+                on(&op),
+                op.index,
+                counted(misses, "read"),
+                on(reader)
+            ),
+            false => format!("{what} is not lost: #{}{} reads it later.", op.index, on(&op)),
+        };
+        return Some((op.end, text));
+    }
+    for op in later().filter(lacks) {
+        (reads, last) = (reads + 1, last.max(op.end));
     }
     let tail = overwritten.map_or_else(
         || "nothing overwrites it".to_owned(),
@@ -138,7 +224,9 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
 impl Teller<'_> {
     pub(super) fn operations(&mut self, anomaly: &Anomaly) {
         let (history, mut ops) = (self.history, decisive(self.history, anomaly));
-        for (number, op) in ops.iter().chain(&writers(history, &ops)).enumerate() {
+        ops.extend(writers(history, &ops));
+        let numbers = numbers(&anomaly.explanation);
+        for (number, op) in ops.iter().chain(&context(history, &ops, &numbers)).enumerate() {
             let node = node_of(history, op).map(str::to_owned);
             let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
             let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
@@ -148,20 +236,54 @@ impl Teller<'_> {
                 Outcome::Fail => format!("fails at {}{error}", text::at(op.end)),
                 Outcome::Info => format!("has no known outcome{error}"),
             };
-            let writes = accesses(op).iter().any(|it| it.writes) || accesses(op).is_empty();
-            let unawaited = node.as_ref().map(|node| self.not_awaited(op, node, writes)).unwrap_or_default();
+            let changes = writes(op) || accesses(op).is_empty();
+            let unawaited = node.as_ref().map(|node| self.not_awaited(op, node, changes)).unwrap_or_default();
+            let wire = node.as_ref().filter(|_| number < QUOTED).and_then(|node| self.on_the_wire(op, node));
+            let wire = wire.unwrap_or_default();
             let text = format!(
-                "#{} of client {}{on}: {}; it {end}.{unawaited}",
+                "#{} of client {}{on}: {}; it {end}.{unawaited}{wire}",
                 op.index,
                 op.process,
-                shorten(&operation(op), 160)
+                in_words(op, &ops, &numbers)
             );
-            self.add(if number < 3 { 1 } else { 4 }, op.start, node, StepKind::Operation, text);
+            self.add(
+                if number < ops.len().min(4) { 1 } else { 4 },
+                op.start,
+                node,
+                StepKind::Operation,
+                text,
+            );
         }
         ops.sort_by_key(|op| op.index);
         self.exchanges(&ops);
+        self.refusals(&ops);
         if let Some((at, text)) = aftermath(history, &ops) {
             self.add(2, at, None, StepKind::Aftermath, text);
+        }
+    }
+
+    /// The errors that clients first get once the trouble has begun, the latest kinds first. Those of a node that is down
+    /// or slow come early, and say nothing that the fault does not.
+    fn refusals(&mut self, told: &[Op<'_>]) {
+        let (history, from, mut seen) = (self.history, self.trouble_begins(), BTreeSet::new());
+        let mut firsts = Vec::new();
+        for op in history.ops().filter(|op| op.outcome == Outcome::Fail) {
+            let Some(meta) = history.meta(op.index as usize) else { continue };
+            let is_own = meta.row.as_deref().is_some_and(|row| OWN_ERRORS.contains(&row));
+            if let Some(error) = meta.error.as_deref().filter(|error| !is_own && seen.insert(template(error)))
+                && (from..=self.until.saturating_add(SOON_AFTER)).contains(&op.end)
+                && told.iter().all(|it| it.index != op.index)
+            {
+                firsts.push((op, error));
+            }
+        }
+        for (op, error) in firsts.into_iter().rev().take(2) {
+            let node = node_of(history, &op).map(str::to_owned);
+            let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
+            let (what, error) = (shorten(&operation(&op), 60), shorten(error, 160));
+            let text =
+                format!("#{}{on}, {what}, is the first operation to fail like this: {error}", op.index);
+            self.add(4, op.end, node, StepKind::Operation, text);
         }
     }
 }
@@ -191,7 +313,7 @@ mod tests {
     #[test]
     fn later_reads_tell_a_late_value_from_a_lost_one() {
         let after = |later: &[(&str, i64)]| said(&[&[("write", 5), ("read", 4)], later].concat());
-        assert!(after(&[("read", 4), ("read", 5)]).unwrap().ends_with("was late, not lost: #3 reads it."));
+        assert!(after(&[("read", 4), ("read", 5)]).unwrap().ends_with("is not lost: #3 reads it later."));
         assert!(
             after(&[("read", 4), ("read", 4)])
                 .unwrap()

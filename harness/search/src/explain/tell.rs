@@ -7,19 +7,19 @@ use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
 use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
-use squall_reports::text::{duration, gist, shorten};
+use squall_reports::text::{duration, shorten};
 use squall_simulated::internal::{Traffic, Witnessed};
 
-use super::logs::{lines, readable};
+use super::logs::readable;
 use super::siblings::{Siblings, of_wait, still_blocked};
 use crate::hunt::signature::last_words;
 use crate::replay::origin;
 
 /// The characters of a log line, and of the anomaly's explanation.
-const LINE: usize = 220;
+pub(super) const LINE: usize = 220;
 const EXPLANATION: usize = 500;
-/// A kind of log line is told if its share among failing runs exceeds that among passing ones by this much.
-const CONTRAST: f64 = 0.25;
+/// The engine notes a fault at most this many nanoseconds after the simulator has carried it out.
+pub(super) const SAME_MOMENT: u64 = 2_000_000;
 
 /// When an anomaly shows, by the history's clock.
 pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
@@ -47,7 +47,7 @@ pub(super) struct Teller<'a> {
     pub until: u64,
     /// Whether a step has a lost reply that concerns the anomaly. Other lost replies would only distract from it.
     pub has_told_loss: bool,
-    facts: Vec<(u8, Step)>,
+    pub facts: Vec<(u8, Step)>,
 }
 
 /// The steps that lead to an anomaly of the run in `dir`.
@@ -61,27 +61,36 @@ pub(super) fn steps(
     let mut teller = Teller { history, witnessed, traffic, until, has_told_loss: false, facts: Vec::new() };
     teller.faults();
     teller.losses();
+    teller.cuts();
     teller.operations(anomaly);
     if !teller.has_told_loss {
         teller.lost_replies();
     }
     teller.notes(anomaly);
     teller.blocked(siblings);
-    teller.logs(dir, siblings);
+    let words = last_words(dir, anomaly).map(|words| readable(&words));
+    let log_end =
+        anomaly.details.get("log_end").and_then(|log| log.as_str()?.lines().next_back().map(readable));
+    teller.quotes(dir, siblings, anomaly, words.as_deref().or(log_end.as_deref()));
     let mut facts = teller.facts;
     facts.sort_by_key(|(rank, _)| *rank);
     let mut steps: Vec<Step> = facts.into_iter().take(Story::STEPS_MAX - 1).map(|(_, step)| step).collect();
-    steps.sort_by_key(|step| step.at_nanos);
-    let text = match last_words(dir, anomaly) {
-        Some(words) if !gist(&anomaly.explanation).contains(&words) => {
-            format!(
-                "{} It says: {}",
-                anomaly.explanation.lines().next().unwrap_or_default().trim_end_matches(" Its log ends:"),
-                readable(&words)
-            )
+    // A power loss comes before what it does to a disk, although it is noted afterwards.
+    let faults = Vec::from_iter(steps.iter().filter(|it| it.kind == StepKind::Fault).map(|it| it.at_nanos));
+    steps.sort_by_key(|step| {
+        let cause =
+            faults.iter().find(|at| step.kind == StepKind::Loss && at.abs_diff(step.at_nanos) < SAME_MOMENT);
+        (cause.map_or(step.at_nanos, |at| step.at_nanos.max(*at)), cause.is_some())
+    });
+    let explanation = &anomaly.explanation;
+    let first = explanation.lines().next().unwrap_or_default();
+    let text = match (words, first.strip_suffix(" Its log ends:")) {
+        (Some(words), None) if first.contains(&words) => first.to_owned(),
+        (Some(words), ended) => format!("{} It says: {words}", ended.unwrap_or(first)),
+        (None, Some(_)) => {
+            format!("{first} {}", readable(explanation.lines().next_back().unwrap_or_default()))
         }
-        Some(_) => gist(&anomaly.explanation),
-        None => anomaly.explanation.split_whitespace().collect::<Vec<_>>().join(" "),
+        (None, None) => explanation.split_whitespace().collect::<Vec<_>>().join(" "),
     };
     let node = anomaly.details.get("node").and_then(|node| node.as_str()).map(str::to_owned);
     let place = steps.partition_point(|step| step.at_nanos <= until);
@@ -112,7 +121,7 @@ impl Teller<'_> {
     }
 
     /// When the first fault begins, or else the first operation.
-    fn trouble_begins(&self) -> u64 {
+    pub fn trouble_begins(&self) -> u64 {
         let first = windows(self.history).first().map(|window| window.from());
         first.or(self.history.phase_start("warm-up")).unwrap_or(0)
     }
@@ -122,12 +131,15 @@ impl Teller<'_> {
         let (history, from, until) = (self.history, self.trouble_begins(), self.until);
         let is_the_anomaly =
             |note: &Note| anomaly.details.contains_key("node") && note.time.abs_diff(until) < 1_000_000;
-        let (mut elections, mut crashes) = (0, 0);
+        let (mut elections, mut crashes, has_peers) = (0, 0, self.node(1).is_some());
         for note in history.notes.iter().rev().filter(|note| note.time <= until) {
             let node = note.node.as_deref().unwrap_or("a node");
             let is_crash = note.kind == "panic"
                 || note.kind == "exit" && note.data.get("expected") == Some(&false.into());
-            if note.kind == "leader" && (note.time >= from || elections == 0 && history.faults.is_empty()) {
+            if note.kind == "leader"
+                && (note.time >= from || elections == 0 && history.faults.is_empty())
+                && has_peers
+            {
                 elections += 1;
                 let text = format!("{node} is seen to have been elected leader.");
                 self.add(
@@ -178,39 +190,6 @@ impl Teller<'_> {
                 siblings.passing.runs
             );
             self.add(1, since, Some(node), StepKind::Blocked, text);
-        }
-    }
-
-    /// The first line of each kind that sets failing runs apart.
-    fn logs(&mut self, dir: &Path, siblings: &Siblings) {
-        let (from, mut told) = (self.trouble_begins(), BTreeSet::new());
-        let mut lines = lines(dir, self.witnessed);
-        // Further lines of one write, and indented ones, continue another line.
-        lines.dedup_by(|line, before| (line.at, &line.node) == (before.at, &before.node));
-        lines.retain(|line| {
-            let (at, is_special) = (self.since_origin(line.at), siblings.is_only_in_failing(line.template));
-            let is_telling = is_special || at >= from && siblings.contrast(line.template) >= CONTRAST;
-            is_telling
-                && at <= self.until
-                && line.text.contains(' ')
-                && !line.text.starts_with([' ', '\t'])
-                && told.insert(line.template)
-        });
-        lines.sort_by(|a, b| {
-            siblings.contrast(b.template).total_cmp(&siblings.contrast(a.template)).then(b.at.cmp(&a.at))
-        });
-        let (passing, mut special) = (&siblings.passing, 0);
-        for line in lines {
-            let is_special = siblings.is_only_in_failing(line.template);
-            special += u32::from(is_special);
-            let note = if is_special {
-                format!(" (no such line in {} passing runs)", passing.runs)
-            } else {
-                String::new()
-            };
-            let text = format!("{} logs{note}: {}", line.node, shorten(&readable(&line.text), LINE));
-            let rank = if is_special && special <= 3 { 3 } else { 5 };
-            self.add(rank, self.since_origin(line.at), Some(line.node), StepKind::Log, text);
         }
     }
 }

@@ -154,14 +154,18 @@ fn fewer_clients(plan: &RunPlan, all: &mut Vec<Candidate>) {
 fn fewer_keys(plan: &RunPlan, all: &mut Vec<Candidate>) {
     let now = plan.workload.options["keys"].as_u64();
     for keys in [1, 2, 4].into_iter().filter(|keys| now.is_none_or(|now| *keys < now)) {
-        let mut workload = plan.workload.clone();
-        if !workload.options.is_object() {
-            workload.options = json!({});
-        }
-        workload.options["keys"] = keys.into();
         let what = if keys == 1 { "1 key".to_owned() } else { format!("{keys} keys") };
-        push(all, what, RunPlan { workload, ..plan.clone() });
+        push(all, what, with_keys(plan, keys));
     }
+}
+
+pub(super) fn with_keys(plan: &RunPlan, keys: u64) -> RunPlan {
+    let mut workload = plan.workload.clone();
+    if !workload.options.is_object() {
+        workload.options = json!({});
+    }
+    workload.options["keys"] = keys.into();
+    RunPlan { workload, ..plan.clone() }
 }
 
 fn shorter_faults(plan: &RunPlan, all: &mut Vec<Candidate>) {

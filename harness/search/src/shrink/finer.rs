@@ -1,10 +1,10 @@
 //! Further candidates for deterministic providers, where one failing run is enough to accept a change.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
+use serde::Deserialize as _;
 use serde_json::Value as Json;
-use squall_campaign::campaign::{Rate, RunPlan, StepPlan};
+use squall_campaign::campaign::{Choice, Rate, RunPlan, StepPlan};
 
 use super::candidates::{Candidate, label};
 use crate::lab::Failure;
@@ -12,9 +12,7 @@ use crate::lab::Failure;
 /// The description of the candidate without branches.
 pub(super) const UNBRANCHED: &str = "without branches";
 /// Times are rounded to this, and are not made shorter.
-const GRAIN: Duration = Duration::from_millis(100);
-/// The time that stays before and after faults whose neighbours are removed.
-const MARGIN: Duration = Duration::from_secs(1);
+pub(super) const GRAIN: Duration = Duration::from_millis(100);
 /// The lowest rate, in operations per second.
 const RATE_MIN: f64 = 5.0;
 
@@ -25,15 +23,15 @@ pub(super) fn unbranched(plan: &RunPlan) -> RunPlan {
     plan
 }
 
-fn rounded(time: Duration) -> Duration {
+pub(super) fn rounded(time: Duration) -> Duration {
     GRAIN * ((time + GRAIN / 2).as_millis() / GRAIN.as_millis()) as u32
 }
 
-fn start(step: &StepPlan) -> Duration {
+pub(super) fn start(step: &StepPlan) -> Duration {
     step.at.unwrap_or_default()
 }
 
-fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
+pub(super) fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
     let schedule = plan.schedule.iter().filter(|step| start(step) < time_limit);
     let schedule =
         schedule.map(|it| StepPlan { lasts: it.lasts.min(time_limit - start(it)), ..it.clone() }).collect();
@@ -42,50 +40,20 @@ fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
         .then(|| Candidate { what, plan: RunPlan { time_limit, schedule, ..plan.clone() } })
 }
 
+/// The step that does what a failpoint's does, without waiting for a system call.
+pub(super) fn at_any_point(step: &StepPlan) -> Option<StepPlan> {
+    let (mut step, is_plain) = (step.clone(), |name: &&str| ["kill", "power-loss"].contains(name));
+    let fault = &mut step.faults[0];
+    fault.name = fault.name.strip_prefix("failpoint-").filter(is_plain)?.to_owned();
+    let options = fault.options.as_object_mut()?;
+    options.retain(|key, _| key == "on" || key == "targets");
+    (!options.is_empty() && step.plan.is_empty()).then(|| StepPlan { lasts: GRAIN, ..step })
+}
+
 /// When the first anomaly shows, by the history's clock.
 pub(crate) fn first_anomaly(Failure { result, history, .. }: &Failure) -> u64 {
     let anomalies = result.checks.values().flat_map(|check| &check.anomalies);
     anomalies.map(|anomaly| crate::explain::time_of(history, anomaly)).min().unwrap_or(0)
-}
-
-/// The candidates that save the most: the run ends after its first anomaly, has only the last faults before that, or
-/// lacks a whole kind of them.
-pub(super) fn first(failure @ Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
-    let seen = Duration::from_nanos(first_anomaly(failure).saturating_sub(history.main_phase().0));
-    let mut all = Vec::from_iter(until(plan, rounded(seen) + 2 * GRAIN));
-    let before: Vec<&StepPlan> = plan.schedule.iter().filter(|step| start(step) <= seen).collect();
-    let kinds: BTreeSet<&str> = plan.schedule.iter().map(|step| &*step.faults[0].name).collect();
-    all.extend(plan.schedule.first().map(|_| Candidate {
-        what: "no faults".into(),
-        plan: RunPlan { schedule: Vec::new(), ..plan.clone() },
-    }));
-    for kind in kinds.iter().filter(|_| plan.schedule.len() > 1) {
-        let last = before.iter().rev().find(|step| step.faults[0].name == *kind);
-        all.extend(last.map(|last| alone(plan, &[last], format!("only the last {kind}"))));
-    }
-    for count in [2, 4].into_iter().filter(|count| *count < before.len()) {
-        all.push(alone(plan, &before[before.len() - count..], format!("only the last {count} faults")));
-    }
-    for kind in kinds.iter().filter(|_| kinds.len() > 1 && plan.schedule.len() > kinds.len()) {
-        let schedule = plan.schedule.iter().filter(|step| step.faults[0].name != *kind).cloned().collect();
-        all.push(Candidate {
-            what: format!("without any {kind}"),
-            plan: RunPlan { schedule, ..plan.clone() },
-        });
-    }
-    all
-}
-
-/// A run with only these steps, which begin early.
-fn alone(plan: &RunPlan, steps: &[&StepPlan], what: String) -> Candidate {
-    let saved = steps.first().map_or(Duration::ZERO, |first| start(first).saturating_sub(MARGIN));
-    let schedule: Vec<StepPlan> =
-        steps.iter().map(|step| StepPlan { at: Some(start(step) - saved), ..(*step).clone() }).collect();
-    let end = schedule.iter().map(|step| start(step) + step.lasts).max().unwrap_or_default();
-    Candidate {
-        what,
-        plan: RunPlan { time_limit: (rounded(end) + MARGIN).min(plan.time_limit), schedule, ..plan.clone() },
-    }
 }
 
 /// Less load, less time, fewer victims, and then what makes the file easier to read.
@@ -108,6 +76,13 @@ pub(super) fn last(Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
     if !plan.warm_up.is_zero() {
         push("no warm-up".into(), RunPlan { warm_up: Duration::ZERO, ..plan.clone() });
     }
+    let parts = plan.workload.options["of"].as_array().filter(|_| plan.workload.name == "mix");
+    for part in parts.into_iter().flatten().filter_map(|part| Choice::deserialize(part).ok()) {
+        push(format!("only the workload {}", part.name), RunPlan { workload: part, ..plan.clone() });
+    }
+    if plan.workers > 1 && plan.workers < 4 {
+        push("1 client".into(), RunPlan { workers: 1, ..plan.clone() });
+    }
     let mut before = Duration::ZERO;
     for (place, step) in plan.schedule.iter().enumerate() {
         let changed = |step: StepPlan| {
@@ -125,6 +100,9 @@ pub(super) fn last(Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
             push(format!("{} earlier by {:.1} s", label(step), saved.as_secs_f64()), earlier);
         }
         before = before.max(start(step) + step.lasts);
+        if let Some(plain) = at_any_point(step) {
+            push(format!("{} in place of {}", plain.faults[0].name, label(step)), changed(plain));
+        }
         let options = &step.faults[0].options;
         for victim in options["on"].as_array().filter(|all| all.len() > 1).into_iter().flatten() {
             let (mut fewer, rest) =

@@ -10,7 +10,9 @@ mod candidates;
 pub(crate) mod events;
 pub(crate) mod finer;
 mod flow;
+mod operations;
 pub(crate) mod reduce;
+mod short;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -6,6 +6,7 @@
 //! branches and other seeds, but only once every other candidate has had as many tries.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::{RunPlan, StepPlan};
@@ -14,7 +15,7 @@ use squall_reports::text::counted;
 
 use super::campaign_file::as_written;
 use super::candidates::{Candidate, candidates, works};
-use super::{events, finer};
+use super::{events, finer, operations, short};
 use crate::SearchObserver;
 use crate::lab::{Failure, Lab, Plans};
 use crate::stored::{Finding, Stored, findings, logged_steps};
@@ -24,10 +25,12 @@ const BASELINE_FACTOR: u32 = 10;
 /// If this many first runs all end in a harness error, no further ones are tried.
 const BROKEN_MAX: u32 = 3;
 /// A run with more fault events or operations is not small yet, and its candidates get `PERSISTENCE` times the tries.
-const SMALL: (u64, usize) = (3, 100);
+pub(super) const SMALL: (u64, usize) = (3, 100);
 const PERSISTENCE: u32 = 4;
-/// The most tries of each short run before the whole schedule is reduced.
-const SHORT_TRIES: u128 = 4;
+/// The most tries of each short run before the whole schedule is reduced, and how many whole runs they may cost.
+const SHORT_TRIES: (u32, u128) = (12, 4);
+/// A run of this length is repeated only if no short one fails.
+const LONG: Duration = Duration::from_secs(10);
 /// The virtual time that starting and ending a run are taken to cost.
 const STARTING: Duration = Duration::from_secs(1);
 
@@ -45,24 +48,23 @@ pub(crate) async fn reduce(
     (times, until): (u32, Instant),
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<Option<Smallest>> {
-    // Without a failure there is nothing to write, so the time limit does not apply yet.
-    let found = reproduce(lab, stored, BASELINE_FACTOR * times).await?;
-    if let Some(error) = lab.broken.as_ref().filter(|_| !lab.stop.is_stopped()) {
-        anyhow::bail!("nothing was shrunk, because {error}");
-    }
-    let Some(failure) = found else {
-        match lab.stop.is_stopped() {
-            true => observer.shrink_stopped(true),
-            false => observer.baseline_tried(stored.result.faults.len(), 0, lab.runs),
-        }
-        return Ok(None);
-    };
-    observer.baseline_tried(failure.result.faults.len(), 1, 1);
-    let mut reduction =
-        Reduction { lab, best: failure, expected: stored.findings(), tries: BTreeMap::new(), observer };
     let share = |parts: u32| Some(Instant::now() + until.saturating_duration_since(Instant::now()) / parts);
+    let (plan, result, history) = (stored.plan.clone(), stored.result.clone(), Arc::new(stored.history()?));
+    let (best, expected) = (Failure { plan, result, history }, stored.findings());
+    let mut reduction = Reduction { lab, best, expected, tries: BTreeMap::new(), observer };
+    // Repeating a long run costs more than several short ones, and is not needed if one of them fails.
+    let is_long = length(&stored.plan) >= LONG.as_millis();
     reduction.lab.deadline = share(2);
-    let mut is_written = reduction.short_runs().await?;
+    let mut is_written = is_long && reduction.short_runs().await?;
+    if !is_written {
+        // Without a failure there is nothing to write, so the time limit does not apply.
+        reduction.lab.deadline = None;
+        let Some(failure) = reproduce(reduction.lab, stored, BASELINE_FACTOR * times, observer).await? else {
+            return Ok(None);
+        };
+        (reduction.best, reduction.lab.deadline) = (failure, share(2));
+        is_written = !is_long && reduction.short_runs().await?;
+    }
     if !is_written {
         if reduction.lab.simulates() {
             reduction.lab.deadline = share(5);
@@ -71,8 +73,18 @@ pub(crate) async fn reduce(
         reduction.lab.deadline = None;
         is_written = reduction.schedule(BASELINE_FACTOR * times, until).await?;
     }
-    reduction.lab.deadline = Some(until);
+    // The last fifth of the time is for single operations, if there are still many.
+    let settings_until = until - until.saturating_duration_since(Instant::now()) / 5;
+    reduction.lab.deadline = Some(settings_until);
     while is_written && reduction.step(times).await? {}
+    reduction.lab.deadline = Some(until);
+    if is_written && reduction.lab.simulates() {
+        reduction.fewer_operations(times).await?;
+    }
+    while is_written
+        && reduction.best.plan.simulation().only_operations.is_none()
+        && reduction.step(times).await?
+    {}
     if reduction.lab.is_over() {
         observer.shrink_stopped(reduction.lab.stop.is_stopped());
     }
@@ -80,7 +92,13 @@ pub(crate) async fn reduce(
 }
 
 /// The stored run, or else one with another seed, because the programs may have changed.
-async fn reproduce(lab: &mut Lab<'_>, stored: &Stored, most: u32) -> anyhow::Result<Option<Failure>> {
+async fn reproduce(
+    lab: &mut Lab<'_>,
+    stored: &Stored,
+    most: u32,
+    observer: &dyn SearchObserver,
+) -> anyhow::Result<Option<Failure>> {
+    let before = lab.runs;
     let mut found =
         lab.repeat(&stored.plan, stored.result.hash.as_ref()).await?.and_then(|it| it.into_failure());
     let others: Vec<RunPlan> = (1..most)
@@ -91,6 +109,12 @@ async fn reproduce(lab: &mut Lab<'_>, stored: &Stored, most: u32) -> anyhow::Res
             break;
         }
         found = lab.first(batch, Plans::Different).await?.map(|(_, failure)| failure);
+    }
+    match (&found, &lab.broken) {
+        (None, _) if lab.stop.is_stopped() => observer.shrink_stopped(true),
+        (_, Some(error)) => anyhow::bail!("nothing was shrunk, because {error}"),
+        (None, None) => observer.baseline_tried(stored.result.faults.len(), 0, lab.runs - before),
+        (Some(failure), None) => observer.baseline_tried(failure.result.faults.len(), 1, 1),
     }
     Ok(found)
 }
@@ -180,16 +204,19 @@ impl Reduction<'_, '_> {
         Ok(self.with_schedule(events::plain_steps(&self.best.history, &self.best.plan, is_valid)?))
     }
 
-    /// Tries the runs that have only the last faults before the anomaly and take a fraction of the time, for as long as
-    /// two whole runs would take each. Returns whether one has failed.
+    /// Tries the runs that have only the faults next to the anomaly and take a fraction of the time. Returns whether one has
+    /// failed.
     async fn short_runs(&mut self) -> anyhow::Result<bool> {
         let plain = Failure { plan: self.plain_schedule()?, ..self.best.clone() };
-        let mut all = finer::first(&plain);
+        let mut all = short::candidates(&plain, self.lab.registry);
         all.retain(|it| length(&it.plan) * 2 <= length(&plain.plan) && works(&it.plan, self.lab.registry));
-        let most = |it: &Candidate| (2 * length(&plain.plan) / length(&it.plan)).min(SHORT_TRIES) as u32;
-        let order = (0..SHORT_TRIES as u32).flat_map(|nth| all.iter().map(move |it| (it, nth)));
+        let most = |it: &Candidate| (SHORT_TRIES.1 * length(&plain.plan) / length(&it.plan)) as u32;
+        let order = (0..SHORT_TRIES.0).flat_map(|nth| all.iter().map(move |it| (it, nth)));
         let order: Vec<(&Candidate, u32)> = order.filter(|(it, nth)| *nth < most(it)).collect();
         for batch in order.chunks(self.lab.parallel) {
+            if self.lab.is_over() || self.lab.broken.is_some() {
+                break;
+            }
             let plans = batch.iter().map(|(it, nth)| self.variant(&it.plan, *nth)).collect();
             if let Some(place) = self.try_all(plans).await? {
                 self.observer.candidate_tried(&batch[place].0.what, 1, batch[place].1 + 1, true);
@@ -243,7 +270,7 @@ impl Reduction<'_, '_> {
         let mut all = Vec::from_iter(
             (plain.schedule != plan.schedule).then(|| Candidate { what: "plain steps".into(), plan: plain }),
         );
-        all.extend(finer::first(&self.best));
+        all.extend(short::candidates(&self.best, self.lab.registry));
         all.extend(candidates(plan));
         all.extend(finer::last(&self.best));
         let tries = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
@@ -272,6 +299,38 @@ impl Reduction<'_, '_> {
             }
         }
         Ok(true)
+    }
+
+    /// Leaves single operations out of a run that has many. Their numbers only hold for this seed and these settings, so
+    /// this comes last.
+    async fn fewer_operations(&mut self, times: u32) -> anyhow::Result<()> {
+        let mut nth = 0;
+        while self.best.history.len() > SMALL.1 && nth < times && !self.lab.is_over() {
+            let (before, expected, all) =
+                (self.best.clone(), self.expected.clone(), operations::candidates(&self.best));
+            let mut accepted = None;
+            for batch in all.chunks(self.lab.parallel) {
+                let ready = before.history.phase_start("warm-up").unwrap_or(0);
+                let plan = |it: &Candidate| {
+                    if nth == 0 { it.plan.clone() } else { before.branch(&it.plan, ready, nth.into()) }
+                };
+                accepted =
+                    self.try_all(batch.iter().map(plan).collect()).await?.map(|place| &batch[place].what);
+                if accepted.is_some() {
+                    break;
+                }
+            }
+            match accepted {
+                // Retries and final reads can make up for what was left out.
+                Some(_) if self.best.history.len() >= before.history.len() => {
+                    (self.best, self.expected) = (before, expected);
+                    break;
+                }
+                Some(what) => self.observer.candidate_tried(what, 1, nth + 1, true),
+                None => nth += 1,
+            }
+        }
+        Ok(())
     }
 
     /// Runs plans as their campaign files would, and accepts the first that fails. Returns its place.

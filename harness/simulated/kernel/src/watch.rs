@@ -16,7 +16,7 @@ pub struct Watch {
     pub nodes: u64,
     /// Whether files that are opened for reading are reported.
     pub opens: bool,
-    /// Whether the nodes' writes to real files are reported.
+    /// Whether the nodes' writes to real files, and hits of failpoints, are reported.
     pub writes: bool,
     /// Set by the harness while it looks, so that the interrupted thread does not get a new time slice.
     pub looking: bool,
@@ -54,7 +54,9 @@ impl Watch {
 impl Kernel {
     /// Whether the harness wants to see this call, which is about to return.
     pub(crate) fn is_reported(&mut self, call: &Call, result: i64) -> bool {
-        let is_due = self.watch.writes && self.has_written(call, result) || self.traffic.is_filling();
+        let is_witnessed =
+            || self.has_written(call, result) || self.held_at_failpoint(call, result).is_some();
+        let is_due = self.watch.writes && is_witnessed() || self.traffic.is_filling();
         let (host, watch) = (self.mine().host, &mut self.watch);
         let wanted = is_due
             || (watch.from != 0 && self.now >= watch.from)
@@ -66,9 +68,13 @@ impl Kernel {
         wanted
     }
 
-    /// Whether this call of the running thread has written to a real file.
+    /// Whether this call of the running thread has written to a real file, or has set its length.
     pub fn has_written(&self, call: &Call, result: i64) -> bool {
-        matches!(call.number, nr::WRITE | nr::WRITEV) && result > 0 && self.file(call.args[0]) == 0
+        let is_change = match call.number {
+            nr::WRITE | nr::WRITEV | nr::PWRITE64 | nr::PWRITEV => result > 0,
+            number => number == nr::FTRUNCATE && result == 0,
+        };
+        is_change && self.file(call.args[0]) == 0
     }
 
     /// Whether a thread waits without a timeout.

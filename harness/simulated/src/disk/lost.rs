@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use squall_cluster::Discarded;
@@ -38,6 +39,9 @@ pub struct FileLoss {
     pub span: Option<(u64, u64)>,
     /// Whether a part of the unflushed writes survived.
     pub is_torn: bool,
+    /// For at least so many nanoseconds the file has had changes that were not flushed.
+    #[serde(default)]
+    pub age: u64,
 }
 
 type Id = (u64, u64);
@@ -54,11 +58,13 @@ impl Before {
     }
 
     /// A file has lost some of the changes in `ranges`, each an offset and a length.
-    pub fn add(&mut self, id: Id, lost: &Discarded, ranges: &[(u64, u64)]) {
+    pub fn add(&mut self, id: Id, lost: &Discarded, ranges: &[(u64, u64)], age: Duration) {
         if lost.writes > 0 {
             let span = ranges.first().zip(ranges.last()).map(|(first, last)| (first.0, last.0 + last.1));
             let is_torn = lost.survived + lost.torn_writes > 0;
-            self.discarded.insert(id, FileLoss { bytes: lost.bytes, span, is_torn, ..FileLoss::default() });
+            let age = age.as_nanos() as u64;
+            self.discarded
+                .insert(id, FileLoss { bytes: lost.bytes, span, is_torn, age, ..FileLoss::default() });
         }
     }
 
@@ -111,7 +117,7 @@ mod tests {
         }
         let mut before = Before::of(dir.path());
         let lost = Discarded { bytes: 5, writes: 2, ..Discarded::default() };
-        before.add(before.files["cut"].0, &lost, &[(3, 2), (5, 3)]);
+        before.add(before.files["cut"].0, &lost, &[(3, 2), (5, 3)], Duration::ZERO);
         std::fs::write(path("cut"), "123").unwrap();
         std::fs::rename(path("gone"), path("replaced")).unwrap();
         let seen: Vec<_> = before

@@ -432,9 +432,9 @@ impl NodeDisk {
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
         let (mut sum, mut before) = (Discarded::default(), Before::of(&self.root));
         for mut file in std::mem::take(&mut self.files) {
-            let ranges = file.undo.ranges();
+            let (ranges, age) = (file.undo.ranges(), now.duration_since(file.undo.since().unwrap_or(now)));
             let lost = file.undo.lose(loss.torn.map(|torn| (torn, &mut random)))?;
-            before.add(file.id, &lost, &ranges);
+            before.add(file.id, &lost, &ranges, age);
             sum.bytes += lost.bytes;
             sum.writes += lost.writes;
             sum.torn_writes += lost.torn_writes;

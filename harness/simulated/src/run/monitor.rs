@@ -14,6 +14,7 @@ use super::inputs::Recorder;
 use super::trace::{self, Trace};
 use super::visit::{Visit, Visitor};
 use crate::Failed;
+use crate::backtrace::Symbols;
 use crate::disk::Loss;
 use crate::root::{Listings, Surroundings};
 use crate::snapshot::Snapshots;
@@ -66,6 +67,7 @@ pub(crate) struct Monitor {
     only_faults: Option<BTreeSet<u32>>,
     testimony: Testimony,
     tap: Option<Tap>,
+    symbols: Symbols,
     pub visitor: Visitor,
     past: Past,
 }
@@ -87,6 +89,7 @@ impl Monitor {
             only_faults: controls.only_faults,
             testimony: controls.testimony,
             tap: (controls.testimony == Testimony::Everything).then(Tap::default),
+            symbols: Symbols::default(),
             visitor: Visitor::new(controls.visit, origin),
             past: Past::default(),
         })
@@ -161,6 +164,11 @@ impl Monitor {
         self.tap.iter_mut().for_each(|tap| tap.collect(kernel));
         self.record_programs(kernel, ask);
         let reported = kernel.watch.take();
+        let held = reported.and_then(|(call, result)| kernel.held_at_failpoint(&call, result));
+        if let Some(held) = held.filter(|_| self.testimony == Testimony::Everything) {
+            self.past.witness.held(state, held, &mut self.symbols);
+        }
+        let kernel = &mut state.kernel;
         if let Some((call, result)) = &reported {
             let goes_on = self.returned(kernel, ask, call, *result, stop);
             if !goes_on.map_err(|e| Failed::Io("cannot inspect the simulation".into(), e))? {
@@ -212,7 +220,7 @@ impl Monitor {
             inputs.opened(process.real, result);
         }
         if self.testimony == Testimony::Everything && kernel.has_written(call, result) {
-            self.past.witness.written(kernel, call.args[0], &self.dir);
+            self.past.witness.written(kernel, call, &self.dir);
         }
         let line = || trace::line(kernel, &self.dir, self.origin, call, result);
         if let Some(trace) = &mut self.trace {

@@ -2,8 +2,9 @@
 
 use super::Before;
 use super::operation::{Operation, Verb};
+use super::request;
 use super::sites::{CERTAIN, Site};
-use crate::{Kernel, NEVER, PROCESSES, errno};
+use crate::{Call, Kernel, NEVER, PROCESSES, errno, own};
 
 /// Triggers that can be armed at a time.
 pub(super) const SLOTS: usize = 128;
@@ -130,6 +131,8 @@ enum State {
 pub(super) struct Slot {
     state: State,
     node: u8,
+    /// The place of the thread that has fired it.
+    thread: u16,
     /// When it entered its state.
     since: u64,
     /// See `Sites::competition`.
@@ -144,6 +147,7 @@ impl Slot {
         Slot {
             state: State::Free,
             node: 0,
+            thread: 0,
             since: 0,
             competition: 0,
             trigger: Trigger { effect: Effect::Freeze, after: none, before: none, caller: 0, mean: 0 },
@@ -170,6 +174,14 @@ impl Kernel {
     pub(super) fn hit_of(&self, slot: usize) -> Option<Hit> {
         let slot = &self.points.slots[slot];
         (slot.state == State::Fired).then(|| Hit { age: self.now - slot.since, ..slot.hit })
+    }
+
+    /// If this call of the engine has learned of a hit that holds its thread: the thread's place, and since when.
+    pub fn held_at_failpoint(&self, call: &Call, result: i64) -> Option<(usize, u64)> {
+        let is_poll = call.number == own::POINTS && call.args[0] == request::POLL && result == 1;
+        let slot = self.points.slots.get(call.args[1] as usize).filter(|_| is_poll)?;
+        let is_held = slot.state == State::Fired && slot.trigger.effect.error().is_none();
+        is_held.then_some((slot.thread.into(), slot.since))
     }
 
     pub(super) fn disarm_trigger(&mut self, slot: usize) {
@@ -227,6 +239,7 @@ impl Kernel {
         let caller = if before.verb == Verb::None { 0 } else { site.caller };
         let slot = &mut self.points.slots[index];
         (slot.state, slot.since, slot.hit) = (State::Fired, self.now, Hit { after, before, caller, age: 0 });
+        slot.thread = self.current as u16;
         let (node, holder) = (slot.node, index as u8 + 1);
         match slot.trigger.effect {
             Effect::Hold => self.stall(self.current as usize, NEVER, holder),

@@ -1,0 +1,119 @@
+//! The steps of a story that quote logs: lines that set failing runs apart, and what the nodes that take part say about
+//! their state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use squall_checkers::Anomaly;
+use squall_reports::internal::{StepKind, Story};
+use squall_reports::text::shorten;
+
+use super::logs::{Line, lines, readable};
+use super::siblings::Siblings;
+use super::tell::{LINE, Teller};
+
+/// A kind of line sets failing runs apart if its share among them exceeds that among passing ones by this much.
+const CONTRAST: f64 = 0.25;
+/// One step quotes at most this many lines of a node, which were written within this many nanoseconds.
+const TOGETHER: (usize, u64) = (3, 20_000_000);
+/// The most steps that quote lines, and the number of them that take the place of less important facts.
+const STEPS: (usize, usize) = (7, 3);
+
+struct Quote {
+    at: u64,
+    node: String,
+    text: String,
+    /// Whether no passing run has such a line.
+    is_special: bool,
+    /// Its place among all lines.
+    place: usize,
+}
+
+impl Teller<'_> {
+    /// `said` are the last words of a program, which the anomaly's step has.
+    pub(super) fn quotes(&mut self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly, said: Option<&str>) {
+        let room =
+            (Story::STEPS_MAX - 1).saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= 4).count());
+        let mut groups: Vec<Vec<Quote>> = Vec::new();
+        for quote in
+            self.worth_quoting(dir, siblings, anomaly).into_iter().filter(|it| said != Some(&it.text))
+        {
+            let (from, to) = (quote.at.saturating_sub(TOGETHER.1), quote.at + TOGETHER.1);
+            let is_between = |other: &Quote| {
+                self.facts
+                    .iter()
+                    .any(|(_, it)| (quote.at.min(other.at)..=quote.at.max(other.at)).contains(&it.at_nanos))
+            };
+            let fits = |it: &Quote| it.node == quote.node && (from..=to).contains(&it.at) && !is_between(it);
+            let has_room = groups.len() < room.clamp(STEPS.1, STEPS.0);
+            match groups.iter_mut().find(|group| group.len() < TOGETHER.0 && group.iter().all(fits)) {
+                Some(group) => group.push(quote),
+                None if has_room => groups.push(vec![quote]),
+                None => {}
+            }
+        }
+        for (number, mut group) in groups.into_iter().enumerate() {
+            group.sort_by_key(|it| (it.at, it.place));
+            let lacking = format!(" (no such line in {} passing runs)", siblings.passing.runs);
+            let are_special = group.iter().all(|it| it.is_special);
+            let quoted = group.iter().map(|it| {
+                let note = if it.is_special && !are_special { &*lacking } else { "" };
+                format!("“{}”{note}", shorten(&it.text, LINE))
+            });
+            let Quote { at, node, .. } = &group[0];
+            let note = if are_special { &*lacking } else { "" };
+            let text = format!("{node} logs{note}: {}", Vec::from_iter(quoted).join(", "));
+            self.add(if number < STEPS.1 { 3 } else { 5 }, *at, Some(node.clone()), StepKind::Log, text);
+        }
+    }
+
+    /// The last line of each kind and node before the anomaly, the most telling first.
+    fn worth_quoting(&self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly) -> Vec<Quote> {
+        let steps = || self.facts.iter().filter(|(rank, _)| *rank <= 2).map(|(_, step)| step);
+        let from = steps().map(|it| it.at_nanos).min().unwrap_or_else(|| self.trouble_begins());
+        // The nodes of the anomaly, and the victims of the faults that are told.
+        let named = anomaly.details.get("node").and_then(|node| node.as_str());
+        let involved: BTreeSet<&str> = steps().filter_map(|it| it.node.as_deref()).chain(named).collect();
+        let mut all = lines(dir, self.witnessed);
+        // Indented lines continue another one.
+        all.retain(|line| line.text.contains(' ') && !line.text.starts_with([' ', '\t']));
+        all.iter_mut()
+            .for_each(|line| (line.at, line.text) = (self.since_origin(line.at), readable(&line.text)));
+        let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
+        all.iter().for_each(|line| *counts.entry(line.template).or_default() += 1);
+        // What a node has said word for word at its first start is no news.
+        let start = self.history.phase_start("warm-up").unwrap_or(0).min(from);
+        let usual: BTreeSet<_> =
+            all.iter().take_while(|it| it.at < start).map(|it| (&it.node, &it.text)).collect();
+        let is_special = |line: &Line| siblings.is_only_in_failing(line.template);
+        let takes_part = |line: &Line| involved.contains(&*line.node);
+        let mut seen = BTreeSet::new();
+        let lines = all.iter().enumerate().rev().filter(|(_, line)| {
+            let is_news = line.at >= from && !usual.contains(&(&line.node, &line.text));
+            let is_telling = takes_part(line) || siblings.contrast(line.template) >= CONTRAST;
+            line.at <= self.until
+                && (is_special(line) || is_news && is_telling)
+                && seen.insert((line.template, takes_part(line).then_some(&line.node)))
+        });
+        let mut lines = Vec::from_iter(lines);
+        let weight = |line: &Line| {
+            let contrast = if is_special(line) { 1.0 } else { siblings.contrast(line.template).max(0.0) };
+            contrast + f64::from(u8::from(takes_part(line))) + 1.0 / counts[&line.template] as f64
+        };
+        lines.sort_by(|(_, a), (_, b)| weight(b).total_cmp(&weight(a)));
+        // Each kind once, before any of them again from another node in other words.
+        let mut kinds = BTreeSet::new();
+        let (first, again): (Vec<_>, Vec<_>) =
+            lines.into_iter().partition(|(_, line)| kinds.insert(line.template));
+        let mut said = BTreeSet::from_iter(first.iter().map(|(_, line)| line.text.replace(&line.node, "")));
+        let again = again.into_iter().filter(|(_, line)| said.insert(line.text.replace(&line.node, "")));
+        let quote = |(place, line): (usize, &Line)| Quote {
+            at: line.at,
+            node: line.node.clone(),
+            text: line.text.clone(),
+            is_special: is_special(line),
+            place,
+        };
+        first.into_iter().chain(again).map(quote).collect()
+    }
+}

@@ -1,0 +1,83 @@
+//! What an ELF file says about its functions: their names, and the layouts of their frames.
+
+use std::fs::File;
+
+use elf::endian::LittleEndian;
+use elf::{ElfStream, abi};
+use gimli::{BaseAddresses, CfaRule, EhFrame, RegisterRule, UnwindContext, UnwindSection as _, X86_64};
+
+use super::{Frame, go};
+
+/// A function's first address, the one after its last, and its name as the file has it.
+pub(super) type Function = (u64, u64, String);
+
+#[derive(Debug)]
+pub(super) struct Binary {
+    /// The offset, length and address of each segment.
+    segments: Vec<[u64; 3]>,
+    /// In order of their addresses. Exported names alone are not used: most functions would lack theirs.
+    functions: Vec<Function>,
+    /// The address and the contents of `.eh_frame`.
+    frames: (u64, Vec<u8>),
+    is_go: bool,
+}
+
+impl Binary {
+    pub fn read(file: File) -> Option<Binary> {
+        let mut elf = ElfStream::<LittleEndian, File>::open_stream(file).ok()?;
+        let loaded = elf.segments().iter().filter(|it| it.p_type == abi::PT_LOAD);
+        let segments = loaded.map(|it| [it.p_offset, it.p_filesz, it.p_vaddr]).collect();
+        let mut section = |name| {
+            let header = *elf.section_header_by_name(name).ok()??;
+            Some((header.sh_addr, elf.section_data(&header).ok()?.0.to_vec()))
+        };
+        let (frames, table) = (section(".eh_frame").unwrap_or_default(), section(".gopclntab"));
+        let mut functions = table.as_ref().and_then(|(_, table)| go::functions(table)).unwrap_or_default();
+        if let Ok(Some((symbols, names))) = elf.symbol_table() {
+            let code = symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && it.st_size > 0);
+            functions.extend(code.filter_map(|it| {
+                let name = names.get(it.st_name as usize).ok()?.to_owned();
+                Some((it.st_value, it.st_value.checked_add(it.st_size)?, name))
+            }));
+        }
+        functions.sort_by_key(|(from, ..)| *from);
+        Some(Binary { segments, functions, frames, is_go: table.is_some() })
+    }
+
+    pub fn is_go(&self) -> bool {
+        self.is_go
+    }
+
+    /// The address that the file's tables have for this offset in it.
+    pub fn address(&self, offset: u64) -> Option<u64> {
+        let has = |[from, len, _]: &&[u64; 3]| offset.checked_sub(*from).is_some_and(|within| within < *len);
+        self.segments.iter().find(has).and_then(|[from, _, address]| address.checked_add(offset - from))
+    }
+
+    pub fn function(&self, at: u64) -> Option<String> {
+        let before = &self.functions[..self.functions.partition_point(|(from, ..)| *from <= at)];
+        let (.., name) = before.last().filter(|(_, to, _)| at < *to)?;
+        Some(format!("{:#}", rustc_demangle::demangle(name)))
+    }
+
+    /// The frame of the function that has called the one at `at`. `word` reads the process's memory.
+    pub fn caller(&self, at: u64, frame: Frame, word: &dyn Fn(u64) -> Option<u64>) -> Option<Frame> {
+        let (table, mut context) = (EhFrame::new(&self.frames.1, gimli::LittleEndian), UnwindContext::new());
+        let bases = BaseAddresses::default().set_eh_frame(self.frames.0);
+        let row = table.unwind_info_for_address(&bases, &mut context, at, EhFrame::cie_from_offset).ok()?;
+        let rsp = match *row.cfa() {
+            CfaRule::RegisterAndOffset { register: X86_64::RSP, offset } => {
+                frame.rsp.checked_add_signed(offset)?
+            }
+            CfaRule::RegisterAndOffset { register: X86_64::RBP, offset } => {
+                frame.rbp.checked_add_signed(offset)?
+            }
+            _ => return None,
+        };
+        let saved = |register| match row.register(register)? {
+            RegisterRule::Offset(offset) => word(rsp.checked_add_signed(offset)?),
+            _ => None,
+        };
+        Some(Frame { rip: saved(X86_64::RA)?, rsp, rbp: saved(X86_64::RBP).unwrap_or(frame.rbp) })
+    }
+}

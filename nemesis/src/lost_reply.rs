@@ -111,7 +111,10 @@ impl Fault for LostReply {
             let lost = on.deployment.links()?.connections()?.keep_replies(on.id)?;
             Ok(Evidence {
                 effective: lost > 0,
-                description: format!("{lost} replies discarded and their connections reset"),
+                description: match lost {
+                    1 => "1 reply discarded and its connection reset".to_owned(),
+                    _ => format!("{lost} replies discarded and their connections reset"),
+                },
                 measured: Map::from_iter([("replies_lost".to_owned(), lost.into())]),
             })
         }))

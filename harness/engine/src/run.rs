@@ -267,8 +267,12 @@ impl ActiveRun {
         let logs = LongLogs::of(&cluster.nodes, spec.target.log_patterns());
         let clock = RunClock::start();
         let (recorder, writing) = Recorder::start(clock, spec.workers, &spec.dir.join(LOG_FILE), watcher)?;
-        let header = header(&spec, &layout, &version);
-        recorder.note(|_| Entry::Run(Box::new(header)));
+        let mut header = header(&spec, &layout, &version);
+        recorder.note(|time| {
+            // Stories match times of the log with those of messages, so this is the date of time 0.
+            header.started_unix_nanos -= time;
+            Entry::Run(Box::new(header))
+        });
         let deployment = Deployment::new(
             cluster.nodes.clone(),
             cluster.net.clone(),
@@ -530,6 +534,9 @@ impl ActiveRun {
         let (over, has_clients) = (Stop::default(), !workers.is_empty());
         let only = Selection::of(&self.spec.options);
         let is_whole = only.is_none();
+        if !is_whole {
+            self.note("warning", format!("{UNTESTED}the operations that `only_operations` leaves out"));
+        }
         let faults = async {
             let stop = deployment.stop.clone();
             tokio::select! {

@@ -56,7 +56,10 @@ pub async fn visit(
     let history = stored.history()?;
     let names: Vec<&str> = history.run.iter().flat_map(|run| &run.nodes).map(|node| &*node.name).collect();
     let place = match &look.node {
-        Some(node) => names.iter().position(|name| name == node),
+        Some(node) => {
+            let unknown = || Refused(format!("the run has no node `{node}`; it has {}", names.join(", ")));
+            Some(names.iter().position(|name| name == node).ok_or_else(unknown)?)
+        }
         None => (names.len() == 1).then_some(0),
     };
     let which = || Refused(format!("say with --node on which node the command runs: {}", names.join(", ")));

@@ -107,7 +107,8 @@ fn facts(run: &Run<'_>) -> Markup {
             }
             div { dt { "seed" } dd { (r.seed) } }
             div { dt { "length" } dd { (duration(run.span.1 - run.span.0)) } }
-            @if let Some(h) = header.filter(|h| h.started_unix_nanos > 0) {
+            // The clocks of a simulation always begin at the same date.
+            @if let Some(h) = header.filter(|h| h.started_unix_nanos > 0 && r.hash.is_none()) {
                 div { dt { "began" } dd { (date(h.started_unix_nanos)) } }
             }
         }

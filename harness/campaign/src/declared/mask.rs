@@ -68,7 +68,7 @@ impl Mask {
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    /// Adds a value, also as JSON and URLs spell it.
+    /// Adds a value, also as JSON and URLs spell it, and as the text of a message has it.
     pub fn add(&mut self, value: &str) {
         let quoted = json!(value).to_string();
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
@@ -76,6 +76,7 @@ impl Mask {
             |byte| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
         self.0.extend([
             value.to_owned(),
+            value.replace(char::is_control, " "),
             quoted[1..quoted.len() - 1].to_owned(),
             value.bytes().map(encode).collect(),
         ]);

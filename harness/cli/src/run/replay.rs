@@ -81,7 +81,9 @@ fn look_inside(registry: &Registry, args: &ReplayArgs, look: &Look) -> anyhow::R
         let sight = visit(registry, &args.run, look, stop, &Console).await?;
         match args.format {
             Format::Json => print_json(&sight)?,
-            Format::Human => print(&inert_lines(&sight.output))?,
+            Format::Human => {
+                print(&String::from_iter(inert_lines(&sight.output).lines().map(|it| format!("{it}\n"))))?
+            }
         }
         if sight.code != 0 {
             say(&format!("the command ended with {}", sight.code));

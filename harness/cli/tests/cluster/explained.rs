@@ -115,11 +115,7 @@ fn a_story_is_true() {
     assert_eq!((&story["events"], &story["found_events"]), (&1.into(), &2.into()), "{story}");
     assert_eq!(story["experiments"][0]["kind"], "power-loss");
     assert_eq!(story["experiments"][0]["without"]["failed"], 0);
-    assert_eq!(
-        story["needed"].as_array().map(|all| all.contains(&"power-loss".into())),
-        Some(true),
-        "{story}"
-    );
+    assert_eq!(story["needed"], serde_json::json!(["power-loss"]), "{story}");
     let page = std::fs::read_to_string(run.join("report.html")).expect("a report");
     assert!(page.contains("<section id=\"story\">") && page.contains("<code>numbers</code>"));
 
@@ -184,7 +180,7 @@ fn texts(story: &Json, kind: &str) -> Vec<String> {
 }
 
 fn a_value_is_followed() {
-    const SECRET: &str = "sw0rdfish-of-the-back";
+    const SECRET: &str = "sw0rdfish\tof-the-back";
     let project = project(&format!(
         "{LOAD}time_limit: 2s\nschedule: {{at: 1200ms, for: 600ms, fault: {{lost-reply: {{from: front, to: back, contains: reserve}}}}}}\n"
     ));
@@ -194,13 +190,13 @@ fn a_value_is_followed() {
     );
     let target = format!(
         "name: numbers\nclient: {{command: [/usr/bin/python3, -S, client.py]}}\nroles:\n  back: {{{role}, clients: false}}\n  \
-         front: {{{role}, clients: true, env: {{BACK: '{{back.address}}', BACK_PASSWORD: {SECRET}}}}}\n"
+         front: {{{role}, clients: true, env: {{BACK: '{{back.address}}', BACK_PASSWORD: {SECRET:?}}}}}\n"
     );
     std::fs::write(dir.join("target.yaml"), target).expect("a file");
     std::fs::write(dir.join("server.py"), RELAY).expect("a file");
     command(dir, 1, &["run", "c.yaml"]);
     let run = only_run(&dir.join("store"));
-    let story = command(dir, 0, &["explain", "--time-limit", "1ms"]).json;
+    let story = command(dir, 0, &["explain", "--time-limit", "1ms", "--export", "out"]).json;
     let told = texts(&story, "message").join("\n");
     let (_, rest) = told
         .split_once("front sends to back on one connection: “reserve ")
@@ -216,9 +212,15 @@ fn a_value_is_followed() {
             && told.contains(&format!("(front to back) with {number},")),
         "{told}"
     );
-    let found = std::process::Command::new("grep").args(["-rlF", SECRET]).arg(&run).output().expect("grep");
+    let found = std::process::Command::new("grep")
+        .args(["-rlF", "sw0rdfish"])
+        .arg(&run)
+        .arg(dir.join("out"))
+        .output()
+        .expect("grep");
     assert_eq!(String::from_utf8_lossy(&found.stdout), "");
     assert!(!run.join("smallest/traffic.txt").exists());
+    assert_eq!(command(&dir.join("out"), 0, &["run", "smallest.yaml"]).json["valid"], false);
 }
 
 fn an_answer_is_given_alone() {
@@ -320,8 +322,10 @@ fn a_library_may_break() {
 }
 
 fn a_known_cause_hides_no_other() {
-    let project =
-        project(&format!("{LOAD}time_limit: 1500ms\nschedule: {{at: 200ms, fault: pause, for: 1s}}\n"));
+    // The kill is harmless, and must not make the run one of a known finding that needs a kill.
+    let project = project(&format!(
+        "{LOAD}time_limit: 1800ms\nschedule: [{{at: 0s, fault: kill, for: 50ms}}, {{at: 600ms, fault: pause, for: 1s}}]\n"
+    ));
     let (dir, known) = (project.path(), project.path().join("known.txt"));
     let hunt = |line: &str, code| {
         std::fs::write(&known, format!("{SIGNATURE}{line}\n")).expect("a file");
@@ -333,7 +337,7 @@ fn a_known_cause_hides_no_other() {
         assert_eq!(done.code, Some(code), "{line}: {}", done.stderr);
         done.json["findings"][0]["signature"].clone()
     };
-    assert_eq!(hunt("@needs:power-loss", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
+    assert_eq!(hunt("@needs:kill", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
     hunt("@needs:pause", 0);
     assert_eq!(hunt("", 0), SIGNATURE);
 }

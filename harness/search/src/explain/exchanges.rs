@@ -54,7 +54,8 @@ pub(super) fn gist(text: &str) -> String {
     }
     let is_length =
         |word: &str| word.starts_with(['$', '*']) && word[1..].bytes().all(|it| it.is_ascii_digit());
-    let mut words: Vec<&str> = text.split_whitespace().skip_while(|word| word.len() == 1).collect();
+    let is_tag = |word: &&str| word.len() == 1 && text.trim().len() > 1;
+    let mut words: Vec<&str> = text.split_whitespace().skip_while(is_tag).collect();
     if words.first().is_some_and(|first| is_length(first)) {
         words.retain(|word| !is_length(word));
     }

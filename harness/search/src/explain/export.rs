@@ -47,11 +47,14 @@ pub fn export(registry: &Registry, run: &Path, story: &Story, to: &Path) -> anyh
 fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> anyhow::Result<()> {
     let write = |name: &Path, bytes: &[u8]| {
         let path = to.join(name);
-        path.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| fs::write(path, bytes))
+        path.parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(path, without_secrets(bytes)))
     };
     let read: Vec<PathBuf> =
         Inputs::of(&smallest.dir).unwrap_or_default().files.into_keys().map(PathBuf::from).collect();
-    let (description, mut missing) = (Path::new(&smallest.plan.target.name), Vec::new());
+    let (description, mut missing, mut changed) =
+        (Path::new(&smallest.plan.target.name), Vec::new(), Vec::new());
     if let (Some(folder), Some(name)) = (description.parent(), description.file_name())
         && description.is_absolute()
         && description.is_file()
@@ -63,13 +66,16 @@ fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> an
             match withheld(&file) {
                 Some(why) => missing.push(format!("{}: {why}", copy.display())),
                 None => {
-                    write(&copy, &fs::read(&file)?)?;
+                    let bytes = fs::read(&file)?;
+                    changed.extend((without_secrets(&bytes) != bytes).then(|| copy.display().to_string()));
+                    write(&copy, &bytes)?;
                     fs::set_permissions(to.join(&copy), file.metadata()?.permissions())?;
                 }
             }
         }
         campaign = with_target(&campaign, &smallest.plan.target, &format!("./{SYSTEM}/{}", name.display()));
     }
+    changed.extend((masked(&campaign) != campaign).then(|| CAMPAIGN.to_owned()));
     write(CAMPAIGN.as_ref(), campaign.as_bytes())?;
     for name in ["report.html", "story.json", "inputs.json"]
         .into_iter()
@@ -80,15 +86,25 @@ fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> an
     for log in logs::files(&smallest.dir) {
         write(&Path::new("logs").join(&log.node).join(&log.name), &log.read())?;
     }
-    Ok(write("README.md".as_ref(), report(story, &campaign, &missing).as_bytes())?)
+    Ok(write("README.md".as_ref(), report(story, &campaign, &missing, &changed).as_bytes())?)
+}
+
+/// Text with an `x` for each byte of a secret. Unlike asterisks, these are a valid value in any language, so the system still
+/// runs.
+fn without_secrets(bytes: &[u8]) -> Vec<u8> {
+    let Ok(text) = std::str::from_utf8(bytes) else { return bytes.to_owned() };
+    let blanked = masked(text);
+    bytes.iter().zip(blanked.bytes()).map(|(byte, blank)| if *byte == blank { blank } else { b'x' }).collect()
 }
 
 /// Why a file of the description's folder is not handed on.
 fn withheld(file: &Path) -> Option<&'static str> {
     let Ok(about) = file.metadata() else { return Some("it no longer exists") };
     let has_secret = || {
-        let text = String::from_utf8_lossy(&fs::read(file).unwrap_or_default()).into_owned();
-        masked(&text) != text || text.contains("PRIVATE KEY-----")
+        let bytes = fs::read(file).unwrap_or_default();
+        let text = String::from_utf8_lossy(&bytes);
+        let is_binary = text.as_bytes() != bytes;
+        is_binary && masked(&text) != text || text.contains("PRIVATE KEY-----")
     };
     match file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".env")) {
         _ if about.len() > FILE_MAX => Some("it is larger than 16 MiB"),
@@ -97,7 +113,7 @@ fn withheld(file: &Path) -> Option<&'static str> {
     }
 }
 
-fn report(story: &Story, campaign: &str, missing: &[String]) -> String {
+fn report(story: &Story, campaign: &str, missing: &[String], changed: &[String]) -> String {
     // An indented block cannot be ended by its contents.
     let block = |text: &str| text.lines().fold(String::new(), |out, line| out + "    " + &inert(line) + "\n");
     let mut out = story.markdown();
@@ -111,6 +127,14 @@ fn report(story: &Story, campaign: &str, missing: &[String]) -> String {
         env!("CARGO_PKG_VERSION"),
         block(campaign)
     );
+    if campaign.contains("<secret ") {
+        out +=
+            "\nFor each `<secret NAME>` of the campaign, set the variable `SQUALL_SECRET_NAME` to a value.\n";
+    }
+    if !changed.is_empty() {
+        let _ =
+            write!(out, "\nSecrets are replaced with `x` in these files:\n\n{}", block(&changed.join("\n")));
+    }
     if !missing.is_empty() {
         let _ =
             write!(out, "\nThe run needs these files, which are left out:\n\n{}", block(&missing.join("\n")));

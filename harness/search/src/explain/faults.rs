@@ -6,7 +6,7 @@ use squall_checkers::run::{Window, leader_at, reigns, windows};
 use squall_history::{History, Note, Op, Outcome};
 use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, duration, shorten};
-use squall_simulated::internal::{Cut, FileLoss};
+use squall_simulated::internal::{Cut, FileLoss, LostReply};
 
 use super::exchanges::gist;
 use super::operations::writes;
@@ -55,7 +55,8 @@ impl Teller<'_> {
         for window in all {
             let rank = if near.iter().any(|it| it.begin.id == window.begin.id) { 0 } else { 7 };
             let hits: Vec<_> = parts(history, &window).collect();
-            for (number, (hit, _)) in hits.iter().rev().enumerate() {
+            let until = self.until;
+            for (number, (hit, _)) in hits.iter().rev().filter(|(hit, _)| hit.time <= until).enumerate() {
                 let was_leader =
                     leader_at(&reigns(history), hit.time).is_some_and(|it| it.node == hit.node.as_deref());
                 let led = if was_leader { "; it was last seen to lead" } else { "" };
@@ -68,7 +69,7 @@ impl Teller<'_> {
                     text,
                 );
             }
-            if hits.is_empty() {
+            if hits.is_empty() && (window.from() <= until || rank == 0) {
                 let (begin, leader) = (
                     window.begin,
                     leader_at(&reigns(history), window.from()).and_then(|it| it.node.map(str::to_owned)),
@@ -159,6 +160,19 @@ impl Teller<'_> {
         }
     }
 
+    /// That a request whose reply was lost is repeated, as a sentence with a space before it. One that is common, such as a
+    /// `COMMIT`, is not the same request.
+    fn sent_again(&self, lost: &LostReply) -> Option<String> {
+        let messages = &self.traffic?.messages;
+        let first = messages
+            .iter()
+            .rfind(|it| it.at <= lost.at && it.hosts == lost.hosts && it.text.starts_with(&lost.request))?;
+        let same = Vec::from_iter(messages.iter().filter(|it| it.is_whole && it.text == first.text));
+        let [once, again, ..] = same[..] else { return None };
+        (once.at == first.at && same.len() <= 4 && !lost.request.is_empty())
+            .then(|| format!(" The same request is sent again at {}.", text::at(self.since_origin(again.at))))
+    }
+
     pub(super) fn lost_replies(&mut self) {
         let witnessed = self.witnessed;
         // Replies to one kind of request are told once.
@@ -174,8 +188,9 @@ impl Teller<'_> {
                 };
                 let (request, answer) =
                     (quoted("request", &gist(&reply.request)), quoted("reply", &gist(&reply.reply)));
+                let again = self.sent_again(reply).unwrap_or_default();
                 let text = format!(
-                    "{server} has handled a request from {client}, but its reply is lost.{request}{answer}"
+                    "{server} has handled a request from {client}, but its reply is lost.{request}{answer}{again}"
                 );
                 self.add(
                     if kinds.len() <= 3 { 1 } else { 5 },
@@ -202,7 +217,7 @@ fn lost(FileLoss { name, before, after, is_replaced, bytes, span, is_torn, .. }:
         };
     };
     let size = match (before, after) {
-        _ if before == after => format!("keeps its {after} bytes"),
+        _ if before == after => format!("keeps its size of {after} bytes"),
         (_, 0) => format!("is now empty, from {before} bytes"),
         _ => format!("goes from {before} to {after} bytes"),
     };
@@ -211,9 +226,10 @@ fn lost(FileLoss { name, before, after, is_replaced, bytes, span, is_torn, .. }:
             format!("`{name}` is an older file again, because its replacement was not flushed, and {size}")
         }
         Some((from, to)) if *bytes > 0 => {
-            let torn = if *is_torn { ", a torn part of those" } else { "" };
+            // A torn write counts as lost, although some of its sectors survive.
+            let (most, torn) = if *is_torn { ("up to ", ", a torn part of those") } else { ("", "") };
             format!(
-                "`{name}` loses {bytes} unflushed bytes{torn} written between offsets {from} and {to}, and {size}"
+                "`{name}` loses {most}{bytes} unflushed bytes{torn} written between offsets {from} and {to}, and {size}"
             )
         }
         _ => format!("`{name}` loses an unflushed change of its length, and {size}"),

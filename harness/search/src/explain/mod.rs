@@ -170,7 +170,12 @@ impl Inquiry<'_> {
         let tested = faults::nearest(history, finer::first_anomaly(failure));
         if lab.simulates() {
             // Experiments begin at snapshots, which must repeat this run.
+            let (deadline, begun) = (lab.deadline.take(), Instant::now());
             lab.repeat(plan, failure.result.hash.as_ref()).await?;
+            // What it needs is the most useful sentence, so slow runs get the time for one experiment.
+            let one = begun.elapsed() * 2 * needs::ROUND as u32 / lab.parallel as u32;
+            lab.deadline =
+                deadline.max((self.is_thorough && !tested.is_empty()).then(|| Instant::now() + one));
         }
         let experiments = needs::experiments(lab, failure, &tested).await?;
         let is_beside = self.file.parent() == Some(found);
@@ -223,8 +228,7 @@ impl Inquiry<'_> {
         };
         let needed =
             tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
-        let needed: BTreeSet<String> =
-            needed.flat_map(|(window, _)| needs::harms(lab.registry, history, window)).collect();
+        let needed: BTreeSet<String> = needed.flat_map(|(window, _)| needs::kinds(history, window)).collect();
         let version = version(&result.target_version);
         let file = if is_beside { self.file.file_name().map(Path::new) } else { None };
         let mut story = Story {

@@ -16,7 +16,7 @@ use crate::shrink::events::parts;
 use crate::shrink::reduce::with_only;
 
 /// The number of runs with a fault, and without it, in one round, and the most rounds.
-const ROUND: u64 = 4;
+pub(super) const ROUND: u64 = 4;
 const ROUNDS: u64 = 6;
 /// A fault is needed if runs that fail as often without it would differ as much with at most this probability.
 const CHANCE: f64 = 0.05;
@@ -120,24 +120,29 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u6
     }
     if others > 0 && injections > 0 {
         clauses.push(format!(
-            "fails without the other {}",
+            "it fails without the other {}",
             if others == 1 { "fault".to_owned() } else { format!("{others} faults") }
         ));
     }
     format!("It {}.", clauses.join("; "))
 }
 
-/// The kinds of harm that an injection has done: its own, those of its turns and hits, and those that they include.
-pub(crate) fn harms(registry: &Registry, history: &History, window: &Window<'_>) -> BTreeSet<String> {
-    let mut kinds: BTreeSet<&str> = parts(history, window).map(|(_, way)| way).collect();
+/// The kinds of an injection's turns and hits, or else its own.
+pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> {
+    let mut kinds: BTreeSet<String> = parts(history, window).map(|(_, way)| way.to_owned()).collect();
     if kinds.is_empty() {
-        kinds.insert(&window.begin.kind);
+        kinds.insert(window.begin.kind.clone());
     }
-    let included =
-        |kind: &&str| registry.make_fault(kind, &serde_json::Value::Null).map(|it| it.variations().includes);
     kinds
-        .iter()
-        .flat_map(|kind| included(kind).unwrap_or_default().into_iter().chain([(*kind).to_owned()]))
+}
+
+/// Its [`kinds`] and those that they include, as a power loss does a kill.
+pub(crate) fn harms(registry: &Registry, history: &History, window: &Window<'_>) -> BTreeSet<String> {
+    let included =
+        |kind: &str| registry.make_fault(kind, &serde_json::Value::Null).map(|it| it.variations().includes);
+    kinds(history, window)
+        .into_iter()
+        .flat_map(|kind| included(&kind).unwrap_or_default().into_iter().chain([kind]))
         .collect()
 }
 

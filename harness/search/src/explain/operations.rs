@@ -134,7 +134,8 @@ fn context<'a>(history: &'a History, ops: &[Op<'a>], numbers: &[i64]) -> Vec<Op<
     let is_named =
         |op: &&Op<'_>| op.output != op.input && op.output.as_int().is_some_and(|it| numbers.contains(&it));
     let mut all = Vec::from_iter(earlier.iter().rev().filter(is_named).take(2));
-    if all.is_empty() {
+    // The last addition to a list says nothing about an earlier one.
+    if all.is_empty() && (ops.len() == 1 || last.output.as_list().is_none()) {
         all.extend(earlier.iter().rev().take(if ops.len() == 1 { TOLD - 1 } else { 1 }));
     }
     all.into_iter().filter(|op| ops.iter().all(|it| it.index != op.index)).copied().collect()
@@ -217,7 +218,14 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
         |op| format!("#{} may overwrite it at {}", op.index, text::at(op.start)),
     );
     (reads > 0).then(|| {
-        (last, format!("{what} is in none of the {} of its key; {tail}.", counted(reads, "later read")))
+        (
+            last,
+            format!(
+                "{what} is not in #{}, nor in the {} of its key; {tail}.",
+                reader.index,
+                counted(reads, "later read")
+            ),
+        )
     })
 }
 
@@ -317,7 +325,7 @@ mod tests {
         assert!(
             after(&[("read", 4), ("read", 4)])
                 .unwrap()
-                .ends_with("none of the 2 later reads of its key; nothing overwrites it.")
+                .ends_with("not in #1, nor in the 2 later reads of its key; nothing overwrites it.")
         );
         assert!(after(&[("write", 6), ("read", 6)]).unwrap().contains("#2 may overwrite it"));
         assert_eq!(

@@ -27,6 +27,8 @@ struct Quote {
     is_special: bool,
     /// Its place among all lines.
     place: usize,
+    /// Its place in the order of importance.
+    order: usize,
 }
 
 impl Teller<'_> {
@@ -34,26 +36,19 @@ impl Teller<'_> {
     pub(super) fn quotes(&mut self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly, said: Option<&str>) {
         let room =
             (Story::STEPS_MAX - 1).saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= 4).count());
-        let mut groups: Vec<Vec<Quote>> = Vec::new();
-        for quote in
-            self.worth_quoting(dir, siblings, anomaly).into_iter().filter(|it| said != Some(&it.text))
-        {
-            let (from, to) = (quote.at.saturating_sub(TOGETHER.1), quote.at + TOGETHER.1);
-            let is_between = |other: &Quote| {
-                self.facts
-                    .iter()
-                    .any(|(_, it)| (quote.at.min(other.at)..=quote.at.max(other.at)).contains(&it.at_nanos))
-            };
-            let fits = |it: &Quote| it.node == quote.node && (from..=to).contains(&it.at) && !is_between(it);
-            let has_room = groups.len() < room.clamp(STEPS.1, STEPS.0);
-            match groups.iter_mut().find(|group| group.len() < TOGETHER.0 && group.iter().all(fits)) {
-                Some(group) => group.push(quote),
-                None if has_room => groups.push(vec![quote]),
-                None => {}
+        let mut chosen: Vec<Quote> = Vec::new();
+        let worthy =
+            self.worth_quoting(dir, siblings, anomaly).into_iter().filter(|it| said != Some(&it.text));
+        for (quote, order) in worthy.take(STEPS.0 * TOGETHER.0).zip(0..) {
+            let place = chosen.partition_point(|it| it.place < quote.place);
+            chosen.insert(place, Quote { order, ..quote });
+            if self.grouped(&chosen).len() > room.clamp(STEPS.1, STEPS.0) {
+                chosen.remove(place);
             }
         }
-        for (number, mut group) in groups.into_iter().enumerate() {
-            group.sort_by_key(|it| (it.at, it.place));
+        let mut groups = self.grouped(&chosen);
+        groups.sort_by_key(|group| group.iter().map(|it| it.order).min());
+        for (number, group) in groups.into_iter().enumerate() {
             let lacking = format!(" (no such line in {} passing runs)", siblings.passing.runs);
             let are_special = group.iter().all(|it| it.is_special);
             let quoted = group.iter().map(|it| {
@@ -67,6 +62,14 @@ impl Teller<'_> {
         }
     }
 
+    /// Cuts lines that are in order of time into steps. No other step comes between the lines of one.
+    fn grouped<'q>(&self, quotes: &'q [Quote]) -> Vec<&'q [Quote]> {
+        let is_between =
+            |a: &Quote, b: &Quote| self.facts.iter().any(|(_, it)| (a.at..=b.at).contains(&it.at_nanos));
+        let runs = quotes.chunk_by(|a, b| a.node == b.node && b.at - a.at <= TOGETHER.1 && !is_between(a, b));
+        runs.flat_map(|run| run.chunks(TOGETHER.0)).collect()
+    }
+
     /// The last line of each kind and node before the anomaly, the most telling first.
     fn worth_quoting(&self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly) -> Vec<Quote> {
         let steps = || self.facts.iter().filter(|(rank, _)| *rank <= 2).map(|(_, step)| step);
@@ -77,6 +80,10 @@ impl Teller<'_> {
         let mut all = lines(dir, self.witnessed);
         // Indented lines continue another one.
         all.retain(|line| line.text.contains(' ') && !line.text.starts_with([' ', '\t']));
+        // Of a write with several lines, such as a traceback, the first and the last say the most.
+        let is_inner = |near: &[Line]| near.iter().all(|it| (it.at, &it.node) == (near[0].at, &near[0].node));
+        let mut inner = [false].into_iter().chain(Vec::from_iter(all.windows(3).map(is_inner)));
+        all.retain(|_| inner.next() != Some(true));
         all.iter_mut()
             .for_each(|line| (line.at, line.text) = (self.since_origin(line.at), readable(&line.text)));
         let mut counts: BTreeMap<u64, usize> = BTreeMap::new();
@@ -89,7 +96,9 @@ impl Teller<'_> {
         let takes_part = |line: &Line| involved.contains(&*line.node);
         let mut seen = BTreeSet::new();
         let lines = all.iter().enumerate().rev().filter(|(_, line)| {
-            let is_news = line.at >= from && !usual.contains(&(&line.node, &line.text));
+            let is_news = line.at >= from
+                && line.text.split(' ').count() > 2
+                && !usual.contains(&(&line.node, &line.text));
             let is_telling = takes_part(line) || siblings.contrast(line.template) >= CONTRAST;
             line.at <= self.until
                 && (is_special(line) || is_news && is_telling)
@@ -98,7 +107,9 @@ impl Teller<'_> {
         let mut lines = Vec::from_iter(lines);
         let weight = |line: &Line| {
             let contrast = if is_special(line) { 1.0 } else { siblings.contrast(line.template).max(0.0) };
-            contrast + f64::from(u8::from(takes_part(line))) + 1.0 / counts[&line.template] as f64
+            let lateness =
+                line.at.saturating_sub(from) as f64 / self.until.saturating_sub(from).max(1) as f64;
+            contrast + f64::from(u8::from(takes_part(line))) + 1.0 / counts[&line.template] as f64 + lateness
         };
         lines.sort_by(|(_, a), (_, b)| weight(b).total_cmp(&weight(a)));
         // Each kind once, before any of them again from another node in other words.
@@ -113,6 +124,7 @@ impl Teller<'_> {
             text: line.text.clone(),
             is_special: is_special(line),
             place,
+            order: 0,
         };
         first.into_iter().chain(again).map(quote).collect()
     }

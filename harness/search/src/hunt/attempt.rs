@@ -18,7 +18,7 @@ use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::{SiteCount, Summary};
 
 use super::cause::cause;
-use super::causes::{Belongs, Causes, harms_of, needed};
+use super::causes::{Belongs, Causes, harms_of, needed, without};
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
@@ -172,18 +172,26 @@ impl Shared<'_> {
         else {
             return Ok(());
         };
-        let belongs = self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &history));
-        let suffix = match belongs {
-            Belongs::To(suffix) => suffix,
-            Belongs::Unknown => {
-                let (wanted, scratch) = (vec![symptom.clone()], self.dir.join(SCRATCH));
-                let mut lab = Lab::new(self.registry, self.provider.clone(), wanted, &scratch, &self.stop);
-                lab.pace = Pace(Some(took));
-                let needed =
-                    needed(&mut lab, Failure { plan: pick.plan.clone(), result: run.clone(), history }, took)
-                        .await?;
-                self.causes.borrow_mut().after(&symptom, needed)
-            }
+        let mut belongs = self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &history));
+        let (wanted, scratch) = (vec![symptom.clone()], self.dir.join(SCRATCH));
+        let mut lab = Lab::new(self.registry, self.provider.clone(), wanted, &scratch, &self.stop);
+        lab.pace = Pace(Some(took));
+        let mut failure = Failure { plan: pick.plan.clone(), result: run.clone(), history };
+        let suffix = loop {
+            belongs = match belongs {
+                Belongs::To(suffix) => break suffix,
+                Belongs::Unless(suffix, harms) => match without(&mut lab, &failure, &harms).await? {
+                    None => break suffix,
+                    Some(less) => {
+                        failure = less;
+                        self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &failure.history))
+                    }
+                },
+                Belongs::Unknown => {
+                    let needed = needed(&mut lab, failure, took).await?;
+                    break self.causes.borrow_mut().after(&symptom, needed);
+                }
+            };
         };
         observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
         Ok(())

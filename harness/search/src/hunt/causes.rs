@@ -1,6 +1,6 @@
 //! Tells failures with one signature apart by the faults that they need.
 //!
-//! A run belongs to a finding if it has one of the faults that the finding needs. One that has none of them gets an
+//! A run belongs to a finding if it has the faults that the finding needs, and passes without them. Any other gets an
 //! experiment, and only if it needs its own faults it becomes another finding, `SIGNATURE@needs:FAULT+FAULT`.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use squall_campaign::Registry;
 use squall_checkers::run::{Window, windows};
 use squall_history::History;
 
-use crate::explain::needs::{Need, compare, harms};
+use crate::explain::needs::{Need, compare, harms, kinds};
 use crate::lab::{Failure, Lab, Plans};
 use crate::shrink::reduce::with_only;
 
@@ -46,7 +46,7 @@ pub(super) fn suffix(needed: &Harms) -> String {
 struct Cause {
     /// What follows the symptom in its signature.
     suffix: String,
-    /// It needs some of these, or none if there are none.
+    /// It needs all of these if that is measured, and else perhaps some.
     harms: Harms,
     /// Whether an experiment has shown that. If not, they are those of its first run.
     is_measured: bool,
@@ -65,11 +65,23 @@ pub(super) struct Causes {
 pub(super) enum Belongs {
     /// The one with this suffix.
     To(String),
+    /// The one with this suffix, unless the run also fails without these faults.
+    Unless(String, Harms),
     /// That takes an experiment.
     Unknown,
 }
 
 impl Causes {
+    /// Adds the findings of another hunt. A suffix that both have keeps its meaning here.
+    pub fn merge(&mut self, other: Causes) {
+        for (symptom, causes) in other.all {
+            let own = self.all.entry(symptom).or_default();
+            let new =
+                Vec::from_iter(causes.into_iter().filter(|it| own.iter().all(|own| own.suffix != it.suffix)));
+            own.extend(new);
+        }
+    }
+
     /// Adds a finding from its signature, if that says what it needs.
     pub fn add_named(&mut self, signature: &str) {
         if let Some((symptom, needed)) = signature.rsplit_once(MARK) {
@@ -102,15 +114,26 @@ impl Causes {
         if causes.is_empty() {
             causes.push(Cause { suffix: String::new(), harms: harms.clone(), is_measured: false });
         }
-        let shares = causes.iter().find(|cause| !cause.harms.is_disjoint(harms));
-        if let Some(cause) = shares.or(causes.iter().find(|cause| cause.harms.is_empty())) {
-            return Belongs::To(cause.suffix.clone());
+        let fits = |cause: &&Cause| match cause.is_measured {
+            true => cause.harms.is_subset(harms) && !cause.harms.is_empty(),
+            false => !cause.harms.is_disjoint(harms),
+        };
+        match causes.iter().find(fits).or(causes.iter().find(|cause| cause.harms.is_empty())) {
+            Some(cause) if cause.is_measured && !cause.harms.is_empty() => {
+                Belongs::Unless(cause.suffix.clone(), cause.harms.clone())
+            }
+            Some(cause) => Belongs::To(cause.suffix.clone()),
+            None => self.untold(symptom),
         }
+    }
+
+    /// The finding of a run that fits none. Without an experiment it is the plain symptom, which no known cause hides.
+    fn untold(&mut self, symptom: &str) -> Belongs {
         let experiments = self.experiments.entry(symptom.to_owned()).or_default();
         *experiments += 1;
-        match causes.len() < CAUSES_MAX && *experiments <= EXPERIMENTS_MAX {
+        match self.all.get(symptom).map_or(0, Vec::len) < CAUSES_MAX && *experiments <= EXPERIMENTS_MAX {
             true => Belongs::Unknown,
-            false => Belongs::To(causes[0].suffix.clone()),
+            false => Belongs::To(String::new()),
         }
     }
 
@@ -123,7 +146,7 @@ impl Causes {
                 first.suffix.clone()
             }
             (_, Some(needed)) => self.add(symptom, needed),
-            (first, None) => first.map(|first| first.suffix.clone()).unwrap_or_default(),
+            (_, None) => String::new(),
         }
     }
 }
@@ -135,6 +158,22 @@ fn effective(history: &History) -> Vec<Window<'_>> {
 /// The kinds of harm of a run's faults that had an effect.
 pub(super) fn harms_of(registry: &Registry, history: &History) -> Harms {
     effective(history).iter().flat_map(|window| harms(registry, history, window)).collect()
+}
+
+/// The run without its faults of these kinds, if it has others and still fails.
+pub(super) async fn without(
+    lab: &mut Lab<'_>,
+    failure: &Failure,
+    gone: &Harms,
+) -> anyhow::Result<Option<Failure>> {
+    let history = &failure.history;
+    let others =
+        effective(history).into_iter().filter(|it| harms(lab.registry, history, it).is_disjoint(gone));
+    let others = Vec::from_iter(others.map(|it| it.begin.id));
+    if others.is_empty() {
+        return Ok(None);
+    }
+    Ok(lab.first(&[with_only(&failure.plan, others)], Plans::Different).await?.map(|(_, less)| less))
 }
 
 /// The faults that a failure needs, if branches with and without them settle that. Its run `took` so long.
@@ -167,7 +206,7 @@ pub(super) async fn needed(
             failure = less;
         }
     }
-    Ok(Some(harms_of(lab.registry, &failure.history)))
+    Ok(Some(effective(&failure.history).iter().flat_map(|window| kinds(&failure.history, window)).collect()))
 }
 
 #[cfg(test)]
@@ -176,6 +215,10 @@ mod tests {
 
     fn harms(kinds: &[&str]) -> Harms {
         kinds.iter().map(|kind| (*kind).to_owned()).collect()
+    }
+
+    fn unless(kinds: &[&str]) -> Belongs {
+        Belongs::Unless(suffix(&harms(kinds)), harms(kinds))
     }
 
     #[test]
@@ -189,14 +232,24 @@ mod tests {
             (causes.after("t/a", None), causes.after("t/a", Some(harms(&["pause"])))),
             (String::new(), "@needs:pause".into())
         );
-        assert_eq!(causes.of("t/a", &harms(&["pause", "loss"])), to("@needs:pause"));
+        assert_eq!(causes.of("t/a", &harms(&["pause", "loss"])), unless(&["pause"]));
+    }
+
+    #[test]
+    fn a_later_hunt_names_a_cause_as_the_earlier_one_did() {
+        let (mut earlier, mut later) = (Causes::default(), Causes::default());
+        earlier.of("t/a", &harms(&["kill"]));
+        earlier.after("t/a", Some(harms(&["pause"])));
+        later.merge(earlier);
+        assert_eq!(later.of("t/a", &harms(&["pause"])), unless(&["pause"]));
     }
 
     #[test]
     fn a_known_cause_does_not_take_the_runs_of_another() {
         let mut causes = Causes::default();
-        causes.add_named("t/a@needs:kill+power-loss");
-        assert_eq!(causes.of("t/a", &harms(&["kill"])), Belongs::To("@needs:kill+power-loss".into()));
+        causes.add_named("t/a@needs:kill+pause");
+        assert_eq!(causes.of("t/a", &harms(&["clock", "kill", "pause"])), unless(&["kill", "pause"]));
         assert_eq!(causes.of("t/a", &harms(&["pause"])), Belongs::Unknown);
+        assert_eq!(causes.after("t/a", None), "");
     }
 }

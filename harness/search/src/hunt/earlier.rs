@@ -98,6 +98,7 @@ fn absorb(state: &mut State, other: State) {
     state.seeds.merge(&other.seeds);
     state.corpus.merge(other.corpus);
     state.sites.merge(other.sites);
+    state.causes.merge(other.causes);
     for (signature, recipe) in other.examples {
         state.examples.entry(signature).or_insert(recipe);
     }

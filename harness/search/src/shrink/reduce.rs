@@ -31,6 +31,8 @@ const PERSISTENCE: u32 = 4;
 const SHORT_TRIES: (u32, u128) = (12, 4);
 /// A run of this length is repeated only if no short one fails.
 const LONG: Duration = Duration::from_secs(10);
+/// If half the time is not enough for so many short runs in a row, the other half is not enough to reduce a long one.
+const AFFORDABLE: u32 = 30;
 /// The virtual time that starting and ending a run are taken to cost.
 const STARTING: Duration = Duration::from_secs(1);
 
@@ -55,7 +57,18 @@ pub(crate) async fn reduce(
     // Repeating a long run costs more than several short ones, and is not needed if one of them fails.
     let is_long = length(&stored.plan) >= LONG.as_millis();
     reduction.lab.deadline = share(2);
+    let begun = Instant::now();
     let mut is_written = is_long && reduction.short_runs().await?;
+    // A whole run costs at least two short ones. If there is no time for many, further short ones are the better chance.
+    let batches = reduction.lab.runs.div_ceil(reduction.lab.parallel as u32);
+    if !is_written
+        && reduction.lab.is_over()
+        && batches < AFFORDABLE
+        && begun.elapsed() > Duration::from_secs(1)
+    {
+        reduction.lab.deadline = Some(until);
+        is_written = reduction.short_runs().await?;
+    }
     if !is_written {
         // Without a failure there is nothing to write, so the time limit does not apply.
         reduction.lab.deadline = None;
@@ -72,6 +85,9 @@ pub(crate) async fn reduce(
         }
         reduction.lab.deadline = None;
         is_written = reduction.schedule(BASELINE_FACTOR * times, until).await?;
+    }
+    if is_written && Instant::now() >= until {
+        reduction.cut_off().await?;
     }
     // The last fifth of the time is for single operations, if there are still many.
     let settings_until = until - until.saturating_duration_since(Instant::now()) / 5;
@@ -212,7 +228,9 @@ impl Reduction<'_, '_> {
         all.retain(|it| length(&it.plan) * 2 <= length(&plain.plan) && works(&it.plan, self.lab.registry));
         let most = |it: &Candidate| (SHORT_TRIES.1 * length(&plain.plan) / length(&it.plan)) as u32;
         let order = (0..SHORT_TRIES.0).flat_map(|nth| all.iter().map(move |it| (it, nth)));
-        let order: Vec<(&Candidate, u32)> = order.filter(|(it, nth)| *nth < most(it)).collect();
+        let tried = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
+        let order: Vec<(&Candidate, u32)> =
+            order.filter(|(it, nth)| (tried(it)..most(it)).contains(nth)).collect();
         for batch in order.chunks(self.lab.parallel) {
             if self.lab.is_over() || self.lab.broken.is_some() {
                 break;
@@ -220,24 +238,33 @@ impl Reduction<'_, '_> {
             let plans = batch.iter().map(|(it, nth)| self.variant(&it.plan, *nth)).collect();
             if let Some(place) = self.try_all(plans).await? {
                 self.observer.candidate_tried(&batch[place].0.what, 1, batch[place].1 + 1, true);
+                self.tries.clear();
                 return Ok(true);
             }
+            self.tries.extend(batch.iter().map(|(it, nth)| (it.what.clone(), nth + 1)));
         }
         Ok(false)
     }
 
     /// Replaces the random faults with a schedule. Returns whether one of `most` tries has failed. After `until`, only the
-    /// first few are made.
+    /// first few are made, and fewer of a long run.
     async fn schedule(&mut self, most: u32, until: Instant) -> anyhow::Result<bool> {
         let logged = self.with_schedule(logged_steps(&self.best.history, &self.best.plan, false)?);
         let plain = self.plain_schedule()?;
         // Plain steps are worth more tries, because they can be reduced further.
+        let least = if length(&plain) >= LONG.as_millis() { 2 } else { BASELINE_FACTOR };
+        // The logged steps are the run itself if it has no random faults.
+        let logged = if self.best.plan.faults.is_empty() {
+            self.with_schedule(self.best.plan.schedule.clone())
+        } else {
+            logged
+        };
         let order = (0..most)
-            .flat_map(|nth| [Some((&plain, nth)), (nth % 3 == 2).then_some((&logged, nth / 3))])
+            .flat_map(|nth| [Some((&plain, nth)), (nth % 3 == 0).then_some((&logged, nth / 3))])
             .flatten();
         let order: Vec<(&RunPlan, u32)> = order.collect();
         for (batch, done) in order.chunks(self.lab.parallel).zip((0..).step_by(self.lab.parallel)) {
-            if self.lab.is_over() || done >= BASELINE_FACTOR && Instant::now() >= until {
+            if self.lab.is_over() || done >= least && Instant::now() >= until {
                 break;
             }
             let plans = batch.iter().map(|(plan, nth)| self.variant(plan, *nth)).collect();
@@ -299,6 +326,19 @@ impl Reduction<'_, '_> {
             }
         }
         Ok(true)
+    }
+
+    /// Ends the run after its anomaly, if that saves half of it. This is worth a try even when the time is up.
+    async fn cut_off(&mut self) -> anyhow::Result<()> {
+        let cut =
+            short::until_the_anomaly(&self.best).filter(|it| length(&it.plan) * 2 <= length(&self.best.plan));
+        self.lab.deadline = None;
+        if let Some(Candidate { what, plan }) = cut
+            && self.try_all(vec![plan]).await?.is_some()
+        {
+            self.observer.candidate_tried(&what, 1, 1, true);
+        }
+        Ok(())
     }
 
     /// Leaves single operations out of a run that has many. Their numbers only hold for this seed and these settings, so

@@ -18,6 +18,12 @@ use crate::lab::Failure;
 /// The time that stays before and after faults whose neighbours are removed.
 const MARGIN: Duration = Duration::from_secs(1);
 
+/// The run whose main phase ends soon after the first anomaly.
+pub(super) fn until_the_anomaly(failure: &Failure) -> Option<Candidate> {
+    let seen = first_anomaly(failure).saturating_sub(failure.history.main_phase().0);
+    until(&failure.plan, rounded(Duration::from_nanos(seen)) + 2 * GRAIN)
+}
+
 /// The most promising first.
 pub(super) fn candidates(
     failure @ Failure { plan, history, .. }: &Failure,
@@ -25,7 +31,7 @@ pub(super) fn candidates(
 ) -> Vec<Candidate> {
     let (main, heal) = history.main_phase();
     let seen = Duration::from_nanos(first_anomaly(failure).saturating_sub(main));
-    let mut all = Vec::from_iter(until(plan, rounded(seen) + 2 * GRAIN));
+    let mut all = Vec::from_iter(until_the_anomaly(failure));
     if !plan.schedule.is_empty() {
         // After faults, the main phase lasts until enough operations have succeeded.
         let lasted = rounded(Duration::from_nanos(heal.saturating_sub(main)).min(seen)) + 2 * GRAIN;
@@ -45,7 +51,9 @@ pub(super) fn candidates(
             what: format!("only {what}, with {}", counted(keys, "key")),
             plan: with_keys(&aimed.plan, keys),
         });
-        all.push(narrow.into_iter().find(|it| works(&it.plan, registry)).unwrap_or(aimed));
+        let narrow = narrow.into_iter().find(|it| works(&it.plan, registry)).unwrap_or(aimed);
+        all.extend(at_random_calls(&narrow));
+        all.push(narrow);
     }
     let kinds: BTreeSet<&str> = plan.schedule.iter().map(|step| &*step.faults[0].name).collect();
     for kind in kinds.iter().filter(|_| kinds.len() > 1 && plan.schedule.len() > kinds.len()) {
@@ -116,6 +124,19 @@ fn alone(plan: &RunPlan, steps: &[StepPlan], what: String) -> Candidate {
     let end = schedule.iter().map(|step| start(step) + step.lasts).max().unwrap_or_default();
     let time_limit = (rounded(end) + MARGIN).min(plan.time_limit);
     Candidate { what, plan: RunPlan { time_limit, schedule, ..plan.clone() } }
+}
+
+/// If the last step of `short` is a failpoint: the run in which that fires often, at any call. The call that it has hit need not
+/// be the one that mattered.
+fn at_random_calls(short: &Candidate) -> Option<Candidate> {
+    let mut plan = short.plan.clone();
+    let step = plan.schedule.last_mut().filter(|it| it.faults[0].options["times"] == 1)?;
+    step.faults[0].options = json!({"every": "300ms", "targets": ["all"]});
+    (step.lasts, step.plan) = (2 * MARGIN, Default::default());
+    plan.time_limit = plan.time_limit.max(start(step) + step.lasts);
+    let kinds = BTreeSet::from_iter(plan.schedule.iter().map(|it| &*it.faults[0].name));
+    (kinds.len() == plan.schedule.len())
+        .then(|| Candidate { what: format!("{}, at any call", short.what), plan: plan.clone() })
 }
 
 /// These steps for any seed: a victim that was the leader is whichever node leads.

@@ -246,7 +246,8 @@ fn story_of(campaign: &str) -> Json {
     let project = project(&format!("provider: simulated\nseed: 1\nwarm_up: 200ms\n{campaign}\n"));
     std::fs::write(
         project.path().join("etcd.yaml"),
-        "name: t\nroles: {db: {system: etcd, count: 1, clients: true}}\ntest: {finally: 'false'}\n",
+        "name: t\nroles: {db: {system: etcd, count: 1, clients: true}}\n\
+         test: {workload: 'etcdctl --endpoints {db.address}:2379 put a b', finally: 'false'}\n",
     )
     .expect("a file");
     command(project.path(), 1, &["run", "c.yaml"]);
@@ -271,15 +272,18 @@ fn a_function_is_named() {
         all("operation").contains("Its request: “GET /kv/r0?consistency=linearizable”, answered “"),
         "{story}"
     );
-    assert!(all("log").contains("serving clients=") && !all("log").contains("carries"), "{story}");
+    // The node has lost everything, and says word for word what it said at its first start.
+    assert_eq!(all("log"), "");
 }
 
 fn a_function_of_go_is_named() {
     let story = story_of(
-        "targets: [./etcd.yaml]\nrate: 20\ntime_limit: 2s\n\
-         schedule: {at: 0s, for: 2s, fault: {failpoint-kill: {before: 'flush *-*.wal', times: 1}}}",
+        "targets: [./etcd.yaml]\ntime_limit: 1s\n\
+         schedule: {at: 0s, for: 1s, fault: {failpoint-kill: {before: 'flush *-*.wal', times: 1}}}",
     );
     assert!(texts(&story, "fault").concat().contains("`wal.(*WAL).sync`"), "{story}");
+    assert!(texts(&story, "log").concat().contains("restarting local member"), "{story}");
+    assert!(texts(&story, "cut").concat().contains("; it had 64000000 after the last write"), "{story}");
 }
 
 fn only_chosen_operations_are_sent() {

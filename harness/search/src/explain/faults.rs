@@ -32,6 +32,7 @@ fn victims(history: &History, nodes: &[String], time: u64) -> String {
 /// The injections that are tested and told: the last ones up to the time `until`, or all if there are few.
 pub(super) fn nearest(history: &History, until: u64) -> Vec<Window<'_>> {
     let mut all = windows(history);
+    all.retain(|window| window.effective() != Some(false));
     if all.len() > NEAREST {
         all.retain(|window| window.from() <= until);
     }
@@ -69,7 +70,7 @@ impl Teller<'_> {
                     text,
                 );
             }
-            if hits.is_empty() && (window.from() <= until || rank == 0) {
+            if hits.is_empty() && window.effective() != Some(false) && (window.from() <= until || rank == 0) {
                 let (begin, leader) = (
                     window.begin,
                     leader_at(&reigns(history), window.from()).and_then(|it| it.node.map(str::to_owned)),

@@ -39,6 +39,8 @@ pub(crate) use tell::time_of;
 
 /// The share of the time that shrinking may take. The rest is for the experiments on the smallest run.
 const SHRINK_SHARE: f64 = 0.7;
+/// With a shorter limit, no experiment gets more time than is left.
+const HURRIED: Duration = Duration::from_secs(30);
 /// The most times from which the probability of the failure is measured.
 const TIMES_MAX: usize = 8;
 
@@ -173,9 +175,9 @@ impl Inquiry<'_> {
             let (deadline, begun) = (lab.deadline.take(), Instant::now());
             lab.repeat(plan, failure.result.hash.as_ref()).await?;
             // What it needs is the most useful sentence, so slow runs get the time for one experiment.
-            let one = begun.elapsed() * 2 * needs::ROUND as u32 / lab.parallel as u32;
-            lab.deadline =
-                deadline.max((self.is_thorough && !tested.is_empty()).then(|| Instant::now() + one));
+            let one = begun.elapsed() * 3 * needs::ROUND as u32 / lab.parallel as u32;
+            let is_due = self.is_thorough && self.limit >= HURRIED && !tested.is_empty();
+            lab.deadline = deadline.max(is_due.then(|| Instant::now() + one));
         }
         let experiments = needs::experiments(lab, failure, &tested).await?;
         let is_beside = self.file.parent() == Some(found);
@@ -236,7 +238,11 @@ impl Inquiry<'_> {
             signature: symptom.signature,
             title: plainly(anomaly),
             target: shorten(format!("{} {version}", result.target).trim_end(), 60),
-            needs: needs::sentence(&experiments, all.len(), found_events.saturating_sub(events)),
+            needs: needs::sentence(
+                &experiments,
+                all.iter().filter(|it| it.effective() != Some(false)).count(),
+                found_events.saturating_sub(events),
+            ),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
             experiments,
             steps: tell::steps(&dir, (&kept, traffic.as_ref()), anomaly, &lab.siblings),

@@ -127,13 +127,17 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u6
     format!("It {}.", clauses.join("; "))
 }
 
-/// The kinds of an injection's turns and hits, or else its own.
+/// The kinds of an injection's turns and hits, or else its own. A kill or a power loss at a failpoint is one like any other.
 pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> {
     let mut kinds: BTreeSet<String> = parts(history, window).map(|(_, way)| way.to_owned()).collect();
     if kinds.is_empty() {
         kinds.insert(window.begin.kind.clone());
     }
-    kinds
+    let plain = |kind: String| match kind.strip_prefix("failpoint-") {
+        Some(plain @ ("kill" | "power-loss")) => plain.to_owned(),
+        _ => kind,
+    };
+    kinds.into_iter().map(plain).collect()
 }
 
 /// Its [`kinds`] and those that they include, as a power loss does a kill.

@@ -13,6 +13,8 @@ use crate::hunt::features::template;
 
 /// The number of an anomaly's operations that are told.
 const TOLD: usize = 5;
+/// The same if they are alike.
+const ALIKE: usize = 3;
 /// The number of them whose requests are quoted.
 const QUOTED: usize = 4;
 /// The characters of a long answer that are told before and after the place that matters.
@@ -39,7 +41,12 @@ fn decisive<'a>(history: &'a History, anomaly: &Anomaly) -> Vec<Op<'a>> {
     }
     let count = all.iter().filter(|it| named.contains(it)).count();
     all[..count].reverse();
-    all.into_iter().map(|index| history.op(index as usize)).collect()
+    let mut all = Vec::from_iter(all.into_iter().map(|index| history.op(index as usize)));
+    // A property lists the operations that have the same fate.
+    if anomaly.signature.starts_with("properties/") && all.iter().all(|op| op.f == all[0].f) {
+        all.truncate(ALIKE);
+    }
+    all
 }
 
 /// What an operation has stored in a key or has seen there.
@@ -288,7 +295,8 @@ impl Teller<'_> {
         for (op, error) in firsts.into_iter().rev().take(2) {
             let node = node_of(history, &op).map(str::to_owned);
             let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
-            let (what, error) = (shorten(&operation(&op), 60), shorten(error, 160));
+            let (what, error) =
+                (shorten(&operation(&op), 60), shorten(error.trim_end_matches("\\n").trim_end(), 160));
             let text =
                 format!("#{}{on}, {what}, is the first operation to fail like this: {error}", op.index);
             self.add(4, op.end, node, StepKind::Operation, text);

@@ -175,8 +175,11 @@ impl Teller<'_> {
         // A thread that falls idle late in the run has nothing to do with the faults.
         let healed = windows(self.history).iter().map(|it| it.to()).max().unwrap_or(0).min(self.until);
         waits.retain(|it| self.since_origin(it.since) <= healed.midpoint(self.since_origin(it.until)));
-        waits.sort_by_key(|it| (it.peer.is_none(), it.since));
-        for wait in waits.into_iter().filter(|it| told.insert(of_wait(it))).take(2) {
+        // Threads that wait for work from one that is stuck on a connection are only a consequence.
+        let has_peer = waits.iter().any(|it| it.peer.is_some());
+        waits.retain(|it| it.peer.is_some() == has_peer);
+        waits.sort_by_key(|it| it.since);
+        for wait in waits.into_iter().filter(|it| told.insert((it.host, of_wait(it)))).take(2) {
             let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
             let peer = wait
                 .peer

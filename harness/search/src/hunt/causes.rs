@@ -108,14 +108,15 @@ impl Causes {
         }
     }
 
-    /// The finding of a run that has this symptom and these faults.
-    pub fn of(&mut self, symptom: &str, harms: &Harms) -> Belongs {
+    /// The finding of a run that has this symptom and these `kinds` of faults, which do these `harms`. A lost reply does what a
+    /// reset does, but may also do more, so only its own kind counts once a finding's needs are measured.
+    pub fn of(&mut self, symptom: &str, (kinds, harms): &(Harms, Harms)) -> Belongs {
         let causes = self.all.entry(symptom.to_owned()).or_default();
         if causes.is_empty() {
             causes.push(Cause { suffix: String::new(), harms: harms.clone(), is_measured: false });
         }
         let fits = |cause: &&Cause| match cause.is_measured {
-            true => cause.harms.is_subset(harms) && !cause.harms.is_empty(),
+            true => cause.harms.is_subset(kinds) && !cause.harms.is_empty(),
             false => !cause.harms.is_disjoint(harms),
         };
         match causes.iter().find(fits).or(causes.iter().find(|cause| cause.harms.is_empty())) {
@@ -155,9 +156,14 @@ fn effective(history: &History) -> Vec<Window<'_>> {
     windows(history).into_iter().filter(|window| window.effective() != Some(false)).collect()
 }
 
-/// The kinds of harm of a run's faults that had an effect.
-pub(super) fn harms_of(registry: &Registry, history: &History) -> Harms {
-    effective(history).iter().flat_map(|window| harms(registry, history, window)).collect()
+/// The kinds of a run's faults that had an effect, and all the harms that they do.
+pub(super) fn harms_of(registry: &Registry, history: &History) -> (Harms, Harms) {
+    let all = effective(history).into_iter().flat_map(|window| harms(registry, history, &window));
+    (kinds_of(history), all.collect())
+}
+
+fn kinds_of(history: &History) -> Harms {
+    effective(history).iter().flat_map(|window| kinds(history, window)).collect()
 }
 
 /// The run without its faults of these kinds, if it has others and still fails.
@@ -167,8 +173,7 @@ pub(super) async fn without(
     gone: &Harms,
 ) -> anyhow::Result<Option<Failure>> {
     let history = &failure.history;
-    let others =
-        effective(history).into_iter().filter(|it| harms(lab.registry, history, it).is_disjoint(gone));
+    let others = effective(history).into_iter().filter(|it| kinds(history, it).is_disjoint(gone));
     let others = Vec::from_iter(others.map(|it| it.begin.id));
     if others.is_empty() {
         return Ok(None);
@@ -206,7 +211,7 @@ pub(super) async fn needed(
             failure = less;
         }
     }
-    Ok(Some(effective(&failure.history).iter().flat_map(|window| kinds(&failure.history, window)).collect()))
+    Ok(Some(kinds_of(&failure.history)))
 }
 
 #[cfg(test)]
@@ -217,6 +222,20 @@ mod tests {
         kinds.iter().map(|kind| (*kind).to_owned()).collect()
     }
 
+    fn run(kinds: &[&str]) -> (Harms, Harms) {
+        (harms(kinds), harms(kinds))
+    }
+
+    #[test]
+    fn a_fault_that_does_more_is_not_taken_for_the_one_that_is_needed() {
+        let mut causes = Causes::default();
+        causes.add_named("t/a@needs:reset");
+        assert_eq!(
+            causes.of("t/a", &(harms(&["lost-reply"]), harms(&["lost-reply", "reset"]))),
+            Belongs::Unknown
+        );
+    }
+
     fn unless(kinds: &[&str]) -> Belongs {
         Belongs::Unless(suffix(&harms(kinds)), harms(kinds))
     }
@@ -224,32 +243,32 @@ mod tests {
     #[test]
     fn only_a_run_that_needs_other_faults_is_another_finding() {
         let (mut causes, to) = (Causes::default(), |suffix: &str| Belongs::To(suffix.to_owned()));
-        assert_eq!(causes.of("t/a", &harms(&["kill", "clock"])), to(""));
-        assert_eq!(causes.of("t/a", &harms(&["clock"])), to(""));
+        assert_eq!(causes.of("t/a", &run(&["kill", "clock"])), to(""));
+        assert_eq!(causes.of("t/a", &run(&["clock"])), to(""));
         causes.measure("t/a", harms(&["kill"]));
-        assert_eq!(causes.of("t/a", &harms(&["clock", "pause"])), Belongs::Unknown);
+        assert_eq!(causes.of("t/a", &run(&["clock", "pause"])), Belongs::Unknown);
         assert_eq!(
             (causes.after("t/a", None), causes.after("t/a", Some(harms(&["pause"])))),
             (String::new(), "@needs:pause".into())
         );
-        assert_eq!(causes.of("t/a", &harms(&["pause", "loss"])), unless(&["pause"]));
+        assert_eq!(causes.of("t/a", &run(&["pause", "loss"])), unless(&["pause"]));
     }
 
     #[test]
     fn a_later_hunt_names_a_cause_as_the_earlier_one_did() {
         let (mut earlier, mut later) = (Causes::default(), Causes::default());
-        earlier.of("t/a", &harms(&["kill"]));
+        earlier.of("t/a", &run(&["kill"]));
         earlier.after("t/a", Some(harms(&["pause"])));
         later.merge(earlier);
-        assert_eq!(later.of("t/a", &harms(&["pause"])), unless(&["pause"]));
+        assert_eq!(later.of("t/a", &run(&["pause"])), unless(&["pause"]));
     }
 
     #[test]
     fn a_known_cause_does_not_take_the_runs_of_another() {
         let mut causes = Causes::default();
         causes.add_named("t/a@needs:kill+pause");
-        assert_eq!(causes.of("t/a", &harms(&["clock", "kill", "pause"])), unless(&["kill", "pause"]));
-        assert_eq!(causes.of("t/a", &harms(&["pause"])), Belongs::Unknown);
+        assert_eq!(causes.of("t/a", &run(&["clock", "kill", "pause"])), unless(&["kill", "pause"]));
+        assert_eq!(causes.of("t/a", &run(&["pause"])), Belongs::Unknown);
         assert_eq!(causes.after("t/a", None), "");
     }
 }

@@ -239,7 +239,7 @@ impl Kernel {
         let caller = if before.verb == Verb::None { 0 } else { site.caller };
         let slot = &mut self.points.slots[index];
         (slot.state, slot.since, slot.hit) = (State::Fired, self.now, Hit { after, before, caller, age: 0 });
-        slot.thread = self.current as u16;
+        slot.thread = self.current;
         let (node, holder) = (slot.node, index as u8 + 1);
         match slot.trigger.effect {
             Effect::Hold => self.stall(self.current as usize, NEVER, holder),

@@ -45,7 +45,7 @@ const WORDS: &[(&str, &str)] = &[
     ("negative-value", "a negative balance"),
     ("diverged-replicas", "replicas that differ"),
     ("missed", "an event that a watcher never received"),
-    ("repeated", "an event that a watcher received twice"),
+    ("repeated", "two events for one key and revision"),
     ("out-of-order", "changes that were seen out of order"),
     ("before-its-start", "an event from before the start of its watch"),
     ("torn", "a watcher that received only part of a revision"),

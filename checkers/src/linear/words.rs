@@ -106,8 +106,8 @@ impl<'a> Scene<'a> {
         let failure = self.ops().find(|op| failed(op) && !given(op).is_some_and(happened))?;
         let value = given(&failure)?;
         Some(format!(
-            "{} returned {value}, although the {} of {value} (#{}) had failed: it took effect after all. Either \
-             the system applied what it had refused, or the client reports a timeout as a failure.",
+            "{} returned {value}, although the {} of {value} (#{}) had failed: it took effect after all. If \
+             that failure was a timeout, the client must report it as `info`.",
             self.who(answer),
             failure.f,
             failure.index

@@ -113,7 +113,7 @@ fn told(check: &str, held: &Held, op: &Op<'_>, what: &str) -> Anomaly {
     let (key, by) = (op.key, if held.renewed == held.acquire { "took" } else { "renewed" });
     let text = format!(
         "Process {} {by} the lease of the lock {key} at {:.3} s (#{}), so it holds the lock until at least \
-         {:.3} s; process {} {what} at {:.3} s (#{}).",
+         {:.3} s, allowing for clock drift; process {} {what} at {:.3} s (#{}).",
         held.process,
         seconds(held.at),
         held.renewed,

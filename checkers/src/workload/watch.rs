@@ -169,7 +169,7 @@ fn well_formed(slice: &Slice<'_>, found: &mut Vec<Anomaly>) {
             found.push(bad("late", text, vec![me]));
         }
         if !seen.insert((at, told.key)) {
-            let text = format!("#{me} received the event for key {} at revision {at} twice.", told.key);
+            let text = format!("#{me} received two events for key {} at revision {at}.", told.key);
             found.push(bad("repeated", text, vec![me]));
         } else if let Some((before, _)) = last.filter(|(before, _)| *before > at) {
             let text = format!("#{me} received revision {at} after {before}.");
@@ -190,12 +190,12 @@ fn complete(slice: &Slice<'_>, log: &Log<'_, '_>, found: &mut Vec<Anomaly>) {
         let missing: Vec<_> = entries.iter().filter(|(key, _)| !told.contains(&(at, *key))).collect();
         let Some((key, entry)) = missing.first() else { continue };
         let (kind, of) = if missing.len() == entries.len() {
-            ("missed", format!("not revision {at}"))
+            ("missed", format!("nothing of revision {at}"))
         } else {
             ("torn", format!("only part of revision {at}, without key {key}"))
         };
         let text = format!(
-            "#{} received revisions {} to {}, but {of}: {}.",
+            "#{} watched the revisions {} to {}, but received {of}: {}.",
             slice.index,
             slice.from,
             slice.reach(),

@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::Job;
-use squall_checkers::Valid;
+use squall_checkers::run::Properties;
+use squall_checkers::{Check as _, Valid};
 use squall_cluster::Provider;
 use squall_engine::{Progress, Stop};
 use squall_history::History;
@@ -20,6 +21,7 @@ use tokio::task::JoinSet;
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
 use crate::explain::siblings::{Siblings, traits};
 use crate::hunt::signature::{Symptom, symptoms};
+use crate::hunt::sometimes::Sometimes;
 use crate::replay::origin;
 use crate::slots::{Slots, scratch_name};
 use crate::stored::{findings, history};
@@ -197,13 +199,19 @@ impl<'a> Lab<'a> {
             let look = move |dir: &Path, result: &RunResult| {
                 let shown = shown(dir, result);
                 let shows = wanted.iter().all(|wanted| shown.iter().any(|it| it.signature == *wanted));
-                (shows.then(|| history(dir).ok().map(Arc::new)).flatten(), traits(dir))
+                let has_held = result.valid == Valid::Unknown && Sometimes::of(dir, result).have_others_held;
+                (shows.then(|| history(dir).ok().map(Arc::new)).flatten(), traits(dir), has_held)
             };
             running.spawn(async move {
                 let (begun, own) = (Instant::now(), Stop::default());
-                let (mut result, (failure, traits)) =
+                let (mut result, (failure, traits, has_held)) =
                     within(limit, &stop, &own, job.for_result_and(own.clone(), look)).await??;
                 mark_if_hung(&mut result, &own);
+                // A small run seldom makes every `sometimes` true, and has judged the other properties all the same.
+                if let Some(check) = result.checks.get_mut(Properties::default().name()).filter(|_| has_held)
+                {
+                    check.valid = Valid::Yes;
+                }
                 anyhow::Ok((place, Trial { plan, result, failure }, traits, snapshots, begun.elapsed()))
             });
         }

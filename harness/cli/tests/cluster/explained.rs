@@ -108,6 +108,9 @@ fn a_story_is_true() {
         "{LOAD}time_limit: 2s\nschedule:\n  - {{at: 100ms, fault: kill, for: 100ms}}\n  - {{at: 1s, fault: power-loss, for: 100ms}}\n"
     ));
     let dir = project.path();
+    // A `sometimes` that is never true leaves the runs without the fault unknown, and they must count all the same.
+    let client = CLIENT.replace("    lost = [", "    squall.sometimes(\"it is full\", False)\n    lost = [");
+    std::fs::write(dir.join("client.py"), client).expect("a file");
     command(dir, 1, &["run", "c.yaml"]);
     let run = only_run(&dir.join("store")).canonicalize().expect("a run");
     let story = command(dir, 0, &["explain", "--time-limit", "20s", "--export", "out"]).json;

@@ -62,7 +62,9 @@ pub(crate) async fn compare(
             Vec::from_iter((1..=ROUND).map(|it| failure.branch(plan, at, round * ROUND + it)))
         };
         lab.count(&branches(&less), &mut without).await?;
-        if without.failed == 0 {
+        if without.runs == 0 {
+            break;
+        } else if without.failed == 0 {
             lab.count(&branches(&failure.plan), &mut with).await?;
         }
         if Need::of(with, without) != Need::Unsettled {

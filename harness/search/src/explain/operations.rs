@@ -138,8 +138,12 @@ fn context<'a>(history: &'a History, ops: &[Op<'a>], numbers: &[i64]) -> Vec<Op<
         |op: &Op<'_>| op.f != last.f && !["read", "watch"].contains(&op.f) && op.outcome == Outcome::Ok;
     let earlier = history.ops().filter(|op| is_change(op) && op.end <= last.end && op.key == last.key);
     let earlier = Vec::from_iter(earlier);
-    let is_named =
-        |op: &&Op<'_>| op.output != op.input && op.output.as_int().is_some_and(|it| numbers.contains(&it));
+    let is_named = |op: &&Op<'_>| {
+        op.output != op.input
+            && op.output.as_int().is_some_and(|it| {
+                numbers.iter().max() == Some(&it) || numbers.contains(&it) && op.f == "change"
+            })
+    };
     let mut all = Vec::from_iter(earlier.iter().rev().filter(is_named).take(2));
     // The last addition to a list says nothing about an earlier one.
     if all.is_empty() && (ops.len() == 1 || last.output.as_list().is_none()) {
@@ -288,6 +292,7 @@ impl Teller<'_> {
             if let Some(error) = meta.error.as_deref().filter(|error| !is_own && seen.insert(template(error)))
                 && (from..=self.until.saturating_add(SOON_AFTER)).contains(&op.end)
                 && told.iter().all(|it| it.index != op.index)
+                && (told.is_empty() || told.iter().any(|it| it.key == op.key))
             {
                 firsts.push((op, error));
             }

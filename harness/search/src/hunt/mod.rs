@@ -28,7 +28,7 @@ mod seeds;
 mod shrinker;
 pub(crate) mod signature;
 mod sites;
-mod sometimes;
+pub(crate) mod sometimes;
 mod space;
 mod steering;
 mod summary;

@@ -10,11 +10,13 @@ use crate::stored::history;
 
 /// What one run showed.
 #[derive(Debug, Default)]
-pub(super) struct Sometimes {
+pub(crate) struct Sometimes {
     /// Each property, and whether it was true.
     pub results: Vec<(String, bool)>,
     /// Whether the run lacks a verdict only because some were never true.
     pub is_only_doubt: bool,
+    /// Whether all other properties have held.
+    pub have_others_held: bool,
 }
 
 impl Sometimes {
@@ -28,10 +30,11 @@ impl Sometimes {
             || verdict.details.get("properties").and_then(|all| all.as_object()).into_iter().flatten();
         let results = states()
             .filter_map(|(key, state)| Some((key.strip_prefix("sometimes ")?.to_owned(), state == "held")));
+        let have_others_held = states().any(|(_, state)| state == "never true")
+            && states().all(|(_, state)| state == "held" || state == "never true");
         let is_only_doubt = run.outcome == RunOutcome::Unknown
             && run.checks.iter().all(|(name, its)| its.valid == Valid::Yes || name == check.name())
-            && states().any(|(_, state)| state == "never true")
-            && states().all(|(_, state)| state == "held" || state == "never true");
-        Sometimes { results: results.collect(), is_only_doubt }
+            && have_others_held;
+        Sometimes { results: results.collect(), is_only_doubt, have_others_held }
     }
 }

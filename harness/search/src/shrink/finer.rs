@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use serde::Deserialize as _;
 use serde_json::Value as Json;
 use squall_campaign::campaign::{Choice, Rate, RunPlan, StepPlan};
 
@@ -47,13 +46,23 @@ pub(super) fn at_any_point(step: &StepPlan) -> Option<StepPlan> {
     fault.name = fault.name.strip_prefix("failpoint-").filter(is_plain)?.to_owned();
     let options = fault.options.as_object_mut()?;
     options.retain(|key, _| key == "on" || key == "targets");
-    (!options.is_empty() && step.plan.is_empty()).then(|| StepPlan { lasts: GRAIN, ..step })
+    (!options.is_empty() && step.plan.is_empty()).then_some(StepPlan { lasts: GRAIN, ..step })
 }
 
 /// When the first anomaly shows, by the history's clock.
 pub(crate) fn first_anomaly(Failure { result, history, .. }: &Failure) -> u64 {
     let anomalies = result.checks.values().flat_map(|check| &check.anomalies);
     anomalies.map(|anomaly| crate::explain::time_of(history, anomaly)).min().unwrap_or(0)
+}
+
+/// The workloads that a `mix` runs at the same time.
+fn parts(workload: &Choice) -> Vec<Choice> {
+    let part = |part: &Json| match part.as_object().and_then(|named| named.iter().next()) {
+        Some((name, options)) => Some(Choice { options: options.clone(), ..Choice::named(name) }),
+        None => part.as_str().map(Choice::named),
+    };
+    let all = workload.options["of"].as_array().filter(|_| workload.name == "mix");
+    all.into_iter().flatten().filter_map(part).collect()
 }
 
 /// Less load, less time, fewer victims, and then what makes the file easier to read.
@@ -76,8 +85,7 @@ pub(super) fn last(Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
     if !plan.warm_up.is_zero() {
         push("no warm-up".into(), RunPlan { warm_up: Duration::ZERO, ..plan.clone() });
     }
-    let parts = plan.workload.options["of"].as_array().filter(|_| plan.workload.name == "mix");
-    for part in parts.into_iter().flatten().filter_map(|part| Choice::deserialize(part).ok()) {
+    for part in parts(&plan.workload) {
         push(format!("only the workload {}", part.name), RunPlan { workload: part, ..plan.clone() });
     }
     if plan.workers > 1 && plan.workers < 4 {
@@ -135,4 +143,18 @@ pub(super) fn last(Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
         push(UNBRANCHED.into(), unbranched(plan));
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_mix_is_taken_apart() {
+        let mix = Choice { options: json!({"of": ["bank", {"lock": {"keys": 2}}]}), ..Choice::named("mix") };
+        let lock = Choice { options: json!({"keys": 2}), ..Choice::named("lock") };
+        assert_eq!(parts(&mix), [Choice::named("bank"), lock]);
+    }
 }

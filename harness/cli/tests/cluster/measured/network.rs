@@ -70,10 +70,11 @@ impl Received {
     }
 }
 
-/// The same until the receiver could keep up: what its own kernel dropped says nothing of the network. Pauses let it.
+/// The same until the receiver could keep up: what its own kernel dropped says nothing of the network. Pauses let it,
+/// and they grow with each try.
 async fn share(stage: &Stage, expected: usize) -> Received {
-    for _ in 0..10 {
-        let received = measure(stage, COUNT, 200, 20, expected).await;
+    for doublings in 0..10 {
+        let received = measure(stage, COUNT, 200, 20 << doublings.min(7), expected).await;
         if received.missed == 0 {
             return received;
         }

@@ -191,10 +191,11 @@ pub fn templates_follow_their_rules(provider: &str, seeds: u64) {
         ("main/first_a", "mkdir $WORD"),
         ("main/first_b", "mkdir $WORD"),
         ("main/parallel_driver_p {x}.sh", "bash -c ': < /dev/tcp/db/7001'; sleep 0.3; test -d hello"),
-        ("main/serial_driver_s", "sleep 0.2"),
+        ("main/serial_driver_s", "bash -c ': < /dev/tcp/db/7001'; sleep 0.2"),
         ("main/anytime_a", "sleep 0.1"),
-        ("main/eventually_e", "rmdir hello"),
-        ("main/finally_f", "rmdir hello"),
+        // On a busy machine the server may never listen between two kills, and a test that is only refused has no verdict.
+        ("main/eventually_e", "bash -c ': < /dev/tcp/db/7001' && rmdir hello"),
+        ("main/finally_f", "bash -c ': < /dev/tcp/db/7001' && rmdir hello"),
         ("main/helper_h", "exit 1"),
         ("other/singleton_driver_s", "echo wrong sum; exit 1"),
     ];

@@ -5,7 +5,6 @@
 //! it works on the log alone, so that a stored run can be judged again.
 
 mod recovery;
-mod sequel;
 
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -39,8 +38,6 @@ use crate::selection::Selection;
 use crate::stop::Stop;
 use crate::{Error, exits, monitor, opening, ready, sparse, traffic};
 use recovery::Recovery;
-#[doc(hidden)]
-pub use sequel::Sequel;
 
 /// Everything about a run, resolved.
 #[derive(Debug)]
@@ -150,29 +147,29 @@ pub async fn run(
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
-    check(&spec)?;
-    boxed_run((spec, None), provider, stop, progress, watcher).await
+    boxed_run(spec, provider, stop, progress, watcher).await
 }
 
 /// An `async fn` is compiled in every crate that awaits it. Behind this box the engine is compiled once, here.
 #[inline(never)]
-fn boxed_run<'a>(
-    spec: (RunSpec, Option<Sequel<'a>>),
-    provider: &'a dyn Provider,
+fn boxed_run(
+    spec: RunSpec,
+    provider: &dyn Provider,
     stop: Stop,
     progress: Progress,
     watcher: Option<Watcher>,
-) -> Pin<Box<dyn Future<Output = Result<Finished, Error>> + Send + 'a>> {
+) -> Pin<Box<dyn Future<Output = Result<Finished, Error>> + Send + '_>> {
     Box::pin(run_phases(spec, provider, stop, progress, watcher))
 }
 
 async fn run_phases(
-    (spec, sequel): (RunSpec, Option<Sequel<'_>>),
+    spec: RunSpec,
     provider: &dyn Provider,
     stop: Stop,
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
+    check(&spec)?;
     progress.phase("prepare");
     let found = provider.found();
     let version = match &found {
@@ -183,7 +180,7 @@ async fn run_phases(
         }
     };
     progress.phase("provision");
-    let mut needs = sequel.as_ref().map_or_else(|| spec.nemesis.needs(), |it| it.needs.clone());
+    let mut needs = spec.nemesis.needs();
     needs.insert(Capability::Nodes);
     let hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
     let wanted = ClusterSpec {
@@ -202,7 +199,7 @@ async fn run_phases(
     let job_hosts = cluster.nodes.split_off(cluster.nodes.len() - (wanted.nodes - spec.nodes));
     let nodes = spec.dir.join("nodes");
     let live = ActiveRun::start(
-        (spec, sequel),
+        spec,
         (&cluster, job_hosts),
         (version, found.is_some()),
         stop,
@@ -215,10 +212,8 @@ async fn run_phases(
     };
     progress.phase("shut down");
     let down = cluster.shut_down().await;
-    // File calls are slow in a simulation, and most of its runs are not kept, so whoever keeps one does this.
-    if !provider.runs_in_simulator() {
-        free_zeros(nodes).await;
-    }
+    // If the task fails, the files only take more space.
+    let _ = tokio::task::spawn_blocking(move || sparse::dig(&nodes)).await;
     match (result, down) {
         (result, Ok(())) => result,
         (Ok(_), Err(down)) => Err(Error::Harmed { why: down.to_string(), left: vec![down.to_string()] }),
@@ -228,13 +223,6 @@ async fn run_phases(
         }
         (Err(e), Err(down)) => Err(Error::Harmed { why: e.to_string(), left: vec![down.to_string()] }),
     }
-}
-
-/// Gives back the disk space of the zeros in the files of a run's nodes.
-#[doc(hidden)]
-pub async fn free_zeros(nodes: PathBuf) {
-    // If the task fails, the files only take more space.
-    let _ = tokio::task::spawn_blocking(move || sparse::dig(&nodes)).await;
 }
 
 fn layout(cluster: &Cluster, target: &dyn Target) -> Result<Layout, Error> {
@@ -248,9 +236,8 @@ fn layout(cluster: &Cluster, target: &dyn Target) -> Result<Layout, Error> {
 }
 
 /// A run whose cluster exists.
-struct ActiveRun<'a> {
+struct ActiveRun {
     spec: RunSpec,
-    sequel: Option<Sequel<'a>>,
     version: String,
     deployment: Arc<Deployment>,
     writing: Writing,
@@ -266,23 +253,20 @@ struct ActiveRun<'a> {
     sdk: Collector,
 }
 
-impl<'a> ActiveRun<'a> {
+impl ActiveRun {
     fn start(
-        (spec, sequel): (RunSpec, Option<Sequel<'a>>),
+        spec: RunSpec,
         (cluster, job_hosts): (&Cluster, Vec<Arc<dyn squall_cluster::Node>>),
         (version, found): (String, bool),
         stop: Stop,
         progress: Progress,
         watcher: Option<Watcher>,
-    ) -> Result<Self, Error> {
+    ) -> Result<ActiveRun, Error> {
         let layout = Arc::new(layout(cluster, &*spec.target)?);
         let room = Room::new(spec.dir.clone(), layout.names());
         let logs = LongLogs::of(&cluster.nodes, spec.target.log_patterns());
         let clock = RunClock::start();
         let (recorder, writing) = Recorder::start(clock, spec.workers, &spec.dir.join(LOG_FILE), watcher)?;
-        if sequel.is_some() {
-            recorder.hold();
-        }
         let mut header = header(&spec, &layout, &version);
         recorder.note(|time| {
             // Stories match times of the log with those of messages, so this is the date of time 0.
@@ -308,7 +292,6 @@ impl<'a> ActiveRun<'a> {
         });
         Ok(ActiveRun {
             spec,
-            sequel,
             version,
             sdk: Collector::new(&deployment),
             deployment,
@@ -324,9 +307,7 @@ impl<'a> ActiveRun<'a> {
     }
 
     async fn finish(mut self) -> Result<Finished, Error> {
-        let lived = self.live().await;
-        // The log of a failed start needs its header too.
-        let mut lived = self.take_sequel().and(lived);
+        let mut lived = self.live().await;
         // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());
@@ -418,11 +399,6 @@ impl<'a> ActiveRun<'a> {
         }
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
         self.served.store(true, Ordering::Relaxed);
-        if self.sequel.is_some() {
-            self.take_sequel()?;
-            // Branches begin at whole milliseconds, and one at the warm-up must come after the shared start.
-            tokio::time::sleep(Duration::from_millis(2)).await;
-        }
         self.background.spawn({
             let mut tasks = monitor::watch_nodes(self.deployment.clone());
             async move { while tasks.join_next().await.is_some() {} }

@@ -19,8 +19,7 @@ pub(crate) fn requested_test() -> Option<String> {
     arguments.next().filter(|first| first == FLAG).and(arguments.next())
 }
 
-/// Returns the processor time of the test and of the processes that it has waited for.
-pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<Duration, Failed> {
+pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<(), Failed> {
     // Reading a pipe would wait for every process that inherited it.
     let mut log = tempfile::tempfile()?;
     let mut command = Command::new(std::env::current_exe()?);
@@ -30,9 +29,8 @@ pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<Durat
     }
     let (start, mut child) = (Instant::now(), command.spawn()?);
     let failure = loop {
-        let used = processes::processor_time(child.id());
         match child.try_wait()? {
-            Some(status) if status.success() => return Ok(used),
+            Some(status) if status.success() => return Ok(()),
             Some(status) => break status.to_string(),
             None if start.elapsed() < deadline => std::thread::sleep(Duration::from_millis(20)),
             None => break format!("timed out after {deadline:?}, waiting for:\n{}", kill_tree(child.id())),

@@ -23,6 +23,8 @@ pub struct Story {
     pub needs: String,
     /// The kinds of fault that it is shown to need; null if that is not settled.
     pub needed: Option<Vec<String>>,
+    /// In a hunt: an earlier finding that needs the same kinds of fault, and whose smallest schedule gives this symptom too.
+    pub same_cause_as: Option<String>,
     /// One for each fault of the smallest run.
     pub experiments: Vec<Experiment>,
     /// What happened, in order of time. One of them is the anomaly.

@@ -67,6 +67,8 @@ pub struct Deployment {
     pub(crate) traffic_before_harm: std::sync::OnceLock<crate::traffic::Traffic>,
     /// Set when an experiment leaves a fault out.
     pub(crate) spared: std::sync::OnceLock<()>,
+    /// Set if the workers use only so many of their slots.
+    pub(crate) used_slots: std::sync::OnceLock<usize>,
     pub(crate) duties: crate::duties::Duties,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
@@ -133,6 +135,7 @@ impl Deployment {
             active: RwLock::default(),
             traffic_before_harm: Default::default(),
             spared: Default::default(),
+            used_slots: Default::default(),
             duties: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
@@ -532,7 +535,7 @@ impl Deployment {
     /// The ends of the clients' links: each worker's slot, and that of drivers that do not bind an address.
     pub fn clients(&self) -> Vec<Endpoint> {
         let unbound = self.target.described().and_then(|_| self.net.unbound_slot());
-        (0..self.workers).chain(unbound).map(Endpoint::Client).collect()
+        (0..*self.used_slots.get().unwrap_or(&self.workers)).chain(unbound).map(Endpoint::Client).collect()
     }
 
     /// Descriptions of the active faults, by id.

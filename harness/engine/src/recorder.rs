@@ -14,7 +14,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use squall_history::runlog::LogWriter;
-use squall_history::{Entry, Event, EventKind, Meta, ProcessId, Value};
+use squall_history::{Entry, Event, EventKind, Meta, ProcessId, RunHeader, Value};
 
 use crate::{Error, Operation};
 
@@ -103,6 +103,8 @@ struct Shared {
     stop: Mutex<bool>,
     wake: Condvar,
     failed: AtomicBool,
+    // Whether nothing is written yet, because the header may still change.
+    is_held: AtomicBool,
 }
 
 /// Writes every event of a run to its log. Cheap to clone.
@@ -155,6 +157,7 @@ impl Recorder {
             stop: Mutex::new(false),
             wake: Condvar::new(),
             failed: AtomicBool::new(false),
+            is_held: AtomicBool::new(false),
         }));
         let shared = recorder.0.clone();
         let thread = std::thread::Builder::new()
@@ -264,6 +267,19 @@ impl Recorder {
         time
     }
 
+    /// Keeps all entries in memory until [`Recorder::release`]. None may have been recorded yet.
+    pub(crate) fn hold(&self) {
+        self.0.is_held.store(true, Ordering::SeqCst);
+    }
+
+    /// Replaces the header that is held, except for its date, and lets the log be written.
+    pub(crate) fn release(&self, header: RunHeader) {
+        if let Some(Entry::Run(held)) = locked(&self.0.lanes[0]).entries.first_mut() {
+            **held = RunHeader { started_unix_nanos: held.started_unix_nanos, ..header };
+        }
+        self.0.is_held.store(false, Ordering::SeqCst);
+    }
+
     fn stamp(&self, lane: &mut Lane) -> u64 {
         lane.last = self.0.clock.now().max(lane.last + 1);
         lane.last
@@ -304,6 +320,9 @@ fn write_all(shared: &Shared, file: File, mut watcher: Option<Watcher>) -> std::
                 .unwrap_or_else(PoisonError::into_inner);
             *guard
         };
+        if !stopping && shared.is_held.load(Ordering::SeqCst) {
+            continue;
+        }
         // One less than now: an event stamped in this very nanosecond may come after its lane was emptied.
         let watermark = shared.clock.now().saturating_sub(1);
         for lane in &shared.lanes {

@@ -5,6 +5,7 @@
 //! it works on the log alone, so that a stored run can be judged again.
 
 mod recovery;
+mod sequel;
 
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -38,6 +39,8 @@ use crate::selection::Selection;
 use crate::stop::Stop;
 use crate::{Error, exits, monitor, opening, ready, sparse, traffic};
 use recovery::Recovery;
+#[doc(hidden)]
+pub use sequel::Sequel;
 
 /// Everything about a run, resolved.
 #[derive(Debug)]
@@ -147,29 +150,29 @@ pub async fn run(
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
-    boxed_run(spec, provider, stop, progress, watcher).await
+    check(&spec)?;
+    boxed_run((spec, None), provider, stop, progress, watcher).await
 }
 
 /// An `async fn` is compiled in every crate that awaits it. Behind this box the engine is compiled once, here.
 #[inline(never)]
-fn boxed_run(
-    spec: RunSpec,
-    provider: &dyn Provider,
+fn boxed_run<'a>(
+    spec: (RunSpec, Option<Sequel<'a>>),
+    provider: &'a dyn Provider,
     stop: Stop,
     progress: Progress,
     watcher: Option<Watcher>,
-) -> Pin<Box<dyn Future<Output = Result<Finished, Error>> + Send + '_>> {
+) -> Pin<Box<dyn Future<Output = Result<Finished, Error>> + Send + 'a>> {
     Box::pin(run_phases(spec, provider, stop, progress, watcher))
 }
 
 async fn run_phases(
-    spec: RunSpec,
+    (spec, sequel): (RunSpec, Option<Sequel<'_>>),
     provider: &dyn Provider,
     stop: Stop,
     progress: Progress,
     watcher: Option<Watcher>,
 ) -> Result<Finished, Error> {
-    check(&spec)?;
     progress.phase("prepare");
     let found = provider.found();
     let version = match &found {
@@ -180,7 +183,7 @@ async fn run_phases(
         }
     };
     progress.phase("provision");
-    let mut needs = spec.nemesis.needs();
+    let mut needs = sequel.as_ref().map_or_else(|| spec.nemesis.needs(), |it| it.needs.clone());
     needs.insert(Capability::Nodes);
     let hosts = spec.target.described().map(described::Described::hosts).unwrap_or_default();
     let wanted = ClusterSpec {
@@ -199,7 +202,7 @@ async fn run_phases(
     let job_hosts = cluster.nodes.split_off(cluster.nodes.len() - (wanted.nodes - spec.nodes));
     let nodes = spec.dir.join("nodes");
     let live = ActiveRun::start(
-        spec,
+        (spec, sequel),
         (&cluster, job_hosts),
         (version, found.is_some()),
         stop,
@@ -212,8 +215,10 @@ async fn run_phases(
     };
     progress.phase("shut down");
     let down = cluster.shut_down().await;
-    // If the task fails, the files only take more space.
-    let _ = tokio::task::spawn_blocking(move || sparse::dig(&nodes)).await;
+    // File calls are slow in a simulation, and most of its runs are not kept, so whoever keeps one does this.
+    if !provider.runs_in_simulator() {
+        free_zeros(nodes).await;
+    }
     match (result, down) {
         (result, Ok(())) => result,
         (Ok(_), Err(down)) => Err(Error::Harmed { why: down.to_string(), left: vec![down.to_string()] }),
@@ -223,6 +228,13 @@ async fn run_phases(
         }
         (Err(e), Err(down)) => Err(Error::Harmed { why: e.to_string(), left: vec![down.to_string()] }),
     }
+}
+
+/// Gives back the disk space of the zeros in the files of a run's nodes.
+#[doc(hidden)]
+pub async fn free_zeros(nodes: PathBuf) {
+    // If the task fails, the files only take more space.
+    let _ = tokio::task::spawn_blocking(move || sparse::dig(&nodes)).await;
 }
 
 fn layout(cluster: &Cluster, target: &dyn Target) -> Result<Layout, Error> {
@@ -236,8 +248,9 @@ fn layout(cluster: &Cluster, target: &dyn Target) -> Result<Layout, Error> {
 }
 
 /// A run whose cluster exists.
-struct ActiveRun {
+struct ActiveRun<'a> {
     spec: RunSpec,
+    sequel: Option<Sequel<'a>>,
     version: String,
     deployment: Arc<Deployment>,
     writing: Writing,
@@ -253,20 +266,23 @@ struct ActiveRun {
     sdk: Collector,
 }
 
-impl ActiveRun {
+impl<'a> ActiveRun<'a> {
     fn start(
-        spec: RunSpec,
+        (spec, sequel): (RunSpec, Option<Sequel<'a>>),
         (cluster, job_hosts): (&Cluster, Vec<Arc<dyn squall_cluster::Node>>),
         (version, found): (String, bool),
         stop: Stop,
         progress: Progress,
         watcher: Option<Watcher>,
-    ) -> Result<ActiveRun, Error> {
+    ) -> Result<Self, Error> {
         let layout = Arc::new(layout(cluster, &*spec.target)?);
         let room = Room::new(spec.dir.clone(), layout.names());
         let logs = LongLogs::of(&cluster.nodes, spec.target.log_patterns());
         let clock = RunClock::start();
         let (recorder, writing) = Recorder::start(clock, spec.workers, &spec.dir.join(LOG_FILE), watcher)?;
+        if sequel.is_some() {
+            recorder.hold();
+        }
         let mut header = header(&spec, &layout, &version);
         recorder.note(|time| {
             // Stories match times of the log with those of messages, so this is the date of time 0.
@@ -292,6 +308,7 @@ impl ActiveRun {
         });
         Ok(ActiveRun {
             spec,
+            sequel,
             version,
             sdk: Collector::new(&deployment),
             deployment,
@@ -307,7 +324,9 @@ impl ActiveRun {
     }
 
     async fn finish(mut self) -> Result<Finished, Error> {
-        let mut lived = self.live().await;
+        let lived = self.live().await;
+        // The log of a failed start needs its header too.
+        let mut lived = self.take_sequel().and(lived);
         // A full disk overrides any other result, since it may have caused that result.
         if let Some(full) = self.room.look().await {
             self.note("no-room", full.clone());
@@ -399,6 +418,11 @@ impl ActiveRun {
         }
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
         self.served.store(true, Ordering::Relaxed);
+        if self.sequel.is_some() {
+            self.take_sequel()?;
+            // Branches begin at whole milliseconds, and one at the warm-up must come after the shared start.
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
         self.background.spawn({
             let mut tasks = monitor::watch_nodes(self.deployment.clone());
             async move { while tasks.join_next().await.is_some() {} }

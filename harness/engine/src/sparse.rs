@@ -18,6 +18,10 @@ static ZEROS: [u8; PIECE] = [0; PIECE];
 
 /// Turns zeros into holes in every file below a folder. What cannot be read or changed stays as it is.
 pub(crate) fn dig(folder: &Path) {
+    // A simulated program can replace the folder with a link to the user's files.
+    if folder.is_symlink() {
+        return;
+    }
     for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
         let Ok(meta) = entry.metadata() else { continue };
         if meta.is_dir() {

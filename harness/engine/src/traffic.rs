@@ -25,11 +25,10 @@ pub(crate) fn count(deployment: &Deployment) -> Option<Traffic> {
     // Only a network that sees connections counts the packets of links without a fault.
     let connections = links.connections().ok()?;
     let hosts = described.test_hosts()?;
-    let slots = (0..deployment.workers).chain(deployment.net.unbound_slot()).map(Endpoint::Client);
     // A real refusal is a packet of bare IP and TCP headers. The answer of an open port is longer.
     let refusal_bytes = if deployment.target.uses_ipv6() { 60 } else { 40 };
     let mut traffic = Traffic::default();
-    for test in slots.chain(hosts.clone().map(Endpoint::Node)) {
+    for test in deployment.clients().into_iter().chain(hosts.clone().map(Endpoint::Node)) {
         for node in (0..deployment.nodes.len()).filter(|node| !hosts.contains(node)).map(Endpoint::Node) {
             let (out, back) = (links.counters(test, node), links.counters(node, test));
             traffic.sent += out.delivered + out.cut + out.lost + out.reset;

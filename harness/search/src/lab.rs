@@ -60,12 +60,15 @@ impl Failure {
     }
 }
 
-/// Whether runs have the same plan but for their branches and the faults that they leave out, so that they can begin at
-/// each other's snapshots.
+/// What runs have in common, which decides at which snapshots they begin.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Plans {
+    /// They differ only in their branches and the faults that they leave out.
     Same,
+    /// They share at most the start of their cluster.
     Different,
+    /// They use no snapshots.
+    Whole,
 }
 
 /// The symptoms of the run in `dir`, whether or not its campaign expects them.
@@ -147,7 +150,7 @@ impl<'a> Lab<'a> {
         if first.result.hash.as_ref() == stored || !self.simulates() {
             return Ok(Some(first));
         }
-        let plain = self.together(vec![plan.clone()], Plans::Different).await?.pop();
+        let plain = self.together(vec![plan.clone()], Plans::Whole).await?.pop();
         if plain.as_ref().is_some_and(|plain| plain.result.hash != first.result.hash) {
             self.slots.turn_off();
         }
@@ -189,8 +192,11 @@ impl<'a> Lab<'a> {
         }
         let mut running = JoinSet::new();
         for (place, plan) in plans.into_iter().enumerate() {
-            let snapshots =
-                (kind == Plans::Same && self.simulates()).then(|| self.slots.take()).transpose()?;
+            let snapshots = match kind {
+                Plans::Same if self.simulates() => Some(self.slots.take()?),
+                Plans::Different => self.slots.take_for_start(&plan)?,
+                _ => None,
+            };
             let dir = snapshots.as_ref().map_or_else(|| scratch_name(&self.scratch), |it| it.run_folder());
             let job = self.job(&plan, dir)?.with_testimony(Testimony::Cheap);
             let job = snapshots.iter().fold(job, |job, it| job.with_snapshots(it.clone()));
@@ -241,7 +247,7 @@ impl<'a> Lab<'a> {
             self.broken = Some(result.reason.clone());
         }
         if failure.is_some() {
-            self.checks.extend(findings(result).into_iter().map(|(check, _)| check));
+            self.add_checks(result);
         }
         let Some(traits) = traits else { return };
         if failure.is_some() {
@@ -251,9 +257,14 @@ impl<'a> Lab<'a> {
         }
     }
 
+    /// Notes the checks that show the failure in this run.
+    pub fn add_checks(&mut self, result: &RunResult) {
+        self.checks.extend(findings(result).into_iter().map(|(check, _)| check));
+    }
+
     /// Whether a run was checked far enough to have shown the failure. A small run is `unknown` as a whole, because it has
     /// too few operations to vouch for the system.
-    fn is_decided(&self, result: &RunResult) -> bool {
+    pub fn is_decided(&self, result: &RunResult) -> bool {
         let has_decided = |name| result.checks.get(name).is_some_and(|check| check.valid != Valid::Unknown);
         let mut checks = self.checks.iter().filter(|name| result.checks.contains_key(*name)).peekable();
         result.outcome != RunOutcome::Error

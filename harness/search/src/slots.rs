@@ -3,7 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use squall_campaign::Refused;
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::internal::descriptions;
+use squall_campaign::{Refused, Registry};
 use squall_reports::RunResult;
 use squall_simulated::internal::{Snapshots, UNFAITHFUL};
 
@@ -19,6 +21,17 @@ pub(crate) struct Slots {
 pub(crate) fn scratch_name(scratch: &Path) -> PathBuf {
     static NUMBER: AtomicU32 = AtomicU32::new(0);
     scratch.join(format!(".nearby-{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed)))
+}
+
+/// `plan` with a cluster that starts by `seed`, if it is simulated and has no such seed yet. Built-in targets keep their own
+/// starts, which cost little.
+pub(crate) fn with_start_seed(mut plan: RunPlan, seed: u64, registry: &Registry) -> RunPlan {
+    if descriptions(registry).of(&plan.target).is_ok_and(|it| it.is_some()) {
+        let mut options = plan.simulation();
+        options.start_seed.get_or_insert(seed);
+        plan.set_simulation(&options);
+    }
+    plan
 }
 
 impl Slots {
@@ -41,9 +54,15 @@ impl Slots {
         Ok(new)
     }
 
+    /// Snapshots for the start of a run's cluster, if other runs can have the same.
+    pub fn take_for_start(&mut self, plan: &RunPlan) -> Result<Option<Snapshots>, Refused> {
+        let shares = !self.is_off && plan.simulation().start_seed.is_some();
+        shares.then(|| Ok(self.take()?.only_start(true))).transpose()
+    }
+
     /// Fails if the run that gave `result` was verified, and was not repeated by its snapshot.
     pub fn give_back(&mut self, snapshots: Snapshots, result: &RunResult) -> anyhow::Result<()> {
-        self.idle.push(snapshots);
+        self.idle.push(snapshots.only_start(false));
         anyhow::ensure!(!result.reason.contains(UNFAITHFUL), "{}", result.reason);
         Ok(())
     }

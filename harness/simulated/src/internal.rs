@@ -3,7 +3,7 @@
 pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
-pub use crate::run::{Differences, VISIT_OUTPUT, Visit, Visited};
+pub use crate::run::{Differences, VISIT_OUTPUT, Visit, Visited, read_sequel};
 pub use crate::snapshot::{Snapshots, UNFAITHFUL};
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
 pub use crate::witness::{Blocked, Cut, Held, LostReply, Testimony, WITNESS_FILE, Witnessed};
@@ -14,9 +14,19 @@ pub fn limit_faults(controls: &mut Controls, only: Option<std::collections::BTre
     controls.only_faults = only;
 }
 
+/// Gives the engine `plan` when it calls [`read_sequel`]. From then on the simulation decides by `seed`.
+pub fn continue_with(controls: &mut Controls, plan: Vec<u8>, seed: u64) {
+    controls.sequel = Some(crate::run::Sequel { plan, seed }.into());
+}
+
 /// Makes a simulation write what is [`Witnessed`].
 pub fn witness(controls: &mut Controls, testimony: Testimony) {
     controls.testimony = testimony;
+}
+
+/// Spares a simulation whose folder will be removed the records with which runs are compared.
+pub fn discard(controls: &mut Controls) {
+    controls.is_discarded = true;
 }
 
 /// Ends a simulation with a visit.

@@ -5,6 +5,7 @@ mod differences;
 mod hardware_random;
 mod inputs;
 mod monitor;
+mod sequel;
 mod trace;
 mod visit;
 
@@ -24,6 +25,8 @@ use crate::{Failed, Finished, Simulation, Start};
 pub use differences::Differences;
 use monitor::Controls;
 pub(crate) use monitor::{Monitor, Past};
+pub(crate) use sequel::Sequel;
+pub use sequel::read_sequel;
 pub use visit::{VISIT_OUTPUT, Visit, Visited};
 
 /// What the crate exports of this module.
@@ -127,6 +130,9 @@ fn monitored(
     let around = surroundings(dir, controls)?;
     with_whole_path(engine, dir, seed, around, |simulation, around| {
         let mut monitor = Monitor::new(controls.clone(), dir).map_err(|e| unwritable(dir, e))?;
+        if controls.is_discarded {
+            return simulate_with(simulation, stop, &mut monitor, around, Kept::Nothing);
+        }
         monitor.record_inputs().map_err(|e| unwritable(dir, e))?;
         let finished = simulate_with(simulation, stop, &mut monitor, around, Kept::Calls);
         let written = monitor.finish(around).map_err(|e| unwritable(dir, e));

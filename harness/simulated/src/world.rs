@@ -61,6 +61,16 @@ pub(crate) enum Lived {
     Paused(Ask),
 }
 
+/// A moment at which no call is half done, so that a simulation can pause.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Moment {
+    /// The cluster is ready, and the engine asks for its sequel.
+    Started,
+    /// The controls are about to change the run.
+    Parting,
+    Other,
+}
+
 /// A running simulation.
 pub(crate) struct World<'a> {
     pub state: &'a mut State,
@@ -210,13 +220,13 @@ impl<'a> World<'a> {
     }
 
     /// Gives away the turn and answers what the harness is asked, beginning with `open`, until the first program has ended.
-    /// It pauses before a question if `pauses` says so; that is told whether the controls are about to change the run.
+    /// It pauses before a question if `pauses` says so.
     pub fn live(
         &mut self,
         stop: &dyn Fn() -> bool,
         monitor: &mut Monitor,
         open: Option<Ask>,
-        pauses: &mut dyn FnMut(&Monitor, bool) -> bool,
+        pauses: &mut dyn FnMut(&Monitor, Moment) -> bool,
     ) -> Result<Lived, Failed> {
         let mut ask = open.unwrap_or(Ask::Start);
         let mut is_open = open.is_some();
@@ -232,12 +242,7 @@ impl<'a> World<'a> {
             self.check_limits()?;
             self.turn(stop)?;
             (ask, is_open) = (std::mem::replace(&mut self.state.kernel.ask, Ask::Nothing), true);
-            // At these questions no call is half done.
-            let changes = match (ask, self.injection(ask)) {
-                (Ask::Records, _) => Some(monitor.due_branch(&self.state.kernel).is_some()),
-                (_, injection) => injection.map(|id| !monitor.permits(id)),
-            };
-            if changes.is_some_and(|changes| pauses(monitor, changes)) {
+            if self.moment(ask, monitor).is_some_and(|moment| pauses(monitor, moment)) {
                 return Ok(Lived::Paused(ask));
             }
         }
@@ -283,12 +288,17 @@ impl<'a> World<'a> {
         Ok(None)
     }
 
-    /// The injection about which the engine asks.
-    fn injection(&self, ask: Ask) -> Option<u32> {
-        match (ask == Ask::Disk).then(|| postcard::from_bytes(self.state.message.get()).ok())?? {
-            Question { ask: disk::Ask::Permit(injection), .. } => Some(injection),
-            _ => None,
-        }
+    fn moment(&self, ask: Ask, monitor: &Monitor) -> Option<Moment> {
+        let parts = match ask {
+            Ask::Records => monitor.due_branch(&self.state.kernel).is_some(),
+            Ask::Disk => match postcard::from_bytes::<Question>(self.state.message.get()).ok()?.ask {
+                disk::Ask::Permit(injection) => !monitor.permits(injection),
+                disk::Ask::Sequel(0) => return Some(Moment::Started),
+                _ => return None,
+            },
+            _ => return None,
+        };
+        Some(if parts { Moment::Parting } else { Moment::Other })
     }
 
     /// Starts the command of a visit when it is due, and stops the simulation after the visit.
@@ -431,6 +441,9 @@ impl<'a> World<'a> {
         let answer = match postcard::from_bytes(self.state.message.get()) {
             Ok(Question { ask: disk::Ask::Permit(id), .. }) if monitor.permit(id) => Answer::Done,
             Ok(Question { ask: disk::Ask::Permit(_), .. }) => Answer::Denied,
+            Ok(Question { ask: disk::Ask::Sequel(part), .. }) => {
+                monitor.sequel(part, &mut self.state.kernel).map_or(Answer::Denied, Answer::Part)
+            }
             Ok(question) => self.files.answer(question, &mut self.state.kernel),
             Err(e) => Answer::Refused(e.to_string()),
         };

@@ -19,7 +19,8 @@ pub(crate) fn requested_test() -> Option<String> {
     arguments.next().filter(|first| first == FLAG).and(arguments.next())
 }
 
-pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<(), Failed> {
+/// Returns the processor time of the test and of the processes that it has waited for.
+pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<Duration, Failed> {
     // Reading a pipe would wait for every process that inherited it.
     let mut log = tempfile::tempfile()?;
     let mut command = Command::new(std::env::current_exe()?);
@@ -29,8 +30,9 @@ pub(crate) fn run(name: &str, deadline: Duration, capture: bool) -> Result<(), F
     }
     let (start, mut child) = (Instant::now(), command.spawn()?);
     let failure = loop {
+        let used = processes::processor_time(child.id());
         match child.try_wait()? {
-            Some(status) if status.success() => return Ok(()),
+            Some(status) if status.success() => return Ok(used),
             Some(status) => break status.to_string(),
             None if start.elapsed() < deadline => std::thread::sleep(Duration::from_millis(20)),
             None => break format!("timed out after {deadline:?}, waiting for:\n{}", kill_tree(child.id())),

@@ -37,3 +37,11 @@ pub fn tree(root: u32) -> BTreeSet<u32> {
 pub(crate) fn describe(pid: u32) -> String {
     format!("  {pid} [{}] {}", read(pid, "wchan"), read(pid, "cmdline").replace('\0', " ").trim_end())
 }
+
+/// The processor time of a process and of the children that it has waited for.
+pub(crate) fn processor_time(pid: u32) -> std::time::Duration {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ').skip(11).take(4);
+    // Linux counts in hundredths of a second.
+    std::time::Duration::from_millis(fields.filter_map(|ticks| ticks.parse::<u64>().ok()).sum::<u64>() * 10)
+}

@@ -27,14 +27,14 @@ pub fn main(threads: usize, tests: impl IntoIterator<Item = Test>) -> ExitCode {
         .inspect(|test| assert!(names.insert(test.name.clone()), "two tests are named {}", test.name))
         .map(|test| trial(test, !arguments.nocapture, durations.clone()));
     let conclusion = libtest_mimic::run(&arguments, trials.collect());
-    let slow: BTreeSet<_> = measured.try_iter().filter(|(duration, _)| *duration >= SLOW).collect();
-    for (duration, name) in slow.iter().rev() {
-        eprintln!("{:>5} s  {name}", duration.as_secs());
+    let slow: BTreeSet<_> = measured.try_iter().filter(|(duration, ..)| *duration >= SLOW).collect();
+    for (duration, used, name) in slow.iter().rev() {
+        eprintln!("{:>5} s, {:>3} s of processor time  {name}", duration.as_secs(), used.as_secs());
     }
     conclusion.exit_code()
 }
 
-fn trial(test: Test, capture: bool, durations: Sender<(Duration, String)>) -> Trial {
+fn trial(test: Test, capture: bool, durations: Sender<(Duration, Duration, String)>) -> Trial {
     let nightly = test.nightly;
     let trial = Trial::ignorable_test(test.name.clone(), move || {
         if let Some(reason) = test.optional.iter().find_map(|missing| missing()) {
@@ -48,8 +48,8 @@ fn trial(test: Test, capture: bool, durations: Sender<(Duration, String)>) -> Tr
         }
         let start = Instant::now();
         let result = isolated::run(&test.name, test.deadline, capture);
-        durations.send((start.elapsed(), test.name))?;
-        result.map(|()| Completion::Completed)
+        durations.send((start.elapsed(), result.clone().unwrap_or_default(), test.name))?;
+        result.map(|_| Completion::Completed)
     });
     if nightly { trial.with_ignored_flag(true).with_kind("nightly") } else { trial }
 }

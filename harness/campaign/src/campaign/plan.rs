@@ -82,7 +82,7 @@ pub struct RunPlan {
 
 impl RunPlan {
     /// Builds a plan from the campaign's settings. The caller fills in the name, seed and consistency model.
-    pub(super) fn of(campaign: &Campaign, target: Choice, workload: Choice, faults: Vec<Choice>) -> RunPlan {
+    pub(crate) fn of(campaign: &Campaign, target: Choice, workload: Choice, faults: Vec<Choice>) -> RunPlan {
         RunPlan {
             name: String::new(),
             combination: String::new(),

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use serde_json::Value as Json;
+use squall_cluster::container::MountSource;
 use squall_compose::internal::{Snapshot, is_compose_file};
 use squall_targets::declared::internal::System;
 use squall_targets::declared::{Declared, Definition};
@@ -43,12 +44,33 @@ pub struct Loaded {
     pub(super) secrets: Vec<Secret>,
     /// What squall makes of a Compose file, for people.
     pub summary: Option<String>,
+    /// The Compose files and files of variables that it was read from.
+    pub(super) files: Vec<PathBuf>,
 }
 
 impl Loaded {
     /// A target for one run, with options whose secrets may have been withheld.
     pub(crate) fn target(&self, options: &Json) -> Result<Declared, squall_engine::Error> {
         self.system.target(&with_secrets(options).map_err(|e| squall_engine::Error::Config(e.0))?)
+    }
+
+    /// Whether the file with this real path is one of the project's Compose files.
+    pub fn is_composed_of(&self, file: &Path) -> bool {
+        is_path(&file.to_string_lossy())
+            && self.files.iter().any(|it| it.canonicalize().is_ok_and(|it| it == file))
+    }
+
+    /// The files and folders that squall needs besides the description: those that it includes, builds and mounts.
+    pub fn sources(&self) -> Vec<PathBuf> {
+        let mut all = self.files.clone();
+        for image in self.system.roles.iter().filter_map(|role| role.image.as_ref()) {
+            all.extend(image.build.iter().map(|build| build.context.clone()));
+            all.extend(image.mounts.iter().filter_map(|mount| match &mount.source {
+                MountSource::Machine(path) => Some(path.clone()),
+                _ => None,
+            }));
+        }
+        all
     }
 
     /// Masks the summary, and the names of test commands, which are their own text by default.
@@ -122,7 +144,7 @@ impl Descriptions {
             }
             let system =
                 parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned())).map_err(masked)?;
-            (plain, Loaded { system, secrets: Vec::new(), summary: None })
+            (plain, Loaded { system, secrets: Vec::new(), summary: None, files: Vec::new() })
         };
         // Programs may read this file themselves.
         loaded.secrets.extend(assignments(&small_file(&loaded.system.whole.dir.join(".env"))));

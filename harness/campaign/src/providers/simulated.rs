@@ -34,6 +34,9 @@ pub struct SimulationOptions {
     /// Where the run leaves the course that its seed would take.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
+    /// The seed until the cluster is ready, in place of the run's own. Runs that have the same can share their start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start_seed: Option<u64>,
     /// The ids in the run's log of the only injections that take place. The run is the same until it leaves one out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_faults: Option<std::collections::BTreeSet<u32>>,

@@ -7,7 +7,7 @@ use squall_checkers::Verdict;
 use squall_checkers::run::Properties;
 use squall_cluster::Provider;
 use squall_engine::protocol::Workload;
-use squall_engine::run::LOG_FILE;
+use squall_engine::run::{LOG_FILE, free_zeros};
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::internal::read_log_to_end;
 use squall_history::runlog::{LogWriter, read_log_file};
@@ -61,7 +61,11 @@ pub(crate) async fn run(
     let ended = if stored.is_err() {
         stored
     } else if provider.runs_in_simulator() {
-        simulation::run(spec, described, options, stop).await
+        let ended = simulation::run(spec, described, options, stop).await;
+        if !options.result_only {
+            free_zeros(dir.join("nodes")).await;
+        }
+        ended
     } else {
         let watcher =
             options.stop_on_anomaly.then(|| watch::watcher(workload.live(&spec.consistency), stop.clone()));

@@ -7,6 +7,8 @@ use squall_cluster::{Probe, Provider};
 
 use crate::Registry;
 use crate::campaign::{Campaign, Choice, Dropped, RunPlan, check_capacity};
+use crate::declared::secrets::for_each_text;
+use crate::internal::masked;
 
 /// A campaign that its provider can run.
 #[derive(Debug)]
@@ -43,9 +45,26 @@ pub(crate) fn compare(
     campaign.spell_out(registry, Some(&*provider));
     campaign.refuse_by(registry, &*provider)?;
     let dropped = campaign.fit_to(registry, probes)?;
-    let plans = campaign.resolve(registry)?;
+    let mut plans = campaign.resolve(registry)?;
+    plans.iter_mut().for_each(warn_of_secrets);
     check_capacity(&*provider, &plans, campaign.parallel)?;
     Ok(Fitted { provider, plans, dropped })
+}
+
+/// Faults are stored as they are written, because a replay needs them.
+fn warn_of_secrets(plan: &mut RunPlan) {
+    let faults = plan.faults.iter().chain(plan.schedule.iter().flat_map(|step| &step.faults));
+    let triggers = Vec::from_iter(plan.schedule.iter().map(|step| &step.after));
+    let mut given = serde_json::json!([Vec::from_iter(faults.map(|it| &it.options)), triggers]);
+    let mut found = None;
+    for_each_text(&mut given, &mut |text| {
+        found = found.take().or(Some(masked(text)).filter(|it| it != text))
+    });
+    plan.warnings.extend(found.map(|text| {
+        format!(
+            "`{text}` in a fault has a secret, which will be stored unmasked; match another part of the text"
+        )
+    }));
 }
 
 /// Fails with the first target's error if no target is installed, before the store is touched.

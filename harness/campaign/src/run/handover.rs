@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_engine::Error;
 use squall_targets::declared::internal::System;
 
+use super::shared_start::SharedStart;
 use crate::campaign::RunPlan;
 use crate::declared::secrets;
 use crate::declared::vault::{with_secrets, withhold_secrets};
@@ -26,6 +27,9 @@ pub(super) struct Handover {
     /// `None` for a target without a description.
     pub system: Option<System>,
     pub stop_on_anomaly: bool,
+    /// Set if `plan` only starts the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub start: Option<SharedStart>,
 }
 
 impl Handover {

@@ -17,6 +17,7 @@ mod observer;
 mod options;
 mod runner;
 pub(crate) mod scrub;
+mod shared_start;
 pub mod simulation;
 mod target_folder;
 mod watch;

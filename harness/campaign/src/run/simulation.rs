@@ -11,15 +11,16 @@ use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
 use squall_reports::internal::Story;
-use squall_simulated::internal::{use_snapshots, witness};
+use squall_simulated::internal::{discard, use_snapshots, witness};
 use squall_simulated::{FOLDER, Named, show_containers};
 use squall_targets::declared::internal::System;
 
 use super::described::Described;
 use super::handover::Handover;
 use super::options::JudgeOptions;
-use super::watch;
+use super::{shared_start, watch};
 use crate::campaign::RunPlan;
+use crate::declared::vault::with_secrets;
 use crate::internal::parse_plan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
@@ -44,11 +45,16 @@ pub(super) async fn run(
     let mut plan = read_plan(&spec.dir.join("run.yaml")).map_err(|e| Error::Broken(format!("{e:#}")))?;
     let options = plan.simulation();
     // The engine must not see the branches: they would change its memory, and so the run before the first branch.
-    let (names, only_operations) = (options.names.clone(), options.only_operations.clone());
-    plan.set_simulation(&SimulationOptions { names, only_operations, ..SimulationOptions::default() });
+    let SimulationOptions { names, only_operations, start_seed, .. } = options.clone();
+    plan.set_simulation(&SimulationOptions {
+        names,
+        only_operations,
+        start_seed,
+        ..SimulationOptions::default()
+    });
     // Nor the warnings, which say for example where a moved file was found.
     plan.warnings.clear();
-    let mut handover = Handover { plan, system: None, stop_on_anomaly: judging.stop_on_anomaly };
+    let mut handover = Handover { plan, system: None, stop_on_anomaly: judging.stop_on_anomaly, start: None };
     if let Some(hosts) = spec.target.described().map(|described| described.hosts()) {
         show_containers(&spec.dir, &hosts).map_err(|e| Error::io("preparing the images", e))?;
     }
@@ -56,16 +62,23 @@ pub(super) async fn run(
         let system = System::with_images(&described.target).await?;
         handover.system = Some(super::target_folder::show(system, &mut handover.plan, &spec.dir)?);
     }
+    let mut controls = options.controls();
+    if let Some(seed) = start_seed {
+        shared_start::split(&mut handover, &spec, seed, &mut controls)?;
+    }
     let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
     let engine = ["/proc/self/exe", ENGINE].into_iter().map(OsString::from).chain(secrets).collect();
-    let mut controls = options.controls();
     witness(&mut controls, judging.simulator.testimony);
+    if judging.result_only {
+        discard(&mut controls);
+    }
     if let Some(snapshots) = judging.simulator.snapshots.clone() {
         let given =
             serde_json::to_vec(&(&handover, &options.listings)).map_err(|e| Error::Broken(e.to_string()))?;
         use_snapshots(&mut controls, snapshots, given);
     }
-    squall_simulated::run_with(engine, spec.dir, spec.seed, controls, move || stop.is_stopped()).await?;
+    squall_simulated::run_with(engine, spec.dir, handover.plan.seed, controls, move || stop.is_stopped())
+        .await?;
     Ok(())
 }
 
@@ -127,30 +140,42 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
     warnings::listen(None);
     let _warnings = RunWarnings::of(dir);
-    let Handover { plan, system, stop_on_anomaly } = Handover::read(dir, args)?;
-    let mut spec = match system {
-        Some(system) => plan.spec_of(
-            Arc::new(system.target(&crate::declared::vault::with_secrets(&plan.target.options)?)?),
-            registry,
-            dir.to_owned(),
-        )?,
-        None => plan.spec(registry, dir.to_owned())?,
+    let Handover { plan, system, stop_on_anomaly, start } = Handover::read(dir, args)?;
+    let target = match system {
+        Some(system) => Arc::new(system.target(&with_secrets(&plan.target.options)?)?),
+        None => registry.make_target(&plan.target.name, &plan.target.options)?,
     };
-    // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
-    spec.options["reproduce"] = plan.command().into();
-    if let Some(only) = plan.simulation().only_operations {
-        spec.options["only_operations"] = serde_json::json!(only);
-    }
-    let provider = provider_inside(&plan)?;
-    let stop = Stop::default();
-    let watcher =
-        stop_on_anomaly.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop.clone()));
+    let (provider, stop) = (provider_inside(&plan)?, Stop::default());
+    let build = {
+        let (target, stop) = (target.clone(), stop.clone());
+        move |plan: &RunPlan| {
+            let mut spec = plan.spec_of(target, registry, dir.to_owned())?;
+            // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
+            spec.options["reproduce"] = plan.command().into();
+            if let Some(only) = plan.simulation().only_operations {
+                spec.options["only_operations"] = serde_json::json!(only);
+            }
+            let watcher =
+                stop_on_anomaly.then(|| watch::watcher(spec.workload.live(&spec.consistency), stop));
+            anyhow::Ok((spec, watcher))
+        }
+    };
     // The simulator runs one thread at a time, so more would not help.
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(1)
         .enable_all()
         .build()
         .context("cannot start the async runtime")?;
-    runtime.block_on(squall_engine::run(spec, &*provider, stop, Progress::default(), watcher))?;
+    if let Some(start) = start {
+        runtime.block_on(start.run(
+            plan.spec_of(target, registry, dir.to_owned())?,
+            &*provider,
+            stop,
+            build,
+        ))?;
+    } else {
+        let (spec, watcher) = build(&plan)?;
+        runtime.block_on(squall_engine::run(spec, &*provider, stop, Progress::default(), watcher))?;
+    }
     Ok(Exit::Valid)
 }

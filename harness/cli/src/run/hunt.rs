@@ -150,8 +150,12 @@ fn print_findings(summary: &HuntSummary, status: &str) {
                 (Some(true), _) | (_, 0) => String::new(),
                 (_, times) => format!(", and {} of {times} repetitions", finding.confirmed),
             };
-            say(&format!("NEW    {seen}{repeated}"));
-            finding.story.iter().for_each(|story| say(&story.text()));
+            if let Some(cause) = report.cause_of(finding) {
+                say(&format!("ALSO   {seen}; the faults of {} give this symptom too", cause.signature));
+            } else {
+                say(&format!("NEW    {seen}{repeated}"));
+                finding.story.iter().for_each(|story| say(&story.text()));
+            }
             commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
         } else if finding.runs > 0 {
             note(&format!("known  {seen}"));
@@ -163,7 +167,7 @@ fn print_findings(summary: &HuntSummary, status: &str) {
     if pending > 0 && report.merged.is_empty() {
         note(&format!("{} not shrunk yet; `--resume` does that", counted(pending as u64, "finding")));
     }
-    let verdict = match report.new_findings().count() as u64 {
+    let verdict = match report.new_causes() {
         0 if report.is_inconclusive() => "inconclusive".to_owned(),
         0 if report.failed > 0 => "no new findings".to_owned(),
         0 => "nothing found".to_owned(),

@@ -347,6 +347,7 @@ fn a_known_cause_hides_no_other() {
         done.json["findings"][0]["signature"].clone()
     };
     assert_eq!(hunt("@needs:kill", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
+    assert_eq!(hunt("@needs:no-fault", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
     hunt("@needs:pause", 0);
     assert_eq!(hunt("", 0), SIGNATURE);
 }

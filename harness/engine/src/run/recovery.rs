@@ -33,7 +33,7 @@ impl Recovery {
     }
 }
 
-impl ActiveRun {
+impl ActiveRun<'_> {
     /// Waits for the recovery of a cluster that was `healed`, and records the result.
     pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
         let deployment = &self.deployment;

@@ -1,11 +1,12 @@
 //! Writes a finding as a folder for the maintainers of the system: a bug report, and what reproduces it elsewhere.
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use squall_campaign::internal::{masked, remove_tree};
+use squall_campaign::internal::{Loaded, descriptions, masked, remove_tree};
 use squall_campaign::{Refused, Registry};
 use squall_reports::internal::Story;
 use squall_reports::text::inert;
@@ -19,6 +20,8 @@ use crate::stored::Stored;
 pub(super) const CAMPAIGN: &str = "smallest.yaml";
 /// The folder of an export that has the description and its files.
 const SYSTEM: &str = "system";
+/// Why a build context, a mount or a file of variables is not copied whole.
+const SOURCE: &str = "services are built or configured from it, and it may hold secrets";
 /// A larger file of the description's folder is named instead of copied.
 const FILE_MAX: u64 = 16 << 20;
 
@@ -33,18 +36,25 @@ pub fn export(registry: &Registry, run: &Path, story: &Story, to: &Path) -> anyh
     })?;
     // Reading the description tells squall its secrets.
     smallest.plan.spec(registry, PathBuf::new())?;
+    let loaded = descriptions(registry).of(&smallest.plan.target)?;
     fs::create_dir(to).map_err(|e| {
         Refused(format!("--export: {} cannot be created: {e}; name a new folder", to.display()))
     })?;
-    let filled =
-        fill(&smallest, campaign, story, to).with_context(|| format!("cannot write {}", to.display()));
+    let filled = fill(&smallest, loaded.as_deref(), campaign, story, to)
+        .with_context(|| format!("cannot write {}", to.display()));
     if filled.is_err() {
         remove_tree(to).ok();
     }
     filled
 }
 
-fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> anyhow::Result<()> {
+fn fill(
+    smallest: &Stored,
+    loaded: Option<&Loaded>,
+    mut campaign: String,
+    story: &Story,
+    to: &Path,
+) -> anyhow::Result<()> {
     let write = |name: &Path, bytes: &[u8]| {
         let path = to.join(name);
         path.parent()
@@ -56,12 +66,25 @@ fn fill(smallest: &Stored, mut campaign: String, story: &Story, to: &Path) -> an
     let (description, mut missing, mut changed) =
         (Path::new(&smallest.plan.target.name), Vec::new(), Vec::new());
     if let (Some(folder), Some(name)) = (description.parent(), description.file_name())
+        && let Some(loaded) = loaded
         && description.is_absolute()
         && description.is_file()
     {
         let real = folder.canonicalize()?;
-        let own = read.iter().filter_map(|file| file.strip_prefix(&real).ok());
-        for name in own.filter(|it| !it.iter().any(|part| part == "__pycache__")).chain([Path::new(name)]) {
+        let sources = BTreeSet::from_iter(loaded.sources().iter().filter_map(|it| it.canonicalize().ok()));
+        let outside = sources.iter().filter(|it| !it.starts_with(&real)).filter_map(|it| it.file_name());
+        missing.extend(
+            outside.map(|name| format!("{}: it is outside the description's folder", name.display())),
+        );
+        // Files of variables and secrets are among the sources, and only Compose files are safe to hand on.
+        let (copied, named): (Vec<_>, Vec<_>) =
+            sources.iter().partition(|it| loaded.is_composed_of(it) || read.contains(it));
+        let named =
+            named.into_iter().filter_map(|it| Some(Path::new(SYSTEM).join(it.strip_prefix(&real).ok()?)));
+        missing.extend(named.map(|it| format!("{}: {SOURCE}", it.display())));
+        let own = read.iter().chain(copied).filter_map(|file| file.strip_prefix(&real).ok());
+        let own = own.filter(|it| !it.iter().any(|part| part == "__pycache__"));
+        for name in BTreeSet::from_iter(own.chain([Path::new(name)])) {
             let (file, copy) = (real.join(name), Path::new(SYSTEM).join(name));
             match withheld(&file) {
                 Some(why) => missing.push(format!("{}: {why}", copy.display())),

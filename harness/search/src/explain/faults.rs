@@ -32,7 +32,10 @@ fn victims(history: &History, nodes: &[String], time: u64) -> String {
 /// The injections that are tested and told: the last ones up to the time `until`, or all if there are few.
 pub(super) fn nearest(history: &History, until: u64) -> Vec<Window<'_>> {
     let mut all = windows(history);
-    all.retain(|window| window.effective() != Some(false));
+    // If no fault has a proven effect, only an experiment can show that none is needed.
+    if all.iter().any(|window| window.effective() != Some(false)) {
+        all.retain(|window| window.effective() != Some(false));
+    }
     if all.len() > NEAREST {
         all.retain(|window| window.from() <= until);
     }

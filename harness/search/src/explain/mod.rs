@@ -240,10 +240,11 @@ impl Inquiry<'_> {
             target: shorten(format!("{} {version}", result.target).trim_end(), 60),
             needs: needs::sentence(
                 &experiments,
-                all.iter().filter(|it| it.effective() != Some(false)).count(),
+                all.iter().filter(|it| it.effective() != Some(false)).count().max(tested.len()),
                 found_events.saturating_sub(events),
             ),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
+            same_cause_as: None,
             experiments,
             steps: tell::steps(&dir, (&kept, traffic.as_ref()), anomaly, &lab.siblings),
             rising,

@@ -15,10 +15,11 @@ use squall_engine::{Error, Progress, Stop};
 use squall_history::{History, SCHEMA_VERSION};
 use squall_reports::hunt::AssertionRuns;
 use squall_reports::{Results, RunOutcome, RunResult};
+use squall_simulated::internal::Snapshots;
 use squall_simulated::{SiteCount, Summary};
 
 use super::cause::cause;
-use super::causes::{Belongs, Causes, harms_of, needed, without};
+use super::causes::{Causes, assign};
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
@@ -26,6 +27,7 @@ use super::signature::{Symptom, symptoms};
 use super::sometimes::Sometimes;
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
 use crate::lab::{Failure, Lab};
+use crate::slots::Slots;
 use crate::stored::history;
 
 /// The folder, inside the hunt's, for runs that are discarded.
@@ -52,6 +54,8 @@ pub(super) struct Shared<'a> {
     pub active: RefCell<HashMap<u64, Active>>,
     /// The seeds of the runs that were dropped because the search ended.
     pub unfinished: RefCell<Vec<u64>>,
+    /// The started clusters that runs share.
+    pub starts: RefCell<Slots>,
 }
 
 /// A run in progress.
@@ -123,7 +127,7 @@ impl Shared<'_> {
         let seed = pick.recipe.id;
         // The search raises `halt` when the run hangs, because it knows how long the others take.
         let (mut run, mut observed) = match deterministic {
-            true => self.discarded(&pick, (&halt, Duration::MAX), self.guided).await?,
+            true => self.on_started_cluster(&pick, &halt, number).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
                 let run = self.stored(&pick, (&halt, Duration::MAX)).await?;
@@ -159,6 +163,22 @@ impl Shared<'_> {
         Ok(attempt)
     }
 
+    /// Executes the run with this number for the first time, without starting its cluster again if another run has done so.
+    async fn on_started_cluster(
+        &self,
+        pick: &Pick,
+        halt: &Stop,
+        number: u64,
+    ) -> anyhow::Result<(RunResult, Observed)> {
+        let start = self.starts.borrow_mut().take_for_start(&pick.plan)?;
+        if let Some((start, active)) = start.as_ref().zip(self.active.borrow_mut().get_mut(&number)) {
+            active.folder = start.running_folder();
+        }
+        let (run, observed) = self.discarded(pick, start.clone(), (halt, Duration::MAX), self.guided).await?;
+        start.map(|it| self.starts.borrow_mut().give_back(it, &run)).transpose()?;
+        Ok((run, observed))
+    }
+
     /// Adds to the signatures of a simulated failure which faults it needs, if it is not the first with its symptom.
     async fn add_cause(
         &self,
@@ -172,27 +192,14 @@ impl Shared<'_> {
         else {
             return Ok(());
         };
-        let mut belongs = self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &history));
         let (wanted, scratch) = (vec![symptom.clone()], self.dir.join(SCRATCH));
         let mut lab = Lab::new(self.registry, self.provider.clone(), wanted, &scratch, &self.stop);
         lab.pace = Pace(Some(took));
-        let mut failure = Failure { plan: pick.plan.clone(), result: run.clone(), history };
-        let suffix = loop {
-            belongs = match belongs {
-                Belongs::To(suffix) => break suffix,
-                Belongs::Unless(suffix, harms) => match without(&mut lab, &failure, &harms).await? {
-                    None => break suffix,
-                    Some(less) => {
-                        failure = less;
-                        self.causes.borrow_mut().of(&symptom, &harms_of(self.registry, &failure.history))
-                    }
-                },
-                Belongs::Unknown => {
-                    let needed = needed(&mut lab, failure, took).await?;
-                    break self.causes.borrow_mut().after(&symptom, needed);
-                }
-            };
-        };
+        let failure = Failure { plan: pick.plan.clone(), result: run.clone(), history };
+        // A line without `@needs:` covers every cause, so no experiment could change the result.
+        let is_listed = |suffix: &str| self.groups().known.has(&format!("{symptom}{suffix}"));
+        let suffix =
+            assign(&self.causes, &mut lab, (failure, took), |it| is_listed(it) && !is_listed("")).await?;
         observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
         Ok(())
     }
@@ -239,7 +246,7 @@ impl Shared<'_> {
         if !self.provider.is_deterministic() {
             let mut repetitions = Vec::new();
             while !is_problem && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
-                let (_, observed) = self.discarded(&attempt.pick, until, false).await?;
+                let (_, observed) = self.discarded(&attempt.pick, None, until, false).await?;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
@@ -251,14 +258,17 @@ impl Shared<'_> {
             return Ok(false);
         }
         let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
+        if !same {
+            // A snapshot may be the cause, and must not cost another finding.
+            self.starts.borrow_mut().turn_off();
+        }
         let repetitions = vec![signatures(symptoms(&folder, &run))];
         attempt.kept = Some(Kept { run, repetitions, same: Some(same) });
         Ok(true)
     }
 
-    fn job(&self, pick: &Pick, parent: &Path) -> anyhow::Result<Job> {
-        let job =
-            Job::new(self.registry, &pick.plan, false, parent.join(pick.folder()), self.provider.clone())?;
+    fn job(&self, pick: &Pick, dir: PathBuf) -> anyhow::Result<Job> {
+        let job = Job::new(self.registry, &pick.plan, false, dir, self.provider.clone())?;
         // One effective fault is enough for a run. The hunt as a whole must prove each that the user asked for.
         Ok(job.with_any_faults())
     }
@@ -267,10 +277,14 @@ impl Shared<'_> {
     async fn discarded(
         &self,
         pick: &Pick,
+        start: Option<Snapshots>,
         (stop, limit): (&Stop, Duration),
         features: bool,
     ) -> anyhow::Result<(RunResult, Observed)> {
-        let job = self.job(pick, &self.dir.join(SCRATCH))?;
+        let job = match start {
+            Some(start) => self.job(pick, start.run_folder())?.with_snapshots(start),
+            None => self.job(pick, self.dir.join(SCRATCH).join(pick.folder()))?,
+        };
         // The engine raises its own flag when it ends a run early, which must not look like the end of the hunt.
         let own = Stop::default();
         let (flag, folder) = (own.clone(), self.dir.join(pick.folder()));
@@ -287,7 +301,7 @@ impl Shared<'_> {
     async fn stored(&self, pick: &Pick, (stop, limit): (&Stop, Duration)) -> anyhow::Result<RunResult> {
         // A hunt that was killed may have left this run's folder.
         store::set_aside(&self.dir, &pick.folder())?;
-        let (job, own) = (self.job(pick, &self.dir)?, Stop::default());
+        let (job, own) = (self.job(pick, self.dir.join(pick.folder()))?, Stop::default());
         let mut run =
             within(limit, stop, &own, tokio::spawn(job.run(own.clone(), Progress::default()))).await??;
         mark_if_hung(&mut run, &own);

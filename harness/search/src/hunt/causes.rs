@@ -3,6 +3,7 @@
 //! A run belongs to a finding if it has the faults that the finding needs, and passes without them. Any other gets an
 //! experiment, and only if it needs its own faults it becomes another finding, `SIGNATURE@needs:FAULT+FAULT`.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -67,6 +68,8 @@ pub(super) enum Belongs {
     To(String),
     /// The one with this suffix, unless the run also fails without these faults.
     Unless(String, Harms),
+    /// The one with this suffix, which needs no fault, unless the run needs some.
+    IfCalm(String),
     /// That takes an experiment.
     Unknown,
 }
@@ -123,6 +126,7 @@ impl Causes {
             Some(cause) if cause.is_measured && !cause.harms.is_empty() => {
                 Belongs::Unless(cause.suffix.clone(), cause.harms.clone())
             }
+            Some(cause) if cause.is_measured && !kinds.is_empty() => Belongs::IfCalm(cause.suffix.clone()),
             Some(cause) => Belongs::To(cause.suffix.clone()),
             None => self.untold(symptom),
         }
@@ -157,7 +161,7 @@ fn effective(history: &History) -> Vec<Window<'_>> {
 }
 
 /// The kinds of a run's faults that had an effect, and all the harms that they do.
-pub(super) fn harms_of(registry: &Registry, history: &History) -> (Harms, Harms) {
+fn harms_of(registry: &Registry, history: &History) -> (Harms, Harms) {
     let all = effective(history).into_iter().flat_map(|window| harms(registry, history, &window));
     (kinds_of(history), all.collect())
 }
@@ -166,27 +170,66 @@ fn kinds_of(history: &History) -> Harms {
     effective(history).iter().flat_map(|window| kinds(history, window)).collect()
 }
 
-/// The run without its faults of these kinds, if it has others and still fails.
-pub(super) async fn without(
-    lab: &mut Lab<'_>,
-    failure: &Failure,
-    gone: &Harms,
-) -> anyhow::Result<Option<Failure>> {
+/// What becomes of a failure without some of its faults.
+enum Less {
+    Fails(Box<Failure>),
+    Passes,
+    Undecided,
+}
+
+/// Runs a failure without its faults of these kinds.
+async fn without(lab: &mut Lab<'_>, failure: &Failure, gone: &Harms) -> anyhow::Result<Less> {
     let history = &failure.history;
     let others = effective(history).into_iter().filter(|it| kinds(history, it).is_disjoint(gone));
-    let others = Vec::from_iter(others.map(|it| it.begin.id));
-    if others.is_empty() {
-        return Ok(None);
-    }
-    Ok(lab.first(&[with_only(&failure.plan, others)], Plans::Different).await?.map(|(_, less)| less))
+    let plan = with_only(&failure.plan, others.map(|it| it.begin.id));
+    let Some(trial) = lab.together(vec![plan], Plans::Whole).await?.pop() else { return Ok(Less::Undecided) };
+    let otherwise = if lab.is_decided(&trial.result) { Less::Passes } else { Less::Undecided };
+    Ok(trial.into_failure().map_or(otherwise, |less| Less::Fails(Box::new(less))))
+}
+
+/// The suffix of the finding that a failure belongs to, whose symptom `lab` wants and whose run `took` so long. A finding that
+/// `is_known` by its suffix does not fail the hunt, so it gets no run on trust.
+pub(super) async fn assign(
+    causes: &RefCell<Causes>,
+    lab: &mut Lab<'_>,
+    (mut failure, took): (Failure, Duration),
+    is_known: impl Fn(&str) -> bool,
+) -> anyhow::Result<String> {
+    let symptom = lab.wanted.concat();
+    lab.add_checks(&failure.result);
+    let unsettled = loop {
+        let own = harms_of(lab.registry, &failure.history);
+        let belongs = causes.borrow_mut().of(&symptom, &own);
+        let unsettled = match belongs {
+            Belongs::Unknown => break String::new(),
+            Belongs::To(suffix) => return Ok(suffix),
+            Belongs::IfCalm(suffix) if !is_known(&suffix) => return Ok(suffix),
+            Belongs::Unless(suffix, harms) if harms == own.0 && !is_known(&suffix) => return Ok(suffix),
+            Belongs::IfCalm(suffix) => match without(lab, &failure, &own.0).await? {
+                Less::Fails(_) => return Ok(suffix),
+                // A rare failure that needs no fault passes too, because the timing has changed.
+                Less::Passes | Less::Undecided => suffix,
+            },
+            Belongs::Unless(suffix, harms) => match without(lab, &failure, &harms).await? {
+                Less::Fails(less) => {
+                    failure = *less;
+                    continue;
+                }
+                Less::Undecided if is_known(&suffix) => String::new(),
+                Less::Passes | Less::Undecided => return Ok(suffix),
+            },
+        };
+        if causes.borrow_mut().untold(&symptom) != Belongs::Unknown {
+            return Ok(unsettled);
+        }
+        break unsettled;
+    };
+    let needed = needed(lab, failure, took).await?;
+    Ok(if needed.is_some() { causes.borrow_mut().after(&symptom, needed) } else { unsettled })
 }
 
 /// The faults that a failure needs, if branches with and without them settle that. Its run `took` so long.
-pub(super) async fn needed(
-    lab: &mut Lab<'_>,
-    mut failure: Failure,
-    took: Duration,
-) -> anyhow::Result<Option<Harms>> {
+async fn needed(lab: &mut Lab<'_>, mut failure: Failure, took: Duration) -> anyhow::Result<Option<Harms>> {
     lab.deadline = Some(Instant::now() + (took * TIME.0).max(TIME.1));
     let history = Arc::clone(&failure.history);
     let all = effective(&history);

@@ -119,6 +119,7 @@ impl<'a> Guide<'a> {
         let sibling = Recipe {
             id,
             seed: id,
+            start: Recipe::fresh(self.seed).start,
             branches: Vec::new(),
             sites: state.sites.weights(&state.spoilers),
             ..entry.recipe.clone()

@@ -17,6 +17,7 @@ mod effects;
 pub(crate) mod features;
 mod groups;
 mod guide;
+mod kinship;
 mod known;
 mod ledger;
 mod options;
@@ -48,6 +49,7 @@ use squall_reports::hunt::Execution;
 use squall_reports::text::{counted, shorten};
 
 use crate::SearchObserver;
+use crate::slots::Slots;
 use attempt::Shared;
 use earlier::Inheritance;
 use groups::Groups;
@@ -220,6 +222,7 @@ impl<'a> Hunt<'a> {
             decisive: Cell::new(false),
             active: RefCell::default(),
             unfinished: RefCell::default(),
+            starts: RefCell::new(Slots::new(&record.dir.join(attempt::SCRATCH))),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);
         let may_move = self.fallback.is_some() || self.not_simulated.is_some();

@@ -8,9 +8,13 @@ use serde_json::json;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 
 use super::space::{Choices, Space};
+use crate::slots::with_start_seed;
 
 /// Faults that may be added at any moment, if the run already lets them hit any nodes.
 const ADDABLE: [&str; 4] = ["kill", "pause", "partition", "power-loss"];
+
+/// So many consecutive seeds start their clusters alike. Not all do, because programs draw random numbers when they start.
+const SEEDS_PER_START: u64 = 64;
 
 /// How to build a run. What the user fixed always comes from the current campaign.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -20,6 +24,9 @@ pub(super) struct Recipe {
     pub id: u64,
     /// The run's seed.
     pub seed: u64,
+    /// The seed that starts its cluster, if that can be shared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub start: Option<u64>,
     /// The seed that draws the settings.
     pub draw: u64,
     /// Settings that override those of `draw`.
@@ -39,7 +46,7 @@ pub(super) struct Recipe {
 impl Recipe {
     /// The plain run of a seed.
     pub fn fresh(seed: u64) -> Recipe {
-        Recipe { id: seed, seed, draw: seed, ..Recipe::default() }
+        Recipe { id: seed, seed, start: Some(seed - seed % SEEDS_PER_START), draw: seed, ..Recipe::default() }
     }
 
     /// Builds the plan, and replaces the recipe's choices with all that were made.
@@ -47,6 +54,9 @@ impl Recipe {
         let draw = space.draw_with(self.draw, &self.choices);
         self.choices = draw.choices;
         let mut plan = draw.plan;
+        if let Some(start) = self.start {
+            plan = with_start_seed(plan, start, space.registry);
+        }
         plan.seed = self.seed;
         plan.name = format!("{}-seed{}", plan.combination, self.seed);
         let allowed = addable(&plan);

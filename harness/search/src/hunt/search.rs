@@ -18,6 +18,7 @@ use super::record::Record;
 use super::shrinker::{Examined, Shrunk, Silent, Subject, examine};
 use super::tally::{Recent, Tally};
 use crate::deadline::{HUNG, Pace};
+use crate::slots::Slots;
 use crate::{HuntOptions, SearchObserver};
 
 /// The time between rewrites of the report, unless something is found.
@@ -102,6 +103,7 @@ impl<'a> Search<'a> {
         // After an error, the other runs must end before their folders are removed.
         self.halt("the hunt ended");
         while running.next().await.is_some() {}
+        self.shared.starts.replace(Slots::new(&scratch));
         self.observer.hunt_paused();
         if ended.is_ok() {
             ended = self.shrink_the_rest().await.map_err(Into::into);
@@ -266,7 +268,15 @@ impl<'a> Search<'a> {
     }
 
     fn subject(&self, run: String, signature: String, shrinks: bool) -> Subject {
-        Subject { pace: Pace(self.record.state.durations.get(&run).copied()), run, signature, shrinks }
+        let earlier =
+            self.record.report.new_findings().take_while(|it| it.signature != signature).cloned().collect();
+        Subject {
+            pace: Pace(self.record.state.durations.get(&run).copied()),
+            run,
+            signature,
+            shrinks,
+            earlier,
+        }
     }
 
     fn shrunk(&mut self, Examined { signature, smallest, nearby }: Examined) -> Result<(), Error> {

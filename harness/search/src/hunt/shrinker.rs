@@ -4,16 +4,18 @@ use std::time::Duration;
 
 use squall_campaign::run::{INTERRUPTED, RunObserver};
 use squall_engine::Stop;
+use squall_reports::hunt::Finding;
 use squall_reports::internal::Story;
 
 use super::attempt::{SCRATCH, Shared, remove};
 use super::causes::symptom_of;
+use super::kinship::same_cause;
 use super::signature::{family, symptoms};
 use crate::SearchObserver;
 use crate::deadline::Pace;
 use crate::explain::{Explained, Inquiry, wanted};
 use crate::lab::Lab;
-use crate::replay::{Budget, study};
+use crate::replay::{Budget, deadline, study};
 use crate::rerun::Rerunner;
 use crate::shrink::Shrinking;
 use crate::stored::Stored;
@@ -39,6 +41,8 @@ pub(super) struct Subject {
     /// False if only its nearby runs are missing.
     pub shrinks: bool,
     pub pace: Pace,
+    /// The new findings before it.
+    pub earlier: Vec<Finding>,
 }
 
 /// What shrinking has left. Both are `None` if the finding did not come again.
@@ -60,13 +64,16 @@ pub(super) struct Examined {
 /// Shrinks the run in the folder `run` for up to `shrinking`, then studies it for up to `studying` with `parallel` runs.
 pub(super) async fn examine(
     shared: &Shared<'_>,
-    Subject { run, signature, shrinks, pace }: Subject,
+    Subject { run, signature, shrinks, pace, earlier }: Subject,
     (shrinking, studying): (Duration, Duration),
     parallel: usize,
     observer: &dyn SearchObserver,
 ) -> Examined {
     let smallest = match shrinks {
-        true => shrink(shared, (&run, symptom_of(&signature)), (shrinking, pace, parallel), observer).await,
+        true => {
+            shrink(shared, (&run, symptom_of(&signature), &earlier), (shrinking, pace, parallel), observer)
+                .await
+        }
         false => Ok(Shrunk::default()),
     };
     let mut nearby = Ok(None);
@@ -83,7 +90,7 @@ pub(super) async fn examine(
 /// Shrinks the run in the folder `run`, keeping the finding with this signature.
 async fn shrink(
     shared: &Shared<'_>,
-    (run, signature): (&str, &str),
+    (run, signature, earlier): (&str, &str, &[Finding]),
     (limit, pace, parallel): (Duration, Pace, usize),
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<Shrunk> {
@@ -103,7 +110,11 @@ async fn shrink(
         (lab.pace, lab.parallel) = (pace, parallel);
         let inquiry = Inquiry { stored: &stored, file, times: TRIES, limit, is_thorough: false };
         let explained = at_most(inquiry.run(&mut lab, observer), 2 * limit, shared, &stop).await?;
-        let Some(Explained { smallest, story }) = explained else { return Ok(Shrunk::default()) };
+        let Some(Explained { smallest, mut story }) = explained else { return Ok(Shrunk::default()) };
+        if let Some(story) = &mut story {
+            lab.deadline = Some(deadline(limit / 2));
+            story.same_cause_as = same_cause(&mut lab, (&stored.plan, story), (&shared.dir, earlier)).await?;
+        }
         return Ok(Shrunk { smallest: smallest.expected.map(|_| path), story });
     }
     let mut runs =

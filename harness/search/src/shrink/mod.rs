@@ -6,7 +6,7 @@
 //! original. `reduce` does the same for deterministic providers, where one failing run is enough.
 
 pub(crate) mod campaign_file;
-mod candidates;
+pub(crate) mod candidates;
 pub(crate) mod events;
 pub(crate) mod finer;
 mod flow;

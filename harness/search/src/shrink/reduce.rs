@@ -18,6 +18,7 @@ use super::candidates::{Candidate, candidates, works};
 use super::{events, finer, operations, short};
 use crate::SearchObserver;
 use crate::lab::{Failure, Lab, Plans};
+use crate::slots::with_start_seed;
 use crate::stored::{Finding, Stored, findings, logged_steps};
 
 /// The original run, and then its schedule, get this many times more tries than a candidate.
@@ -275,7 +276,7 @@ impl Reduction<'_, '_> {
         Ok(false)
     }
 
-    /// A plan for its `nth` try. A branch keeps the operations and the first leader; another seed changes both.
+    /// A plan for its `nth` try. A branch keeps the operations, and another seed changes them.
     fn variant(&self, plan: &RunPlan, nth: u32) -> RunPlan {
         let fresh = u64::from(self.lab.runs + nth);
         if nth % 2 == 1 && self.lab.simulates() {
@@ -284,7 +285,10 @@ impl Reduction<'_, '_> {
         }
         match nth {
             0 => plan.clone(),
-            _ => RunPlan { seed: plan.seed.wrapping_add(fresh), ..finer::unbranched(plan) },
+            _ => {
+                let other = RunPlan { seed: plan.seed.wrapping_add(fresh), ..finer::unbranched(plan) };
+                with_start_seed(other, plan.seed, self.lab.registry)
+            }
         }
     }
 

@@ -31,6 +31,8 @@ pub(crate) enum Ask {
     Counters,
     /// Whether the injection with this id takes place. The question's node does not matter.
     Permit(u32),
+    /// The part with this number of the run's sequel. The question's node does not matter.
+    Sequel(usize),
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -38,6 +40,7 @@ pub(crate) enum Answer {
     Done,
     /// The injection does not take place.
     Denied,
+    Part(Vec<u8>),
     Lost(Discarded),
     Counters(DiskCounters),
     /// Why not.

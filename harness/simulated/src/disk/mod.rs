@@ -127,7 +127,9 @@ impl Disks {
             return Answer::Refused("disk faults are not enabled for it".into());
         };
         match &question.ask {
-            Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) => Answer::Done,
+            Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) | Ask::Sequel(_) => {
+                Answer::Done
+            }
             Ask::Settle => {
                 disk.settle().map_or_else(|e| refused("removing the undo data", e), |()| Answer::Done)
             }

@@ -1,9 +1,10 @@
-//! Controls and observes a simulation from outside. Only a branch, a fault that is left out and a visit change the run,
-//! and only from their time on.
+//! Controls and observes a simulation from outside. Only a sequel, a branch, a fault that is left out and a visit change
+//! the run, and only from their time on.
 
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use squall_simulated_kernel::address::HARNESS;
@@ -11,6 +12,7 @@ use squall_simulated_kernel::{Ask, BEGIN, Call, Kernel, Shared, Watch};
 
 use super::debugger;
 use super::inputs::Recorder;
+use super::sequel::Sequel;
 use super::trace::{self, Trace};
 use super::visit::{Visit, Visitor};
 use crate::Failed;
@@ -37,7 +39,10 @@ pub struct Controls {
     pub(crate) listings: Listings,
     /// The ids of the only injections that take place.
     pub(crate) only_faults: Option<BTreeSet<u32>>,
+    pub(crate) sequel: Option<Arc<Sequel>>,
     pub(crate) testimony: Testimony,
+    /// Whether the calls and the inputs are not recorded, because no run will be compared with this one.
+    pub(crate) is_discarded: bool,
     pub(crate) visit: Option<Visit>,
     /// Where snapshots are kept, and what else than these controls decides the run.
     pub(crate) snapshots: Option<(Snapshots, Vec<u8>)>,
@@ -46,6 +51,8 @@ pub struct Controls {
 /// What the controls have done to a run so far. Runs with the same past are the same until now.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Past {
+    /// `None` until the engine has asked for one.
+    pub sequel: Option<Arc<Sequel>>,
     branches: Vec<(u64, u64)>,
     /// Each injection that was due, and whether it took place.
     injections: Vec<(u32, bool)>,
@@ -65,6 +72,7 @@ pub(crate) struct Monitor {
     trace: Option<Trace>,
     inputs: Option<Recorder>,
     only_faults: Option<BTreeSet<u32>>,
+    sequel: Option<Arc<Sequel>>,
     testimony: Testimony,
     tap: Option<Tap>,
     symbols: Symbols,
@@ -87,6 +95,7 @@ impl Monitor {
             trace: (!controls.trace.is_empty()).then(|| Trace::create(dir, controls.trace)).transpose()?,
             inputs: None,
             only_faults: controls.only_faults,
+            sequel: controls.sequel,
             testimony: controls.testimony,
             tap: (controls.testimony == Testimony::Everything).then(Tap::default),
             symbols: Symbols::default(),
@@ -116,6 +125,15 @@ impl Monitor {
         self.only_faults.as_ref().is_none_or(|only| only.contains(&injection))
     }
 
+    /// A part of the sequel, if the run has one. With the first, the run takes its own seed, unless a branch has given it one.
+    pub fn sequel(&mut self, part: usize, kernel: &mut Kernel) -> Option<Vec<u8>> {
+        let sequel = self.sequel.as_ref()?;
+        if self.past.sequel.replace(sequel.clone()).is_none() && self.past.branches.is_empty() {
+            kernel.reseed(sequel.seed);
+        }
+        Some(sequel.part(part))
+    }
+
     /// The time of the branch that begins at the next look, if one does.
     pub fn due_branch(&self, kernel: &Kernel) -> Option<u64> {
         self.branches.last().map(|(at, _)| *at).filter(|at| *at <= kernel.now)
@@ -135,6 +153,7 @@ impl Monitor {
     /// Whether these controls, which have done nothing yet, lead to that past.
     pub fn leads_to(&self, past: &Past) -> bool {
         self.branches.iter().rev().filter(|(at, _)| *at <= past.settled).eq(&past.branches)
+            && (past.sequel.is_none() || past.sequel == self.sequel)
             && past.injections.iter().all(|(id, took_place)| self.permits(*id) == *took_place)
     }
 

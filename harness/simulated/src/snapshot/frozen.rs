@@ -7,6 +7,7 @@ use std::os::fd::AsRawFd as _;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{FallocateFlags, fallocate};
+use nix::sched::{sched_getaffinity, sched_setaffinity};
 use nix::sys::socket::{MsgFlags, recv};
 use nix::unistd::Pid;
 use squall_simulated_kernel::{Ask, Life, Shared};
@@ -113,7 +114,10 @@ impl Snapshot {
         while recv(base.inherited.depot()[1].as_raw_fd(), &mut [0], MsgFlags::MSG_DONTWAIT).is_ok() {}
         let opened = self.descriptions.iter().map(|it| it.reopen(&copies)).collect::<io::Result<Vec<_>>>()?;
         let (mut children, mut tracees) = (Children(Vec::new()), Vec::new());
+        let processors = sched_getaffinity(Pid::from_raw(0))?;
         for mould in &self.moulds {
+            // Its copy inherits the processor, and would only be slower on another.
+            let _ = sched_setaffinity(mould.tracee.pid, &processors);
             let copy = mould.tracee.fork()?;
             children.0.push(copy.pid);
             mould.attach(&copy, base, &copies, &opened)?;

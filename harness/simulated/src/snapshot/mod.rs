@@ -29,6 +29,7 @@ use session::{Request, Session};
 
 /// The name of a run's folder in that of the snapshots.
 const RUN: &str = "run";
+const RUNNING: &str = ".running";
 /// What the error of a run says if [`Mode::Verify`] has found a fault of the snapshots.
 pub const UNFAITHFUL: &str = "a snapshot has not repeated the run";
 /// The variable that chooses the [`Mode`].
@@ -53,7 +54,10 @@ type Order = (Request, oneshot::Sender<Result<Finished, Failed>>);
 
 /// Keeps snapshots for one run at a time. Dropping the last clone ends their processes and removes their folder.
 #[derive(Clone, Debug)]
-pub struct Snapshots(Arc<Server>);
+pub struct Snapshots {
+    server: Arc<Server>,
+    only_start: bool,
+}
 
 /// Processes can only be traced, and only live on, with the thread that started them.
 #[derive(Debug)]
@@ -83,35 +87,42 @@ impl Snapshots {
             (folder.canonicalize()?, Arc::<Tally>::default(), mpsc::channel::<Order>());
         let (own, counts) = (folder.clone(), tally.clone());
         let thread = std::thread::Builder::new().name("snapshots".into()).spawn(move || {
-            // Copies run on the processor of their originals.
-            let (mut session, mut processor) = (Session::new(own, mode, &counts), None);
+            let mut session = Session::new(own, mode, &counts);
             for (request, reply) in queue {
-                processor = processor.or_else(Processor::take);
+                let processor = Processor::take();
+                let served = session.serve(&request);
+                drop(processor);
                 // Nobody may be waiting any more.
-                let _ = reply.send(session.serve(&request));
+                let _ = reply.send(served);
             }
         })?;
-        Ok(Snapshots(Arc::new(Server {
-            folder,
-            tally,
-            orders: Some(orders),
-            thread: AssertUnwindSafe(Some(thread)),
-        })))
+        let server = Server { folder, tally, orders: Some(orders), thread: AssertUnwindSafe(Some(thread)) };
+        Ok(Snapshots { server: Arc::new(server), only_start: false })
+    }
+
+    /// Says whether the next run shares only the start of its cluster with others, and so leaves no further snapshots.
+    pub fn only_start(self, only_start: bool) -> Snapshots {
+        Snapshots { only_start, ..self }
+    }
+
+    /// The folder that has the files of a run while it is simulated.
+    pub fn running_folder(&self) -> PathBuf {
+        self.server.folder.join(RUNNING)
     }
 
     /// The folder in which each run must be prepared.
     pub fn run_folder(&self) -> PathBuf {
-        self.0.folder.join(RUN)
+        self.server.folder.join(RUN)
     }
 
     /// How often a snapshot was restored.
     pub fn restored(&self) -> u32 {
-        self.0.tally.restored.load(Ordering::Relaxed)
+        self.server.tally.restored.load(Ordering::Relaxed)
     }
 
     /// Makes all further runs begin at their start.
     pub fn turn_off(&self) {
-        self.0.tally.is_off.store(true, Ordering::Relaxed);
+        self.server.tally.is_off.store(true, Ordering::Relaxed);
     }
 
     pub(crate) async fn simulate(
@@ -126,8 +137,12 @@ impl Snapshots {
         let (waiting, (reply, finished)) = (Arc::new(()), oneshot::channel());
         let waiter = Arc::downgrade(&waiting);
         let stop = Box::new(move || waiter.strong_count() == 0 || stop());
-        let order = (Request { engine, seed, plan, controls, stop }, reply);
-        self.0.orders.as_ref().and_then(|orders| orders.send(order).ok()).ok_or("it takes no more runs")?;
+        let order = (Request { engine, seed, plan, controls, stop, only_start: self.only_start }, reply);
+        self.server
+            .orders
+            .as_ref()
+            .and_then(|orders| orders.send(order).ok())
+            .ok_or("it takes no more runs")?;
         finished.await.map_err(|e| e.to_string())
     }
 }

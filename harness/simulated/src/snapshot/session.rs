@@ -10,16 +10,18 @@ use std::time::{Duration, Instant};
 use squall_simulated_kernel::Ask;
 
 use super::frozen::Snapshot;
-use super::{Mode, RUN, Tally, UNFAITHFUL, clear, move_entries};
+use super::{Mode, RUN, RUNNING, Tally, UNFAITHFUL, clear, move_entries};
 use crate::root::{FROZEN, Surroundings};
 use crate::run::{Monitor, surroundings, unwritable, with_whole_path};
 use crate::simulation::{Kept, not_created, simulate_with};
-use crate::world::{Base, Lived, World};
+use crate::world::{Base, Lived, Moment, World};
 use crate::{Controls, Failed, Finished};
 
 /// The most snapshots that are kept, and the most memory and disk space for all of them.
 const KEPT_MAX: usize = 6;
 const BYTES_MAX: u64 = 1 << 30;
+/// The most starts of other plans that are kept, and the most bytes of them.
+const SHELVED_MAX: (usize, u64) = (5, BYTES_MAX / 2);
 /// What a snapshot is taken to cost until one was measured.
 const FIRST_COST: Duration = Duration::from_millis(15);
 /// A snapshot is taken once it saves this many times its cost: where a run leaves its trunk, and anywhere else on that.
@@ -32,19 +34,27 @@ pub(super) struct Request {
     pub plan: Vec<u8>,
     pub controls: Controls,
     pub stop: Box<dyn Fn() -> bool + Send>,
+    /// Whether no later run will share more than the start of its cluster.
+    pub only_start: bool,
 }
 
-/// The snapshots of one plan.
+/// Everything but the controls that decides a run.
+type Plan = (Vec<OsString>, u64, Vec<u8>);
+
+/// The snapshots of one plan, and the started clusters of a few earlier ones.
 pub(super) struct Session<'a> {
     folder: PathBuf,
     /// The folder in which runs take place. Programs have it open, so it stays the same one: see [`Session::serve`].
     run: PathBuf,
     mode: Mode,
     tally: &'a Tally,
-    /// Everything but the controls that decides the runs.
-    plan: (Vec<OsString>, u64, Vec<u8>),
+    plan: Plan,
     snapshots: Snapshots,
     base: Option<Base>,
+    /// Whether the runs of the plan have sequels.
+    is_start: bool,
+    /// The oldest first.
+    shelved: Vec<(Plan, Snapshot, Base)>,
 }
 
 /// The snapshots in order of their calls, and what taking one costs.
@@ -76,13 +86,15 @@ impl<'a> Session<'a> {
             restored: 0,
         };
         Session {
-            run: folder.join(".running"),
+            run: folder.join(RUNNING),
             folder,
             mode,
             tally,
             plan: Default::default(),
             snapshots,
             base: None,
+            is_start: false,
+            shelved: Vec::new(),
         }
     }
 
@@ -91,9 +103,11 @@ impl<'a> Session<'a> {
         let (given, run) = (self.folder.join(RUN), self.run.clone());
         let plan = (request.engine.clone(), request.seed, request.plan.clone());
         if self.plan != plan {
-            self.forget();
-            self.plan = plan;
+            self.switch_to(plan);
         }
+        let sequel = &request.controls.sequel;
+        self.is_start = sequel.is_some();
+        self.snapshots.all.retain(|it| it.past.sequel.is_none() || it.past.sequel == *sequel);
         fs::create_dir_all(&run).map_err(|e| unwritable(&run, e))?;
         let around = surroundings(&given, &request.controls)?;
         let finished = self.simulate(request, &given, &around);
@@ -105,6 +119,22 @@ impl<'a> Session<'a> {
             .try_for_each(|stale| crate::root::remove(&stale))
             .and_then(|()| move_entries(&run, &given));
         moved.map_err(|e| unwritable(&given, e)).and(finished)
+    }
+
+    /// Shelves the started cluster of the present plan, and takes that of `plan` if there is one.
+    fn switch_to(&mut self, plan: Plan) {
+        let kept = self.shelved.extract_if(.., |(other, ..)| *other == plan).next();
+        let start = self.snapshots.all.drain(..).rfind(|it| self.is_start && it.past.sequel.is_none());
+        let before = std::mem::replace(&mut self.plan, plan);
+        self.shelved.extend(start.zip(self.base.take()).map(|(start, base)| (before, start, base)));
+        while self.shelved.len() > SHELVED_MAX.0
+            || self.shelved.iter().map(|(_, start, _)| start.bytes).sum::<u64>() > SHELVED_MAX.1
+        {
+            self.shelved.remove(0);
+        }
+        if let Some((_, start, base)) = kept {
+            (self.snapshots.all, self.base) = (vec![start], Some(base));
+        }
     }
 
     fn forget(&mut self) {
@@ -268,10 +298,14 @@ impl Course<'_> {
         let mut since = Instant::now();
         let status = loop {
             let (cost, is_given_up) = (self.snapshots.cost, self.snapshots.is_given_up);
-            let mut pauses = |monitor: &Monitor, changes: bool| {
-                !is_given_up
-                    && monitor.is_on_trunk()
-                    && since.elapsed() > cost * if changes { GAINS.0 } else { GAINS.1 }
+            let mut pauses = |monitor: &Monitor, moment: Moment| {
+                let gain = match moment {
+                    Moment::Started => 0,
+                    _ if self.request.only_start => return false,
+                    Moment::Parting => GAINS.0,
+                    Moment::Other => GAINS.1,
+                };
+                !is_given_up && monitor.is_on_trunk() && since.elapsed() > cost * gain
             };
             let ask = match world.live(&*self.request.stop, self.monitor, open, &mut pauses) {
                 Ok(Lived::Paused(ask)) => ask,

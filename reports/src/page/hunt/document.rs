@@ -66,6 +66,19 @@ impl HuntReport {
         self.findings.iter().filter(|finding| finding.is_new())
     }
 
+    /// The new finding of which this one is a further symptom.
+    pub fn cause_of(&self, finding: &Finding) -> Option<&Finding> {
+        // Shards can each see another symptom first, so only an earlier finding counts.
+        let cause = finding.story.as_ref()?.same_cause_as.as_ref()?;
+        let mut earlier = self.new_findings().take_while(|it| it.signature != finding.signature);
+        earlier.find(|it| it.signature == *cause).filter(|_| finding.is_new())
+    }
+
+    /// The number of new findings, where the symptoms of one cause count once.
+    pub fn new_causes(&self) -> u64 {
+        self.new_findings().filter(|it| self.cause_of(it).is_none()).count() as u64
+    }
+
     /// The assertions that some run should reach or make true, and none has.
     pub fn unreached(&self) -> impl Iterator<Item = &AssertionRuns> {
         self.assertions.iter().filter(|assertion| assertion.is_unreached())

@@ -53,7 +53,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                 main id="main" {
                     @if !report.findings.is_empty() { (overview(report)) }
                     @for (finding, number) in numbered().filter(|(finding, _)| finding.runs > 0) {
-                        (details(finding, number, folder))
+                        (details(report, finding, number, folder))
                     }
                     @if !report.assertions.is_empty() { (assertions::section(report)) }
                     (progress(report))
@@ -94,7 +94,7 @@ pub(super) fn href(path: &str) -> String {
 
 /// The hunt's result in a few words, and the class that colours the page.
 fn headline(report: &HuntReport) -> (String, &'static str) {
-    match report.new_findings().count() as u64 {
+    match report.new_causes() {
         0 if report.is_inconclusive() => ("? Inconclusive".to_owned(), "unknown"),
         0 if report.failed > 0 => ("= Only known findings".to_owned(), "expected"),
         0 => ("✓ Nothing found".to_owned(), "valid"),
@@ -111,7 +111,7 @@ fn tiles(report: &HuntReport) -> Markup {
     let undecided = report.unknown + report.broke;
     let per_minute = report.runs() as f64 / report.seconds.max(1.0) * 60.0;
     let tiles = [
-        ("Findings", format!("{} new", report.new_findings().count()), format!("{known} known")),
+        ("Findings", format!("{} new", report.new_causes()), format!("{known} known")),
         ("Runs", count(report.runs()), format!("{per_minute:.0} a minute; {} failed", count(report.failed))),
         (
             "Without a verdict",
@@ -125,18 +125,25 @@ fn tiles(report: &HuntReport) -> Markup {
     } } }
 }
 
-fn status(finding: &Finding) -> Markup {
-    html! { @match (finding.runs, finding.known) {
-        (0, _) => span.chip.maybe { "not seen" },
-        (_, true) => span.chip.expected { "known" },
-        (_, false) => span.chip.no { "new" },
+/// The number on the page of the finding of which this one is a further symptom.
+fn cause_number(report: &HuntReport, finding: &Finding) -> Option<usize> {
+    let cause = report.cause_of(finding)?;
+    report.findings.iter().position(|it| it.signature == cause.signature).map(|place| place + 1)
+}
+
+fn status(report: &HuntReport, finding: &Finding) -> Markup {
+    html! { @match (finding.runs, finding.known, cause_number(report, finding)) {
+        (0, ..) => span.chip.maybe { "not seen" },
+        (_, true, _) => span.chip.expected { "known" },
+        (_, false, Some(cause)) => span.chip.no { "symptom of " (cause) },
+        (_, false, None) => span.chip.no { "new" },
     } }
 }
 
 fn overview(report: &HuntReport) -> Markup {
     html! { section id="findings" {
         h2 { "Findings" }
-        p.soft { "Failing runs are grouped by signature, and apart if they need other faults. One bug can have several, for example one for each workload. Rates are those of this hunt, which avoids what it has already found." }
+        p.soft { "Failing runs are grouped by signature, and apart if they need other faults. Symptoms that the same faults give count as one finding. Rates are those of this hunt, which avoids what it has already found." }
         div.scroll { table {
             thead { tr {
                 th { "#" } th {} th { "signature" } th.right { "runs" } th.right { "rate" }
@@ -144,7 +151,7 @@ fn overview(report: &HuntReport) -> Markup {
             } }
             tbody { @for (finding, number) in report.findings.iter().zip(1..) { tr {
                 td.num { (number) }
-                td { (status(finding)) }
+                td { (status(report, finding)) }
                 @if finding.runs == 0 {
                     td { code { (inert(&finding.signature)) } }
                     td.right.soft colspan="5" { "from an earlier hunt, first seen " (inert(&finding.first_seen)) }
@@ -161,7 +168,7 @@ fn overview(report: &HuntReport) -> Markup {
     } }
 }
 
-fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
+fn details(report: &HuntReport, finding: &Finding, number: u32, folder: &str) -> Markup {
     let confirmation = match (finding.same, finding.repeated) {
         (Some(true), _) => "an identical second run".to_owned(),
         (_, 0) => "not repeated".to_owned(),
@@ -170,7 +177,10 @@ fn details(finding: &Finding, number: u32, folder: &str) -> Markup {
     let list = |items: Vec<String>| inert(&items.join(", "));
     let commands = commands(finding, folder);
     html! { section id=(format!("finding-{number}")) {
-        h2 { (number) ". " code { (inert(&finding.signature)) } " " (status(finding)) }
+        h2 { (number) ". " code { (inert(&finding.signature)) } " " (status(report, finding)) }
+        @if let Some(cause) = cause_number(report, finding) {
+            p { "The faults of " a href=(format!("#finding-{cause}")) { "finding " (cause) } " give this symptom too, and both need the same kinds of fault." }
+        }
         @match (&finding.story, &finding.run) {
             (Some(story), Some(run)) => (super::story::told(story, &format!("{run}/"))),
             _ => pre { (inert_lines(&cut(&finding.explanation, 2000))) },

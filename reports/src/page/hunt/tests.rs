@@ -32,3 +32,17 @@ fn junit_fails_on_new_findings_and_on_too_few_verdicts() {
     assert!(junit(&broken, "h").contains("failures=\"0\" errors=\"1\""));
     assert_eq!(headline(&broken).1, "unknown");
 }
+
+#[test]
+fn symptoms_of_one_cause_count_once_and_never_vanish() {
+    let symptom = |signature: &str, cause: &str| Finding {
+        signature: signature.into(),
+        runs: 1,
+        story: Some(crate::story::Story { same_cause_as: Some(cause.into()), ..Default::default() }),
+        ..Finding::default()
+    };
+    let mut report = HuntReport { findings: vec![symptom("a", "b"), symptom("b", "a")], ..report() };
+    assert!(report.new_causes() == 1 && page(&report, "h").contains("symptom of 1"));
+    report.findings[0].known = true;
+    assert!(report.new_causes() == 1 && !page(&report, "h").contains("symptom of 1"));
+}

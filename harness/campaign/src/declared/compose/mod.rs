@@ -54,6 +54,7 @@ pub(super) fn load(path: &str, options: &Json, files: &Arc<Snapshot>) -> Result<
         system: system(&project)?,
         secrets: secrets.chain(in_files).collect(),
         summary: Some(project.to_string()),
+        files: project.files,
     })
 }
 

@@ -48,7 +48,7 @@ pub struct Draw {
 /// Maps seeds to runs.
 #[derive(Debug)]
 pub struct Space<'a> {
-    registry: &'a Registry,
+    pub(super) registry: &'a Registry,
     provider: Arc<dyn Provider>,
     dropped: Vec<Dropped>,
     wishes: Wishes,

@@ -116,11 +116,19 @@ impl Story {
     /// The most steps. With the two lines before them, they fill 15 lines.
     pub const STEPS_MAX: usize = 13;
 
+    /// The steps with their numbers and times. A fault is noted just after its effect, which must not seem to precede it.
+    pub(crate) fn numbered(&self) -> impl Iterator<Item = (u32, String, &Step)> {
+        self.steps.iter().zip(1..).scan(0, |latest, (step, number)| {
+            *latest = step.at_nanos.max(*latest);
+            Some((number, at(*latest), step))
+        })
+    }
+
     /// The story for a terminal.
     pub fn text(&self) -> String {
         let mut out = inert(&format!("{}: {}", self.target, self.title)) + "\n" + &inert(&self.needs);
-        for (step, number) in self.steps.iter().zip(1..) {
-            let _ = write!(out, "\n{number:>3}. {:>9}  {}", at(step.at_nanos), inert(&step.text));
+        for (number, time, step) in self.numbered() {
+            let _ = write!(out, "\n{number:>3}. {time:>9}  {}", inert(&step.text));
         }
         out
     }
@@ -141,8 +149,8 @@ impl Story {
             plain(&format!("{}: {}", self.target, self.title)),
             plain(&self.needs)
         );
-        for (step, number) in self.steps.iter().zip(1..) {
-            let _ = writeln!(out, "{number}. **{}** {}", at(step.at_nanos), plain(&step.text));
+        for (number, time, step) in self.numbered() {
+            let _ = writeln!(out, "{number}. **{time}** {}", plain(&step.text));
         }
         let _ = writeln!(out, "\nThis is the smallest run that was found to fail. It has {}.", self.size());
         if !self.experiments.is_empty() {
@@ -181,6 +189,14 @@ fn plain(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn time_never_runs_backwards() {
+        let step = |at_nanos, kind| Step { at_nanos, node: None, kind, text: String::new() };
+        let steps = vec![step(1_467_000_000, StepKind::Fault), step(1_466_000_000, StepKind::Loss)];
+        let story = Story { steps, ..Story::default() };
+        assert_eq!(story.text().matches("1.467 s").count(), 2, "{}", story.text());
+    }
 
     #[test]
     fn what_a_node_logged_stays_text_in_every_form() {

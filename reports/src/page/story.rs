@@ -26,9 +26,9 @@ pub(super) fn told(story: &Story, prefix: &str) -> Markup {
     let is_this_run = story.run == "." && prefix.is_empty();
     html! {
         p { b { (prose(&story.needs, false)) } }
-        div.scroll { table.story { tbody { @for (step, number) in story.steps.iter().zip(1..) { tr {
+        div.scroll { table.story { tbody { @for (number, time, step) in story.numbered() { tr {
             td.right.num.soft { (number) "." }
-            td.right.num style="white-space:nowrap" { (at(step.at_nanos)) }
+            td.right.num style="white-space:nowrap" { (time) }
             td style="white-space:normal;overflow-wrap:anywhere" { @match step.kind {
                 StepKind::Fault | StepKind::Anomaly => b { (prose(&step.text, is_this_run)) },
                 _ => (prose(&step.text, is_this_run)),

@@ -71,6 +71,8 @@ pub fn tests() -> Vec<Test> {
     vec![
         Test::new("a_story_tells_the_needed_fault_and_the_lost_bytes", a_story_is_true).needs(python),
         Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
+        Test::new("a_shared_start_changes_no_run", a_shared_start_changes_no_run).needs(python),
+        Test::new("symptoms_of_one_cause_count_once", symptoms_of_one_cause_count_once).nightly(),
         Test::new("a_story_follows_a_value_and_keeps_no_secret", a_value_is_followed).needs(python),
         Test::new("a_story_tells_of_an_answer_without_a_round_trip", an_answer_is_given_alone),
         Test::new("a_story_names_the_function_at_a_failpoint", a_function_is_named),
@@ -350,6 +352,51 @@ fn a_known_cause_hides_no_other() {
     assert_eq!(hunt("@needs:no-fault", 1), Json::from(format!("{SIGNATURE}@needs:pause")));
     hunt("@needs:pause", 0);
     assert_eq!(hunt("", 0), SIGNATURE);
+}
+
+/// `SQUALL_SNAPSHOTS=verify` ends the hunt with an error unless each run has the hash of one from the start.
+fn a_shared_start_changes_no_run() {
+    let project =
+        project(&format!("{LOAD}time_limit: 1s\nschedule: {{at: 200ms, fault: kill, for: 100ms}}\n"));
+    let dir = project.path();
+    // The first life's random number follows from the start's seed, and the second's from the run's.
+    let server = format!("import os\nprint('life', os.urandom(8).hex(), flush=True){SERVER}");
+    std::fs::write(dir.join("server.py"), server).expect("a file");
+    let report = command(dir, 0, &["hunt", "c.yaml", "--seeds", "3", "--parallel", "1"]).json;
+    assert_eq!(report["passed"], 3, "{report}");
+
+    let lives = |seed: u64, start: u64| {
+        let (store, provider) =
+            (format!("{seed}-{start}"), format!("{{simulated: {{start_seed: {start}}}}}"));
+        command(
+            dir,
+            0,
+            &["run", "c.yaml", "--seed", &seed.to_string(), "--provider", &provider, "--store", &store],
+        );
+        let mut grep = std::process::Command::new("grep");
+        let found = grep.args(["-rh", "^life"]).arg(only_run(&dir.join(store)).join("nodes")).output();
+        Vec::from_iter(String::from_utf8_lossy(&found.expect("grep").stdout).lines().map(str::to_owned))
+    };
+    let (one, other_seed, other_start) = (lives(1, 7), lives(2, 7), lives(1, 8));
+    assert!(one[0] == other_seed[0] && one[1] != other_seed[1], "{one:?} {other_seed:?}");
+    assert_ne!(one[0], other_start[0]);
+}
+
+fn symptoms_of_one_cause_count_once() {
+    let project = project(
+        "provider: simulated\nseed: 1\ntargets: [{raftkv: {bug: no-fsync}}]\nnodes: 1\nconcurrency: 2\nrate: 100\n\
+         workloads: [set, {register: {keys: 1}}]\nwarm_up: 200ms\ntime_limit: 1s\n\
+         schedule: {at: 500ms, fault: power-loss, for: 100ms}\n",
+    );
+    let words = "hunt c.yaml --seeds 8 --keep-going --no-guidance --time-limit 1h";
+    let done = finish(squall().current_dir(project.path()).args(words.split(' ')));
+    let said = |begin: &str| done.stderr.lines().filter(|line| line.starts_with(begin)).count();
+    assert!(
+        said("NEW ") == 1 && said("ALSO ") > 0 && done.stderr.contains("1 new finding"),
+        "{}",
+        done.stderr
+    );
+    assert_eq!(done.code, Some(1));
 }
 
 /// A run of a shipped system with a kill and a power loss, which fails only by its last check, has the same hash through

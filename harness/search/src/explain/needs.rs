@@ -18,6 +18,8 @@ use crate::shrink::reduce::with_only;
 /// The number of runs with a fault, and without it, in one round, and the most rounds.
 pub(super) const ROUND: u64 = 4;
 const ROUNDS: u64 = 6;
+/// If none of so many runs with a fault fails, the remaining rounds can hardly settle anything.
+const HOPELESS: u32 = 12;
 /// A fault is needed if runs that fail as often without it would differ as much with at most this probability.
 const CHANCE: f64 = 0.05;
 /// Branches begin this many nanoseconds before a fault.
@@ -67,7 +69,7 @@ pub(crate) async fn compare(
         } else if without.failed == 0 {
             lab.count(&branches(&failure.plan), &mut with).await?;
         }
-        if Need::of(with, without) != Need::Unsettled {
+        if Need::of(with, without) != Need::Unsettled || with.failed == 0 && with.runs >= HOPELESS {
             break;
         }
     }
@@ -102,6 +104,10 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u6
         match Need::of(*with, *without) {
             Need::Needed => Some(format!("needs {event} ({counts})")),
             Need::Unneeded => None,
+            Need::Unsettled if with.failed == 0 && with.runs > 0 => Some(format!(
+                "has {event}, and is too rare to tell whether it needs that (with other timings, 0 of {} runs fail)",
+                with.runs
+            )),
             Need::Unsettled => {
                 (with.runs > 0 && without.runs > 0).then(|| format!("may need {event} ({counts})"))
             }

@@ -7,6 +7,7 @@
 
 pub(crate) mod campaign_file;
 pub(crate) mod candidates;
+mod defaults;
 pub(crate) mod events;
 pub(crate) mod finer;
 mod flow;

@@ -11,6 +11,8 @@ use crate::lab::Failure;
 
 /// The number of parts into which the operations are cut at most.
 const PARTS_MAX: usize = 8;
+/// The longest list of a candidate. Further candidates may shorten it until it is fit for a campaign.
+const LISTED_MAX: usize = 600;
 
 /// The operations until the end of the main phase, each with its worker and its number in `only_operations`.
 fn numbered(Failure { plan, history, .. }: &Failure) -> Vec<(Op<'_>, usize, u64)> {
@@ -45,8 +47,7 @@ pub(super) fn candidates(failure @ Failure { plan, result, .. }: &Failure) -> Ve
             .filter(|(place, (op, ..))| decisive.contains(&op.index) || keeps(*place, op));
         let count =
             kept.filter_map(|(_, (_, worker, number))| Some(only.get_mut(*worker)?.insert(*number))).count();
-        // A long list would make the campaign unreadable.
-        if count < all.len() && count <= super::reduce::SMALL.1 {
+        if count < all.len() && count <= LISTED_MAX {
             let (mut plan, mut options): (RunPlan, _) = (plan.clone(), plan.simulation());
             options.only_operations = Some(only);
             plan.set_simulation(&options);

@@ -15,6 +15,7 @@ use squall_reports::text::counted;
 
 use super::campaign_file::as_written;
 use super::candidates::{Candidate, candidates, works};
+use super::defaults::Drawn;
 use super::{events, finer, operations, short};
 use crate::SearchObserver;
 use crate::lab::{Failure, Lab, Plans};
@@ -26,8 +27,10 @@ const BASELINE_FACTOR: u32 = 10;
 /// If this many first runs all end in a harness error, no further ones are tried.
 const BROKEN_MAX: u32 = 3;
 /// A run with more fault events or operations is not small yet, and its candidates get `PERSISTENCE` times the tries.
-pub(super) const SMALL: (u64, usize) = (3, 100);
-const PERSISTENCE: u32 = 4;
+const SMALL: (u64, usize) = (3, 100);
+const PERSISTENCE: (u32, u32) = (16, 4);
+/// With few fault events, a stage ends when it has gained nothing for this part of the time, and for so many runs.
+const STALLED: (u32, u32) = (10, 8);
 /// The most tries of each short run before the whole schedule is reduced, and how many whole runs they may cost.
 const SHORT_TRIES: (u32, u128) = (12, 4);
 /// A run of this length is repeated only if no short one fails.
@@ -54,12 +57,18 @@ pub(crate) async fn reduce(
     let share = |parts: u32| Some(Instant::now() + until.saturating_duration_since(Instant::now()) / parts);
     let (plan, result, history) = (stored.plan.clone(), stored.result.clone(), Arc::new(stored.history()?));
     let (best, expected) = (Failure { plan, result, history }, stored.findings());
-    let mut reduction = Reduction { lab, best, expected, tries: BTreeMap::new(), observer };
+    let (drawn, gained) = (Drawn::of(&stored.plan.target, lab.registry), (Instant::now(), 0));
+    let patience = until.saturating_duration_since(Instant::now()) / STALLED.0;
+    let mut reduction =
+        Reduction { lab, best, expected, drawn, tries: BTreeMap::new(), gained, patience, observer };
     // Repeating a long run costs more than several short ones, and is not needed if one of them fails.
     let is_long = length(&stored.plan) >= LONG.as_millis();
-    reduction.lab.deadline = share(2);
-    let begun = Instant::now();
-    let mut is_written = is_long && reduction.short_runs().await?;
+    let (begun, half) = (Instant::now(), share(2));
+    reduction.lab.deadline = share(10);
+    let mut is_written = is_long && reduction.short_runs(1).await?;
+    reduction.lab.deadline = half;
+    let has_one_kind = is_long && !is_written && reduction.one_kind().await?;
+    is_written = is_written || is_long && reduction.short_runs(SHORT_TRIES.0).await?;
     // A whole run costs at least two short ones. If there is no time for many, further short ones are the better chance.
     let batches = reduction.lab.runs.div_ceil(reduction.lab.parallel as u32);
     if !is_written
@@ -68,8 +77,9 @@ pub(crate) async fn reduce(
         && begun.elapsed() > Duration::from_secs(1)
     {
         reduction.lab.deadline = Some(until);
-        is_written = reduction.short_runs().await?;
+        is_written = reduction.short_runs(SHORT_TRIES.0).await?;
     }
+    is_written |= has_one_kind;
     if !is_written {
         // Without a failure there is nothing to write, so the time limit does not apply.
         reduction.lab.deadline = None;
@@ -77,7 +87,7 @@ pub(crate) async fn reduce(
             return Ok(None);
         };
         (reduction.best, reduction.lab.deadline) = (failure, share(2));
-        is_written = !is_long && reduction.short_runs().await?;
+        is_written = !is_long && reduction.short_runs(SHORT_TRIES.0).await?;
     }
     if !is_written {
         if reduction.lab.simulates() {
@@ -93,6 +103,7 @@ pub(crate) async fn reduce(
     // The last fifth of the time is for single operations, if there are still many.
     let settings_until = until - until.saturating_duration_since(Instant::now()) / 5;
     reduction.lab.deadline = Some(settings_until);
+    reduction.note_gain();
     while is_written && reduction.step(times).await? {}
     reduction.lab.deadline = Some(until);
     if is_written && reduction.lab.simulates() {
@@ -202,8 +213,12 @@ struct Reduction<'a, 'b> {
     lab: &'a mut Lab<'b>,
     best: Failure,
     expected: BTreeSet<Finding>,
+    drawn: Drawn,
     /// How often each candidate has passed, by its description.
     tries: BTreeMap<String, u32>,
+    /// When the last candidate was accepted, and after how many runs.
+    gained: (Instant, u32),
+    patience: Duration,
     observer: &'a dyn SearchObserver,
 }
 
@@ -221,14 +236,41 @@ impl Reduction<'_, '_> {
         Ok(self.with_schedule(events::plain_steps(&self.best.history, &self.best.plan, is_valid)?))
     }
 
+    fn note_gain(&mut self) {
+        self.gained = (Instant::now(), self.lab.runs);
+    }
+
+    /// Whether the story should not wait for further tries.
+    fn is_stalled(&self) -> bool {
+        events::count(&self.best.history) <= SMALL.0
+            && self.gained.0.elapsed() > self.patience
+            && self.lab.runs - self.gained.1 >= STALLED.1
+    }
+
+    /// Tries the whole run with a single kind of its faults, which leaves far fewer short runs to choose from. Returns whether
+    /// one has failed.
+    async fn one_kind(&mut self) -> anyhow::Result<bool> {
+        let plain = Failure { plan: self.plain_schedule()?, ..self.best.clone() };
+        let mut all = short::single_kinds(&plain);
+        all.retain(|it| works(&it.plan, self.lab.registry));
+        for batch in all.chunks(self.lab.parallel) {
+            if let Some(place) = self.try_all(batch.iter().map(|it| it.plan.clone()).collect()).await? {
+                self.observer.candidate_tried(&batch[place].what, 1, 1, true);
+                self.tries.clear();
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
     /// Tries the runs that have only the faults next to the anomaly and take a fraction of the time. Returns whether one has
     /// failed.
-    async fn short_runs(&mut self) -> anyhow::Result<bool> {
+    async fn short_runs(&mut self, rounds: u32) -> anyhow::Result<bool> {
         let plain = Failure { plan: self.plain_schedule()?, ..self.best.clone() };
         let mut all = short::candidates(&plain, self.lab.registry);
         all.retain(|it| length(&it.plan) * 2 <= length(&plain.plan) && works(&it.plan, self.lab.registry));
         let most = |it: &Candidate| (SHORT_TRIES.1 * length(&plain.plan) / length(&it.plan)) as u32;
-        let order = (0..SHORT_TRIES.0).flat_map(|nth| all.iter().map(move |it| (it, nth)));
+        let order = (0..rounds).flat_map(|nth| all.iter().map(move |it| (it, nth)));
         let tried = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
         let order: Vec<(&Candidate, u32)> =
             order.filter(|(it, nth)| (tried(it)..most(it)).contains(nth)).collect();
@@ -295,14 +337,18 @@ impl Reduction<'_, '_> {
     /// Tries the candidates that have had the fewest tries. Returns false if there is nothing left to try.
     async fn step(&mut self, times: u32) -> anyhow::Result<bool> {
         let (plan, history) = (&self.best.plan, &self.best.history);
-        let is_small = events::count(history) <= SMALL.0 && history.len() <= SMALL.1;
-        let most = if is_small { times } else { times * PERSISTENCE };
+        let most = match (events::count(history) <= SMALL.0, history.len() <= SMALL.1) {
+            (false, _) => times * PERSISTENCE.0,
+            (true, false) => times * PERSISTENCE.1,
+            (true, true) => times,
+        };
         let plain = self.plain_schedule()?;
         let mut all = Vec::from_iter(
             (plain.schedule != plan.schedule).then(|| Candidate { what: "plain steps".into(), plan: plain }),
         );
         all.extend(short::candidates(&self.best, self.lab.registry));
         all.extend(candidates(plan));
+        all.extend(self.drawn.candidates(plan, self.lab.registry));
         all.extend(finer::last(&self.best));
         let tries = |it: &Candidate| self.tries.get(&it.what).copied().unwrap_or(0);
         // A candidate that takes a fraction of the time gets that many times the tries.
@@ -316,7 +362,7 @@ impl Reduction<'_, '_> {
         // A branch would undo the candidate that removes the branches.
         let nth = |it: &Candidate| tries(it) * if it.what == finer::UNBRANCHED { 2 } else { 1 };
         let plans = batch.iter().map(|it| self.variant(&it.plan, nth(it))).collect();
-        if batch.is_empty() || self.lab.is_over() {
+        if batch.is_empty() || self.lab.is_over() || self.is_stalled() {
             return Ok(false);
         }
         let accepted = self.try_all(plans).await?;
@@ -348,8 +394,9 @@ impl Reduction<'_, '_> {
     /// Leaves single operations out of a run that has many. Their numbers only hold for this seed and these settings, so
     /// this comes last.
     async fn fewer_operations(&mut self, times: u32) -> anyhow::Result<()> {
-        let mut nth = 0;
-        while self.best.history.len() > SMALL.1 && nth < times && !self.lab.is_over() {
+        let (mut nth, unlisted) = (0, (self.best.clone(), self.expected.clone()));
+        self.note_gain();
+        while self.best.history.len() > SMALL.1 && nth < times && !self.lab.is_over() && !self.is_stalled() {
             let (before, expected, all) =
                 (self.best.clone(), self.expected.clone(), operations::candidates(&self.best));
             let mut accepted = None;
@@ -360,7 +407,7 @@ impl Reduction<'_, '_> {
                 };
                 accepted =
                     self.try_all(batch.iter().map(plan).collect()).await?.map(|place| &batch[place].what);
-                if accepted.is_some() {
+                if accepted.is_some() || self.is_stalled() {
                     break;
                 }
             }
@@ -370,9 +417,13 @@ impl Reduction<'_, '_> {
                     (self.best, self.expected) = (before, expected);
                     break;
                 }
-                Some(what) => self.observer.candidate_tried(what, 1, nth + 1, true),
+                Some(what) => self.observer.candidate_tried(what, 1, std::mem::take(&mut nth) + 1, true),
                 None => nth += 1,
             }
+        }
+        // A long list would make the campaign unreadable.
+        if self.best.plan.simulation().only_operations.iter().flatten().flatten().count() > SMALL.1 {
+            (self.best, self.expected) = unlisted;
         }
         Ok(())
     }
@@ -398,6 +449,7 @@ impl Reduction<'_, '_> {
             }
         }
         self.best = failure;
+        self.note_gain();
         Ok(Some(place))
     }
 }

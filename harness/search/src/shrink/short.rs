@@ -1,7 +1,7 @@
 //! The candidates that save the most: runs that end after the first anomaly, have only the faults next to it, or lack a
 //! whole kind of them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde_json::json;
@@ -70,6 +70,26 @@ pub(super) fn candidates(
         }
     }
     distinct
+}
+
+/// For each kind of fault that comes several times among others: the run with only that kind, the one nearest to the anomaly
+/// first. Such a run has as many chances to fail as before, which a short one lacks.
+pub(super) fn single_kinds(failure @ Failure { plan, history, .. }: &Failure) -> Vec<Candidate> {
+    let seen = Duration::from_nanos(first_anomaly(failure).saturating_sub(history.main_phase().0));
+    let mut kinds: BTreeMap<&str, Vec<StepPlan>> = BTreeMap::new();
+    plan.schedule.iter().for_each(|step| kinds.entry(&step.faults[0].name).or_default().push(step.clone()));
+    let mut kinds = Vec::from_iter(kinds);
+    kinds.retain(|(_, steps)| (2..plan.schedule.len()).contains(&steps.len()) && start(&steps[0]) <= seen);
+    // Of equally near ones, a kind that is always going on is the less likely cause.
+    kinds.sort_by_key(|(_, steps)| {
+        let edges = steps.iter().flat_map(|step| [start(step), start(step) + step.lasts]);
+        (edges.filter_map(|edge| seen.checked_sub(edge)).min().map(|gap| gap.as_secs()), steps.len())
+    });
+    let only = |(kind, schedule)| Candidate {
+        what: format!("only each {kind}"),
+        plan: RunPlan { schedule, ..plan.clone() },
+    };
+    kinds.into_iter().map(only).collect()
 }
 
 /// The sets of steps that are likely to be enough for an anomaly that is `seen` at that time of the main phase.

@@ -23,10 +23,17 @@ pub(crate) fn scratch_name(scratch: &Path) -> PathBuf {
     scratch.join(format!(".nearby-{}-{}", std::process::id(), NUMBER.fetch_add(1, Ordering::Relaxed)))
 }
 
-/// `plan` with a cluster that starts by `seed`, if it is simulated and has no such seed yet. Built-in targets keep their own
-/// starts, which cost little.
+/// `plan` with a cluster that starts by `seed`, if it is simulated and has no such seed yet. A shared start hides bugs of the
+/// start itself, so only systems whose description suggests a slow one get it. Measuring that would make runs depend on the
+/// machine.
 pub(crate) fn with_start_seed(mut plan: RunPlan, seed: u64, registry: &Registry) -> RunPlan {
-    if descriptions(registry).of(&plan.target).is_ok_and(|it| it.is_some()) {
+    let starts_slowly = descriptions(registry).of(&plan.target).ok().flatten().is_some_and(|loaded| {
+        let (roles, patience) = (&loaded.system.roles, loaded.system.variations.patience);
+        let has_steps =
+            roles.iter().any(|it| !it.definition.setup.is_empty() || it.definition.bootstrap.is_some());
+        roles.len() > 1 || has_steps || patience.ready_limit.is_some()
+    });
+    if starts_slowly {
         let mut options = plan.simulation();
         options.start_seed.get_or_insert(seed);
         plan.set_simulation(&options);

@@ -362,6 +362,9 @@ fn a_shared_start_changes_no_run() {
     // The first life's random number follows from the start's seed, and the second's from the run's.
     let server = format!("import os\nprint('life', os.urandom(8).hex(), flush=True){SERVER}");
     std::fs::write(dir.join("server.py"), server).expect("a file");
+    // Only a system with several roles or steps of its own is worth a shared start.
+    let target = TARGET.replace("db: {", "db: {setup: {command: [/bin/true]}, ");
+    std::fs::write(dir.join("target.yaml"), target).expect("a file");
     let report = command(dir, 0, &["hunt", "c.yaml", "--seeds", "3", "--parallel", "1"]).json;
     assert_eq!(report["passed"], 3, "{report}");
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
-use squall_history::{History, Note};
+use squall_history::{History, Note, Op, Outcome};
 use squall_reports::internal::{Step, StepKind, Story};
 use squall_reports::text::{duration, shorten};
 use squall_simulated::internal::{Traffic, Witnessed};
@@ -30,7 +30,10 @@ pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
         .map(|it| history.op(*it as usize));
     let said = anomaly.details.get("time").and_then(|time| time.as_u64());
     let said = said.or_else(|| Some((anomaly.details.get("at_seconds")?.as_f64()? * 1e9) as u64));
-    let seen = ops.map(|op| if op.end == u64::MAX { op.start } else { op.end }).max();
+    // When a client gave up on an operation says nothing, if the answer to another shows the anomaly.
+    let has_answer = ops.clone().any(|op| op.outcome == Outcome::Ok);
+    let is_open = |op: &Op<'_>| op.end == u64::MAX || has_answer && op.outcome == Outcome::Info;
+    let seen = ops.map(|op| if is_open(&op) { op.start } else { op.end }).max();
     said.max(seen).unwrap_or_else(|| end_of(history))
 }
 

@@ -14,7 +14,7 @@ use crate::slots::with_start_seed;
 const ADDABLE: [&str; 4] = ["kill", "pause", "partition", "power-loss"];
 
 /// So many consecutive seeds start their clusters alike. Not all do, because programs draw random numbers when they start.
-const SEEDS_PER_START: u64 = 64;
+const SEEDS_PER_START: u64 = 16;
 
 /// How to build a run. What the user fixed always comes from the current campaign.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -135,10 +135,11 @@ impl Story {
 
     /// How much smaller the smallest run is.
     pub(crate) fn size(&self) -> String {
-        let (events, operations) = (counted(self.events, "fault"), counted(self.operations, "operation"));
+        let (events, operations) =
+            (counted(self.events, "fault event"), counted(self.operations, "operation"));
         format!(
             "{events} and {operations}; the run that was found had {}",
-            counted(self.found_events, "fault")
+            counted(self.found_events, "fault event")
         )
     }
 
@@ -171,19 +172,21 @@ impl Story {
     }
 }
 
-/// Text that stays text in Markdown. GitHub would link `#12` to an issue and `@name` to a person, even when escaped.
+/// Text that stays text in Markdown. GitHub would link `#12` to an issue and `@name` to a person, even when escaped, but not
+/// within a code span.
 fn plain(text: &str) -> String {
-    let mut out = String::new();
+    let (mut out, mut is_code) = (String::new(), false);
     for c in inert(text).chars() {
-        match c {
-            '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '&' | '~' | '!' | '$' => {
-                out.extend(['\\', c])
-            }
-            '#' | '@' => out.extend([c, '\u{2060}']),
-            _ => out.push(c),
+        let belongs = "#@".contains(c) || is_code && c.is_ascii_alphanumeric();
+        if belongs != std::mem::replace(&mut is_code, belongs) {
+            out.push('`');
         }
+        if "\\`*_[]<>|&~!$".contains(c) {
+            out.push('\\');
+        }
+        out.push(c);
     }
-    out
+    out + if is_code { "`" } else { "" }
 }
 
 #[cfg(test)]
@@ -204,9 +207,7 @@ mod tests {
         let step = Step { at_nanos: 1_500_000_000, node: None, kind: StepKind::Log, text };
         let story = Story { steps: vec![step; Story::STEPS_MAX], ..Story::default() };
         assert!(story.text().lines().count() == 15 && !story.text().contains('\u{1b}'), "{}", story.text());
-        assert!(
-            story.markdown().contains("**1.500 s** n1 logs \\</section\\>\\<script\\>\\[a\\](b) @\u{2060}c")
-        );
+        assert!(story.markdown().contains("**1.500 s** n1 logs \\</section\\>\\<script\\>\\[a\\](b) `@c`"));
         let page = story.add_to(r#"<main id="main"><section id="why"></section></main>"#);
         assert!(!page.contains("<script>") && page.starts_with(r#"<main id="main"><section id="story">"#));
         assert_eq!(story.add_to(&page), page);

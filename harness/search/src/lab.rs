@@ -271,6 +271,11 @@ impl<'a> Lab<'a> {
             && (result.valid != Valid::Unknown || checks.peek().is_some() && checks.all(has_decided))
     }
 
+    /// A name for a folder that the caller removes.
+    pub fn scratch_folder(&self) -> PathBuf {
+        scratch_name(&self.scratch)
+    }
+
     fn job(&self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<Job> {
         Ok(Job::new(self.registry, plan, false, dir, self.provider.clone())?.with_any_faults())
     }

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 use squall_campaign::campaign::RunPlan;
+use squall_campaign::internal::descriptions;
 use squall_campaign::run::simulation;
 use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
@@ -26,9 +27,10 @@ use squall_simulated::{TRACE_FILE, Waiting};
 use crate::SearchObserver;
 use crate::deadline::Pace;
 use crate::rerun::Rerunner;
-use crate::stored::{Stored, findings};
+use crate::stored::{Stored, findings, has_roles};
 pub(crate) use branches::{Budget, deadline, origin};
 use compare::Comparison;
+pub(crate) use compare::changes_since;
 pub use fix::Conclusion;
 pub use inspect::StopAt;
 use listings::set_listings;
@@ -156,6 +158,10 @@ pub async fn replay(
     let mut stored = Stored::read(run)?;
     // A fix may add a file, so folders are first listed as they are now.
     set_listings(&mut stored.plan, Listings::new());
+    // It may also add a role, and the roles decide the number of nodes.
+    if has_roles(&stored.plan, registry) {
+        stored.plan.nodes = descriptions(registry).nodes_needed(&stored.plan.target);
+    }
     let mut plan = plan(registry, &stored, options)?;
     let runs = Rerunner::new(registry, &options.store, "replay", &plan.provider, stop.clone(), observer)?;
     let summary = ReplaySummary {

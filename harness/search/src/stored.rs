@@ -30,6 +30,12 @@ pub(crate) struct Stored {
 /// A check's name and an anomaly type. Two failures count as the same if both parts match.
 pub(crate) type Finding = (String, String);
 
+/// Whether a plan's target is described by roles.
+pub(crate) fn has_roles(plan: &RunPlan, registry: &squall_campaign::Registry) -> bool {
+    let loaded = squall_campaign::internal::descriptions(registry).of(&plan.target).ok().flatten();
+    loaded.is_some_and(|it| !it.system.named_roles().is_empty())
+}
+
 impl Stored {
     /// Reads a run's folder.
     pub fn read(path: &Path) -> anyhow::Result<Stored> {

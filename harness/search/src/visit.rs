@@ -9,7 +9,7 @@ use squall_engine::Stop;
 use squall_simulated::internal::{VISIT_OUTPUT, Visit, Visited};
 
 use crate::SearchObserver;
-use crate::replay::origin;
+use crate::replay::{changes_since, origin};
 use crate::rerun::Rerunner;
 use crate::stored::Stored;
 
@@ -76,6 +76,10 @@ pub async fn visit(
     plan.set_simulation(&simulation);
     let mut runs = Rerunner::new(registry, &look.store, "visit", &plan.provider, stop.clone(), observer)?;
     let (result, dir) = (runs.once(&plan, false).await?, runs.latest());
+    if let Some(changes) = changes_since(&stored.dir, &dir) {
+        observer
+            .replay_note(&format!("warning: this may be another run than the stored one, because {changes}"));
+    }
     let output =
         String::from_utf8_lossy(&std::fs::read(dir.join(VISIT_OUTPUT)).unwrap_or_default()).into_owned();
     let Some(Visited { status }) = Visited::of(&dir) else {

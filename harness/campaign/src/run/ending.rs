@@ -32,6 +32,9 @@ pub(super) struct Ending {
     /// The verdict of the client's own model.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub model: Option<Verdict>,
+    /// Folders with data that the run's power losses could not reach.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub stray: Vec<String>,
     /// The size of a torn frame that the note has replaced, and the reader's words for it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub torn: Option<(u64, String)>,

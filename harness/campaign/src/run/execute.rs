@@ -165,6 +165,7 @@ fn close_log(
     // A log without a header is not one that `analyze` could judge.
     if let Some(header) = history.run.as_deref() {
         ending.required_faults = Some(options.faults.clone()).filter(|faults| *faults != fault_kinds(header));
+        ending.stray = super::stray::folders(dir, &history);
         ending.torn = (skipped.bytes > 0).then(|| (skipped.bytes, skipped.reason.clone()));
         if let Some(Err(e)) = ending.note(&history).map(|note| end.append(note)) {
             ending.error.get_or_insert(format!("{} cannot be completed: {e}", log.display()));
@@ -232,6 +233,8 @@ fn judge_log(
     {
         *command = super::target_folder::restore(command, dir);
     }
+    let stray = super::stray::warning(&ending.stray, &history);
+    history.notes.extend(stray);
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
     let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, judge_limit(options))?;
     if Properties::has_model(&history) {

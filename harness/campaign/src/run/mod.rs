@@ -19,6 +19,7 @@ mod runner;
 pub(crate) mod scrub;
 mod shared_start;
 pub mod simulation;
+mod stray;
 mod target_folder;
 mod watch;
 

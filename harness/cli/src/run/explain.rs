@@ -57,8 +57,12 @@ pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result
             squall_search::internal::explain(registry, &run, &options, stop, &Console).await?;
         let Some(mut story) = story else { return Ok(Exit::Unknown) };
         if let Some(to) = &to {
-            export(registry, &folder, &story, to)?;
-            say(&format!("bug report: {}", to.join("README.md").display()));
+            export(registry, (&folder, &story), (to, &options.store), stop).await?;
+            let report = to.join("README.md");
+            say(&format!(
+                "bug report: {}; read the folder for secrets before you publish it",
+                report.display()
+            ));
         }
         match format {
             Format::Human => print(&(story.text() + "\n")).map(|()| print_paths(&story, &folder))?,

@@ -20,6 +20,9 @@ use crate::args::{Format, ReplayArgs};
 use crate::output::{print, print_json, quietly, say};
 use crate::{Exit, Refused, Registry, exit};
 
+/// The exit code of a command that SIGKILL has ended.
+const KILLED: u32 = 128 + 9;
+
 /// The flags for simulated runs.
 pub(crate) fn replay_flags() -> [Arg; 9] {
     let flag = |name: &'static str, value: &'static str, help: &'static str| {
@@ -86,7 +89,9 @@ fn look_inside(registry: &Registry, args: &ReplayArgs, look: &Look) -> anyhow::R
             }
         }
         if sight.code != 0 {
-            say(&format!("the command ended with {}", sight.code));
+            let hint =
+                if sight.code == KILLED { ": it was killed, perhaps by a fault of the run" } else { "" };
+            say(&format!("the command ended with {}{hint}", sight.code));
         }
         say(&format!("the nodes' files: {}", sight.nodes.display()));
         Ok(if sight.code == 0 { Exit::Valid } else { Exit::Invalid })

@@ -146,6 +146,13 @@ fn a_story_is_true() {
     assert!(!dir.join(file(at + 1000)).exists());
     assert_eq!(visit(at + 1000, &["--exec", "hostname; ls"])["output"], "db\n");
 
+    // Another server makes another run, which must not be handed on with this story.
+    std::fs::write(dir.join("server.py"), format!("import json{SERVER}")).expect("a file");
+    let refused = command(dir, 254, &["explain", &run.to_string_lossy(), "--export", "stale"]).stderr;
+    assert!(refused.contains("server.py changed") && !dir.join("stale").exists(), "{refused}");
+    let warned = command(dir, 0, &["replay", smallest, "--at", "100ms"]).stderr;
+    assert!(warned.contains("another run than the stored one"), "{warned}");
+
     // The export needs nothing of the project.
     let elsewhere = tempfile::tempdir().expect("a folder");
     std::fs::rename(dir.join("out"), elsewhere.path().join("bug")).expect("own folder");
@@ -357,7 +364,7 @@ fn a_known_cause_hides_no_other() {
 /// `SQUALL_SNAPSHOTS=verify` ends the hunt with an error unless each run has the hash of one from the start.
 fn a_shared_start_changes_no_run() {
     let project =
-        project(&format!("{LOAD}time_limit: 1s\nschedule: {{at: 200ms, fault: kill, for: 100ms}}\n"));
+        project(&format!("{LOAD}time_limit: 1s\nschedule: {{at: 200ms, fault: kill, for: 700ms}}\n"));
     let dir = project.path();
     // The first life's random number follows from the start's seed, and the second's from the run's.
     let server = format!("import os\nprint('life', os.urandom(8).hex(), flush=True){SERVER}");
@@ -395,7 +402,7 @@ fn symptoms_of_one_cause_count_once() {
     let done = finish(squall().current_dir(project.path()).args(words.split(' ')));
     let said = |begin: &str| done.stderr.lines().filter(|line| line.starts_with(begin)).count();
     assert!(
-        said("NEW ") == 1 && said("ALSO ") > 0 && done.stderr.contains("1 new finding"),
+        said("NEW  ") == 1 && said("ALSO ") > 0 && done.stderr.contains("1 new finding"),
         "{}",
         done.stderr
     );

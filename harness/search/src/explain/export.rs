@@ -8,11 +8,14 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use squall_campaign::internal::{Loaded, descriptions, masked, remove_tree};
 use squall_campaign::{Refused, Registry};
+use squall_engine::Stop;
 use squall_reports::internal::Story;
 use squall_reports::text::inert;
 use squall_simulated::Inputs;
 
 use super::logs;
+use super::secrets::Secrets;
+use crate::replay::changes_since;
 use crate::shrink::campaign_file::with_target;
 use crate::stored::Stored;
 
@@ -25,8 +28,14 @@ const SOURCE: &str = "services are built or configured from it, and it may hold 
 /// A larger file of the description's folder is named instead of copied.
 const FILE_MAX: u64 = 16 << 20;
 
-/// Creates the folder `to` for the story of the run in `run`.
-pub fn export(registry: &Registry, run: &Path, story: &Story, to: &Path) -> anyhow::Result<()> {
+/// Creates the folder `to` for the story of the run in `run`. Its smallest run is repeated in `store`, because the files that
+/// are copied must still be those of the story.
+pub async fn export(
+    registry: &Registry,
+    (run, story): (&Path, &Story),
+    (to, store): (&Path, &Path),
+    stop: &Stop,
+) -> anyhow::Result<()> {
     let smallest = Stored::read(&run.join(&story.run))?;
     let campaign = fs::read_to_string(smallest.dir.join(CAMPAIGN)).map_err(|_| {
         Refused(format!(
@@ -34,8 +43,24 @@ pub fn export(registry: &Registry, run: &Path, story: &Story, to: &Path) -> anyh
             run.display()
         ))
     })?;
-    // Reading the description tells squall its secrets.
-    smallest.plan.spec(registry, PathBuf::new())?;
+    // This also tells squall the description's secrets.
+    let mut lab = super::lab_in(store, registry, &smallest, stop)?;
+    let again = lab.scratch_folder();
+    let repeated = lab.keep(&smallest.plan, again.clone()).await;
+    let changes = changes_since(&smallest.dir, &again);
+    remove_tree(&again).ok();
+    if let Some(changes) =
+        changes.filter(|_| !repeated.as_ref().is_ok_and(|it| it.hash == smallest.result.hash))
+    {
+        return Err(Refused(format!(
+            "--export: the story is of another system, because {changes}; undo that, or add `--again`"
+        ))
+        .into());
+    }
+    anyhow::ensure!(
+        repeated?.hash.is_some(),
+        "nothing was exported, because the smallest run was not repeated to its end"
+    );
     let loaded = descriptions(registry).of(&smallest.plan.target)?;
     fs::create_dir(to).map_err(|e| {
         Refused(format!("--export: {} cannot be created: {e}; name a new folder", to.display()))
@@ -55,12 +80,7 @@ fn fill(
     story: &Story,
     to: &Path,
 ) -> anyhow::Result<()> {
-    let write = |name: &Path, bytes: &[u8]| {
-        let path = to.join(name);
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(path, without_secrets(bytes)))
-    };
+    let (mut secrets, mut copies) = (Secrets::default(), Vec::new());
     let read: Vec<PathBuf> =
         Inputs::of(&smallest.dir).unwrap_or_default().files.into_keys().map(PathBuf::from).collect();
     let (description, mut missing, mut changed) =
@@ -90,15 +110,27 @@ fn fill(
                 Some(why) => missing.push(format!("{}: {why}", copy.display())),
                 None => {
                     let bytes = fs::read(&file)?;
-                    changed.extend((without_secrets(&bytes) != bytes).then(|| copy.display().to_string()));
-                    write(&copy, &bytes)?;
-                    fs::set_permissions(to.join(&copy), file.metadata()?.permissions())?;
+                    let ending = name.extension().unwrap_or_default().to_string_lossy();
+                    secrets.add_settings(std::str::from_utf8(&bytes).unwrap_or_default(), &ending);
+                    copies.push((copy, bytes, file.metadata()?.permissions()));
                 }
             }
         }
         campaign = with_target(&campaign, &smallest.plan.target, &format!("./{SYSTEM}/{}", name.display()));
     }
-    changed.extend((masked(&campaign) != campaign).then(|| CAMPAIGN.to_owned()));
+    let write = |name: &Path, bytes: &[u8]| {
+        let path = to.join(name);
+        path.parent()
+            .map_or(Ok(()), fs::create_dir_all)
+            .and_then(|()| fs::write(path, secrets.blanked(bytes)))
+    };
+    for (copy, bytes, permissions) in copies {
+        changed.extend((secrets.blanked(&bytes) != bytes).then(|| copy.display().to_string()));
+        write(&copy, &bytes)?;
+        fs::set_permissions(to.join(&copy), permissions)?;
+    }
+    changed
+        .extend((secrets.blanked(campaign.as_bytes()) != campaign.as_bytes()).then(|| CAMPAIGN.to_owned()));
     write(CAMPAIGN.as_ref(), campaign.as_bytes())?;
     for name in ["report.html", "story.json", "inputs.json"]
         .into_iter()
@@ -110,14 +142,6 @@ fn fill(
         write(&Path::new("logs").join(&log.node).join(&log.name), &log.read())?;
     }
     Ok(write("README.md".as_ref(), report(story, &campaign, &missing, &changed).as_bytes())?)
-}
-
-/// Text with an `x` for each byte of a secret. Unlike asterisks, these are a valid value in any language, so the system still
-/// runs.
-fn without_secrets(bytes: &[u8]) -> Vec<u8> {
-    let Ok(text) = std::str::from_utf8(bytes) else { return bytes.to_owned() };
-    let blanked = masked(text);
-    bytes.iter().zip(blanked.bytes()).map(|(byte, blank)| if *byte == blank { blank } else { b'x' }).collect()
 }
 
 /// Why a file of the description's folder is not handed on.

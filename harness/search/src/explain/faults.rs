@@ -6,7 +6,7 @@ use squall_checkers::run::{Window, leader_at, reigns, windows};
 use squall_history::{History, Note, Op, Outcome};
 use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, duration, shorten};
-use squall_simulated::internal::{Cut, FileLoss, LostReply};
+use squall_simulated::internal::{Cut, FileLoss, Loss, LostReply};
 
 use super::exchanges::gist;
 use super::operations::writes;
@@ -29,8 +29,9 @@ fn victims(history: &History, nodes: &[String], time: u64) -> String {
     names.collect::<Vec<_>>().join(", ")
 }
 
-/// The injections that are tested and told: the last ones up to the time `until`, or all if there are few.
-pub(super) fn nearest(history: &History, until: u64) -> Vec<Window<'_>> {
+/// The injections that are tested and told: all if there are few, or else the last ones up to the time `until`, and the first
+/// after the time `since`, because a value that it has destroyed may be missed much later.
+pub(super) fn nearest(history: &History, (since, until): (u64, u64)) -> Vec<Window<'_>> {
     let mut all = windows(history);
     // If no fault has a proven effect, only an experiment can show that none is needed.
     if all.iter().any(|window| window.effective() != Some(false)) {
@@ -39,7 +40,11 @@ pub(super) fn nearest(history: &History, until: u64) -> Vec<Window<'_>> {
     if all.len() > NEAREST {
         all.retain(|window| window.from() <= until);
     }
-    all.split_off(all.len().saturating_sub(NEAREST))
+    let mut last = all.split_off(all.len().saturating_sub(NEAREST));
+    if let Some(first) = all.into_iter().find(|window| window.from() >= since) {
+        last[0] = first;
+    }
+    last
 }
 
 /// An injection in a few words.
@@ -55,7 +60,7 @@ pub(super) fn event(history: &History, window: &Window<'_>) -> String {
 impl Teller<'_> {
     pub(super) fn faults(&mut self) {
         let history = self.history;
-        let (all, near) = (windows(history), nearest(history, self.until));
+        let (all, near) = (windows(history), nearest(history, (self.since, self.until)));
         for window in all {
             let rank = if near.iter().any(|it| it.begin.id == window.begin.id) { 0 } else { 7 };
             let hits: Vec<_> = parts(history, &window).collect();
@@ -119,11 +124,17 @@ impl Teller<'_> {
                 it.kind == "exit" && it.node.as_ref() == Some(&node) && (written..at).contains(&it.time)
             };
             let name = name.split_once("/data/").map_or(&**name, |(_, within)| within);
+            let is_between = |it: &&Loss| {
+                it.node == usize::from(*host) && (written..at).contains(&self.since_origin(it.at))
+            };
+            let mut lost = witnessed.losses.iter().filter(is_between).flat_map(|it| &it.files);
+            let had = match lost.rfind(|it| it.name == name).and_then(|it| it.after) {
+                Some(left) if left == *size => continue,
+                Some(left) => format!("the power loss had left {left}"),
+                None => format!("it had {before} after the last write, at {}", text::at(written)),
+            };
             if at <= self.until && history.notes.iter().any(ended) && told.insert(*host) {
-                let text = format!(
-                    "After its restart, {node} itself cuts `{name}` to {size} bytes; it had {before} after the last write, at {}.",
-                    text::at(written)
-                );
+                let text = format!("After its restart, {node} itself cuts `{name}` to {size} bytes; {had}.");
                 self.add(if told.len() <= 2 { 2 } else { 5 }, at, Some(node), StepKind::Cut, text);
             }
         }

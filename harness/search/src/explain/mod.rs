@@ -8,6 +8,7 @@ mod logs;
 pub(crate) mod needs;
 mod operations;
 mod quotes;
+mod secrets;
 pub(crate) mod siblings;
 mod tell;
 mod waits;
@@ -169,7 +170,10 @@ impl Inquiry<'_> {
         Smallest { failure, expected }: &Smallest,
     ) -> anyhow::Result<Option<Story>> {
         let (Failure { history, plan, .. }, found) = (failure, &self.stored.dir);
-        let tested = faults::nearest(history, finer::first_anomaly(failure));
+        let anomalies = failure.result.checks.values().flat_map(|check| &check.anomalies);
+        let first = anomalies.min_by_key(|it| time_of(history, it));
+        let since = first.map_or(0, |it| tell::start_of(history, it));
+        let tested = faults::nearest(history, (since, finer::first_anomaly(failure)));
         if lab.simulates() {
             // Experiments begin at snapshots, which must repeat this run.
             let (deadline, begun) = (lab.deadline.take(), Instant::now());
@@ -208,8 +212,11 @@ impl Inquiry<'_> {
             return Ok(None);
         };
         let kept = crate::stored::history(&dir)?;
+        let original = self.stored.history()?;
         let (all, events, found_events) =
-            (windows(history), events::count(history), events::count(&self.stored.history()?));
+            (windows(history), events::count(history), events::count(&original));
+        // The run's verdict counts a failpoint or a `rotate` once, however often it has struck.
+        let unit = if found_events == windows(&original).len() as u64 { "fault" } else { "fault event" };
         let times = std::iter::once(history.phase_start("warm-up").unwrap_or(0))
             .chain([time_of(history, anomaly)])
             .chain(all.iter().flat_map(|window| [window.from(), window.to()]))
@@ -241,7 +248,7 @@ impl Inquiry<'_> {
             needs: needs::sentence(
                 &experiments,
                 all.iter().filter(|it| it.effective() != Some(false)).count().max(tested.len()),
-                found_events.saturating_sub(events),
+                (found_events.saturating_sub(events), unit),
             ),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),
             same_cause_as: None,

@@ -96,8 +96,8 @@ pub(super) async fn experiments(
     Ok(experiments)
 }
 
-/// What the experiments show about a run with `injections` faults, which lacks `others` of the run that was found.
-pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u64) -> String {
+/// What the experiments show about a run with `injections` faults, which lacks so many `others` of the run that was found.
+pub(super) fn sentence(experiments: &[Experiment], injections: usize, (others, unit): (u64, &str)) -> String {
     let clause = |Experiment { event, with, without, .. }: &Experiment| {
         let lacking = format!("{} of {}", without.failed, without.runs);
         let counts = format!("{} of {} runs fail with it, {lacking} without", with.failed, with.runs);
@@ -129,7 +129,7 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, others: u6
     if others > 0 && injections > 0 {
         clauses.push(format!(
             "it fails without the other {}",
-            if others == 1 { "fault".to_owned() } else { format!("{others} faults") }
+            if others == 1 { unit.to_owned() } else { counted(others, unit) }
         ));
     }
     format!("It {}.", clauses.join("; "))

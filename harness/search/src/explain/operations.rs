@@ -286,10 +286,11 @@ impl Teller<'_> {
     fn refusals(&mut self, told: &[Op<'_>]) {
         let (history, from, mut seen) = (self.history, self.trouble_begins(), BTreeSet::new());
         let mut firsts = Vec::new();
-        for op in history.ops().filter(|op| op.outcome == Outcome::Fail) {
+        for op in history.ops().filter(|op| op.outcome != Outcome::Ok) {
             let Some(meta) = history.meta(op.index as usize) else { continue };
             let is_own = meta.row.as_deref().is_some_and(|row| OWN_ERRORS.contains(&row));
             if let Some(error) = meta.error.as_deref().filter(|error| !is_own && seen.insert(template(error)))
+                && op.outcome == Outcome::Fail
                 && (from..=self.until.saturating_add(SOON_AFTER)).contains(&op.end)
                 && told.iter().all(|it| it.index != op.index)
                 && (told.is_empty() || told.iter().any(|it| it.key == op.key))

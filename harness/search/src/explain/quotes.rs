@@ -91,14 +91,14 @@ impl Teller<'_> {
         // What a node has said word for word at its first start is no news.
         let start = self.history.phase_start("warm-up").unwrap_or(0).min(from);
         let usual: BTreeSet<_> =
-            all.iter().take_while(|it| it.at < start).map(|it| (&it.node, &it.text)).collect();
+            all.iter().take_while(|it| it.at < start).map(|it| (&it.node, timeless(&it.text))).collect();
         let is_special = |line: &Line| siblings.is_only_in_failing(line.template);
         let takes_part = |line: &Line| involved.contains(&*line.node);
         let mut seen = BTreeSet::new();
         let lines = all.iter().enumerate().rev().filter(|(_, line)| {
             let is_news = line.at >= from
                 && line.text.split(' ').count() > 2
-                && !usual.contains(&(&line.node, &line.text));
+                && !usual.contains(&(&line.node, timeless(&line.text)));
             let is_telling = takes_part(line) || siblings.contrast(line.template) >= CONTRAST;
             line.at <= self.until
                 && (is_special(line) || is_news && is_telling)
@@ -128,4 +128,10 @@ impl Teller<'_> {
         };
         first.into_iter().chain(again).map(quote).collect()
     }
+}
+
+/// The words of a line other than times of day and process ids, which differ at each start.
+fn timeless(line: &str) -> Vec<&str> {
+    let is_stamp = |word: &str| word.starts_with(|c: char| c.is_ascii_digit()) && word.contains(':');
+    line.split(' ').filter(|word| !is_stamp(word) && !word.starts_with("pid=")).collect()
 }

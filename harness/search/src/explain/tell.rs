@@ -37,6 +37,12 @@ pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
     said.max(seen).unwrap_or_else(|| end_of(history))
 }
 
+/// When the first operation of an anomaly begins, or else when the anomaly shows.
+pub(super) fn start_of(history: &History, anomaly: &Anomaly) -> u64 {
+    let ops = anomaly.operations.iter().filter(|it| (**it as usize) < history.len());
+    ops.map(|it| history.op(*it as usize).start).min().unwrap_or_else(|| time_of(history, anomaly))
+}
+
 fn end_of(history: &History) -> u64 {
     history.phase_start("end").unwrap_or_else(|| squall_checkers::run::span(history).1)
 }
@@ -46,6 +52,8 @@ pub(super) struct Teller<'a> {
     pub history: &'a History,
     pub witnessed: &'a Witnessed,
     pub traffic: Option<&'a Traffic>,
+    /// When the anomaly's first operation begins.
+    pub since: u64,
     /// When the anomaly shows.
     pub until: u64,
     /// Whether a step has a lost reply that concerns the anomaly. Other lost replies would only distract from it.
@@ -61,7 +69,9 @@ pub(super) fn steps(
     siblings: &Siblings,
 ) -> Vec<Step> {
     let (witnessed, until) = (&Witnessed::of(dir).unwrap_or_default(), time_of(history, anomaly));
-    let mut teller = Teller { history, witnessed, traffic, until, has_told_loss: false, facts: Vec::new() };
+    let since = start_of(history, anomaly);
+    let mut teller =
+        Teller { history, witnessed, traffic, since, until, has_told_loss: false, facts: Vec::new() };
     teller.faults();
     teller.losses();
     teller.cuts();

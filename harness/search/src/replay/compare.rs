@@ -45,15 +45,11 @@ impl Comparison {
             }
         };
         let keys = description_changes(stored, again);
-        let described =
-            (!keys.is_empty()).then(|| format!("the description has changed in `{}`", keys.join("`, `")));
         Some(Comparison {
             same: before == now,
             other_test: keys.iter().any(|key| key == "test"),
             text,
-            changes: inputs
-                .as_ref()
-                .map(|(before, now)| described.into_iter().chain(before.changes(now)).collect()),
+            changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs
                 .as_ref()
                 .map(|(before, now)| Differences::between(before, now))
@@ -106,6 +102,18 @@ impl Comparison {
             suspects => format!("no file that the run reads has changed, but {}", named(&suspects)),
         })
     }
+}
+
+fn changes(keys: &[String], (before, now): &(Inputs, Inputs)) -> Vec<String> {
+    let described =
+        (!keys.is_empty()).then(|| format!("the description has changed in `{}`", keys.join("`, `")));
+    described.into_iter().chain(before.changes(now)).collect()
+}
+
+/// What has changed between a stored run and a repetition of it or of its beginning, for people.
+pub(crate) fn changes_since(stored: &Path, again: &Path) -> Option<String> {
+    let all = changes(&description_changes(stored, again), &Inputs::of(stored).zip(Inputs::of(again))?);
+    (!all.is_empty()).then(|| named(&all))
 }
 
 /// What the programs of these runs have done that no seed controls.

@@ -6,6 +6,7 @@ use std::time::Duration;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
+use squall_engine::described::UNTESTED;
 use squall_reports::RunOutcome;
 use squall_reports::text::{counted, shorten};
 use squall_simulated::Summary;
@@ -131,6 +132,10 @@ impl Replay<'_> {
         let hidden = search.doubt.as_ref().filter(|_| search.may_be_hidden());
         let hidden = hidden
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
+        let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);
+        let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
+        let untested = new.find_map(|it| it.strip_prefix(UNTESTED));
+        let untested = untested.map(|what| format!("less is tested than before: {what}"));
         let doubt = if self.runs.is_interrupted() {
             Some("the search was interrupted")
         } else if hidden.is_some() {
@@ -139,6 +144,8 @@ impl Replay<'_> {
             Some(
                 "the description's `test` has changed, and may only check less. Verify the fix with the test that failed",
             )
+        } else if untested.is_some() {
+            untested.as_deref()
         } else if !changed {
             Some("no program is known to have changed, so the failure may only be hidden")
         } else if runs_before == 0 {

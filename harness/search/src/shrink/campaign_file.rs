@@ -10,7 +10,7 @@ use squall_campaign::{Refused, Registry};
 use squall_engine::units::format_duration;
 
 use super::flow::{flow, pairs};
-use crate::stored::Finding;
+use crate::stored::{Finding, has_roles};
 
 /// Renders the campaign, without the values that are defaults. It expects the anomalies in `goal`.
 pub(crate) fn campaign(
@@ -20,15 +20,21 @@ pub(crate) fn campaign(
     registry: &Registry,
 ) -> anyhow::Result<String> {
     let (plan, mut workload) = (&plan.with_absolute_paths(), plan.workload.clone());
-    let short = render(plan, &workload, goal, tries);
+    let nodes = (!has_roles(plan, registry)).then_some(plan.nodes);
+    let short = render((plan, nodes), &workload, goal, tries);
     if first_plan(&short, registry).is_ok_and(|read| read.consistency == plan.consistency) {
         return Ok(short);
     }
     workload.options["consistency"] = plan.consistency.clone().into();
-    Ok(render(plan, &workload, goal, tries))
+    Ok(render((plan, nodes), &workload, goal, tries))
 }
 
-fn render(plan: &RunPlan, workload: &Choice, goal: &BTreeSet<Finding>, (found, times): (u32, u32)) -> String {
+fn render(
+    (plan, nodes): (&RunPlan, Option<u32>),
+    workload: &Choice,
+    goal: &BTreeSet<Finding>,
+    (found, times): (u32, u32),
+) -> String {
     let anomalies: BTreeSet<&String> = goal.iter().map(|(_, kind)| kind).collect();
     let mut expect = json!({ "invalid": anomalies });
     if found < times {
@@ -49,7 +55,7 @@ fn render(plan: &RunPlan, workload: &Choice, goal: &BTreeSet<Finding>, (found, t
         ("provider", has_provider.then(|| json!(plan.provider))),
         ("seed", Some(plan.seed.into())),
         ("targets", Some(json!([choice(&plan.target)]))),
-        ("nodes", Some(plan.nodes.into())),
+        ("nodes", nodes.map(Json::from)),
         ("workloads", Some(json!([choice(workload)]))),
         ("concurrency", unless(plan.workers.into(), default.concurrency.workers(plan.nodes).into())),
         ("rate", (plan.rate != default.rate).then_some(rate)),

@@ -53,6 +53,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("sabotage_a_backlog_is_no_loss", a_backlog_is_no_loss),
         Test::new("sabotage_a_refused_audit_proves_nothing", a_refused_audit_proves_nothing),
         Test::new("sabotage_a_weaker_test_is_no_fix", a_weaker_test_is_no_fix),
+        Test::new("sabotage_data_beyond_the_disk_is_no_fix", data_beyond_the_disk_is_no_fix),
         Test::new("secrets_stay_out_of_simulated_runs", || secrets::stay_out("simulated")),
         clusters("secrets_stay_out_of_local_runs", || secrets::stay_out("local")),
     ];
@@ -182,6 +183,33 @@ fn a_weaker_test_is_no_fix() {
     expect(&project.squall("replay old/latest --nearby 8"), 1, &["8 of 8"]);
     describe("true");
     expect(&project.squall("replay old/latest --nearby 8"), 2, &["`test` has changed"]);
+}
+
+fn data_beyond_the_disk_is_no_fix() {
+    let project = Project::new("roles", "commands", "sound");
+    // The first life writes a file without a flush, and a later one ends if that is gone.
+    let describe = |file: &str, more: &str| {
+        let life = format!(
+            "if [ -e flag ]; then [ -s {file} ] || exit 1; else touch flag; sync; echo 1 > {file}; fi; sleep 900"
+        );
+        project
+            .write("target.yaml", &format!("name: q\nroles: {{db: {{command: [sh, -c, '{life}']}}{more}}}"));
+    };
+    project.write(
+        "c.yaml",
+        "provider: simulated\ntargets: [./target.yaml]\ntime_limit: 1s\nschedule: {at: 0s, fault: power-loss, on: db, for: 100ms}",
+    );
+    describe("value", "");
+    expect(&project.squall("run c.yaml --store old"), 1, &["ended by itself"]);
+    expect(&project.squall("replay old/latest --nearby 8"), 1, &["8 of 8"]);
+    // A replay also follows a description that has gained a role.
+    describe("/var/lib/value", ", idle: {command: [sleep, \"900\"]}");
+    expect(
+        &project.squall("run c.yaml"),
+        0,
+        &["not tested: a power loss does not reach the files in /var/lib:"],
+    );
+    expect(&project.squall("replay old/latest --nearby 8"), 2, &["less is tested than before"]);
 }
 
 fn a_backlog_is_no_loss() {

@@ -1,0 +1,59 @@
+//! Finds the files that a power loss cannot change, because a node has written them outside its faulty disk.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use squall_engine::described::UNTESTED;
+use squall_history::{History, Note};
+
+/// What every power loss measures.
+const MEASURED: &str = "discarded_bytes";
+/// Folders and endings of files that hold no data which must survive.
+const PASSING: [&str; 8] = ["log", "logs", "run", "tmp", "cache", ".cache", "__pycache__", "dev"];
+const PASSING_ENDINGS: [&str; 3] = ["pid", "lock", "pyc"];
+/// The most folders that are named, and the deepest level that is searched.
+const NAMED: usize = 3;
+const DEPTH_MAX: usize = 12;
+
+/// The folders with such files on the nodes of the run in `dir` that have lost power.
+pub(super) fn folders(dir: &Path, history: &History) -> Vec<String> {
+    let losses = history.faults.iter().filter(|it| it.evidence.contains_key(MEASURED));
+    let hits = history.notes.iter().filter(|it| it.data.contains_key(MEASURED));
+    let nodes = losses.flat_map(|it| &it.nodes).chain(hits.filter_map(|it| it.node.as_ref()));
+    let mut found = BTreeSet::new();
+    for node in BTreeSet::from_iter(nodes) {
+        search(&dir.join("nodes").join(node).join("written"), Path::new("/"), &mut found);
+    }
+    found.into_iter().take(NAMED).collect()
+}
+
+/// Searches the folder `real`, which programs have seen at `seen`. Links are not followed.
+fn search(real: &Path, seen: &Path, found: &mut BTreeSet<String>) {
+    if real.is_symlink() || seen.iter().count() > DEPTH_MAX {
+        return;
+    }
+    for entry in std::fs::read_dir(real).into_iter().flatten().flatten() {
+        let (Ok(about), name) = (entry.metadata(), entry.file_name()) else { continue };
+        let is_passing =
+            Path::new(&name).extension().is_some_and(|own| PASSING_ENDINGS.iter().any(|it| own == *it));
+        if about.is_dir() && PASSING.iter().all(|it| name != *it) {
+            search(&entry.path(), &seen.join(name), found);
+        } else if about.is_file() && about.len() > 0 && !is_passing {
+            found.insert(seen.display().to_string());
+        }
+    }
+}
+
+/// The warning about these folders, if there are any.
+pub(super) fn warning(folders: &[String], history: &History) -> Option<Note> {
+    (!folders.is_empty()).then(|| Note {
+        time: squall_checkers::run::span(history).1,
+        kind: "warning".into(),
+        node: None,
+        text: format!(
+            "{UNTESTED}a power loss does not reach the files in {}: keep data in the data directory or in a volume",
+            folders.join(", ")
+        ),
+        data: Default::default(),
+    })
+}

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_checkers::run::{Window, windows};
 use squall_history::History;
@@ -146,16 +145,6 @@ pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> 
         _ => kind,
     };
     kinds.into_iter().map(plain).collect()
-}
-
-/// Its [`kinds`] and those that they include, as a power loss does a kill.
-pub(crate) fn harms(registry: &Registry, history: &History, window: &Window<'_>) -> BTreeSet<String> {
-    let included =
-        |kind: &str| registry.make_fault(kind, &serde_json::Value::Null).map(|it| it.variations().includes);
-    kinds(history, window)
-        .into_iter()
-        .flat_map(|kind| included(&kind).unwrap_or_default().into_iter().chain([kind]))
-        .collect()
 }
 
 /// How often branches fail that begin at these times.

@@ -9,11 +9,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use squall_campaign::Registry;
 use squall_checkers::run::{Window, windows};
 use squall_history::History;
 
-use crate::explain::needs::{Need, compare, harms, kinds};
+use crate::explain::needs::{Need, compare, kinds};
 use crate::lab::{Failure, Lab, Plans};
 use crate::shrink::reduce::with_only;
 
@@ -111,16 +110,16 @@ impl Causes {
         }
     }
 
-    /// The finding of a run that has this symptom and these `kinds` of faults, which do these `harms`. A lost reply does what a
-    /// reset does, but may also do more, so only its own kind counts once a finding's needs are measured.
-    pub fn of(&mut self, symptom: &str, (kinds, harms): &(Harms, Harms)) -> Belongs {
+    /// The finding of a run that has this symptom and these `kinds` of faults. A lost reply does what a reset does, but may also
+    /// do more, so no kind stands for another.
+    pub fn of(&mut self, symptom: &str, kinds: &Harms) -> Belongs {
         let causes = self.all.entry(symptom.to_owned()).or_default();
         if causes.is_empty() {
-            causes.push(Cause { suffix: String::new(), harms: harms.clone(), is_measured: false });
+            causes.push(Cause { suffix: String::new(), harms: kinds.clone(), is_measured: false });
         }
         let fits = |cause: &&Cause| match cause.is_measured {
             true => cause.harms.is_subset(kinds) && !cause.harms.is_empty(),
-            false => !cause.harms.is_disjoint(harms),
+            false => !cause.harms.is_disjoint(kinds),
         };
         match causes.iter().find(fits).or(causes.iter().find(|cause| cause.harms.is_empty())) {
             Some(cause) if cause.is_measured && !cause.harms.is_empty() => {
@@ -160,12 +159,7 @@ fn effective(history: &History) -> Vec<Window<'_>> {
     windows(history).into_iter().filter(|window| window.effective() != Some(false)).collect()
 }
 
-/// The kinds of a run's faults that had an effect, and all the harms that they do.
-fn harms_of(registry: &Registry, history: &History) -> (Harms, Harms) {
-    let all = effective(history).into_iter().flat_map(|window| harms(registry, history, &window));
-    (kinds_of(history), all.collect())
-}
-
+/// The kinds of a run's faults that had an effect.
 fn kinds_of(history: &History) -> Harms {
     effective(history).iter().flat_map(|window| kinds(history, window)).collect()
 }
@@ -198,14 +192,14 @@ pub(super) async fn assign(
     let symptom = lab.wanted.concat();
     lab.add_checks(&failure.result);
     let unsettled = loop {
-        let own = harms_of(lab.registry, &failure.history);
+        let own = kinds_of(&failure.history);
         let belongs = causes.borrow_mut().of(&symptom, &own);
         let unsettled = match belongs {
             Belongs::Unknown => break String::new(),
             Belongs::To(suffix) => return Ok(suffix),
             Belongs::IfCalm(suffix) if !is_known(&suffix) => return Ok(suffix),
-            Belongs::Unless(suffix, harms) if harms == own.0 && !is_known(&suffix) => return Ok(suffix),
-            Belongs::IfCalm(suffix) => match without(lab, &failure, &own.0).await? {
+            Belongs::Unless(suffix, harms) if harms == own && !is_known(&suffix) => return Ok(suffix),
+            Belongs::IfCalm(suffix) => match without(lab, &failure, &own).await? {
                 Less::Fails(_) => return Ok(suffix),
                 // A rare failure that needs no fault passes too, because the timing has changed.
                 Less::Passes | Less::Undecided => suffix,
@@ -265,18 +259,14 @@ mod tests {
         kinds.iter().map(|kind| (*kind).to_owned()).collect()
     }
 
-    fn run(kinds: &[&str]) -> (Harms, Harms) {
-        (harms(kinds), harms(kinds))
-    }
-
     #[test]
     fn a_fault_that_does_more_is_not_taken_for_the_one_that_is_needed() {
         let mut causes = Causes::default();
         causes.add_named("t/a@needs:reset");
-        assert_eq!(
-            causes.of("t/a", &(harms(&["lost-reply"]), harms(&["lost-reply", "reset"]))),
-            Belongs::Unknown
-        );
+        assert_eq!(causes.of("t/a", &harms(&["lost-reply"])), Belongs::Unknown);
+        // The same before any need is measured.
+        causes.of("t/b", &harms(&["lost-reply"]));
+        assert_eq!(causes.of("t/b", &harms(&["reset"])), Belongs::Unknown);
     }
 
     fn unless(kinds: &[&str]) -> Belongs {
@@ -286,32 +276,32 @@ mod tests {
     #[test]
     fn only_a_run_that_needs_other_faults_is_another_finding() {
         let (mut causes, to) = (Causes::default(), |suffix: &str| Belongs::To(suffix.to_owned()));
-        assert_eq!(causes.of("t/a", &run(&["kill", "clock"])), to(""));
-        assert_eq!(causes.of("t/a", &run(&["clock"])), to(""));
+        assert_eq!(causes.of("t/a", &harms(&["kill", "clock"])), to(""));
+        assert_eq!(causes.of("t/a", &harms(&["clock"])), to(""));
         causes.measure("t/a", harms(&["kill"]));
-        assert_eq!(causes.of("t/a", &run(&["clock", "pause"])), Belongs::Unknown);
+        assert_eq!(causes.of("t/a", &harms(&["clock", "pause"])), Belongs::Unknown);
         assert_eq!(
             (causes.after("t/a", None), causes.after("t/a", Some(harms(&["pause"])))),
             (String::new(), "@needs:pause".into())
         );
-        assert_eq!(causes.of("t/a", &run(&["pause", "loss"])), unless(&["pause"]));
+        assert_eq!(causes.of("t/a", &harms(&["pause", "loss"])), unless(&["pause"]));
     }
 
     #[test]
     fn a_later_hunt_names_a_cause_as_the_earlier_one_did() {
         let (mut earlier, mut later) = (Causes::default(), Causes::default());
-        earlier.of("t/a", &run(&["kill"]));
+        earlier.of("t/a", &harms(&["kill"]));
         earlier.after("t/a", Some(harms(&["pause"])));
         later.merge(earlier);
-        assert_eq!(later.of("t/a", &run(&["pause"])), unless(&["pause"]));
+        assert_eq!(later.of("t/a", &harms(&["pause"])), unless(&["pause"]));
     }
 
     #[test]
     fn a_known_cause_does_not_take_the_runs_of_another() {
         let mut causes = Causes::default();
         causes.add_named("t/a@needs:kill+pause");
-        assert_eq!(causes.of("t/a", &run(&["clock", "kill", "pause"])), unless(&["kill", "pause"]));
-        assert_eq!(causes.of("t/a", &run(&["pause"])), Belongs::Unknown);
+        assert_eq!(causes.of("t/a", &harms(&["clock", "kill", "pause"])), unless(&["kill", "pause"]));
+        assert_eq!(causes.of("t/a", &harms(&["pause"])), Belongs::Unknown);
         assert_eq!(causes.after("t/a", None), "");
     }
 }

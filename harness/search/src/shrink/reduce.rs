@@ -58,9 +58,10 @@ pub(crate) async fn reduce(
     let (plan, result, history) = (stored.plan.clone(), stored.result.clone(), Arc::new(stored.history()?));
     let (best, expected) = (Failure { plan, result, history }, stored.findings());
     let (drawn, gained) = (Drawn::of(&stored.plan.target, lab.registry), (Instant::now(), 0));
-    let patience = until.saturating_duration_since(Instant::now()) / STALLED.0;
+    let time = until.saturating_duration_since(Instant::now());
+    let (patience, halfway) = (time / STALLED.0, until - time / 2);
     let mut reduction =
-        Reduction { lab, best, expected, drawn, tries: BTreeMap::new(), gained, patience, observer };
+        Reduction { lab, best, expected, drawn, tries: BTreeMap::new(), gained, patience, halfway, observer };
     // Repeating a long run costs more than several short ones, and is not needed if one of them fails.
     let is_long = length(&stored.plan) >= LONG.as_millis();
     let (begun, half) = (Instant::now(), share(2));
@@ -219,6 +220,7 @@ struct Reduction<'a, 'b> {
     /// When the last candidate was accepted, and after how many runs.
     gained: (Instant, u32),
     patience: Duration,
+    halfway: Instant,
     observer: &'a dyn SearchObserver,
 }
 
@@ -240,11 +242,12 @@ impl Reduction<'_, '_> {
         self.gained = (Instant::now(), self.lab.runs);
     }
 
-    /// Whether the story should not wait for further tries.
+    /// Whether the story should not wait for further tries. For a run that is small, experiments are worth more than the second
+    /// half of the time.
     fn is_stalled(&self) -> bool {
-        events::count(&self.best.history) <= SMALL.0
-            && self.gained.0.elapsed() > self.patience
-            && self.lab.runs - self.gained.1 >= STALLED.1
+        let is_idle = self.gained.0.elapsed() > self.patience && self.lab.runs - self.gained.1 >= STALLED.1;
+        let is_done = self.best.history.len() <= SMALL.1 && Instant::now() >= self.halfway;
+        events::count(&self.best.history) <= SMALL.0 && (is_idle || is_done)
     }
 
     /// Tries the whole run with a single kind of its faults, which leaves far fewer short runs to choose from. Returns whether

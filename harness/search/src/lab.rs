@@ -1,6 +1,6 @@
 //! Runs variants of a deterministic failure, several at a time, and says which of them still show it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ use squall_simulated::internal::Testimony;
 use tokio::task::JoinSet;
 
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
-use crate::explain::siblings::{Siblings, traits};
+use crate::explain::siblings::{Siblings, stuck, traits};
 use crate::hunt::signature::{Symptom, symptoms};
 use crate::hunt::sometimes::Sometimes;
 use crate::replay::origin;
@@ -33,6 +33,8 @@ pub(crate) struct Trial {
     pub result: RunResult,
     /// Its log, if it shows the failure.
     pub failure: Option<Arc<History>>,
+    /// The waits on connections with which it ends, and when they began.
+    pub stuck: BTreeMap<u64, u64>,
 }
 
 /// A variant that shows the failure.
@@ -85,6 +87,8 @@ pub(crate) struct Lab<'a> {
     pub provider: Arc<dyn Provider>,
     /// The signatures that a run must all have to show the failure.
     pub wanted: Vec<String>,
+    /// The waits with which it must also end.
+    pub wanted_waits: BTreeSet<u64>,
     pub parallel: usize,
     pub pace: Pace,
     pub stop: Stop,
@@ -114,6 +118,7 @@ impl<'a> Lab<'a> {
             registry,
             provider,
             wanted,
+            wanted_waits: BTreeSet::new(),
             parallel: 1,
             pace: Pace::default(),
             stop: stop.clone(),
@@ -202,15 +207,17 @@ impl<'a> Lab<'a> {
             let job = snapshots.iter().fold(job, |job, it| job.with_snapshots(it.clone()));
             let (wanted, stop, limit) =
                 (self.wanted.clone(), self.stop.clone(), self.pace.limit(&plan, true));
+            let waits = self.wanted_waits.clone();
             let look = move |dir: &Path, result: &RunResult| {
-                let shown = shown(dir, result);
-                let shows = wanted.iter().all(|wanted| shown.iter().any(|it| it.signature == *wanted));
+                let (shown, stuck) = (shown(dir, result), stuck(dir));
+                let shows = wanted.iter().all(|wanted| shown.iter().any(|it| it.signature == *wanted))
+                    && waits.iter().all(|wait| stuck.contains_key(wait));
                 let has_held = result.valid == Valid::Unknown && Sometimes::of(dir, result).have_others_held;
-                (shows.then(|| history(dir).ok().map(Arc::new)).flatten(), traits(dir), has_held)
+                (shows.then(|| history(dir).ok().map(Arc::new)).flatten(), traits(dir), has_held, stuck)
             };
             running.spawn(async move {
                 let (begun, own) = (Instant::now(), Stop::default());
-                let (mut result, (failure, traits, has_held)) =
+                let (mut result, (failure, traits, has_held, stuck)) =
                     within(limit, &stop, &own, job.for_result_and(own.clone(), look)).await??;
                 mark_if_hung(&mut result, &own);
                 // A small run seldom makes every `sometimes` true, and has judged the other properties all the same.
@@ -218,7 +225,13 @@ impl<'a> Lab<'a> {
                 {
                     check.valid = Valid::Yes;
                 }
-                anyhow::Ok((place, Trial { plan, result, failure }, traits, snapshots, begun.elapsed()))
+                anyhow::Ok((
+                    place,
+                    Trial { plan, result, failure, stuck },
+                    traits,
+                    snapshots,
+                    begun.elapsed(),
+                ))
             });
         }
         let mut ended = running.join_all().await.into_iter().collect::<anyhow::Result<Vec<_>>>()?;

@@ -73,6 +73,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
         Test::new("a_shared_start_changes_no_run", a_shared_start_changes_no_run).needs(python),
         Test::new("symptoms_of_one_cause_count_once", symptoms_of_one_cause_count_once).nightly(),
+        Test::new("shrinking_keeps_a_stuck_thread", shrinking_keeps_a_stuck_thread).needs(python).nightly(),
         Test::new("a_story_follows_a_value_and_keeps_no_secret", a_value_is_followed).needs(python),
         Test::new("a_story_tells_of_an_answer_without_a_round_trip", an_answer_is_given_alone),
         Test::new("a_story_names_the_function_at_a_failpoint", a_function_is_named),
@@ -407,6 +408,70 @@ fn symptoms_of_one_cause_count_once() {
         done.stderr
     );
     assert_eq!(done.code, Some(1));
+}
+
+/// `front` hands each number to `back` in a thread that has no timeout. After a pause, `front` drops one number, and `back` never
+/// answers one request.
+const HANDER: &str = r#"
+import os, queue, socket, threading, time
+listener, waiting, numbers, held = socket.create_server(("0.0.0.0", 7000)), queue.Queue(), [], []
+def ask(text):
+    with socket.create_connection((os.environ["BACK"], 7000)) as back:
+        back.sendall(text.encode())
+        return back.recv(9999)
+def hand_on():
+    while True:
+        ask(f"keep {waiting.get()}")
+threading.Thread(target=hand_on, daemon=True).start()
+listener.settimeout(0.1)
+last, woke = time.monotonic(), False
+while True:
+    woke, last = woke or time.monotonic() - last > 0.7, time.monotonic()
+    try:
+        peer, _ = listener.accept()
+        verb, number, *_ = peer.recv(99).decode().split() + ["", ""]
+        if verb == "keep" and woke:
+            held.append(peer)
+            continue
+        if verb == "add" and not woke:
+            waiting.put(number)
+        woke = woke and verb != "add"
+        numbers += [number] if verb == "keep" else []
+        with peer:
+            peer.sendall(ask("list") if verb == "get" else " ".join(["ok"] + numbers).encode())
+    except OSError:
+        pass
+"#;
+
+fn shrinking_keeps_a_stuck_thread() {
+    let project = project(&format!(
+        "{LOAD}time_limit: 5s\nrecovery_limit: 5s\nschedule:\n  - {{at: 200ms, fault: pause, on: back, for: 1s}}\n  \
+         - {{at: 3s, fault: pause, on: front, for: 800ms}}\n"
+    ));
+    let role =
+        "command: [/usr/bin/python3, -S, '{dir}/server.py'], ports: {client: 7000}, ready: {port: client}";
+    let target = format!(
+        "name: numbers\nclient: {{command: [/usr/bin/python3, -S, client.py]}}\nroles:\n  back: {{{role}, clients: false}}\n  \
+         front: {{{role}, clients: true, env: {{BACK: '{{back.address}}'}}}}\n"
+    );
+    let client = CLIENT.replace("@squall.final", "@squall.eventually('all arrive')").replace(
+        "squall.always(\"nothing is lost\", not lost, f\"{len(lost)} lost\", lost[:8])",
+        "return not lost or ('lost', lost[:8])",
+    );
+    for (name, text) in [("target.yaml", &*target), ("server.py", HANDER), ("client.py", &client)] {
+        std::fs::write(project.path().join(name), text).expect("a file");
+    }
+    command(project.path(), 1, &["run", "c.yaml"]);
+    let story = finish(squall().current_dir(project.path()).args([
+        "explain",
+        "--time-limit",
+        "1min",
+        "--format",
+        "json",
+    ]))
+    .json;
+    assert!(texts(&story, "fault").concat().contains("paused back"), "{story}");
+    assert!(texts(&story, "blocked").concat().contains("on its connection to back:7000"), "{story}");
 }
 
 /// A run of a shipped system with a kill and a power loss, which fails only by its last check, has the same hash through

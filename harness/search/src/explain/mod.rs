@@ -21,6 +21,7 @@ use squall_campaign::internal::remove_tree;
 use squall_campaign::run::simulation::{keep_story, story};
 use squall_campaign::store;
 use squall_campaign::{Refused, Registry, home};
+use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
 use squall_engine::Stop;
 use squall_history::SCHEMA_VERSION;
@@ -29,9 +30,9 @@ use squall_reports::text::shorten;
 use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
 
 use crate::SearchObserver;
-use crate::lab::{Failure, Lab, shown};
-use crate::replay::deadline;
-use crate::shrink::reduce::{Smallest, reduce};
+use crate::lab::{Failure, Lab, Plans, Trial, shown};
+use crate::replay::{deadline, origin};
+use crate::shrink::reduce::{Smallest, reduce, with_only};
 use crate::shrink::{campaign_file, events, finer};
 use crate::stored::Stored;
 pub use export::export;
@@ -148,6 +149,9 @@ impl Inquiry<'_> {
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<Option<Explained>> {
         let (end, shrunk_by) = (deadline(self.limit), deadline(self.limit.mul_f64(SHRINK_SHARE)));
+        if lab.simulates() {
+            self.keep_stuck_threads(lab).await?;
+        }
         let Some(smallest) = reduce(lab, self.stored, (self.times, shrunk_by), observer).await? else {
             return Ok(None);
         };
@@ -162,6 +166,34 @@ impl Inquiry<'_> {
         );
         let story = self.tell(lab, &smallest).await?;
         Ok(Some(Explained { smallest, story }))
+    }
+
+    /// Many bugs end in the same lack of progress. If the faults have left threads stuck on connections, smaller runs must have
+    /// such threads too, or shrinking would slip to another bug.
+    async fn keep_stuck_threads(&self, lab: &mut Lab<'_>) -> anyhow::Result<()> {
+        let (Stored { plan, result, .. }, notes) = (self.stored, self.stored.history()?.notes);
+        let is_eventually = |anomaly: &Anomaly| {
+            let mut own =
+                notes.iter().filter(|note| anomaly.details.get("time").is_some_and(|it| it == note.time));
+            own.any(|note| note.data.get("kind").is_some_and(|kind| kind == "eventually"))
+        };
+        if result.faults.is_empty()
+            || !result.checks.values().flat_map(|check| &check.anomalies).all(is_eventually)
+        {
+            return Ok(());
+        }
+        let Some(Trial { failure: Some(history), mut stuck, .. }) =
+            lab.together(vec![plan.clone()], Plans::Same).await?.pop()
+        else {
+            return Ok(());
+        };
+        stuck.retain(|_, since| *since <= origin(&history) + history.main_phase().1);
+        if !stuck.is_empty()
+            && let Some(calm) = lab.together(vec![with_only(plan, [])], Plans::Same).await?.pop()
+        {
+            lab.wanted_waits = stuck.into_keys().filter(|wait| !calm.stuck.contains_key(wait)).collect();
+        }
+        Ok(())
     }
 
     async fn tell(

@@ -58,6 +58,15 @@ pub(crate) fn traits(dir: &Path) -> Option<BTreeSet<u64>> {
     Some(all)
 }
 
+/// The traits of the waits on connections with which the run in `dir` ends, each with the earliest time at which one began.
+pub(crate) fn stuck(dir: &Path) -> BTreeMap<u64, u64> {
+    let (witnessed, mut all) = (Witnessed::of(dir).unwrap_or_default(), BTreeMap::new());
+    for wait in still_blocked(&witnessed).filter(|it| it.peer.is_some()) {
+        all.entry(of_wait(wait)).and_modify(|since| *since = wait.since.min(*since)).or_insert(wait.since);
+    }
+    all
+}
+
 /// The waits that were seen at the last look that saw any.
 pub(super) fn still_blocked(witnessed: &Witnessed) -> impl Iterator<Item = &Blocked> {
     let last = witnessed.blocked.iter().map(|blocked| blocked.until).max();

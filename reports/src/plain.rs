@@ -48,6 +48,7 @@ const WORDS: &[(&str, &str)] = &[
     ("invented", "an event that nobody caused"),
     ("contradiction", "answers that contradict each other"),
     ("outlived", "a key that outlived its lease"),
+    ("late", "an event after a progress notification that covered it"),
     ("repeated", "two events for one key and revision"),
     ("out-of-order", "changes that were seen out of order"),
     ("before-its-start", "an event from before the start of its watch"),

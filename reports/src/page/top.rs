@@ -79,7 +79,11 @@ fn expectation(run: &Run<'_>) -> Option<String> {
         RunOutcome::Pass => {
             let anomalies = run.result.checks.values().flat_map(|check| &check.anomalies);
             let found: BTreeSet<&str> = anomalies.map(|anomaly| &*anomaly.kind).collect();
-            format!("This campaign found {}, as expected.", inert(&Vec::from_iter(found).join(", ")))
+            // The kind of a violated property is its name, which alone would read as the opposite.
+            format!(
+                "This campaign expects what it found: the anomaly “{}”.",
+                inert(&Vec::from_iter(found).join("”, “"))
+            )
         }
         RunOutcome::Fail | RunOutcome::Unknown | RunOutcome::Error => {
             format!("This campaign is expected to find {kinds}, and {beside}.")

@@ -365,7 +365,7 @@ fn a_known_cause_hides_no_other() {
 /// `SQUALL_SNAPSHOTS=verify` ends the hunt with an error unless each run has the hash of one from the start.
 fn a_shared_start_changes_no_run() {
     let project =
-        project(&format!("{LOAD}time_limit: 1s\nschedule: {{at: 200ms, fault: kill, for: 700ms}}\n"));
+        project(&format!("{LOAD}time_limit: 2s\nschedule: {{at: 600ms, fault: kill, for: 700ms}}\n"));
     let dir = project.path();
     // The first life's random number follows from the start's seed, and the second's from the run's.
     let server = format!("import os\nprint('life', os.urandom(8).hex(), flush=True){SERVER}");

@@ -270,6 +270,7 @@ impl Inquiry<'_> {
         let needed =
             tested.iter().zip(&experiments).filter(|(_, it)| Need::of(it.with, it.without) == Need::Needed);
         let needed: BTreeSet<String> = needed.flat_map(|(window, _)| needs::kinds(history, window)).collect();
+        let effective = all.iter().filter(|it| it.effective() != Some(false)).count().max(tested.len());
         let version = version(&result.target_version);
         let file = if is_beside { self.file.file_name().map(Path::new) } else { None };
         let mut story = Story {
@@ -279,7 +280,7 @@ impl Inquiry<'_> {
             target: shorten(format!("{} {version}", result.target).trim_end(), 60),
             needs: needs::sentence(
                 &experiments,
-                all.iter().filter(|it| it.effective() != Some(false)).count().max(tested.len()),
+                (effective, all.len() - effective),
                 (found_events.saturating_sub(events), unit),
             ),
             needed: (all.is_empty() || !needed.is_empty()).then(|| needed.into_iter().collect()),

@@ -95,8 +95,12 @@ pub(super) async fn experiments(
     Ok(experiments)
 }
 
-/// What the experiments show about a run with `injections` faults, which lacks so many `others` of the run that was found.
-pub(super) fn sentence(experiments: &[Experiment], injections: usize, (others, unit): (u64, &str)) -> String {
+/// What the experiments show about a run with `injections` faults and further `inert` ones, which lacks so many `others` of the run that was found.
+pub(super) fn sentence(
+    experiments: &[Experiment],
+    (injections, inert): (usize, usize),
+    (others, unit): (u64, &str),
+) -> String {
     let clause = |Experiment { event, with, without, .. }: &Experiment| {
         let lacking = format!("{} of {}", without.failed, without.runs);
         let counts = format!("{} of {} runs fail with it, {lacking} without", with.failed, with.runs);
@@ -124,6 +128,9 @@ pub(super) fn sentence(experiments: &[Experiment], injections: usize, (others, u
         (0, _) => clauses.push("needs no fault".to_owned()),
         (_, 0) => {}
         (_, more) => clauses.push(format!("has {} without an experiment", counted(more as u64, "fault"))),
+    }
+    if inert > 0 {
+        clauses.push(format!("has {} without an effect", counted(inert as u64, "more fault")));
     }
     if others > 0 && injections > 0 {
         clauses.push(format!(

@@ -224,10 +224,8 @@ fn aftermath(history: &History, ops: &[Op<'_>]) -> Option<(u64, String)> {
     for op in later().filter(lacks) {
         (reads, last) = (reads + 1, last.max(op.end));
     }
-    let tail = overwritten.map_or_else(
-        || "nothing overwrites it".to_owned(),
-        |op| format!("#{} may overwrite it at {}", op.index, text::at(op.start)),
-    );
+    let tail = overwritten
+        .map_or_else(|| "nothing overwrites it".to_owned(), |op| format!("#{} may overwrite it", op.index));
     (reads > 0).then(|| {
         (
             last,
@@ -298,6 +296,12 @@ impl Teller<'_> {
                 firsts.push((op, error));
             }
         }
+        // A client may quote a whole reply for one operation, and only its message for another.
+        let all = firsts.clone();
+        firsts.retain(|(op, error)| {
+            !all.iter()
+                .any(|(it, other)| it.index < op.index && (error.contains(other) || other.contains(error)))
+        });
         for (op, error) in firsts.into_iter().rev().take(2) {
             let node = node_of(history, &op).map(str::to_owned);
             let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();

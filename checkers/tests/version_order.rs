@@ -98,7 +98,8 @@ fn can_commit(done: &[&Txn], left: &[&Txn], model: &str, order: VersionOrder) ->
 #[test]
 fn cycles_decide_what_executions_do() {
     let (mut random, mut answers) = (Random::new(1), [0; 2]);
-    for _ in 0..30_000 {
+    let rounds: u32 = std::env::var("SQUALL_HISTORIES").map_or(6000, |text| text.parse().unwrap());
+    for _ in 0..rounds {
         let txns = random_history(&mut random);
         let text: String = txns.iter().map(line).collect();
         let history = read(text.as_bytes(), &Options::default()).unwrap().history;
@@ -117,5 +118,5 @@ fn cycles_decide_what_executions_do() {
             answers[usize::from(holds)] += 1;
         }
     }
-    assert!(answers.iter().all(|&count| count > 50_000), "{answers:?}");
+    assert!(answers.iter().all(|&count| count > rounds * 5 / 3), "{answers:?}");
 }

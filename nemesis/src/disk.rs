@@ -152,8 +152,11 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
     if field::<bool>(plan, "bounded")? {
         return Ok(may);
     }
-    if deployment.excuses.exceeds_minority(&wanted, all)
-        || !roles(target).is_empty() && may.len() < wanted.len()
+    // A single node that is told of each error must not acknowledge what it has not stored.
+    let is_told = all == 1 && ["disk-error", "disk-full", "failpoint-error"].contains(&fault);
+    if !is_told
+        && (deployment.excuses.exceeds_minority(&wanted, all)
+            || !roles(target).is_empty() && may.len() < wanted.len())
     {
         let who = names(deployment, &wanted);
         let text = format!(
@@ -220,7 +223,7 @@ impl<H: DiskHarm> Fault for OnDisk<H> {
                 if H::POWER_FAILS {
                     deployment.hold_down(on.id, node).await?;
                     let losses = disk.counters().power_losses;
-                    discarded += disk.power_loss(PowerLoss::default()).await?.bytes;
+                    discarded += deployment.lose_power(node, PowerLoss::default(), None).await?.bytes;
                     power_failed |= disk.counters().power_losses > losses;
                 }
                 if H::REREADS {

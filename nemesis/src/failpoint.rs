@@ -25,6 +25,7 @@ use squall_engine::{Deployment, Error, Injection, units};
 use crate::background::Background;
 use crate::disk::{bounded, disks, done_to};
 use crate::plan::Draft;
+use crate::power::check_sector;
 use crate::validate::Validate;
 use crate::variations::hunted;
 use crate::victims::{EVERY_KIND, Victims, aimed, draw, field, resolve, seconds};
@@ -45,6 +46,7 @@ const SITES_MAX: usize = 2000;
 pub(crate) enum Action {
     Kill,
     PowerLoss,
+    TornWrite,
     /// A graceful stop. Only `rotate` uses it.
     Stop,
     Stall,
@@ -52,11 +54,16 @@ pub(crate) enum Action {
 }
 
 impl Action {
+    fn cuts_power(self) -> bool {
+        matches!(self, Action::PowerLoss | Action::TornWrite)
+    }
+
     /// The fault that a schedule uses for it.
     fn fault(self) -> &'static str {
         match self {
             Action::Kill => Kills::NAME,
             Action::PowerLoss => PowerLosses::NAME,
+            Action::TornWrite => TornWrites::NAME,
             Action::Stop => "stop",
             Action::Stall => Stalls::NAME,
             Action::Error => Errors::NAME,
@@ -90,6 +97,7 @@ macro_rules! kind {
 
 kind!(Kills, "failpoint-kill", Kill, "kill", 100);
 kind!(PowerLosses, "failpoint-power-loss", PowerLoss, "power-loss", 100);
+kind!(TornWrites, "failpoint-torn-write", TornWrite, "torn-write", 100);
 kind!(Stalls, "failpoint-stall", Stall, "pause", 2000);
 kind!(Errors, "failpoint-error", Error, "disk-error", 0);
 
@@ -118,6 +126,12 @@ pub(crate) struct Failpoints<K> {
     sites: BTreeMap<String, f64>,
     /// Only for `failpoint-error`: affects at most a minority of nodes at a time.
     bounded: Option<bool>,
+    /// Only for power losses: age from which unflushed data has been written back; 30 s unless this is less.
+    #[serde(with = "units::duration::option")]
+    #[schemars(with = "Option<DurationText>")]
+    write_back: Option<Duration>,
+    /// Only for `failpoint-torn-write`: bytes that the disk writes as one; by default 512 or 4096.
+    sector: Option<u32>,
     #[serde(skip)]
     kind: PhantomData<K>,
 }
@@ -134,6 +148,8 @@ impl<K: Kind> Default for Failpoints<K> {
             times: None,
             sites: BTreeMap::new(),
             bounded: grave.then_some(true),
+            write_back: None,
+            sector: None,
             kind: PhantomData,
         }
     }
@@ -198,6 +214,13 @@ impl<K: Kind> Validate for Failpoints<K> {
         if !grave && self.bounded.is_some() {
             return wrong("bounded", "does not apply, because this fault has no limit".into());
         }
+        if self.write_back.is_some() && !K::ACTION.cuts_power() {
+            return wrong("write_back", "does not apply, because this fault is no power loss".into());
+        }
+        if self.sector.is_some() && K::ACTION != Action::TornWrite {
+            return wrong("sector", "does not apply; use the fault `failpoint-torn-write`".into());
+        }
+        check_sector(self.sector, K::NAME)?;
         if self.times == Some(0) {
             return wrong("times", "must be at least 1, not 0".into());
         }
@@ -248,7 +271,7 @@ impl<K: Kind> Fault for Failpoints<K> {
     }
 
     fn needs(&self) -> BTreeSet<Capability> {
-        if K::ACTION == Action::PowerLoss { disks() } else { [Capability::Nodes].into() }
+        if K::ACTION.cuts_power() { disks() } else { [Capability::Nodes].into() }
     }
 
     fn fits(&self, target: &dyn Target) -> Result<(), Error> {
@@ -259,6 +282,7 @@ impl<K: Kind> Fault for Failpoints<K> {
         let mut variations = match K::ACTION {
             Action::Kill | Action::Stop | Action::Stall => hunted(0, 1, &[K::LIKE], &[]),
             Action::PowerLoss => hunted(0, 1, &["kill", K::LIKE], &[]),
+            Action::TornWrite => hunted(0, 1, &["kill", "power-loss", K::LIKE], &[]),
             Action::Error => hunted(0, 3, &["kill", K::LIKE], &[]),
         };
         variations.needs_load = true;
@@ -296,6 +320,8 @@ impl<K: Kind> Fault for Failpoints<K> {
             stall,
             times: self.times.map_or(usize::MAX, |times| times as usize),
             seed: field(plan, "seed")?,
+            write_back: self.write_back,
+            sector: self.sector,
         };
         let mut description = done_to(wording::intent(K::ACTION), &nodes, deployment);
         if !nodes.is_empty() {

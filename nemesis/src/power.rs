@@ -5,16 +5,18 @@
 //! to nodes that are already down or fully flushed; the disk reports how much was lost.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value as Json};
 use squall_cluster::{Capability, PowerLoss as Loss, Torn};
+use squall_engine::help::DurationText;
 use squall_engine::protocol::{Evidence, Fault, Injected};
 use squall_engine::seed::Rng;
 use squall_engine::vary::FaultVariations;
-use squall_engine::{Error, Injection};
+use squall_engine::{Error, Injection, units};
 
 use crate::held::held;
 use crate::plan::Draft;
@@ -26,6 +28,25 @@ const SECTORS: [u32; 2] = [512, 4096];
 const NOTHING_WRITTEN: &str =
     ": nothing was ever written to the faulty disk; keep the data in the data directory or in a volume";
 
+const SECTOR_SIZES: &str = "a power of two up to 65536, such as 512 or 4096";
+
+fn is_sector(bytes: u32) -> bool {
+    bytes.is_power_of_two() && bytes <= 1 << 16
+}
+
+/// Refuses an option `sector` that no disk could have.
+pub(crate) fn check_sector(sector: Option<u32>, fault: &str) -> Result<(), Error> {
+    let wrong = sector.filter(|bytes| !is_sector(*bytes));
+    wrong.map_or(Ok(()), |bytes| {
+        Err(Error::Config(format!("`sector` of `{fault}` must be {SECTOR_SIZES}, not {bytes}")))
+    })
+}
+
+/// How one power loss tears writes, with the given size of a sector or a usual one.
+pub(crate) fn tear(sector: Option<u32>, rng: &mut Rng) -> Torn {
+    Torn { sector_bytes: sector.unwrap_or(SECTORS[rng.index(SECTORS.len())]), seed: rng.next() >> 11 }
+}
+
 fn disks() -> BTreeSet<Capability> {
     [Capability::Nodes, Capability::Disk].into()
 }
@@ -36,6 +57,10 @@ fn disks() -> BTreeSet<Capability> {
 pub(crate) struct PowerLoss {
     /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
+    /// Age from which unflushed data has been written back; 30 s unless this is less.
+    #[serde(with = "units::duration::option")]
+    #[schemars(with = "Option<DurationText>")]
+    write_back: Option<Duration>,
 }
 
 /// Power fails on some nodes: what was not durable is gone, and writes that were under way are there in part.
@@ -44,17 +69,23 @@ pub(crate) struct PowerLoss {
 pub(crate) struct TornWrite {
     /// Nodes to affect, chosen at random from: one, minority, majority, leader, follower, all.
     targets: Vec<Victims>,
+    /// Age from which unflushed data has been written back; 30 s unless this is less.
+    #[serde(with = "units::duration::option")]
+    #[schemars(with = "Option<DurationText>")]
+    write_back: Option<Duration>,
+    /// Bytes that the disk writes as one; by default 512 or 4096. With 1, writes are cut at any byte.
+    sector: Option<u32>,
 }
 
 impl Default for PowerLoss {
     fn default() -> Self {
-        PowerLoss { targets: EVERY_KIND.to_vec() }
+        PowerLoss { targets: EVERY_KIND.to_vec(), write_back: None }
     }
 }
 
 impl Default for TornWrite {
     fn default() -> Self {
-        TornWrite { targets: EVERY_KIND.to_vec() }
+        TornWrite { targets: EVERY_KIND.to_vec(), write_back: None, sector: None }
     }
 }
 
@@ -66,11 +97,12 @@ impl Validate for PowerLoss {
 
 impl Validate for TornWrite {
     fn validate(&self) -> Result<(), Error> {
+        check_sector(self.sector, "torn-write")?;
         aimed(&self.targets, "torn-write")
     }
 
     fn adapt(&self, draft: &mut Draft<'_>) -> Result<(), Error> {
-        draft.require("sector_bytes", "512 or 4096", |bytes| SECTORS.map(f64::from).contains(&bytes))
+        draft.require("sector_bytes", SECTOR_SIZES, |bytes| bytes.fract() == 0.0 && is_sector(bytes as u32))
     }
 }
 
@@ -97,7 +129,7 @@ impl Fault for PowerLoss {
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
-        cut_power(plan, on, None).await
+        cut_power(plan, on, None, self.write_back).await
     }
 }
 
@@ -121,14 +153,15 @@ impl Fault for TornWrite {
 
     fn plan(&self, rng: &mut Rng, nodes: usize) -> Map<String, Json> {
         let mut drawn = draw(rng, nodes, &self.targets);
-        drawn.insert("sector_bytes".into(), SECTORS[rng.index(SECTORS.len())].into());
-        drawn.insert("seed".into(), (rng.next() >> 11).into());
+        let Torn { sector_bytes, seed } = tear(self.sector, rng);
+        drawn.insert("sector_bytes".into(), sector_bytes.into());
+        drawn.insert("seed".into(), seed.into());
         drawn
     }
 
     async fn begin(&self, plan: &Map<String, Json>, on: &Injection) -> Result<Box<dyn Injected>, Error> {
         let torn = Torn { sector_bytes: field(plan, "sector_bytes")?, seed: field(plan, "seed")? };
-        cut_power(plan, on, Some(torn)).await
+        cut_power(plan, on, Some(torn), self.write_back).await
     }
 }
 
@@ -137,6 +170,7 @@ async fn cut_power(
     plan: &Map<String, Json>,
     on: &Injection,
     torn: Option<Torn>,
+    write_back: Option<Duration>,
 ) -> Result<Box<dyn Injected>, Error> {
     let deployment = &on.deployment;
     let nodes = resolve(plan, deployment)?;
@@ -149,7 +183,7 @@ async fn cut_power(
     for &node in &nodes {
         let disk = deployment.disk(node)?;
         let before = disk.counters().power_losses;
-        let lost = disk.power_loss(Loss { torn }).await?;
+        let lost = deployment.lose_power(node, Loss { torn }, write_back).await?;
         let after = disk.counters();
         used |=
             after.writes + after.fsyncs + after.discarded_bytes + after.discarded_names + lost.survived > 0;

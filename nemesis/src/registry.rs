@@ -13,7 +13,7 @@ use crate::clock::Clock;
 use crate::damage::{BitFlip, Truncate};
 use crate::disk::OnDisk;
 use crate::disk_harms::{DiskErrors, DiskFull, LostFsync, SlowDisk, StaleRead};
-use crate::failpoint::{Errors, Failpoints, Kills, PowerLosses, Stalls};
+use crate::failpoint::{Errors, Failpoints, Kills, PowerLosses, Stalls, TornWrites};
 use crate::flap::Flap;
 use crate::harms::{Bandwidth, Corrupt, Delay, Duplicate, HalfOpen, Loss, Reorder, Reset};
 use crate::limits::{Cpu, Memory};
@@ -237,6 +237,12 @@ pub fn faults_with_help() -> Vec<(FaultKind, Help)> {
             "cuts a node's power right before or after a file operation or a send",
             "the provider `simulated`",
             "{provider: simulated, faults: [{failpoint-power-loss: {after: rename}}]}",
+        ),
+        on_nodes::<Failpoints<TornWrites>>(
+            "failpoint-torn-write",
+            "cuts a node's power right before or after a file operation or a send, and keeps a part of the unflushed data",
+            "the provider `simulated`",
+            "{provider: simulated, faults: [{failpoint-torn-write: {before: flush}}]}",
         ),
         on_nodes::<Failpoints<Stalls>>(
             "failpoint-stall",

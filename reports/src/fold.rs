@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 use squall_checkers::run::Coverage;
-use squall_checkers::run::{Counts, seconds, windows};
+use squall_checkers::run::{Counts, CrashStates, seconds, windows};
 use squall_checkers::{Anomaly, Valid, Verdict};
 use squall_history::{History, SCHEMA_VERSION, Skipped};
 
@@ -254,7 +254,13 @@ fn reason(
             true if history.run.as_ref().is_some_and(|run| run.workload == "health") => {
                 ONLY_HEALTH.to_owned()
             }
-            true => format!("not violated in {n} operations"),
+            true => match safety
+                .iter()
+                .find_map(|v| v.details.get("summary")?.as_str().filter(|_| v.check == CrashStates::NAME))
+            {
+                Some(states) => format!("not violated in {states}"),
+                None => format!("not violated in {n} operations"),
+            },
             false => format!("in {n} operations, {}", told.join("; ")),
         });
         parts.extend(safety.iter().filter(|v| v.check == Coverage::NOTE).filter_map(|v| v.reason.clone()));

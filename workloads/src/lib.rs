@@ -19,6 +19,7 @@ mod long_fork;
 mod mix;
 mod monotonic;
 mod own;
+mod prefix;
 mod queue;
 mod register;
 mod registry;

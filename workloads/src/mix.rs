@@ -96,7 +96,7 @@ fn part(cell: &Json) -> Result<Arc<dyn Workload>, Error> {
 /// The key space of a workload. Workloads that use the same keys map to the same name.
 fn keys(name: &str) -> &str {
     match name {
-        "causal" | "session" => "register",
+        "causal" | "session" | "prefix" => "register",
         "causal-reverse" => "set",
         "internal" | "long-fork" => "wr",
         "monotonic" => "counter",

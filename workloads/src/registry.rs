@@ -15,6 +15,7 @@ use crate::log::{self, Log};
 use crate::long_fork::{self, LongFork};
 use crate::mix::{self, Mix};
 use crate::monotonic::{self, Monotonic};
+use crate::prefix::{self, Prefix};
 use crate::queue::{self, Queue};
 use crate::register::{self, Register};
 use crate::replicas::{self, Replicas};
@@ -227,6 +228,15 @@ pub fn workloads_with_help() -> Vec<(WorkloadKind, Help)> {
                 build: Box::new(Lease::build),
             },
             Help::of::<lease::Options>("{targets: [etcd], workloads: [{lease: {time_to_live: 2s}}]}"),
+        ),
+        (
+            WorkloadKind {
+                name: "prefix",
+                summary: "writes and reads many keys of a store that may lose its latest writes: after a crash it must be as it was at one moment",
+                needs: "read, write",
+                build: Box::new(Prefix::build),
+            },
+            Help::of::<WithConsistency<prefix::Options>>("workloads: [{prefix: {keys: 20}}]"),
         ),
         (
             WorkloadKind {

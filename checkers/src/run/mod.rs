@@ -16,8 +16,10 @@ mod assertions;
 mod availability;
 mod cluster;
 mod coverage;
+mod crash_states;
 mod errors;
 mod failover;
+mod invariants;
 mod latency;
 mod part;
 mod properties;
@@ -43,8 +45,12 @@ pub use assertions::{Asserted, AssertedState, Assertions};
 pub use availability::Availability;
 pub use cluster::{COMPLAINT, Exits, LogScan};
 pub use coverage::Coverage;
+#[doc(hidden)]
+pub use crash_states::CrashStates;
 pub use errors::Errors;
 pub use failover::Failover;
+#[doc(hidden)]
+pub use invariants::Invariants;
 pub use latency::{Bucket, Latency, Quantiles, latencies, rates};
 pub use part::{check_part, renumber};
 #[doc(hidden)]

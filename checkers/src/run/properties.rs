@@ -116,7 +116,8 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
     }
     if !operations.is_empty() {
         let listed: Vec<String> = operations.iter().take(5).map(|index| format!("#{index}")).collect();
-        explanation += &format!(" ({})", listed.join(", "));
+        let more = if operations.len() > listed.len() { ", …" } else { "" };
+        explanation += &format!(" ({}{more})", listed.join(", "));
     }
     for more in &seen.more {
         explanation += &format!(".\nAlso: {}", more.trim_end_matches('.'));

@@ -22,7 +22,7 @@ pub struct Terms;
 const DATA_LOSS_FAULTS: [&str; 5] = ["lost-fsync", "disk-error", "stale-read", "bit-flip", "truncate"];
 
 /// Whether a fault may have destroyed durable state. A membership change does so only if it wipes the data.
-fn takes_data(fault: &Fault) -> bool {
+pub(super) fn takes_data(fault: &Fault) -> bool {
     let wiped = fault.kind == "membership" && fault.detail["plan"]["kind"] == "replace";
     wiped || DATA_LOSS_FAULTS.contains(&fault.kind.as_str())
 }

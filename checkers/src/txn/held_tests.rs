@@ -169,7 +169,10 @@ fn corpus_every_labelled_history_of_transactions_is_judged_alike() {
     let folder = squall_history::testing::corpora().expect("SQUALL_CORPORA must name a folder");
     let labels = std::fs::read_to_string(folder.join("labels.tsv")).unwrap();
     let mut columns = 0;
-    for file in labels.lines().filter_map(|l| l.split('\t').next()) {
+    // The many logs of single registers take minutes under all models, and are much alike.
+    let every = if std::env::var_os("SQUALL_HISTORIES").is_some() { 1 } else { 16 };
+    let files = labels.lines().filter_map(|l| l.split('\t').next()).enumerate();
+    for (_, file) in files.filter(|(row, file)| !file.starts_with("linearizable/") || row % every == 0) {
         let Ok(bytes) = std::fs::read(folder.join(file)) else { continue };
         if let Some((general, held)) = both(&bytes, file) {
             let realtime = !general.format.name().ends_with("text");

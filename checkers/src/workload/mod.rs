@@ -13,6 +13,8 @@ pub mod lock;
 pub mod log;
 pub mod long_fork;
 pub mod monotonic;
+#[doc(hidden)]
+pub mod prefix;
 pub mod queue;
 mod reading;
 pub mod replicas;

@@ -107,7 +107,7 @@ pub struct PowerLoss {
 /// How a power loss tears what was under way.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Torn {
-    /// Bytes that the disk writes as one: 512 or 4096.
+    /// Bytes that the disk writes as one, such as 512 or 4096. Below 512 it only says where a write may be cut.
     pub sector_bytes: u32,
     /// Decides what survives.
     pub seed: u64,
@@ -206,6 +206,12 @@ pub trait Disk: Send + Sync + std::fmt::Debug {
     /// Takes what was not made durable. The node's programs must have been killed before, as a power loss
     /// does: a program that lives on has its own memory of what it wrote.
     async fn power_loss(&self, loss: PowerLoss) -> Result<Discarded, Error>;
+
+    /// Makes the changes durable that are older than `age`, as a kernel with that setting would have done by now.
+    #[doc(hidden)]
+    fn write_back(&self, _age: Duration) -> Result<(), Error> {
+        Err(Error::Unavailable("this disk cannot write back on request".into()))
+    }
 
     /// Puts these faults in place of those that stand. Takes effect at the next call.
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error>;

@@ -7,8 +7,14 @@ use std::time::Duration;
 use crate::Error;
 
 /// The faults that need an [`Interceptor`].
-pub const FAULTS: [&str; 5] =
-    ["failpoint-kill", "failpoint-power-loss", "failpoint-stall", "failpoint-error", "threads"];
+pub const FAULTS: [&str; 6] = [
+    "failpoint-kill",
+    "failpoint-power-loss",
+    "failpoint-torn-write",
+    "failpoint-stall",
+    "failpoint-error",
+    "threads",
+];
 
 /// What a failpoint does when it fires. Threads are held until it is disarmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

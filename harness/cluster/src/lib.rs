@@ -13,6 +13,8 @@ mod clock;
 pub mod connections;
 #[doc(hidden)]
 pub mod container;
+#[doc(hidden)]
+pub mod crash_states;
 mod damage;
 mod disk;
 mod disk_rules;

@@ -154,6 +154,12 @@ pub trait Node: Send + Sync + std::fmt::Debug {
         None
     }
 
+    /// The search for the states in which a crash can leave its data directory, if the provider has one.
+    #[doc(hidden)]
+    fn crash_states(&self) -> Option<Arc<dyn crate::crash_states::CrashStates>> {
+        None
+    }
+
     /// What its programs report through the Antithesis SDKs, if the provider collects that.
     #[doc(hidden)]
     fn sdk_output(&self) -> Option<Arc<crate::sdk::SdkOutput>> {

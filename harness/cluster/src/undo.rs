@@ -18,6 +18,8 @@ use crate::{Discarded, Random, Torn};
 
 /// As many parts as one call takes (`IOV_MAX`).
 const RUN_MOST: usize = 1024;
+/// Writes are reordered by sectors of at least this size, also if they are cut at smaller ones.
+const SECTOR_MIN: u64 = 512;
 
 /// A write or truncation as it can be undone.
 #[derive(Clone, Debug)]
@@ -30,6 +32,7 @@ struct Entry {
     /// Bytes written; 0 for a truncation.
     written: u64,
     size_before: u64,
+    made: Instant,
 }
 
 impl Entry {
@@ -86,7 +89,7 @@ impl Undo {
         let old = read(file, offset, end.saturating_sub(offset))?;
         self.metadata_changed |= offset + length > size_before;
         self.touched = true;
-        Ok(self.push(file, Entry { offset, old, hole: 0, written: length, size_before }, now))
+        Ok(self.push(file, Entry { offset, old, hole: 0, written: length, size_before, made: now }, now))
     }
 
     /// Remembers what a change of size is about to cut off.
@@ -96,7 +99,7 @@ impl Undo {
         let hole = size_before.saturating_sub(size + old.len() as u64);
         self.metadata_changed = true;
         self.touched = true;
-        Ok(self.push(file, Entry { offset: size, old, hole, written: 0, size_before }, now))
+        Ok(self.push(file, Entry { offset: size, old, hole, written: 0, size_before, made: now }, now))
     }
 
     /// A new file, or one whose name changed: its next sync commits the journal.
@@ -162,6 +165,15 @@ impl Undo {
         }
     }
 
+    /// Where it stood at this time.
+    #[doc(hidden)]
+    pub fn mark_at(&self, time: Instant) -> UndoMark {
+        UndoMark {
+            entries: self.committed + self.entries.iter().take_while(|entry| entry.made < time).count(),
+            ..self.mark()
+        }
+    }
+
     /// The journal is committed, and with it the changes of size that no unsynced write precedes. Says how many bytes need
     /// not be remembered any more.
     #[doc(hidden)]
@@ -207,9 +219,10 @@ impl Undo {
             None => revert_all(file, &lost.entries, durable_size),
             Some((torn, random)) => {
                 // Sectors may reach the medium in any order; many disks keep it, so both must be expected.
-                // The order of changes of size is the journal's, so they only ever lose a tail.
-                let resized = lost.entries.iter().any(|entry| entry.written == 0);
-                match resized || random.hits(0.5) {
+                // What is written after a truncation goes to new blocks, which the file gets only with the truncation.
+                let shrunk =
+                    lost.entries.iter().any(|entry| entry.written == 0 && entry.offset < entry.size_before);
+                match shrunk || random.hits(0.5) {
                     true => keep_prefix(file, &lost.entries, torn, random),
                     false => keep_sectors(file, &lost.entries, durable_size, torn, random),
                 }
@@ -323,7 +336,8 @@ fn keep_prefix(file: &File, entries: &[Entry], torn: Torn, random: &mut Random) 
     })
 }
 
-/// Each sector survives or not, whatever became of its neighbours.
+/// Each sector survives or not, whatever became of its neighbours. The first growths of the file survive, and nothing
+/// beyond the size at which a later one began.
 fn keep_sectors(
     file: &File,
     entries: &[Entry],
@@ -331,19 +345,23 @@ fn keep_sectors(
     torn: Torn,
     random: &mut Random,
 ) -> io::Result<Discarded> {
-    let sector = u64::from(torn.sector_bytes);
-    let size = file.metadata()?.len();
+    let sector = u64::from(torn.sector_bytes).max(SECTOR_MIN);
+    let (growths, writes): (Vec<&Entry>, Vec<&Entry>) = entries.iter().partition(|entry| entry.written == 0);
+    let grown = if growths.is_empty() { 0 } else { random.below(growths.len() as u64 + 1) as usize };
+    let size = growths.get(grown).map_or(file.metadata()?.len(), |lost| lost.size_before);
     let mut surviving = BTreeMap::new();
-    for entry in entries {
+    for entry in &writes {
         for at in entry.offset / sector..entry.end().div_ceil(sector) {
             if let Vacant(place) = surviving.entry(at) {
                 let end = ((at + 1) * sector).min(size);
-                let kept = random.hits(0.5).then(|| read(file, at * sector, end - at * sector));
+                let kept = (random.hits(0.5) && at * sector < end)
+                    .then(|| read(file, at * sector, end - at * sector));
                 place.insert(kept.transpose()?);
             }
         }
     }
     let mut discarded = revert_all(file, entries, durable_size)?;
+    growths[..grown].last().map_or(Ok(()), |growth| resize(file, growth.offset))?;
     for (at, bytes) in &surviving {
         if let Some(bytes) = bytes {
             file.write_all_at(bytes, at * sector)?;
@@ -353,8 +371,9 @@ fn keep_sectors(
         let sectors = entry.offset / sector..entry.end().div_ceil(sector);
         sectors.map(|at| surviving.get(&at).is_some_and(Option::is_some)).collect()
     };
-    discarded.bytes = 0;
-    for entry in entries {
+    (discarded.bytes, discarded.survived) = (0, grown as u64);
+    discarded.writes -= grown as u64;
+    for entry in writes {
         let kept = kept(entry);
         let (some, all) = (kept.contains(&true), !kept.contains(&false));
         let lost = kept.iter().filter(|kept| !**kept).count() as u64;
@@ -494,6 +513,51 @@ mod tests {
             }
             assert!(torn_writes > 50 && intact > 0, "{torn_writes} {intact}");
         }
+    }
+
+    /// What torn losses leave of a file of 600 dots after `change`.
+    fn torn_states(sector_bytes: u32, change: impl Fn(&mut Undo, &Arc<File>)) -> Vec<Vec<u8>> {
+        let state = |seed| {
+            let (file, mut undo) = (file_with(&[b'.'; 600]), Undo::default());
+            change(&mut undo, &file);
+            undo.lose(Some((Torn { sector_bytes, seed }, &mut Random::new(seed)))).unwrap();
+            contents(&file)
+        };
+        (0..100).map(state).collect()
+    }
+
+    #[test]
+    fn an_overwrite_can_survive_an_earlier_growth_but_no_earlier_truncation() {
+        for (size, can) in [(2000, true), (100, false)] {
+            let states = torn_states(512, |undo, file| {
+                resize(undo, file, size);
+                write(undo, file, 0, b"new");
+            });
+            assert_eq!(states.iter().any(|state| state.starts_with(b"new") && state.len() == 600), can);
+            assert!(states.iter().all(|state| [600, size as usize].contains(&state.len())));
+        }
+    }
+
+    #[test]
+    fn a_write_is_cut_inside_a_sector_only_on_request() {
+        let is_cut = |sector| {
+            torn_states(sector, |undo, file| write(undo, file, 0, &[1; 256]))
+                .iter()
+                .any(|it| it[0] != it[255])
+        };
+        assert!(is_cut(1) && !is_cut(512));
+    }
+
+    #[test]
+    fn old_writes_can_be_made_durable_without_the_recent_ones() {
+        let (file, mut undo) = (file_with(b""), Undo::default());
+        write(&mut undo, &file, 0, b"old");
+        let between = Instant::now() + std::time::Duration::from_secs(1);
+        undo.record_write(&file, 3, 3, between).unwrap();
+        file.write_all_at(b"new", 3).unwrap();
+        undo.make_durable(undo.mark_at(between), between);
+        undo.lose(None).unwrap();
+        assert_eq!(contents(&file), b"old");
     }
 
     /// A sector's contents are those of one of the four versions of the file.

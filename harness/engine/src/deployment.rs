@@ -233,6 +233,9 @@ impl Deployment {
             let is_held =
                 self.programs_down().iter().any(|(_, on, name)| (*on, name) == (node, &program.name));
             if !is_held && !self.runs(node, &program.name) {
+                if self.nodes[node].state(&program.name) != ProgramState::Absent {
+                    self.note_crash(node, true);
+                }
                 self.nodes[node].start(&program).await?;
             }
         }

@@ -126,6 +126,16 @@ pub trait Described: Send + Sync {
         seed: Seed,
     ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error>;
 
+    /// What it may lose in a crash.
+    fn may_lose(&self) -> Option<crate::losses::MayLose> {
+        None
+    }
+
+    /// Whether its test tries the crash states of a command. It then needs a simulation, and has no other faults.
+    fn tries_crash_states(&self) -> bool {
+        false
+    }
+
     /// The nodes that only host test commands. Faults on nodes choose them only if they are named.
     fn spared(&self) -> Range<usize> {
         0..0
@@ -178,6 +188,11 @@ pub trait OwnWorkload: Send + Sync {
 /// The target's roles; empty if it has none.
 pub fn roles(target: &dyn Target) -> &[Role] {
     target.described().map_or(&[], Described::roles)
+}
+
+/// See [`Described::tries_crash_states`].
+pub fn tries_crash_states(target: &dyn Target) -> bool {
+    target.described().is_some_and(Described::tries_crash_states)
 }
 
 /// The role of a node, if the target has roles.

@@ -31,10 +31,14 @@ mod excuses;
 mod exits;
 mod final_phase;
 mod floors;
+#[doc(hidden)]
+pub mod inside;
 mod layers;
 mod leader;
 mod logscan;
 mod longlogs;
+#[doc(hidden)]
+pub mod losses;
 pub mod membership;
 mod monitor;
 mod notes;

@@ -27,6 +27,7 @@ pub fn watch_nodes(deployment: Arc<Deployment>) -> JoinSet<()> {
         }
     }
     crate::leader::watch_roles(&deployment, &mut tasks);
+    crate::inside::watch(&deployment, &mut tasks);
     tasks
 }
 
@@ -80,6 +81,7 @@ pub(crate) async fn last_look(deployment: &Arc<Deployment>) {
             }
         });
     }
+    crate::inside::last_look(deployment, &mut asked);
     while asked.join_next().await.is_some() {}
 }
 

@@ -176,6 +176,12 @@ pub trait Target: Send + Sync + Debug {
     fn described(&self) -> Option<&dyn crate::described::Described> {
         None
     }
+
+    /// How its nodes show their term, indexes and data.
+    #[doc(hidden)]
+    fn inside(&self) -> Option<&dyn crate::inside::Inside> {
+        None
+    }
 }
 
 /// Optional: membership changes on a live cluster. Each call makes one attempt; the caller retries and checks

@@ -138,6 +138,7 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
         )));
     }
     spec.workload.checks(&spec.consistency)?;
+    crate::losses::check(&*spec.target, spec.workload.name(), spec.nodes)?;
     spec.nemesis.fits(&*spec.target)
 }
 
@@ -433,7 +434,9 @@ impl<'a> ActiveRun<'a> {
             Some(described) => described.test_commands(&self.deployment, Seed(self.spec.seed)).await?,
             None => None,
         };
-        if commands.is_some() && target.described().is_some_and(|it| it.test_hosts().is_none()) {
+        if commands.is_some()
+            && target.described().is_some_and(|it| it.test_hosts().is_none() && !it.tries_crash_states())
+        {
             let what = "whether the test commands use the system at all, because they run on its own nodes";
             let advice = "to have that checked, remove `on` from `test`, or name an idle role there";
             self.note("warning", format!("{UNTESTED}{what}; {advice}"));

@@ -12,6 +12,7 @@
 mod backtrace;
 mod birth;
 pub mod calls;
+mod crash;
 mod disk;
 mod fence;
 mod gaps;

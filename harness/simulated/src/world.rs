@@ -290,6 +290,7 @@ impl<'a> World<'a> {
 
     fn moment(&self, ask: Ask, monitor: &Monitor) -> Option<Moment> {
         let parts = match ask {
+            _ if self.files.disks().is_exploring() => return None,
             Ask::Records => monitor.due_branch(&self.state.kernel).is_some(),
             Ask::Disk => match postcard::from_bytes::<Question>(self.state.message.get()).ok()?.ask {
                 disk::Ask::Permit(injection) => !monitor.permits(injection),

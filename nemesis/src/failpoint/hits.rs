@@ -14,6 +14,7 @@ use tokio::task::JoinSet;
 
 use super::{Action, Kills, Kind as _, interceptor, wording};
 use crate::background::sleep;
+use crate::power::tear;
 use crate::restarts::{GRACE, serves};
 
 /// How often an armed failpoint is checked. The node or the thread stands still from the moment that it fires.
@@ -37,6 +38,8 @@ pub(super) struct Settings {
     pub stall: Duration,
     pub times: usize,
     pub seed: u64,
+    pub write_back: Option<Duration>,
+    pub sector: Option<u32>,
 }
 
 /// A failpoint that has fired and taken effect.
@@ -66,7 +69,7 @@ pub(super) async fn run(
     let description = wording::summary(&hits.iter().map(|hit| hit.text.as_str()).collect::<Vec<_>>());
     let mut measured = Map::new();
     measured.insert("hits".into(), hits.len().into());
-    if settings.action == Action::PowerLoss {
+    if settings.action.cuts_power() {
         for key in ["discarded_bytes", "discarded_names"] {
             measured
                 .insert(key.into(), hits.iter().filter_map(|hit| hit.data[key].as_u64()).sum::<u64>().into());
@@ -86,8 +89,16 @@ pub(crate) async fn crash_once(
     on: &Injection,
     stop: &Stop,
 ) -> Result<bool, Error> {
-    let settings =
-        Settings { action, point: Point::default(), every: mean, stall: Kills::STALL, times: 1, seed };
+    let settings = Settings {
+        action,
+        point: Point::default(),
+        every: mean,
+        stall: Kills::STALL,
+        times: 1,
+        seed,
+        write_back: None,
+        sector: None,
+    };
     let mut victim = Victim::new(settings, node, on, stop)?;
     let point = Point { after: None, before: Some("send node".to_owned()) };
     if victim.reach(&Failpoint { effect: Effect::Hold, point, mean }).await?.is_none() {
@@ -136,7 +147,7 @@ impl Victim {
                 hits.push(hit);
             }
             mean = match action {
-                Action::Kill | Action::PowerLoss | Action::Stop => self.restart().await?,
+                Action::Kill | Action::PowerLoss | Action::TornWrite | Action::Stop => self.restart().await?,
                 // A named point would otherwise fire at every call.
                 Action::Stall | Action::Error if self.settings.point != Point::default() => {
                     sleep(&self.stop, every).await;
@@ -178,7 +189,9 @@ impl Victim {
         let stalled = self.interceptor.fired(armed.1)?.map_or(age, |(_, age)| age);
         let stalled = (effect == Effect::Hold).then_some(stalled);
         let mut data = Map::new();
-        if matches!(self.settings.action, Action::Kill | Action::PowerLoss) && !self.crash(&mut data).await? {
+        if matches!(self.settings.action, Action::Kill | Action::PowerLoss | Action::TornWrite)
+            && !self.crash(&mut data).await?
+        {
             return Ok(Some(None));
         }
         drop(armed);
@@ -213,16 +226,18 @@ impl Victim {
     }
 
     /// Kills the node or cuts its power. Returns whether that was observed.
-    async fn crash(&self, data: &mut Map<String, Json>) -> Result<bool, Error> {
+    async fn crash(&mut self, data: &mut Map<String, Json>) -> Result<bool, Error> {
         let deployment = &self.on.deployment;
         let ended = deployment.hold_down(self.on.id, self.node).await?;
         let killed = ended > 0 && deployment.running(self.node) == 0;
-        if self.settings.action != Action::PowerLoss {
+        if !self.settings.action.cuts_power() {
             return Ok(killed);
         }
         let disk = deployment.disk(self.node)?;
         let before = disk.counters().power_losses;
-        let lost = disk.power_loss(PowerLoss::default()).await?;
+        let torn =
+            (self.settings.action == Action::TornWrite).then(|| tear(self.settings.sector, &mut self.rng));
+        let lost = deployment.lose_power(self.node, PowerLoss { torn }, self.settings.write_back).await?;
         data.insert("discarded_bytes".into(), lost.bytes.into());
         data.insert("discarded_names".into(), lost.names.into());
         Ok(killed && disk.counters().power_losses > before)

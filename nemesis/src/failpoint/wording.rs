@@ -13,7 +13,7 @@ const LISTED: usize = 8;
 pub(super) fn intent(action: Action) -> &'static str {
     match action {
         Action::Kill => "kills",
-        Action::PowerLoss => "cuts the power of",
+        Action::PowerLoss | Action::TornWrite => "cuts the power of",
         Action::Stop => "stops",
         Action::Stall => "stalls threads of",
         Action::Error => "fails file operations of",
@@ -83,7 +83,7 @@ pub(super) fn hit(
         millis.map_or_else(String::new, |millis| format!(", where one thread had stalled for {millis} ms"));
     match action {
         Action::Kill => format!("{node} was killed {at}{stall}"),
-        Action::PowerLoss => format!("{node} lost power {at}{stall}"),
+        Action::PowerLoss | Action::TornWrite => format!("{node} lost power {at}{stall}"),
         Action::Stop => format!("{node} was stopped {at}{stall}"),
         Action::Stall => format!("a thread of {node} stalled for {} ms {at}", millis.unwrap_or_default()),
         Action::Error => {

@@ -209,7 +209,7 @@ impl Rotation {
             Way::Stop => (is_gone(deployment.hold_down_gently(id, node, GRACE).await?.len()), "is stopped"),
             Way::PowerLoss => {
                 let ended = deployment.hold_down(id, node).await?;
-                deployment.disk(node)?.power_loss(PowerLoss::default()).await?;
+                deployment.lose_power(node, PowerLoss::default(), None).await?;
                 (is_gone(ended), "loses power")
             }
         };

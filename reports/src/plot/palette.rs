@@ -58,7 +58,7 @@ pub fn kind_colour(kind: &str) -> Colour {
         "membership" | "upgrade" | "maintenance" | "restore" => 5,
         "pause" | "failpoint-stall" | "threads" | "cpu" | "memory" => 6,
         "stop" | "restart-all" | "rolling-restart" | "rotate" => 7,
-        "power-loss" | "failpoint-power-loss" => 8,
+        "power-loss" | "failpoint-power-loss" | "failpoint-torn-write" => 8,
         "loss" | "duplicate" | "corrupt" => 9,
         // What harms disks, and what others have added.
         _ => 4,

@@ -20,6 +20,7 @@ use super::forms::{
     Timeout, Vary, Volume, Word,
 };
 use super::keys::section;
+use super::state::{StateKeys, StateOf};
 use super::system::Setting;
 use super::template::Template;
 
@@ -90,6 +91,10 @@ section! {
     and install => Text,
     /// Commands or Antithesis test templates as the workload, or as final checks.
     and test => super::commands::TestOf,
+    /// The age of the writes that a crash may take, such as `2s` or `any`. The rest must be a consistent prefix.
+    and may_lose => super::may_lose::Losses,
+    /// Where nodes show their term, role, indexes and digest. squall checks the invariants of consensus on them.
+    and state => OneOrMore<StateKeys>,
 }
 
 /// The keys of a [`Definition`] that are about nodes. A description with roles has them within each role, beside those of
@@ -148,6 +153,8 @@ section! {
         pub env: BTreeMap<String, Template> => optional Map<Template>,
         /// Steps that run once on its first node when all its nodes are ready, such as a migration.
         pub jobs: Vec<StepOf> => optional OneOrMore<StepOf>,
+        /// Where its nodes show their term, role, indexes and digest.
+        pub state: Vec<StateOf> => optional OneOrMore<StateKeys>,
     }
 }
 

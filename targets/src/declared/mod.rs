@@ -19,6 +19,7 @@ mod installed;
 mod keys;
 mod leader;
 mod log_files;
+mod may_lose;
 mod members;
 mod once;
 mod own;
@@ -29,6 +30,7 @@ mod role_images;
 mod roles;
 mod shared;
 mod start;
+mod state;
 mod system;
 mod target;
 mod template;
@@ -43,11 +45,13 @@ pub use template::{FIXED, Template};
 /// The model of a system, and what squall's decoder needs to build one. Not part of the stable API.
 pub mod internal {
     pub use super::built_in::{BUILT_IN, ports_of_built_in};
-    pub use super::commands::{Commands, ExitCodes, TestOf, Violations};
+    pub use super::commands::{Commands, CrashName, ExitCodes, Sector, StateCount, TestOf, Violations};
     pub use super::definition::OF_NODES;
     pub use super::image::{ImageOf, report_image_progress, signal_number};
     pub use super::keys::{Key, Section, Visit};
+    pub use super::may_lose::{Age, Losses, MayLoseOf};
     pub use super::roles::role_placeholders;
+    pub use super::state::{StateKeys, StateOf};
     pub use super::system::{RoleDefinition, Setting, System};
 
     /// The forms in which a description's values are written.

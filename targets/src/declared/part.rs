@@ -21,6 +21,7 @@ use super::leader::Terms;
 use super::probe;
 use super::roles::role_values;
 use super::shared::Shared;
+use super::state::Sources;
 use super::template::Template;
 use crate::external::{self, ExternalClient, Hello, NodeHello, PROTOCOL, Spec, hello_line};
 
@@ -49,6 +50,7 @@ pub(super) struct Part {
     /// The client's own workload, once it has declared one.
     pub workload: OnceLock<external::OwnWorkload>,
     pub test: Option<TestOf>,
+    pub state: Sources,
 }
 
 /// Expands a leading `{dir}/` in an option. Other braces are left for the target to interpret.
@@ -317,11 +319,14 @@ impl Part {
         self.passes(&self.definition.healed, node, via).await
     }
 
+    pub(super) fn has_option(&self, option: &str, value: &str) -> bool {
+        self.options.get(option).is_some_and(|its| plain(its) == value)
+    }
+
     /// The model that the system promises with its options.
     pub(super) fn promises(&self) -> &str {
         let promises = &self.definition.promises;
-        let is = |option: &str, value: &str| self.options.get(option).is_some_and(|v| plain(v) == value);
-        let promised = promises.where_option.iter().find(|(option, value, _)| is(option, value));
+        let promised = promises.where_option.iter().find(|(option, value, _)| self.has_option(option, value));
         promised.map_or(&promises.default, |(_, _, model)| model)
     }
 

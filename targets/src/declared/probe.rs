@@ -32,16 +32,22 @@ pub(super) async fn ask(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_
     if answer.is_err() && is_simulated_command(target, probe) {
         tokio::time::sleep(SIMULATED_PAUSE).await;
     }
-    answer
+    answer.map(drop)
 }
 
-async fn answer(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_>) -> Result<(), Error> {
+/// Like [`ask`], without the pause. Returns the response or the output.
+pub(super) async fn answer(
+    target: &Part,
+    probe: &ProbeOf,
+    node: usize,
+    via: Via<'_>,
+) -> Result<String, Error> {
     let values = &target.values(node, via.layout);
     match probe {
         ProbeOf::Port(port) => {
             let to = via.layout.socket(node, *port);
             let connected = via.net.connect(via.slot, to).await;
-            connected.map(drop).map_err(|e| Error::io(format!("no connection to {to}"), e))
+            connected.map(|_| String::new()).map_err(|e| Error::io(format!("no connection to {to}"), e))
         }
         ProbeOf::Http { port, path, contains } => {
             let mut http = Http::connect(node, *port, via).await?;
@@ -50,7 +56,7 @@ async fn answer(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_>) -> Re
             let answer = http.request(Method::GET, &path, "").await.map_err(Error::Target)?;
             let body = String::from_utf8_lossy(&answer.body);
             match answer.status {
-                200 if body.contains(&*contains) => Ok(()),
+                200 if body.contains(&*contains) => Ok(body.into_owned()),
                 200 => Err(Error::Target(format!(
                     "the response of {path} does not contain `{contains}`: {}",
                     one_line(&body)
@@ -77,7 +83,7 @@ async fn answer(target: &Part, probe: &ProbeOf, node: usize, via: Via<'_>) -> Re
                 )));
             }
             match said.contains(&*contains) {
-                true => Ok(()),
+                true => Ok(said.into_owned()),
                 false => Err(Error::Target(format!(
                     "the output of `{shown}` does not contain `{contains}`: {}",
                     one_line(&said)

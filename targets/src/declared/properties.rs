@@ -115,7 +115,7 @@ impl Properties {
         }
     }
 
-    fn note(&self, kind: &str, text: String, data: Json) {
+    pub fn note(&self, kind: &str, text: String, data: Json) {
         let data = data.as_object().cloned().unwrap_or_default().into_iter().collect();
         self.recorder
             .note(|time| Entry::Note(Box::new(Note { time, kind: kind.to_owned(), node: None, text, data })));

@@ -15,7 +15,9 @@ use squall_engine::vary::TargetVariations;
 use super::commands::TestOf;
 use super::definition::{Definition, StepOf};
 use super::image::ImageOf;
+use super::may_lose::MayLoseOf;
 use super::role_images;
+use super::state::StateOf;
 use super::target::Declared;
 use super::template::Template;
 
@@ -30,6 +32,8 @@ pub struct System {
     /// How to install what is missing.
     pub install: Option<Template>,
     pub test: Option<TestOf>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub may_lose: Option<MayLoseOf>,
     /// What a hunt may vary.
     pub variations: TargetVariations,
     /// Whether the options went into the texts when they were read, as Compose's variables do. Other options then need
@@ -62,6 +66,8 @@ pub struct RoleDefinition {
     pub image: Option<Arc<ImageOf>>,
     pub jobs: Vec<StepOf>,
     pub restart: Restart,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub state: Vec<StateOf>,
 }
 
 /// The value of an option of a role's `system`.

@@ -9,6 +9,8 @@ use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{NodeName, Program};
 use squall_engine::described::{Described, HEALTH, OwnWorkload, Role, TestCommands, UNTESTED};
+use squall_engine::inside::{Inside, Source, State};
+use squall_engine::losses::MayLose;
 use squall_engine::protocol::{
     Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Status, Target, Via, merged,
 };
@@ -20,6 +22,7 @@ use super::definition::Definition;
 use super::part::Part;
 use super::properties::Properties;
 use super::role_images;
+use super::state::Sources;
 use super::system::{RoleDefinition, System};
 use super::template::outer;
 
@@ -73,6 +76,7 @@ fn part(of: &RoleDefinition, front: &Part, roles: &Arc<[Role]>, at: usize) -> Re
     };
     part.role = roles.get(at).map(|_| (roles.clone(), at));
     (part.outer, part.image, part.install) = (common, of.image.clone(), of.install.clone());
+    part.state = Sources::new(&of.state)?;
     Ok(part)
 }
 
@@ -227,7 +231,9 @@ impl Target for Declared {
     }
 
     fn refuses(&self, fault: &str) -> Option<String> {
-        self.all().find_map(|part| part.definition.refuses.get(fault).cloned())
+        let crashes_itself = (self.tries_crash_states() && fault != "none")
+            .then(|| "its test has `write` and `verify`, and makes its own crashes; choose them with `crashes` there".to_owned());
+        crashes_itself.or_else(|| self.all().find_map(|part| part.definition.refuses.get(fault).cloned()))
     }
 
     fn trouble(&self) -> Option<String> {
@@ -236,6 +242,21 @@ impl Target for Declared {
 
     fn described(&self) -> Option<&dyn Described> {
         Some(self)
+    }
+
+    fn inside(&self) -> Option<&dyn Inside> {
+        Some(self)
+    }
+}
+
+#[async_trait]
+impl Inside for Declared {
+    fn sources(&self, node: usize) -> Vec<Source> {
+        self.part(node).sources()
+    }
+
+    async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
+        self.part(node).look(node, source, via).await
     }
 }
 
@@ -304,6 +325,14 @@ impl Described for Declared {
             }
         }
         self.front.commands_on(&self.parts[self.role_of_test().unwrap_or(0)], on, seed).await
+    }
+
+    fn may_lose(&self) -> Option<MayLose> {
+        self.system.may_lose.as_ref()?.with(&self.front)
+    }
+
+    fn tries_crash_states(&self) -> bool {
+        self.front.test.as_ref().is_some_and(|test| test.write.is_some())
     }
 
     fn test_hosts(&self) -> Option<std::ops::Range<usize>> {

@@ -4,6 +4,7 @@
 
 mod client;
 mod guarded;
+mod inside;
 mod lock;
 mod members;
 mod target;

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_cluster::Program;
 use squall_engine::help::{DurationText, Variants};
+use squall_engine::inside::Inside;
 use squall_engine::protocol::{Client, Layout, Members, NodeStatus, Status, Target, Via, merged, options};
 use squall_engine::seed::Seed;
 use squall_engine::vary::{LeftOut, TargetVariations, Varied};
@@ -86,6 +87,8 @@ pub(crate) struct Options {
     /// Whether clients number their writes, so that a repeated request is applied once; mixed: one client in four
     /// does.
     sessions: Numbered,
+    /// Checks the invariants of consensus on the nodes' terms and indexes.
+    invariants: bool,
     /// Log entries between two snapshots.
     snapshot_entries: Option<u64>,
     /// Bytes of log entries in one message between nodes.
@@ -238,12 +241,17 @@ impl Target for RaftKv {
         if self.given.get("read").is_none() && !self.options.unsafe_reads {
             variations.options.push(Varied::new("reads", 0.6, ["lease", "mixed"]));
         }
+        variations.options.push(Varied::new("invariants", 1.0, [true]));
         variations.left_out.extend(self.options.no_fsync.then(|| LeftOut::always("power-loss")));
         variations
     }
 
     fn upgraded(&self, options: &Json) -> Result<Option<Arc<dyn Target>>, Error> {
         RaftKv::build(&merged(&self.given, options)).map(Some)
+    }
+
+    fn inside(&self) -> Option<&dyn Inside> {
+        self.options.invariants.then_some(&super::inside::Statuses)
     }
 }
 

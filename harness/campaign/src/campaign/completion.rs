@@ -1,7 +1,8 @@
 //! Fills in what a campaign leaves to its targets: where shipped systems are, and a workload that they support.
 
 use serde_json::Value as Json;
-use squall_engine::described::needs_no_client;
+use squall_engine::described::{needs_no_client, tries_crash_states};
+use squall_engine::losses::{MayLose, PREFIX};
 
 use super::{Campaign, Choice};
 use crate::registry::suits;
@@ -24,17 +25,36 @@ impl Campaign {
             workload.is_some_and(|workload| targets.iter().all(|target| suits(&**target, &*workload)))
         };
         let names = registry.workloads().iter().map(|kind| kind.name);
-        if let Some(name) = self.workloads.iter().map(|default| &*default.name).chain(names).find(fits) {
+        let weaker = targets.iter().any(|target| MayLose::of(&**target).is_some()).then_some(PREFIX);
+        if let Some(name) = weaker
+            .into_iter()
+            .chain(self.workloads.iter().map(|default| &*default.name))
+            .chain(names)
+            .find(fits)
+        {
             self.workloads = vec![Choice::named(name)];
         }
     }
 
-    /// Replaces the faults of the built-in campaign if no client makes traffic: partitions and clocks alone would show
-    /// little.
+    /// Whether every target has a test with `write` and `verify`.
     #[doc(hidden)]
-    pub fn choose_faults(&mut self) {
+    pub fn tries_crash_states(&self, registry: &Registry) -> bool {
+        self.targets.iter().all(|it| {
+            registry.make_target(&it.name, &it.options).is_ok_and(|target| tries_crash_states(&*target))
+        })
+    }
+
+    /// Replaces the faults of the built-in campaign where partitions and clocks would show little: if no client makes
+    /// traffic, or the test is about crashes.
+    #[doc(hidden)]
+    pub fn choose_faults(&mut self, registry: &Registry) {
         let is_built_in = self.faults_may_drop && self.faults == Campaign::built_in().faults;
-        if is_built_in && self.workloads.iter().all(|workload| needs_no_client(&workload.name)) {
+        if is_built_in && self.tries_crash_states(registry) {
+            self.faults = vec![Vec::new()];
+        } else if is_built_in && self.workloads.iter().all(|workload| workload.name == PREFIX) {
+            self.faults = vec![["kill", "power-loss", "torn-write"].map(Choice::named).into()];
+            self.nodes = if self.nodes_said { self.nodes } else { 1 };
+        } else if is_built_in && self.workloads.iter().all(|workload| needs_no_client(&workload.name)) {
             self.faults = vec![["kill", "pause", "partition"].map(Choice::named).into()];
         }
     }

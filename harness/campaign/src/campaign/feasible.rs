@@ -1,6 +1,8 @@
 //! Checks that a run's cluster has the nodes that its description and its faults name.
 
 use serde_json::Map;
+use squall_engine::described::is_of_description;
+use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::protocol::Target;
 use squall_engine::seed::Seed;
 
@@ -41,6 +43,24 @@ impl RunPlan {
                 .map_err(|e| Infeasible::Choice(self.target.at, e.0))?;
         }
         let make = |choice: &Choice| self.provider.make_fault(registry, choice);
+        let scheduled = self.schedule.iter().flat_map(|step| &step.faults);
+        let lossy = MayLose::of(target)
+            .filter(|_| self.workload.name != PREFIX && !is_of_description(&self.workload.name));
+        for (choice, may) in self.faults.iter().chain(scheduled).filter_map(|choice| Some((choice, lossy?))) {
+            let includes = make(choice)
+                .is_ok_and(|fault| fault.variations().includes.iter().any(|it| it == may.fault()));
+            // `rotate` names the faults that it uses in its options.
+            if choice.name == may.fault()
+                || includes
+                || choice.options.to_string().contains(&format!("\"{}\"", may.fault()))
+            {
+                let (target, fault, workload) = (target.name(), &choice.name, &self.workload.name);
+                let why = format!(
+                    "`{target}` may lose writes by `{fault}`, which the workload `{workload}` cannot allow for; use `{PREFIX}`"
+                );
+                return Err(Infeasible::Choice(choice.at, why));
+            }
+        }
         for choice in &self.faults {
             let drawn = make(choice)
                 .and_then(|fault| Ok(fault.plan_with(&Map::new(), &mut Seed(0).fault(0), nodes, target)?));

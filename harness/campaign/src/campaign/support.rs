@@ -4,7 +4,7 @@
 
 use squall_cluster::internal::support::{Need, lack, refusal};
 use squall_cluster::{Capability, Probe, Provider};
-use squall_engine::described::roles;
+use squall_engine::described::{roles, tries_crash_states};
 use squall_simulated::CLIENTS;
 use squall_targets::declared::internal::BUILT_IN;
 
@@ -104,6 +104,7 @@ fn needs_of_target(registry: &Registry, choice: &Choice) -> Vec<Need> {
         (Need::Images, loaded.is_some_and(|it| it.system.roles.iter().any(|role| role.image.is_some()))),
         (Need::Roles, !roles(&*target).is_empty()),
         (Need::Ipv6, target.uses_ipv6()),
+        (Need::Interception, tries_crash_states(&*target)),
     ];
     needs.into_iter().filter_map(|(need, has)| has.then_some(need)).collect()
 }

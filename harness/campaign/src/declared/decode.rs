@@ -5,12 +5,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use squall_engine::described::OWN;
-use squall_targets::declared::internal::{Key, OF_NODES, RoleDefinition, Section, System, Visit};
+use squall_targets::declared::internal::forms::OneOrMore;
+use squall_targets::declared::internal::{Key, OF_NODES, RoleDefinition, Section, StateKeys, System, Visit};
 use squall_targets::declared::{Definition, FIXED, Template};
 
 use super::roles;
 use super::values::entries;
 use crate::yaml::{Complaint, Fields, Node};
+
+/// The only role of a description that has `write` and `verify`, and no `roles`.
+const STORE: &str = "store";
 
 /// The context for decoding a key, including the placeholders and ports that earlier keys defined.
 #[derive(Clone)]
@@ -62,7 +66,14 @@ pub(super) fn system(node: &Node, dir: &Path) -> Result<System, Complaint> {
     let mut scope = Scope::new(node, dir);
     let Some(written) = node.child("roles") else {
         let (definition, install) = top(node, Definition::default(), &mut scope)?;
-        return completed(node, System::plain(definition, install), &scope);
+        let mut system = System::plain(definition, install);
+        let state = node.child("state").map(|state| OneOrMore::<StateKeys>::decode(state, &mut scope));
+        system.roles[0].state = state.transpose()?.unwrap_or_default();
+        if super::test::tries_crash_states(node) {
+            // As a role it has one node, whatever the campaign's default is.
+            (system.roles[0].name, system.roles[0].count) = (STORE.to_owned(), 1);
+        }
+        return completed(node, system, &scope);
     };
     roles::announce_all(written, &mut scope)?;
     let (whole, install) = top(node, Definition::default(), &mut scope)?;
@@ -80,19 +91,21 @@ pub(super) fn top(
     let mut definition = Definition { dir: scope.dir.clone(), supports: vec![OWN.to_owned()], ..known };
     let (has_roles, has_name) = (!scope.roles.is_empty(), !definition.name.is_empty());
     let mut reader = Reader::new(node, scope, "a target: a map with keys such as `programs` and `client`")?;
-    if let Some((key, _)) = entries(node)?.iter().find(|(key, _)| has_roles && OF_NODES.contains(&&*key.name))
+    if let Some((key, _)) = entries(node)?
+        .iter()
+        .find(|(key, _)| has_roles && (OF_NODES.contains(&&*key.name) || key.name == "state"))
     {
         let text = format!("a description with `roles` has `{}` within each role; move it there", key.name);
         return Err(Complaint::new(text, Some(key.at)));
     }
     reader.optional = match (has_roles, has_name) {
-        (false, _) => &[],
-        (true, false) => &["programs", "ready"],
+        (false, _) if !super::test::tries_crash_states(node) => &[],
+        (false, _) | (true, false) => &["programs", "ready"],
         (true, true) => &["programs", "ready", "name"],
     };
     definition.visit_keys(&mut reader)?;
-    let [_, _, _, install] =
-        ["roles", "test", "vary", "install"].map(|key| reader.fields.get(key).and(node.child(key)));
+    let [.., install] = ["roles", "test", "vary", "may_lose", "state", "install"]
+        .map(|key| reader.fields.get(key).and(node.child(key)));
     reader.finish(node)?;
     if let Some(supports) = node.child("supports").filter(|_| !definition.has_client()) {
         return Err(supports
@@ -112,11 +125,13 @@ pub(super) fn with_roles(
     System { whole: Arc::new(whole), roles, install, ..System::default() }
 }
 
-/// Adds the keys of the description `node` that refer to its roles and options: `vary` and `test`.
+/// Adds the keys of the description `node` that refer to its roles and options: `vary`, `may_lose` and `test`.
 pub(super) fn completed(node: &Node, mut system: System, scope: &Scope) -> Result<System, Complaint> {
     if let Some(vary) = node.child("vary") {
         system.variations = super::vary::decode(vary, &system)?;
     }
+    system.may_lose =
+        node.child("may_lose").map(|it| super::promises::may_lose(it, &system.whole, scope)).transpose()?;
     system.test = super::test::decode(node, &system.whole, system.named_roles(), scope)?;
     Ok(system)
 }

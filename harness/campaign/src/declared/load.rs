@@ -116,7 +116,7 @@ impl Descriptions {
             Err(_) => text.lines().any(|line| line.split_once(':').is_some_and(|(first, _)| first == key)),
         };
         is_compose_file(path, &self.files)
-            || ["programs", "client", "supports", "ports", "roles"].into_iter().any(has)
+            || ["programs", "client", "supports", "ports", "roles", "test"].into_iter().any(has)
     }
 
     /// Only the reading of a Compose file depends on the target's `options`.

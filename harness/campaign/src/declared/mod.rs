@@ -10,6 +10,7 @@ mod image;
 mod load;
 pub(crate) mod mask;
 mod nodes;
+mod promises;
 mod roles;
 pub(crate) mod secrets;
 mod sections;

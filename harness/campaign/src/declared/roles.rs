@@ -19,8 +19,8 @@ use crate::systems;
 use crate::yaml::{Complaint, Key, Node, Tree, text, whole};
 
 /// The keys of a role that has a `system`.
-const WITH_SYSTEM: [&str; 8] =
-    ["system", "options", "count", "clients", "depends_on", "restart", "jobs", "healed"];
+const WITH_SYSTEM: [&str; 9] =
+    ["system", "options", "count", "clients", "depends_on", "restart", "jobs", "healed", "state"];
 /// The keys of a role that runs once, beside those of an image.
 const WITH_ONCE: [&str; 6] = ["once", "image", "command", "env", "depends_on", "restart"];
 
@@ -142,7 +142,7 @@ impl Written {
         let joining = nodes.members.iter_mut().flat_map(|members| &mut members.joining);
         nodes.programs.iter_mut().chain(joining).for_each(|program| with_env(&mut program.env));
         let base = match system {
-            None => RoleDefinition::of(whole, nodes),
+            None => RoleDefinition { state: of.state, ..RoleDefinition::of(whole, nodes) },
             Some((name, system)) => {
                 let mut definition =
                     Definition { client: ClientOf::default(), ..Definition::clone(&system.definition()) };
@@ -151,6 +151,7 @@ impl Written {
                     definition: Arc::new(definition),
                     system: Some(name),
                     system_options: of.options,
+                    state: system.roles.into_iter().flat_map(|role| role.state).chain(of.state).collect(),
                     install: system.install,
                     ..RoleDefinition::default()
                 }

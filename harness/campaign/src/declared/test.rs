@@ -1,19 +1,73 @@
 //! Decodes the key `test` of a description.
 
+use squall_cluster::crash_states::Crash;
 use squall_targets::declared::internal::forms::{Command, Map};
-use squall_targets::declared::internal::{Commands, ExitCodes, RoleDefinition, TestOf, Violations};
+use squall_targets::declared::internal::{
+    Commands, CrashName, ExitCodes, RoleDefinition, Sector, StateCount, TestOf, Violations,
+};
 use squall_targets::declared::{CommandOf, Definition, Template};
 
 use super::decode::{Decode, Scope, section};
+use super::values::entries;
 use crate::suggest::hint;
-use crate::yaml::{Complaint, Node, Tree, list, text, whole};
+use crate::yaml::{Complaint, Key, Node, Tree, list, text, whole, word};
 
 /// A command without a name is named by its text, up to this length.
 const NAME_CHARS_MAX: usize = 60;
 
+/// The keys of a `test` that tries crash states.
+const OF_CRASHES: [&str; 5] = ["write", "verify", "crashes", "sector", "states"];
+
 /// The `on` of the description's `test`, as it is written.
 pub(super) fn host(description: &Node) -> Option<String> {
     text(description.child("test")?.child("on")?).ok()
+}
+
+/// Whether the description's `test` has `write` or `verify`.
+pub(super) fn tries_crash_states(description: &Node) -> bool {
+    description.child("test").is_some_and(|test| test.child("write").or(test.child("verify")).is_some())
+}
+
+/// Checks a `test` that tries crash states, and gives it the only role as its `on`.
+fn complete_crash_test(
+    node: &Node,
+    test: &mut TestOf,
+    whole: &Definition,
+    roles: &[RoleDefinition],
+) -> Result<(), Complaint> {
+    let keys = entries(node)?.iter().map(|(key, _)| key);
+    let at = |key: &Key, text: String| Err(Complaint::new(text, Some(key.at)));
+    if test.write.is_none() && test.verify.is_none() {
+        let stray = keys.clone().find(|key| OF_CRASHES.contains(&&*key.name));
+        return stray.map_or(Ok(()), |key| {
+            at(key, format!("`{}` needs `write` and `verify`; add them, or remove it", key.name))
+        });
+    }
+    let is_allowed =
+        |key: &Key| OF_CRASHES.contains(&&*key.name) || ["on", "env", "timeout"].contains(&&*key.name);
+    if let Some(key) = keys.clone().find(|key| !is_allowed(key)) {
+        return at(
+            key,
+            format!(
+                "`{}` cannot be combined with `write` and `verify`; put it into another description",
+                key.name
+            ),
+        );
+    }
+    match roles {
+        _ if test.write.is_none() || test.verify.is_none() => Err(node.complain("crash states need both `write` and `verify`")),
+        _ if test.crashes.as_ref().is_some_and(|all| all.contains(&Crash::SecondCrash) && all.iter().all(|it| *it >= Crash::SecondCrash)) => {
+            Err(node.complain("`second-crash` needs a first one; add `kill`, `power-loss` or `torn-write` to `crashes`"))
+        }
+        [role] if role.count == 1 && role.definition.programs.is_empty() && !whole.has_client() => {
+            test.on = Some(role.name.clone());
+            Ok(())
+        }
+        _ => Err(node.complain(
+            "`write` and `verify` run alone on one node: remove programs, other roles and the client, and let both commands \
+             start the servers that they need",
+        )),
+    }
 }
 
 /// Decodes the `test` of `description`, which was decoded as `whole` with these `roles`.
@@ -39,6 +93,7 @@ pub(super) fn decode(
     if let Some(env) = role.and_then(|role| description.child("roles")?.child(&role.name)?.child("env")) {
         test.env = Map::<Template>::decode(env, &mut scope)?.into_iter().chain(test.env).collect();
     }
+    complete_crash_test(node, &mut test, whole, roles)?;
     let lists = [
         ("workload", &mut test.workload),
         ("eventually", &mut test.eventually),
@@ -120,5 +175,34 @@ impl Decode for ExitCodes {
             Tree::Text(word) if word == "none" => Ok(Violations::Codes(Vec::new())),
             _ => list(node, code).map(Violations::Codes),
         }
+    }
+}
+
+impl Decode for CrashName {
+    type Value = Crash;
+
+    fn decode(node: &Node, _: &mut Scope) -> Result<Self::Value, Complaint> {
+        word(node, &Crash::ALL.map(|crash| (crash.name(), crash)))
+    }
+}
+
+impl Decode for Sector {
+    type Value = u64;
+
+    fn decode(node: &Node, _: &mut Scope) -> Result<Self::Value, Complaint> {
+        match whole(node, 1, 1 << 16)? {
+            bytes if bytes.is_power_of_two() => Ok(bytes),
+            bytes => {
+                Err(node.complain(format!("expected a power of two such as 1, 512 or 4096, found {bytes}")))
+            }
+        }
+    }
+}
+
+impl Decode for StateCount {
+    type Value = u64;
+
+    fn decode(node: &Node, _: &mut Scope) -> Result<Self::Value, Complaint> {
+        whole(node, 1, 50_000)
     }
 }

@@ -6,8 +6,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::time::Duration;
 
 use squall_checkers::run::{
-    Assertions, Availability, Coverage, Errors, Exits, Failover, Latency, LogScan, Properties, Recovery,
-    Stats, Terms, Vacuity,
+    Assertions, Availability, Coverage, CrashStates, Errors, Exits, Failover, Invariants, Latency, LogScan,
+    Properties, Recovery, Stats, Terms, Vacuity,
 };
 use squall_checkers::{Budget, Check, Verdict};
 use squall_engine::Error;
@@ -43,6 +43,12 @@ pub(crate) fn judge(
     }
     if Assertions::fits(history) {
         checks.push(Box::new(Assertions::default()));
+    }
+    if CrashStates::fits(history) {
+        checks.push(Box::new(CrashStates::default()));
+    }
+    if Invariants::fits(history) {
+        checks.push(Box::new(Invariants::default()));
     }
     let own = Properties::declared(history, "operations").into_iter().map(|f| (f, 1));
     let floors = workload.floors().into_iter().chain(own).map(|(f, n)| (f.to_owned(), n)).collect();

@@ -80,7 +80,7 @@ pub(crate) struct MoreHuntArgs {
     /// Append the new findings to the file of --known
     #[arg(long, requires = "known")]
     pub update_known: bool,
-    /// Carry over the corpus and the findings of the hunts in this folder. Repeat for several
+    /// Carry over the seeds and the findings of the hunts in this folder. Repeat for several
     #[arg(long, value_name = "DIR", conflicts_with = "resume")]
     pub from: Vec<PathBuf>,
     /// Run only shard M of N, counted from 1; job/N takes M from a Kubernetes Indexed Job

@@ -48,7 +48,10 @@ pub(crate) fn load_for(
     if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
         campaign.choose_workload(registry);
     }
-    campaign.choose_faults();
+    campaign.choose_faults(registry);
+    if args.file.is_none() && args.provider.is_none() && campaign.tries_crash_states(registry) {
+        campaign.provider = "simulated".parse().map_err(Refused::new)?;
+    }
     Ok(campaign)
 }
 

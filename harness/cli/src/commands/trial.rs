@@ -108,7 +108,14 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
     let cell = &mut cell.clone();
     squall_campaign::systems::locate(registry, &mut cell.name)?;
     crate::campaign::prepare_target(registry, cell)?;
+    let target = registry.make_target(&cell.name, &cell.options)?;
     let simulated = match args.provider.as_ref().map(|provider| provider.name()) {
+        _ if squall_engine::described::tries_crash_states(&*target) => {
+            return Err(Refused::new(
+                "a test with `write` and `verify` tries both by itself first; use `squall run`",
+            )
+            .into());
+        }
         None | Some("local") => None,
         Some("simulated") => args.provider.clone(),
         Some(other) => {
@@ -117,7 +124,6 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
             return Err(Refused::new(why).into());
         }
     };
-    let target = registry.make_target(&cell.name, &cell.options)?;
     let nodes =
         nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
     descriptions(registry).check_nodes(cell, nodes)?;

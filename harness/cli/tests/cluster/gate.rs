@@ -16,6 +16,7 @@ pub fn tests() -> Vec<Test> {
     real.splice(2..2, crate::applications::real_time());
     simulated.splice(..0, crate::applications::simulated());
     real.splice(4..4, crate::images::tests());
+    simulated.extend(crate::storage::tests());
     simulated.extend(lies::tests());
     simulated.extend(crate::planted::gate());
     simulated.extend(crate::rotation::tests());

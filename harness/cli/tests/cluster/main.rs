@@ -39,6 +39,7 @@ mod runs;
 mod sabotage;
 mod simulated;
 mod ssh;
+mod storage;
 mod support;
 mod systems;
 mod untouched;

@@ -233,6 +233,17 @@ impl Shared {
         }
     }
 
+    /// Like [`Shared::write_back_older_than`], but later writes to the same files stay at risk.
+    pub fn write_back_as_of(&self, instant: Instant) {
+        let _gate = self.enter();
+        let position = self.journal().position_before(instant);
+        self.commit(position);
+        let files: Vec<_> = self.dirty().values().cloned().collect();
+        for state in files {
+            self.make_durable(&state, |undo| undo.make_durable(undo.mark_at(instant), instant));
+        }
+    }
+
     /// Makes the oldest data durable until no more than this is remembered.
     fn write_back_down_to(&self, bytes: u64) {
         let _gate = self.enter();

@@ -106,6 +106,12 @@ impl Disk for FaultFs {
         lost.map_err(|error| Error::io("discarding unsynced writes", error))
     }
 
+    fn write_back(&self, age: Duration) -> Result<(), Error> {
+        self.served()?;
+        Instant::now().checked_sub(age).into_iter().for_each(|instant| self.shared.write_back_as_of(instant));
+        Ok(())
+    }
+
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
         self.put_faults(faults)
     }

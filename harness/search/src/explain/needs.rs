@@ -148,7 +148,7 @@ pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> 
         kinds.insert(window.begin.kind.clone());
     }
     let plain = |kind: String| match kind.strip_prefix("failpoint-") {
-        Some(plain @ ("kill" | "power-loss")) => plain.to_owned(),
+        Some(plain @ ("kill" | "power-loss" | "torn-write")) => plain.to_owned(),
         _ => kind,
     };
     kinds.into_iter().map(plain).collect()

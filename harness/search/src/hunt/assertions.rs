@@ -1,17 +1,17 @@
-//! What a hunt learns from the Antithesis SDKs: which assertions its runs reach, and features that guide it.
+//! What a hunt learns from the Antithesis SDKs: which assertions its runs reach, and their features.
 
 use std::path::Path;
 
 use serde_json::Value as Json;
 use squall_checkers::run::{AssertedState, Assertions};
 use squall_engine::run::LOG_FILE;
-use squall_engine::sdk::{COVERAGE_FILE, GUIDANCE};
+use squall_engine::sdk::COVERAGE_FILE;
 use squall_history::History;
 use squall_history::runlog::read_log_file;
 use squall_reports::RunResult;
 use squall_reports::hunt::{AssertionRuns, HuntReport};
 
-use super::features::{Features, Moment, Score, mix};
+use super::features::{Features, mix};
 
 /// The number of assertions that a hunt lists.
 const LISTED_MAX: usize = 10_000;
@@ -49,19 +49,11 @@ pub(super) fn count(report: &mut HuntReport, counts: &[AssertionRuns]) {
     }
 }
 
-/// Adds the results of assertions, the guidance and the coverage of the run in `dir`.
+/// Adds the results of assertions and the coverage of the run in `dir`.
 pub(super) fn add_features(features: &mut Features, history: &History, dir: &Path) {
-    let moment = |nanos: u64| Moment::At(nanos / 1_000_000);
-    for note in &history.notes {
-        let field = |key: &str| note.data.get(key).unwrap_or(&Json::Null);
-        let at = moment(field("at").as_u64().unwrap_or(note.time));
-        if let Some(score) = field("score").as_f64().filter(|_| note.kind == GUIDANCE) {
-            let name = mix(5, field("name").as_str().unwrap_or_default().as_bytes());
-            features.scores.push(Score { name, score, at });
-        } else if note.kind == GUIDANCE || note.kind == Assertions::RESULT && field("holds").is_boolean() {
-            features.seen.entry(mix(4, note.text.as_bytes())).or_insert(Some(at));
-        }
-    }
+    let results = history.notes.iter().filter(|note| note.kind == Assertions::RESULT);
+    let results = results.filter(|note| note.data.get("holds").is_some_and(Json::is_boolean));
+    features.seen.extend(results.map(|note| mix(4, note.text.as_bytes())));
     let edges = std::fs::read(dir.join(COVERAGE_FILE)).unwrap_or_default();
-    features.seen.extend(edges.chunks_exact(4).take(EDGES_MAX).map(|edge| (mix(6, edge), None)));
+    features.seen.extend(edges.chunks_exact(4).take(EDGES_MAX).map(|edge| mix(6, edge)));
 }

@@ -15,8 +15,8 @@ use squall_engine::{Error, Progress, Stop};
 use squall_history::{History, SCHEMA_VERSION};
 use squall_reports::hunt::AssertionRuns;
 use squall_reports::{Results, RunOutcome, RunResult};
+use squall_simulated::SiteCount;
 use squall_simulated::internal::Snapshots;
-use squall_simulated::{SiteCount, Summary};
 
 use super::cause::cause;
 use super::causes::{Causes, assign};
@@ -100,8 +100,6 @@ pub(super) struct Observed {
     pub sometimes: Sometimes,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
-    /// The number of system calls, if the run was simulated. It measures cost independently of the machine's load.
-    pub calls: Option<u64>,
     /// Its log, if it failed.
     history: Option<Arc<History>>,
 }
@@ -317,8 +315,7 @@ fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     if with_features {
         observed.features = Features::of(dir);
         observed.sites = SiteCount::of(dir).into_iter().map(|site| (site.site, site.hits)).collect();
-        observed.features.seen.extend(observed.sites.iter().map(|site| (mix(3, site.0.as_bytes()), None)));
-        observed.calls = Summary::of(dir).map(|summary| summary.calls);
+        observed.features.seen.extend(observed.sites.iter().map(|site| mix(3, site.0.as_bytes())));
     }
     observed
 }

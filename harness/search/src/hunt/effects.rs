@@ -32,6 +32,8 @@ pub(super) fn planned(plan: &RunPlan) -> impl Iterator<Item = &Choice> {
 #[serde(default)]
 pub(super) struct Effects {
     runs: u64,
+    /// The faults that some run has had in its plan.
+    begun: BTreeSet<String>,
     proven: BTreeSet<String>,
     /// For the other faults, the runs without an effect, and the number of the latest.
     missed: BTreeMap<String, (u32, u64)>,
@@ -42,6 +44,16 @@ fn key(plan: &RunPlan, fault: &Choice) -> String {
 }
 
 impl Effects {
+    /// A run with this plan is about to start.
+    pub fn begin(&mut self, plan: &RunPlan) {
+        self.begun.extend(planned(plan).map(|fault| key(plan, fault)));
+    }
+
+    /// How many of a plan's kinds of fault no run has had.
+    pub fn untried(&self, plan: &RunPlan) -> usize {
+        planned(plan).map(|fault| key(plan, fault)).collect::<BTreeSet<_>>().difference(&self.begun).count()
+    }
+
     pub fn add(&mut self, plan: &RunPlan, run: &RunResult) {
         self.runs += 1;
         let effective = effective(run);

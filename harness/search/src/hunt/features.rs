@@ -1,4 +1,4 @@
-//! Describes what happened in a run as a set of features, whose rarity ranks the corpus.
+//! Describes what happened in a run as a set of features.
 //!
 //! Features are the templates of the nodes' log lines, the states of the cluster (active faults, and whether they
 //! hit the leader), the outcomes of operations, and what the Antithesis SDKs report.
@@ -8,7 +8,6 @@ use std::fs::File;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use serde::{Deserialize, Serialize};
 use squall_engine::run::LOG_FILE;
 use squall_history::runlog::read_log_file;
 use squall_history::{FaultPhase, History};
@@ -19,37 +18,12 @@ const LOG_BYTES_MAX: u64 = 1 << 20;
 const TEMPLATE_WORDS: usize = 16;
 /// The number of features used from each run.
 const FEATURES_MAX: usize = 4096;
-/// The range of lengths of a text that can trigger a fault.
-const TRIGGER_CHARS: (usize, usize) = (10, 60);
-
-/// Where in a run a feature appeared.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(super) enum Moment {
-    /// At this many milliseconds after the run began.
-    At(u64),
-    /// When a node logged this text.
-    Log(String),
-}
 
 /// The features of one run.
 #[derive(Debug, Default)]
 pub(super) struct Features {
-    /// Each feature's hash, with its first moment if that is known.
-    pub seen: BTreeMap<u64, Option<Moment>>,
-    /// When the main phase began, in milliseconds after the run began.
-    pub main_millis: u64,
-    /// The best score of each guidance. The corpus makes a feature of one that no other run has beaten.
-    pub scores: Vec<Score>,
-}
-
-/// How far a run got in the direction that a program's guidance asks for.
-#[derive(Debug)]
-pub(super) struct Score {
-    /// The hash of the guidance's name.
-    pub name: u64,
-    pub score: f64,
-    pub at: Moment,
+    /// Their hashes.
+    pub seen: BTreeSet<u64>,
 }
 
 impl Features {
@@ -58,7 +32,6 @@ impl Features {
         let mut features = Features::default();
         let history = read_log_file(&dir.join(LOG_FILE)).ok().map(|(history, _)| history);
         if let Some(history) = &history {
-            features.main_millis = history.main_phase().0 / 1_000_000;
             features.add_states(history);
             features.add_outcomes(history);
         }
@@ -75,9 +48,9 @@ impl Features {
         features
     }
 
-    fn add(&mut self, feature: u64, moment: impl FnOnce() -> Option<Moment>) {
+    fn add(&mut self, feature: u64) {
         if self.seen.len() < FEATURES_MAX {
-            self.seen.entry(feature).or_insert_with(moment);
+            self.seen.insert(feature);
         }
     }
 
@@ -86,13 +59,13 @@ impl Features {
         let mut before = 0;
         for line in text.lines() {
             if let Some(assertion) = assertion(line) {
-                self.add(assertion, || None);
+                self.add(assertion);
                 continue;
             }
             let template = template(line);
-            self.add(template, || trigger(line).map(Moment::Log));
+            self.add(template);
             if template != before {
-                self.add(mix(before, &template.to_le_bytes()), || trigger(line).map(Moment::Log));
+                self.add(mix(before, &template.to_le_bytes()));
                 before = template;
             }
         }
@@ -105,7 +78,7 @@ impl Features {
             Leader(&'a String),
         }
         for note in history.notes.iter().filter(|note| note.kind == "property") {
-            self.add(mix(4, note.text.as_bytes()), || None);
+            self.add(mix(4, note.text.as_bytes()));
         }
         let leaders = history.notes.iter().filter(|note| note.kind == "leader");
         let leaders = leaders.filter_map(|note| Some((note.time, Event::Leader(note.node.as_ref()?))));
@@ -134,7 +107,7 @@ impl Features {
                     format!("elected {again} {recent} {:?}", last_hit.get(node))
                 }
             };
-            self.add(mix(0, state.as_bytes()), || Some(Moment::At(time / 1_000_000)));
+            self.add(mix(0, state.as_bytes()));
         }
     }
 
@@ -144,7 +117,7 @@ impl Features {
             let magnitude =
                 (op.end.saturating_sub(op.start) / 10_000_000).checked_ilog10().map_or(0, |n| n + 1);
             let feature = mix(mix(1, op.f.as_bytes()), &[op.outcome as u8, magnitude as u8]);
-            self.add(feature, || Some(Moment::At(op.start / 1_000_000)));
+            self.add(feature);
         }
     }
 }
@@ -189,16 +162,6 @@ fn assertion(line: &str) -> Option<u64> {
     Some(mix(4, fields.concat().as_bytes()))
 }
 
-/// The longest phrase of a line that other runs are likely to log too.
-fn trigger(line: &str) -> Option<String> {
-    let phrases = line.split(|c: char| !c.is_ascii_alphabetic() && c != ' ');
-    let phrase =
-        phrases.map(str::trim).filter(|phrase| phrase.contains(' ')).max_by_key(|phrase| phrase.len())?;
-    // A single letter at the end is the beginning of a name such as `n1`.
-    let phrase = phrase.rsplit_once(' ').filter(|(_, last)| last.len() == 1).map_or(phrase, |(rest, _)| rest);
-    (phrase.len() >= TRIGGER_CHARS.0).then(|| phrase.chars().take(TRIGGER_CHARS.1).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -222,12 +185,5 @@ mod tests {
             [(false, 1), (false, 2), (true, 2)].map(|(holds, n)| added(&sometimes(holds, n))),
             [1, 0, 1]
         );
-    }
-
-    #[test]
-    fn a_trigger_is_the_constant_part_of_a_line() {
-        let line = r#"{"ts":"12:00","msg":"sending database snapshot to n2","bytes":4096}"#;
-        assert_eq!(trigger(line).as_deref(), Some("sending database snapshot to"));
-        assert_eq!(trigger("12:00 ok 7"), None);
     }
 }

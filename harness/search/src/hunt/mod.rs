@@ -1,14 +1,13 @@
 //! Runs seed after seed, in parallel, and reports what fails.
 //!
-//! - `space` maps a seed to a run. `guide` chooses between fresh seeds and variations of the `corpus`, which `features`
-//!   rank; `steering` and `sites` bias it.
+//! - `space` maps a seed to a run. `guide` chooses the next seed, which `effects`, `steering` and `sites` bias. The `corpus`
+//!   counts the `features` of runs.
 //! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
 mod assertions;
 mod attempt;
-mod balance;
 mod cause;
 mod causes;
 mod corpus;

@@ -34,7 +34,7 @@ pub struct HuntOptions {
     pub known: Option<PathBuf>,
     /// Whether to append new findings to that file.
     pub update_known: bool,
-    /// Stores or hunts whose corpus and findings are carried over.
+    /// Stores or hunts whose seeds and findings are carried over.
     pub from: Vec<PathBuf>,
     /// The part of the hunt that this process runs.
     pub shard: Option<Shard>,

@@ -32,7 +32,7 @@ pub(super) struct Recipe {
     /// Settings that override those of `draw`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub choices: Choices,
-    /// Faults in addition to the plan's own.
+    /// Faults in addition to the plan's own. Like `branches`, they come only from hunts of release f21ed85.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<StepPlan>,
     /// The virtual times in milliseconds at which the simulation is reseeded, and the new seeds.
@@ -86,7 +86,7 @@ fn takes_sites(fault: &Choice) -> bool {
 
 /// The plan's faults of which one more injection stays within what the target is asked to survive. A fault that is
 /// limited to some nodes is left out, because a second injection could exceed the limit.
-pub(super) fn addable(plan: &RunPlan) -> Vec<Choice> {
+fn addable(plan: &RunPlan) -> Vec<Choice> {
     let any_nodes = |fault: &Choice| match fault.options.get("targets") {
         None => true,
         Some(targets) => targets.as_array().is_some_and(|targets| targets.iter().any(|t| t == "all")),

@@ -17,7 +17,6 @@ use squall_history::SCHEMA_VERSION;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Doubt, HuntReport, junit, page};
 
-use super::balance::Balance;
 use super::causes::Causes;
 use super::corpus::Corpus;
 use super::effects::Effects;
@@ -45,7 +44,7 @@ const STATE: &str = "corpus.json";
 pub(super) struct SeedLine {
     pub seed: u64,
     pub run: String,
-    /// The seed of the run that this one varies.
+    /// The seed of the run that this one varies. Only release f21ed85 made such runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub like: Option<u64>,
     pub outcome: RunOutcome,
@@ -79,7 +78,6 @@ pub(super) struct State {
     pub first_manifest: bool,
     /// The number of lines in the seeds file.
     pub lines: u64,
-    pub balance: Balance,
     pub corpus: Corpus,
     pub steering: Steering,
     pub sites: Sites,

@@ -41,11 +41,12 @@ pub(super) fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
 
 /// The step that does what a failpoint's does, without waiting for a system call.
 pub(super) fn at_any_point(step: &StepPlan) -> Option<StepPlan> {
-    let (mut step, is_plain) = (step.clone(), |name: &&str| ["kill", "power-loss"].contains(name));
+    let (mut step, is_plain) =
+        (step.clone(), |name: &&str| ["kill", "power-loss", "torn-write"].contains(name));
     let fault = &mut step.faults[0];
     fault.name = fault.name.strip_prefix("failpoint-").filter(is_plain)?.to_owned();
     let options = fault.options.as_object_mut()?;
-    options.retain(|key, _| key == "on" || key == "targets");
+    options.retain(|key, _| ["on", "targets", "write_back", "sector"].contains(&key.as_str()));
     (!options.is_empty() && step.plan.is_empty()).then_some(StepPlan { lasts: GRAIN, ..step })
 }
 

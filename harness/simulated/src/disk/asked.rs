@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use squall_cluster::crash_states::{Search, Step};
 use squall_cluster::{Discarded, DiskCounters, DiskFault, PowerLoss};
 
 /// A question about the disk of a node.
@@ -33,6 +34,17 @@ pub(crate) enum Ask {
     Permit(u32),
     /// The part with this number of the run's sequel. The question's node does not matter.
     Sequel(usize),
+    /// Whatever is older than this is durable.
+    WriteBack(std::time::Duration),
+    /// Begin to search the crash states of this folder.
+    Explore {
+        folder: PathBuf,
+        search: Search,
+    },
+    /// The command of the search's last step has ended.
+    ExploreOn {
+        passed: bool,
+    },
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,6 +55,7 @@ pub(crate) enum Answer {
     Part(Vec<u8>),
     Lost(Discarded),
     Counters(DiskCounters),
+    Step(Step),
     /// Why not.
     Refused(String),
 }

@@ -12,12 +12,12 @@ use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
 use squall_cluster::Undo;
 
-const PAGE: usize = 4096;
+pub(crate) const PAGE: usize = 4096;
 const ZEROS: [u8; PAGE] = [0; PAGE];
 /// How much of a file is read at once.
 const CHUNK: u64 = 64 * PAGE as u64;
 /// All of a file.
-pub(super) const WHOLE: Range<u64> = 0..u64::MAX;
+pub(crate) const WHOLE: Range<u64> = 0..u64::MAX;
 
 /// A file's contents as far as its undo log knows them.
 #[derive(Clone, Debug, Default)]
@@ -92,7 +92,7 @@ fn page_of(offset: u64) -> u64 {
 }
 
 /// Visits the pages of a range, except for those in holes. Mapped files are often large and sparse.
-fn each_page(
+pub(crate) fn each_page(
     file: &File,
     range: Range<u64>,
     mut visit: impl FnMut(u64, &[u8]) -> io::Result<()>,

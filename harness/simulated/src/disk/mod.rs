@@ -5,8 +5,9 @@
 //! or be slow, by the same rules as on the disks of the provider `local`.
 
 mod asked;
+mod crashes;
 mod lost;
-mod mapped;
+pub(crate) mod mapped;
 mod names;
 mod node;
 mod program;
@@ -27,6 +28,7 @@ pub use lost::{FileLoss, Loss};
 use node::NodeDisk;
 use program::Caller;
 
+use crate::crash::Explorer;
 use crate::start::outside;
 
 /// The folder beside a data directory that keeps removed files until their removal is durable.
@@ -41,12 +43,14 @@ pub(crate) struct Disks {
     nodes: BTreeMap<usize, NodeDisk>,
     /// What the power losses so far have changed.
     pub losses: Vec<Loss>,
+    /// The search for the crash states of a node.
+    explorer: Option<(usize, Explorer)>,
 }
 
 impl Disks {
     /// `run` is the run's folder.
     pub fn new(run: PathBuf) -> Disks {
-        Disks { run, begun: Instant::now(), nodes: BTreeMap::new(), losses: Vec::new() }
+        Disks { run, begun: Instant::now(), nodes: BTreeMap::new(), losses: Vec::new(), explorer: None }
     }
 
     /// The files of which something may be lost.
@@ -58,7 +62,7 @@ impl Disks {
     pub fn with_files(&self, open: &dyn Fn(&File) -> io::Result<File>) -> io::Result<Disks> {
         let nodes = self.nodes.iter().map(|(node, disk)| Ok((*node, disk.with_files(open)?)));
         let (run, losses) = (self.run.clone(), self.losses.clone());
-        Ok(Disks { run, begun: self.begun, nodes: nodes.collect::<io::Result<_>>()?, losses })
+        Ok(Disks { run, begun: self.begun, nodes: nodes.collect::<io::Result<_>>()?, losses, explorer: None })
     }
 
     fn now(&self, kernel: &Kernel) -> Instant {
@@ -113,6 +117,14 @@ impl Disks {
     pub fn answer(&mut self, question: &Question, kernel: &mut Kernel) -> Answer {
         let (now, node) = (self.now(kernel), question.node);
         let refused = |what: &str, e: io::Error| Answer::Refused(format!("{what}: {e}"));
+        let step = match &question.ask {
+            Ask::Explore { folder, search } => Some(self.explore(node, folder, search.clone(), kernel)),
+            Ask::ExploreOn { passed } => Some(self.explore_on(*passed, kernel)),
+            _ => None,
+        };
+        if let Some(step) = step {
+            return step.map_or_else(|e| Answer::Refused(e.to_string()), Answer::Step);
+        }
         if let Ask::Watch { folder, seed } = &question.ask {
             return match NodeDisk::new(&outside(folder, &self.run), *seed, now) {
                 Ok(disk) => {
@@ -130,6 +142,10 @@ impl Disks {
             Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) | Ask::Sequel(_) => {
                 Answer::Done
             }
+            Ask::Explore { .. } | Ask::ExploreOn { .. } => Answer::Done,
+            Ask::WriteBack(age) => disk
+                .write_back_as_of(*age, now)
+                .map_or_else(|e| refused("writing back", e), |()| Answer::Done),
             Ask::Settle => {
                 disk.settle().map_or_else(|e| refused("removing the undo data", e), |()| Answer::Done)
             }

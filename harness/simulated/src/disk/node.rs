@@ -21,6 +21,7 @@ use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
 use super::program::Caller;
+use crate::crash::Recorder;
 
 /// Data older than this is durable: kernels write it back by then.
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
@@ -77,7 +78,7 @@ struct Flush {
 
 #[derive(Debug)]
 pub(super) struct NodeDisk {
-    root: PathBuf,
+    pub root: PathBuf,
     names: Names,
     /// In the order in which they were first written: that of their numbers differs from run to run.
     files: Vec<AtRisk>,
@@ -86,6 +87,8 @@ pub(super) struct NodeDisk {
     /// When mapped files were last searched for stores.
     searched: Instant,
     pub rules: DiskRules,
+    /// Present while crash states are searched.
+    pub recorder: Option<Recorder>,
 }
 
 impl NodeDisk {
@@ -93,7 +96,7 @@ impl NodeDisk {
         let root = folder.canonicalize()?;
         let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
-        Ok(NodeDisk { root, names, files, flushes, searched: now, rules })
+        Ok(NodeDisk { root, names, files, flushes, searched: now, rules, recorder: None })
     }
 
     pub fn files(&self) -> impl Iterator<Item = &File> {
@@ -115,11 +118,12 @@ impl NodeDisk {
             flush.files = flush.files.iter().filter_map(renamed).collect();
         }
         let (root, names, rules) = (self.root.clone(), self.names.clone(), self.rules.clone());
-        Ok(NodeDisk { root, names, files, flushes, searched: self.searched, rules })
+        Ok(NodeDisk { root, names, files, flushes, searched: self.searched, rules, recorder: None })
     }
 
     /// A program is about to change something. Returns what [`squall_simulated_kernel::Kernel::at_disk`] wants.
     pub fn touched(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
+        self.record(|recorder| recorder.catch_up(matches!(touched.how, Touch::Flush | Touch::FlushMapped)))?;
         match touched.how {
             Touch::Not => Ok(0),
             Touch::Write => self.write(touched, by, now),
@@ -133,14 +137,21 @@ impl NodeDisk {
         }
     }
 
+    fn record(&mut self, tell: impl FnOnce(&mut Recorder) -> io::Result<()>) -> io::Result<()> {
+        self.recorder.as_mut().map_or(Ok(()), tell)
+    }
+
     /// Its name in the data folder, if it is there.
     fn name<'a>(&self, path: &'a Path) -> Option<&'a Path> {
         path.strip_prefix(&self.root).ok()
     }
 
-    fn decide(&self, call: DiskCall, path: &Path, bytes: u64, grows: bool, now: Instant) -> DiskDecision {
-        match self.name(path) {
-            Some(name) if self.rules.any() => {
+    fn decide(&mut self, call: DiskCall, path: &Path, bytes: u64, grows: bool, now: Instant) -> DiskDecision {
+        match (self.name(path), &mut self.recorder) {
+            (Some(_), Some(recorder)) => {
+                DiskDecision { refuse: recorder.refuses(call, path, grows), ..DiskDecision::default() }
+            }
+            (Some(name), None) if self.rules.any() => {
                 self.rules.decide(call, name.as_os_str().as_bytes(), bytes, grows, now)
             }
             _ => DiskDecision::default(),
@@ -198,7 +209,12 @@ impl NodeDisk {
         if decision.refuse.is_none() && metadata.is_file() {
             self.rules.counts.writes.add(1);
             self.rules.counts.written_bytes.add(touched.len);
-            self.at_risk(&link, &metadata, now)?.write(offset, touched.len, now)?;
+            let at_risk = self.at_risk(&link, &metadata, now)?;
+            let file = at_risk.file.clone();
+            at_risk.write(offset, touched.len, now)?;
+            self.record(|recorder| {
+                recorder.changes(&file, &path, offset..offset.saturating_add(touched.len))
+            })?;
         }
         Ok(answer(&decision))
     }
@@ -230,11 +246,16 @@ impl NodeDisk {
         };
         let decision = self.decide(DiskCall::Truncate, &path, 0, wanted > size, now);
         if decision.refuse.is_none() {
-            let file = self.at_risk(&link, &metadata, now)?;
-            match touched.how == Touch::Allocate && touched.flags & CLEARS != 0 {
-                true => file.write(touched.offset, touched.len, now)?,
-                false => file.resize(wanted, now)?,
+            let at_risk = self.at_risk(&link, &metadata, now)?;
+            let (file, clears) =
+                (at_risk.file.clone(), touched.how == Touch::Allocate && touched.flags & CLEARS != 0);
+            match clears {
+                true => at_risk.write(touched.offset, touched.len, now)?,
+                false => at_risk.resize(wanted, now)?,
             }
+            self.record(|recorder| {
+                recorder.changes(&file, &path, if clears { touched.offset..end } else { 0..0 })
+            })?;
         }
         Ok(answer(&decision))
     }
@@ -247,7 +268,10 @@ impl NodeDisk {
         }
         let decision = self.decide(DiskCall::Truncate, path, 0, false, now);
         if decision.refuse.is_none() {
-            self.at_risk(path, &metadata, now)?.resize(0, now)?;
+            let at_risk = self.at_risk(path, &metadata, now)?;
+            let file = at_risk.file.clone();
+            at_risk.resize(0, now)?;
+            self.record(|recorder| recorder.changes(&file, path, 0..0))?;
         }
         Ok(answer(&decision))
     }
@@ -256,6 +280,7 @@ impl NodeDisk {
     fn appear(&mut self, path: PathBuf, now: Instant) -> io::Result<i64> {
         let decision = self.decide(DiskCall::Create, &path, 0, true, now);
         if decision.refuse.is_none() && self.name(&path).is_some() {
+            self.recorder.iter_mut().for_each(|recorder| recorder.creates(&path));
             self.names.push(Change::Appeared(path), now);
         }
         Ok(answer(&decision))
@@ -272,6 +297,7 @@ impl NodeDisk {
             return Ok(answer(&decision));
         }
         let aside = self.names.put_aside(path)?;
+        self.recorder.iter_mut().for_each(|recorder| recorder.removed(path));
         self.names.push(Change::Removed { path: path.to_owned(), aside }, now);
         Ok(answer(&decision) | DONE)
     }
@@ -302,6 +328,7 @@ impl NodeDisk {
         if decision.refuse.is_some() {
             return Ok(answer(&decision));
         }
+        self.recorder.iter_mut().for_each(|recorder| recorder.renamed(&from, &to, flags == EXCHANGE));
         if flags == EXCHANGE {
             exchange(&from, &to)?;
             self.names.push(Change::Exchanged { one: from, other: to }, now);
@@ -337,6 +364,9 @@ impl NodeDisk {
         let mark = file.map(|file| file.record_stores(range, now).map(|()| file.undo.mark())).transpose()?;
         let changed = mark.is_some_and(|m| m.metadata_changed || (m.touched && touched.flags == 0));
         let commits = metadata.is_dir() || changed || self.names.is_new(&path);
+        self.recorder
+            .iter_mut()
+            .for_each(|recorder| recorder.flushes(by.thread, &path, Some(&metadata), commits));
         let names = commits.then(|| self.names.count());
         self.flushes
             .insert(by.thread, Flush { files: mark.map(|mark| (id, mark)).into_iter().collect(), names });
@@ -345,7 +375,16 @@ impl NodeDisk {
 
     /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed.
     pub fn sync(&mut self, by: &Caller, now: Instant) -> io::Result<u64> {
-        let decision = self.decide(DiskCall::Fsync, &self.root, 0, false, now);
+        let root = self.root.clone();
+        self.record(|recorder| {
+            recorder.catch_up(true).map(|()| recorder.flushes(by.thread, &root, None, true))
+        })?;
+        // Programs cannot see a failure of `sync`, so none is tried.
+        let decision = if self.recorder.is_some() {
+            DiskDecision::default()
+        } else {
+            self.decide(DiskCall::Fsync, &root, 0, false, now)
+        };
         self.rules.counts.fsyncs.add(1);
         self.flushes.remove(&by.thread);
         if decision.refuse.is_none() && !decision.lost {
@@ -365,15 +404,16 @@ impl NodeDisk {
     /// See [`super::Disks::map`].
     pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller, now: Instant) -> io::Result<()> {
         let found = match u64::try_from(descriptor) {
-            Ok(descriptor) => self.described(descriptor, by)?.map(|(link, _, metadata)| (link, metadata)),
-            Err(_) => self.mapped(address, by)?.map(|(path, metadata, _)| (path, metadata)),
+            Ok(descriptor) => self.described(descriptor, by)?,
+            Err(_) => self.mapped(address, by)?.map(|(path, metadata, _)| (path.clone(), path, metadata)),
         };
-        let Some((at, metadata)) = found else { return Ok(()) };
+        let Some((at, path, metadata)) = found else { return Ok(()) };
         let file = self.at_risk(&at, &metadata, now)?;
         if file.shadow.is_none() {
             file.shadow = Some(Shadow::of(&file.file)?);
         }
-        Ok(())
+        let file = file.file.clone();
+        self.record(|recorder| recorder.catch_up(false).and_then(|()| recorder.maps(&file, &path)))
     }
 
     /// Adds the stores to all mapped files to their undo logs. They may be as old as the last search.
@@ -385,6 +425,7 @@ impl NodeDisk {
 
     fn flushed(&mut self, by: &Caller, now: Instant) -> io::Result<()> {
         let Some(flush) = self.flushes.remove(&by.thread) else { return Ok(()) };
+        self.recorder.iter_mut().for_each(|recorder| recorder.flushed(by.thread));
         for (id, mark) in flush.files {
             if let Some(file) = self.files.iter_mut().find(|file| file.id == id) {
                 file.undo.make_durable(mark, now);
@@ -397,8 +438,24 @@ impl NodeDisk {
         self.names.commit(count)
     }
 
-    /// What is old becomes durable.
+    /// What is older than `age` becomes durable, and later writes to the same files stay at risk.
+    pub fn write_back_as_of(&mut self, age: Duration, now: Instant) -> io::Result<()> {
+        let Some(limit) = now.checked_sub(age) else { return Ok(()) };
+        self.files.iter_mut().for_each(|file| _ = file.undo.make_durable(file.undo.mark_at(limit), limit));
+        self.names.commit(self.names.count_before(limit))
+    }
+
+    /// The node's programs are gone, and the folder is about to be replaced.
+    pub fn forget(&mut self) -> io::Result<()> {
+        self.files.clear();
+        self.settle()
+    }
+
+    /// What is old becomes durable. Crash states do not rely on that.
     pub fn write_back(&mut self, now: Instant) -> io::Result<()> {
+        if self.recorder.is_some() {
+            return Ok(());
+        }
         if now - self.searched >= SEARCH_EVERY {
             // A removed file cannot come back once it has no link left.
             self.files.retain(|file| file.file.metadata().is_ok_and(|metadata| metadata.nlink() > 0));

@@ -58,6 +58,10 @@ impl Disk for SimulatedDisk {
         }
     }
 
+    fn write_back(&self, age: std::time::Duration) -> Result<(), Error> {
+        self.done(Ask::WriteBack(age))
+    }
+
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
         if faults.iter().any(|fault| matches!(fault, DiskFault::StaleReads { .. })) {
             return Err(Error::Unavailable("simulated disks have no stale reads".into()));

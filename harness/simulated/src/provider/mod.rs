@@ -2,6 +2,7 @@
 //! itself simulated: see [`crate::run()`].
 
 mod clock;
+mod crash_states;
 mod disk;
 mod links;
 mod named;

@@ -13,6 +13,7 @@ use async_trait::async_trait;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use squall_cluster::container::Container;
+use squall_cluster::crash_states::CrashStates;
 use squall_cluster::interception::Interceptor;
 use squall_cluster::sdk::{self, SdkOutput};
 use squall_cluster::{
@@ -22,6 +23,7 @@ use squall_simulated_kernel::address;
 use tokio::sync::broadcast;
 
 use super::clock::SimulatedClock;
+use super::crash_states::SimulatedCrashes;
 use super::disk::SimulatedDisk;
 use super::points::SimulatedInterceptor;
 use super::processes::{Ending, Processes};
@@ -421,6 +423,10 @@ impl Node for SimulatedNode {
 
     fn interceptor(&self) -> Option<Arc<dyn Interceptor>> {
         (self.host != address::HARNESS).then(|| Arc::new(SimulatedInterceptor(self.index)) as _)
+    }
+
+    fn crash_states(&self) -> Option<Arc<dyn CrashStates>> {
+        Some(Arc::new(SimulatedCrashes { node: self.index, folder: self.data.clone() }))
     }
 
     fn sdk_output(&self) -> Option<Arc<SdkOutput>> {

@@ -187,7 +187,9 @@ impl Files {
 
     /// The command that starts a program on a host.
     pub fn command(&mut self, start: &Start, host: u8, kernel: &mut Kernel) -> io::Result<Command> {
-        self.view(host, None, kernel)?.command(start)
+        let mut command = self.view(host, None, kernel)?.command(start)?;
+        self.disks.prepare(&mut command, start, host)?;
+        Ok(command)
     }
 
     /// The user and the group that programs on a host start as.

@@ -24,7 +24,7 @@ const HASHED_MAX: u64 = 1 << 30;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Inputs {
-    /// The digest of squall itself.
+    /// The digest of squall itself, or of its build id.
     pub squall: String,
     /// The digest of every other file, by path. squall is among them if a node runs it.
     pub files: BTreeMap<String, String>,
@@ -84,10 +84,9 @@ pub(super) struct Recorder {
 impl Recorder {
     pub fn new(dir: &Path) -> io::Result<Recorder> {
         let squall = std::fs::metadata(SQUALL).ok();
-        let digest = squall.as_ref().and_then(|about| digest(Path::new(SQUALL), about));
         Ok(Recorder {
             dir: dir.canonicalize()?,
-            inputs: Inputs { squall: digest.unwrap_or_default(), ..Inputs::default() },
+            inputs: Inputs { squall: own_digest().unwrap_or_default(), ..Inputs::default() },
             squall: squall.as_ref().map(version),
             seen: BTreeSet::new(),
             is_exposed: false,
@@ -141,7 +140,7 @@ impl Recorder {
             return;
         };
         if self.seen.insert(version(&about))
-            && let Some(digest) = digest(through, &about)
+            && let Some(digest) = if self.is_squall(&about) { own_digest() } else { digest(through, &about) }
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
@@ -165,6 +164,22 @@ fn version(about: &Metadata) -> Version {
     ([about.dev(), about.ino(), about.size()], [about.ctime(), about.ctime_nsec()])
 }
 
+/// The digest of squall. Its linker has hashed it already, and reading all of it again would cost as much as a short run.
+fn own_digest() -> Option<String> {
+    /// The header of an ELF note with a build id of 20 bytes. Notes follow the program headers.
+    const NOTE: &[u8; 16] = b"\x04\0\0\0\x14\0\0\0\x03\0\0\0GNU\0";
+    let mut start = Vec::new();
+    File::open(SQUALL).ok()?.take(4096).read_to_end(&mut start).ok()?;
+    match start.windows(NOTE.len() + 20).find(|note| note.starts_with(NOTE)) {
+        Some(note) => Some(hex(ring::digest::digest(&SHA256, note))),
+        None => digest(Path::new(SQUALL), &std::fs::metadata(SQUALL).ok()?),
+    }
+}
+
+fn hex(digest: ring::digest::Digest) -> String {
+    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+}
+
 /// A file's digest. Each version is read once in the life of this process, because a hunt runs the same files many times.
 fn digest(path: &Path, about: &Metadata) -> Option<String> {
     static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
@@ -180,7 +195,7 @@ fn digest(path: &Path, about: &Metadata) -> Option<String> {
     if about.size() > HASHED_MAX {
         hash.update(&about.size().to_le_bytes());
     }
-    let digest: String = hash.finish().as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
+    let digest = hex(hash.finish());
     known.insert(version(about), digest.clone());
     Some(digest)
 }

@@ -11,7 +11,7 @@ use squall_engine::seed::Seed;
 use squall_engine::{Deployment, Error, Operation, Stop};
 use squall_history::{Entry, Event, EventKind, Meta, ProcessInfo, Value};
 
-use super::plan::TestCommand;
+use super::plan::{Kind, TestCommand};
 use super::settings::TestOf;
 use crate::declared::excerpt::{end_of, last_chars};
 use crate::declared::image::ImageOf;
@@ -84,7 +84,7 @@ impl<'a> Executor<'a> {
         Executor { test, on, seed, host, whole, executions }
     }
 
-    fn nodes(&self) -> Vec<usize> {
+    pub fn nodes(&self) -> Vec<usize> {
         let is_first = self.test.on.as_deref() == Some("first");
         self.host.group(self.on.nodes.len()).take(if is_first { 1 } else { usize::MAX }).collect()
     }
@@ -161,7 +161,8 @@ impl<'a> Executor<'a> {
             || on.excuses.is_spoilt(node) || command.kind.runs_during_faults() && on.excuses.now(node);
         let (kills, was_failing) = (on.kills(node), is_failing());
         // The checks of a client's workload refuse operations that they do not know.
-        let invoked = (!self.whole.has_client()).then(|| self.invoke(slot, index, node, &command.name));
+        let invoked = (!self.whole.has_client() && command.kind != Kind::Control)
+            .then(|| self.invoke(slot, index, node, &command.name));
         let result = tokio::select! {
             biased;
             result = host.run(&program, self.test.timeout()) => Some(result),

@@ -2,9 +2,11 @@
 //!
 //! - `settings` has the keys. `plan` turns them, or a template that `discover` finds, into the commands of one run.
 //! - `drive` decides when each command runs, `execute` runs one as an operation, and `judge` decides what its end proves.
+//! - `crashes` takes the place of `drive` and `judge` in a test with `write` and `verify`.
 //!
 //! The commands have their own pace and timeout, so they do not use the engine's workers.
 
+mod crashes;
 mod discover;
 mod drive;
 mod execute;
@@ -20,7 +22,7 @@ use squall_engine::{Deployment, Error};
 
 use super::part::Part;
 pub(super) use discover::{Found, TEMPLATES, files_in_image};
-pub use settings::{Commands, ExitCodes, TestOf, Violations};
+pub use settings::{Commands, CrashName, ExitCodes, Sector, StateCount, TestOf, Violations};
 
 impl Part {
     /// The only workload of a description without a client.
@@ -43,6 +45,9 @@ impl Part {
     ) -> Result<Option<Box<dyn TestCommands + 'a>>, Error> {
         let Some(test) = &self.test else { return Ok(None) };
         let executor = execute::Executor::new(test, &self.definition, host, on.clone(), seed);
-        Ok(Some(Box::new(drive::Driver::prepare(executor).await?)))
+        Ok(Some(match test.write.as_ref().zip(test.verify.as_ref()) {
+            Some(commands) => Box::new(crashes::Crashes::new(executor, commands.into())),
+            None => Box::new(drive::Driver::prepare(executor).await?),
+        }))
     }
 }

@@ -19,6 +19,8 @@ pub(super) enum Kind {
     Anytime,
     Eventually,
     Finally,
+    /// Its failure is expected, so it is no operation.
+    Control,
 }
 
 const PREFIXES: [(&str, Kind); 7] = [

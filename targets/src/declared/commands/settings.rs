@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use squall_cluster::crash_states::Crash;
 
 use crate::declared::forms::{Command, Map, NodeCount, OneOrMore, Text, Timeout};
 use crate::declared::keys::section;
@@ -39,6 +40,16 @@ section! {
         pub timeout: Option<Duration> => optional Timeout,
         /// Whether random faults on nodes leave the role `on` alone; by default they do if it has no program or an idle one.
         pub spare: Option<bool> => optional bool,
+        /// A command that writes to its working directory, and prints a line for each change that is acknowledged.
+        pub write: Option<CommandOf> => optional Command,
+        /// A command that checks each state in which a crash can leave that directory. It gets those lines as its input.
+        pub verify: Option<CommandOf> => optional Command,
+        /// The crashes that `verify` is tried after; all by default.
+        pub crashes: Option<Vec<Crash>> => optional OneOrMore<CrashName>,
+        /// The bytes that the disk writes as one; 512 by default.
+        pub sector: Option<u64> => optional Sector,
+        /// The most crash states to try; 5000 by default.
+        pub states: Option<u64> => optional StateCount,
     }
 }
 
@@ -58,6 +69,21 @@ pub enum ExitCodes {
     Codes(OneOrMore<u8>),
 }
 
+/// A way to go wrong.
+#[derive(Debug, JsonSchema)]
+pub struct CrashName(
+    #[schemars(extend("enum" = ["kill", "power-loss", "torn-write", "second-crash", "disk-error"]))]
+    pub  String,
+);
+
+/// A power of two.
+#[derive(Debug, JsonSchema)]
+pub struct Sector(#[schemars(range(min = 1, max = 65536))] pub u32);
+
+/// A number of states.
+#[derive(Debug, JsonSchema)]
+pub struct StateCount(#[schemars(range(min = 1, max = 50000))] pub u32);
+
 /// The failures of a command that are violations even during faults.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -75,7 +101,13 @@ impl TestOf {
     }
 
     fn commands(&self) -> impl Iterator<Item = &CommandOf> {
-        self.workload.iter().chain(&self.eventually).chain(&self.finally).map(|(_, command)| command)
+        let named =
+            self.workload.iter().chain(&self.eventually).chain(&self.finally).map(|(_, command)| command);
+        named.chain(&self.write).chain(&self.verify)
+    }
+
+    pub(super) fn crashes(&self) -> Vec<Crash> {
+        self.crashes.clone().unwrap_or_else(|| Crash::ALL.into())
     }
 
     /// The rendered texts in which the user may name files.

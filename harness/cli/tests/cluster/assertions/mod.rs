@@ -159,8 +159,7 @@ fn a_hunt_uses_them() {
     let folder = sound.path().join(done.json["store"].as_str().expect("a path"));
     let corpus =
         serde_json::from_str::<Json>(&read(folder.join("corpus.json"))).expect("JSON")["corpus"].take();
-    let size = |key: &str| corpus[key].as_object().map_or(0, |all| all.len());
-    assert!(size("counts") > 5000 && size("best") == 1, "edges and guidance are features");
+    assert!(corpus["counts"].as_object().is_some_and(|all| all.len() > 5000), "edges are features");
 
     let faulty = campaign("simulated", "bug: restart", KILL);
     let done = expect(hunt(&faulty), 1, "the unreachable “the ledger is lost” was reached");

@@ -29,7 +29,7 @@ fn parts(fault: &str) -> &'static [Part] {
         "lost-fsync" => &[Part::Disk, Part::Power],
         "disk-error" | "disk-full" | "slow-disk" | "stale-read" | "bit-flip" | "truncate" => &[Part::Disk],
         "failpoint-kill" => &[Part::Calls, Part::Signals],
-        "failpoint-power-loss" => &[Part::Calls, Part::Signals, Part::Power],
+        "failpoint-power-loss" | "failpoint-torn-write" => &[Part::Calls, Part::Signals, Part::Power],
         "failpoint-stall" | "failpoint-error" | "threads" => &[Part::Calls],
         "membership" | "maintenance" => &[Part::Target],
         "restore" => &[Part::Target, Part::Signals],

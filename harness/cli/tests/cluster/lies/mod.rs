@@ -14,7 +14,7 @@ const LIES: [&str; 7] = ["loses", "forgets", "invents", "duplicates", "mixes", "
 const AWKWARD: [&str; 5] = ["slow", "leader-only", "late", "paused", "long-lease"];
 
 /// Workloads that refuse a store which promises less than linearizability.
-const ONLY_LINEARIZABLE: [&str; 4] = ["queue", "counter", "lease", "causal-reverse"];
+const ONLY_LINEARIZABLE: [&str; 5] = ["prefix", "queue", "counter", "lease", "causal-reverse"];
 
 const KEYS: &str = "keys: 2, life_min: 1s, life_max: 2s";
 const HOLDS: &str = "keys: 2, ttl: 1500ms, hold_min: 600ms, hold_max: 1s";
@@ -23,6 +23,7 @@ const HOLDS: &str = "keys: 2, ttl: 1500ms, hold_min: 600ms, hold_max: 1s";
 fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
     vec![
         ("register", KEYS.into(), &[]),
+        ("prefix", "keys: 4".into(), &[]),
         ("set", format!("{KEYS}, settle: 1s"), &[]),
         ("queue", format!("{KEYS}, dequeues: 0.4"), &[]),
         ("log", "keys: 2, settle: 1s".into(), &["stale"]),
@@ -50,14 +51,19 @@ fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
     ]
 }
 
-/// For the gate: each workload meets the lie and the awkward store that try its final phase.
+/// For the gate: some workloads meet the lie and the awkward store that try their final phase.
 pub fn tests() -> Vec<Test> {
     let listed = Test::new("every_workload_meets_the_lying_store", every_workload_is_in_the_table);
     let unread = Test::new("a_key_without_a_final_read_is_unknown", unread_keys_are_unknown).needs(python);
     let sample = |mode: &str, allowed: &[&str]| {
         mode == "leader-only" || mode == if allowed.contains(&"forgets") { "loses" } else { "forgets" }
     };
-    per_workload("a_loss_is_caught_and_a_leader_is_found", sample).chain([listed, unread]).collect()
+    // The gate has one workload for each way to end a run.
+    let tests = table().into_iter().zip(per_workload("a_loss_is_caught_and_a_leader_is_found", sample));
+    let in_gate = tests.filter(|((workload, ..), _)| {
+        ["register", "prefix", "set", "queue", "append", "watch"].contains(workload)
+    });
+    in_gate.map(|(_, test)| test).chain([listed, unread]).collect()
 }
 
 /// The whole table, which takes two minutes of processor time.

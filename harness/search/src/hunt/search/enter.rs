@@ -2,14 +2,15 @@
 
 use std::collections::BTreeSet;
 
+use squall_campaign::campaign::RunPlan;
 use squall_engine::Error;
-use squall_reports::RunOutcome;
+use squall_reports::{RunOutcome, RunResult};
 
 use super::{Found, Search};
 use crate::deadline::HUNG;
 use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
-use crate::hunt::effects::effective;
+use crate::hunt::effects::{effective, planned};
 use crate::hunt::features::last_failpoints;
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::steering::settings;
@@ -60,7 +61,7 @@ impl Search<'_> {
         self.recent.add(line.outcome, attempt.took);
         ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
         let (first, repeats_only) = self.enter_findings(&attempt, &line);
-        let (Record { report, state, .. }, Attempt { pick, run, observed, took, kept, .. }) =
+        let (Record { report, state, .. }, Attempt { pick, run, observed, kept, .. }) =
             (&mut self.record, attempt);
         if line.outcome != RunOutcome::Error {
             report.targets.insert(format!("{} {}", run.target, run.target_version).trim().to_owned());
@@ -70,7 +71,10 @@ impl Search<'_> {
         }
         let wasted = line.outcome != RunOutcome::Pass && repeats_only;
         let share = if line.outcome == RunOutcome::Fail { WASTE_OF_REPEAT } else { 1.0 };
-        state.steering.add(settings(&pick.plan, &pick.recipe.choices), if wasted { share } else { 0.0 });
+        state.steering.add(
+            settings(&pick.plan, &pick.recipe.choices),
+            if wasted { share } else { starvation(&pick.plan, &run) },
+        );
         let hit: Vec<_> =
             observed.sites.iter().filter(|site| site.1 > 0).map(|site| site.0.clone()).collect();
         if !hit.is_empty() {
@@ -78,14 +82,8 @@ impl Search<'_> {
         }
         assertions::count(report, &observed.assertions);
         state.sites.add(observed.sites);
-        // About 100,000 system calls are simulated in a second.
-        let cost = observed.calls.map_or(took.as_secs_f64(), |calls| calls as f64 / 1e5);
-        let recipe = (line.outcome == RunOutcome::Pass).then_some(&pick.recipe);
         let got = report.strategies.entry(pick.strategy.to_owned()).or_default();
-        let features = state.corpus.add(observed.features, cost, recipe);
-        if pick.is_fresh() || pick.like.is_some() {
-            state.balance.add(pick.is_fresh(), features, first);
-        }
+        let features = state.corpus.add(observed.features.seen);
         got.features += features;
         got.runs += 1;
         got.failed += u64::from(line.outcome == RunOutcome::Fail);
@@ -159,12 +157,19 @@ impl Search<'_> {
     }
 }
 
+/// The share of a run without faults whose operations were never sent, because the clients waited for each other.
+fn starvation(plan: &RunPlan, run: &RunResult) -> f64 {
+    let (offered, started) = (run.operations.offered as f64, run.operations.started as f64);
+    let is_calm = planned(plan).all(|fault| fault.name == "threads");
+    if is_calm && started < offered / 2.0 { 1.0 - started / offered } else { 0.0 }
+}
+
 fn line(attempt: &Attempt, (seconds, cpu_seconds): (f64, f64)) -> SeedLine {
     let Attempt { pick, run, observed, .. } = attempt;
     SeedLine {
         seed: pick.recipe.id,
         run: pick.folder(),
-        like: pick.like,
+        like: None,
         outcome: run.outcome,
         hash: run.hash.clone(),
         operations: run.operations.total(),

@@ -15,6 +15,9 @@ pub type Choices = BTreeMap<String, String>;
 /// The value of a choice that leaves an option unset.
 const DEFAULT: &str = "default";
 
+/// The choice of whether a run has one of the special scenarios. Every run makes it.
+pub(super) const SPECIAL: &str = "special";
+
 /// The choice that makes a run small, and the share of such runs.
 const SMALL: (&str, f64) = ("small", 0.45);
 /// In a small run, an option that offers a count up to this one mostly gets its lowest.
@@ -50,6 +53,11 @@ impl<'a> Dice<'a> {
     pub fn is_pinned_without(&self, names: &[&str]) -> bool {
         self.pinned
             .is_some_and(|pinned| !pinned.is_empty() && !names.iter().any(|name| pinned.contains_key(*name)))
+    }
+
+    /// Whether the draw repeats a run from before there were special scenarios. It gets none of the choices that came with them.
+    pub fn is_older(&self) -> bool {
+        self.is_pinned_without(&[SPECIAL])
     }
 
     /// Random numbers for details that are not worth recording.

@@ -23,7 +23,8 @@ const KINDS_IN_OUTAGE: [(usize, u32); 2] = [(0, 2), (1, 1)];
 /// The factor of the weight of a fault that the workload favours.
 const FAVOUR: u32 = 4;
 /// Faults, and their forms that strike at a system call instead of at a time.
-const FAILPOINTS: [(&str, &str, f64); 4] = [
+const FAILPOINTS: [(&str, &str, f64); 5] = [
+    ("torn-write", "failpoint-torn-write", 0.5),
     ("kill", "failpoint-kill", 0.5),
     ("power-loss", "failpoint-power-loss", 0.5),
     ("pause", "failpoint-stall", 0.2),
@@ -38,6 +39,8 @@ const ROUND: Duration = Duration::from_secs(2);
 pub(super) struct Faults<'a> {
     /// The kinds that suit the run's target, options and number of nodes.
     pub kinds: Vec<&'a Supported>,
+    /// The faults that may fail file operations although the run has only one node.
+    pub errors: Vec<&'a str>,
     /// The maintenance tasks of the scope.
     pub tasks: &'a [String],
     /// The faults that disturb what the run's first workload checks.
@@ -64,6 +67,9 @@ impl Faults<'_> {
     pub fn draw(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) -> Option<()> {
         (plan.schedule, plan.faults, plan.lanes) = (Vec::new(), Vec::new(), None);
         scenario.schedule(self, plan, dice)?;
+        if scenario == Scenario::Dense {
+            return Some(());
+        }
         self.maintenance(plan, scenario, dice);
         plan.schedule = plan.schedule.drain(..).map(|step| self.scope.aim_step(step)).collect();
         self.background(plan, dice);
@@ -100,6 +106,7 @@ impl Faults<'_> {
     pub fn sharpen(&self, plan: &mut RunPlan, threads: bool, dice: &mut Dice<'_>) {
         for fault in &mut plan.faults {
             let form = FAILPOINTS.iter().find(|(plain, sharp, _)| *plain == fault.name && self.has(sharp));
+            let form = form.filter(|(plain, ..)| *plain != "torn-write" || !dice.is_older());
             if let Some((plain, sharp, share)) = form.filter(|_| has_failpoint_form(fault))
                 && dice.chance(&format!("fault.{plain}.at_failpoints"), *share)
             {
@@ -149,8 +156,8 @@ impl Faults<'_> {
 
     fn maintenance(&self, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) {
         let share = match (scenario, self.favours("maintenance")) {
-            (Scenario::Crashes, true) => 0.85,
-            (Scenario::Crashes, false) | (_, true) => 0.7,
+            (Scenario::Crashes | Scenario::Tears, true) => 0.85,
+            (Scenario::Crashes | Scenario::Tears | Scenario::Errors, false) | (_, true) => 0.7,
             (_, false) => 0.35,
         };
         if !self.has("maintenance") || !dice.chance("maintenance", share) {
@@ -197,10 +204,11 @@ pub(super) fn thread_schedules(length: Duration) -> StepPlan {
     rounds(step("threads", json!({ "targets": ["one", "all"] }), Duration::ZERO, ROUND), length)
 }
 
-/// Whether the fault can strike at a system call. Failpoint faults share only the option `targets` with their plain forms.
+/// Whether the fault can strike at a system call. Failpoint faults share only some options with their plain forms.
 pub(super) fn has_failpoint_form(fault: &Choice) -> bool {
     let mut options = fault.options.as_object().into_iter().flatten();
-    FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name) && options.all(|(name, _)| name == "targets")
+    FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name)
+        && options.all(|(name, _)| ["targets", "write_back", "sector"].contains(&name.as_str()))
 }
 
 /// The fault of which `kind` is the form that strikes at a system call, or else `kind` itself.

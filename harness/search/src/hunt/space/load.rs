@@ -52,7 +52,16 @@ impl Sizes {
             (Scenario::Races, _) => {
                 Sizes { seconds: &[(2, 1), (6, 1)], operations: &[(1200, 1)], clients: &[(4, 1), (10, 1)] }
             }
-            (Scenario::Crashes | Scenario::Rotation | Scenario::Takeovers, _) => long,
+            (Scenario::Dense, _) => Sizes {
+                seconds: &[(2, 1), (4, 1)],
+                operations: &[(3000, 2), (6000, 1)],
+                clients: &[(2, 1), (4, 2), (10, 1)],
+            },
+            (Scenario::Filled, _) => {
+                Sizes { seconds: &[(12, 1)], operations: &[(6000, 2), (16000, 1)], ..long }
+            }
+            (Scenario::Errors, _) => Sizes { seconds: &[(12, 2), (24, 1)], ..long },
+            _ => long,
         }
     }
 }

@@ -11,6 +11,7 @@ mod load;
 mod scenario;
 mod scope;
 mod steps;
+mod storage;
 mod support;
 mod workloads;
 

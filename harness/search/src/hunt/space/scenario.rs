@@ -8,14 +8,17 @@ use std::fmt;
 use std::time::Duration;
 
 use serde_json::json;
-use squall_campaign::campaign::RunPlan;
+use squall_campaign::campaign::{RunPlan, StepPlan};
 
-use super::dice::Dice;
+use super::dice::{Dice, SPECIAL};
 use super::faults::{Faults, thread_schedules};
 use super::steps::{rounds, step};
+use super::storage;
 
 /// How long the same nodes keep crashing.
 const ROUND_OF_CRASHES: Duration = Duration::from_secs(6);
+/// The weight of all scenarios that are not special.
+const USUAL_WEIGHT: f64 = 19.0;
 /// How long the cluster has to settle between two takeovers.
 const SETTLE: Duration = Duration::from_secs(2);
 
@@ -32,6 +35,25 @@ pub(super) enum Scenario {
     Takeovers,
     /// Many operations overlap while threads are stalled and preempted.
     Races,
+    /// One node after the other is removed and added again, often during a partition.
+    Membership,
+    /// Like `Crashes`, with torn writes.
+    Tears,
+    /// File operations of a single node fail.
+    Errors,
+    /// Thousands of transactions contend for keys that live briefly, without any fault.
+    Dense,
+    /// The store is filled with thousands of keys before it crashes.
+    Filled,
+}
+
+/// What a run's first workload needs of its scenario.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Load {
+    pub checks_timeouts: bool,
+    pub has_transactions: bool,
+    /// Whether the hunt decides how many operations there are.
+    pub has_rate: bool,
 }
 
 impl fmt::Display for Scenario {
@@ -42,6 +64,11 @@ impl fmt::Display for Scenario {
             Scenario::Rotation => "rotation",
             Scenario::Takeovers => "takeovers",
             Scenario::Races => "races",
+            Scenario::Membership => "membership",
+            Scenario::Tears => "tears",
+            Scenario::Errors => "errors",
+            Scenario::Dense => "dense",
+            Scenario::Filled => "filled",
         })
     }
 }
@@ -50,8 +77,24 @@ impl Scenario {
     /// The name of the choice.
     pub const CHOICE: &str = "scenario";
 
-    /// Chooses among the scenarios that `faults` allow on this many replicas, for a workload that perhaps checks `timeouts`.
-    pub fn draw(faults: &Faults<'_>, nodes: usize, timeouts: bool, dice: &mut Dice<'_>) -> Scenario {
+    /// Chooses among the scenarios that `faults` allow on this many replicas.
+    pub fn draw(faults: &Faults<'_>, nodes: usize, load: Load, dice: &mut Dice<'_>) -> Scenario {
+        let (timeouts, is_single) = (load.checks_timeouts, nodes == 1);
+        let special = [
+            (Scenario::Membership, 4 * u32::from(faults.has("membership"))),
+            (Scenario::Tears, if is_single { 6 } else { 3 } * u32::from(faults.has("torn-write"))),
+            (Scenario::Errors, 4 * u32::from(!faults.errors.is_empty())),
+            (Scenario::Dense, 6 * u32::from(load.has_transactions && load.has_rate)),
+            (
+                Scenario::Filled,
+                if is_single { 3 } else { 1 } * u32::from(load.has_rate && faults.has("kill")),
+            ),
+        ];
+        // They replace a share of the other runs, so that the remaining seeds keep theirs.
+        let weight = f64::from(special.iter().map(|(_, weight)| weight * u32::from(!timeouts)).sum::<u32>());
+        if !dice.is_older() && dice.chance(SPECIAL, weight / (weight + USUAL_WEIGHT)) {
+            return dice.pick(Scenario::CHOICE, &special).unwrap_or(Scenario::Random);
+        }
         let crashes = faults.has("crash-loop") || faults.has("failpoint-kill");
         let replicated = nodes >= 3 && ["partition", "pause", "kill"].iter().any(|way| faults.has(way));
         let [random, crashing, rotating, taking_over, racing] = match (nodes, timeouts) {
@@ -78,16 +121,20 @@ impl Scenario {
     /// The share of the runs whose clients pause between bursts, so that no later write covers what a fault did.
     pub fn share_of_bursts(self) -> f64 {
         match self {
-            Scenario::Crashes => 0.5,
+            Scenario::Crashes | Scenario::Tears => 0.5,
             Scenario::Rotation => 0.2,
-            Scenario::Random | Scenario::Takeovers | Scenario::Races => 0.0,
+            _ => 0.0,
         }
     }
 
     /// Adds the scenario's own faults to the schedule.
     pub fn schedule(self, faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
         match self {
-            Scenario::Random => Some(()),
+            Scenario::Random | Scenario::Dense => Some(()),
+            Scenario::Membership => membership(faults, plan, dice),
+            Scenario::Tears => tears(faults, plan, dice),
+            Scenario::Errors => storage::errors(faults, plan, dice),
+            Scenario::Filled => storage::late_crashes(faults, plan, dice),
             Scenario::Crashes => crashes(faults, plan, dice),
             Scenario::Rotation => rotation(faults, plan, dice),
             Scenario::Takeovers => takeovers(faults, plan, dice),
@@ -111,6 +158,37 @@ fn crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Opti
         None => ("crash-loop", json!({ "targets": targets, "life": "4s" })),
     };
     plan.schedule.push(rounds(step(way, options, Duration::ZERO, ROUND_OF_CRASHES), plan.time_limit));
+    Some(())
+}
+
+fn tears(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let mut options = json!({ "targets": ["one", "all"] });
+    if !faults.has("failpoint-torn-write") {
+        let tear =
+            step("torn-write", options, Duration::ZERO, Duration::from_millis(200).min(plan.time_limit));
+        plan.schedule.push(StepPlan { every: Some(SETTLE), ..tear });
+        return Some(());
+    }
+    options["every"] = dice.pick("tears.every", &[("300ms", 1), ("1s", 1)])?.into();
+    plan.schedule.push(rounds(
+        step("failpoint-torn-write", options, Duration::ZERO, ROUND_OF_CRASHES),
+        plan.time_limit,
+    ));
+    Some(())
+}
+
+fn membership(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let changes =
+        faults.kinds.iter().filter(|kind| kind.name == "membership").flat_map(|kind| &kind.variants);
+    let change =
+        dice.pick("membership.by", &changes.map(|choice| (choice.clone(), 1)).collect::<Vec<_>>())?;
+    let (lasts, every) = (SETTLE.min(plan.time_limit / 2), Some(2 * SETTLE));
+    plan.schedule.push(StepPlan { every, ..step("membership", change.options, lasts / 8, lasts) });
+    if faults.has("partition") && dice.chance("membership.partition", 0.8) {
+        // Its period differs, so that the two overlap in every way.
+        let cut = step("partition", json!(null), Duration::ZERO, lasts);
+        plan.schedule.push(StepPlan { every: Some(SETTLE + SETTLE * 3 / 4), ..cut });
+    }
     Some(())
 }
 

@@ -10,17 +10,18 @@ use squall_campaign::internal::descriptions;
 use squall_campaign::{Refused, Registry};
 use squall_cluster::{Capability, Provider};
 use squall_engine::described::{client_nodes, roles};
+use squall_engine::losses::{MayLose, PREFIX};
 use squall_engine::protocol::Target;
 use squall_engine::vary::TargetVariations;
 
 use super::catalog::{self, Catalog, Supported};
-use super::dice::{Choices, Dice, plain};
+use super::dice::{Choices, Dice, SPECIAL, plain};
 use super::faults::Faults;
 use super::fixed::{Fixed, Open};
-use super::scenario::Scenario;
+use super::scenario::{Load, Scenario};
 use super::scope::Scope;
 use super::workloads::{Candidate, Workloads};
-use super::{Draw, load};
+use super::{Draw, load, storage};
 
 /// Tries to find a possible run, first with the pinned choices and then without them.
 const ATTEMPTS: u64 = 16;
@@ -60,7 +61,9 @@ impl Support {
             None if open.has("options") => target.variations(),
             None => TargetVariations::default(),
         };
-        let workloads = Workloads { registry, target: &*target, declared: &declared }.candidates();
+        let is_lossy =
+            descriptions(registry).of(choice)?.is_some_and(|loaded| loaded.system.may_lose.is_some());
+        let workloads = Workloads { registry, target: &*target, declared: &declared }.candidates(is_lossy);
         Ok(Support { target: choice.clone(), declared, workloads, scopes: BTreeMap::new() })
     }
 
@@ -190,22 +193,38 @@ impl Support {
         }
         let parts = self.workload(registry, &target, &mut plan, wishes, dice)?;
         let first = registry.make_workload(parts.first()?, &serde_json::Value::Null);
+        let is_transaction = |f: &&str| f.ends_with("txn") || ["bank.transfer", "skew.insert"].contains(f);
+        let has_transactions =
+            first.as_ref().is_ok_and(|workload| workload.functions().iter().any(is_transaction));
         let first = first.map(|workload| workload.variations()).unwrap_or_default();
         let (scope, has_scenarios) =
             if open.has("faults") { Scope::draw(&*target, dice) } else { (Scope::whole(&*target), false) };
         let (supported, tasks) = self.scopes.get(scope.name())?;
-        let is_allowed = |fault: &&Supported| {
-            scope.has_nodes(fault.variations.nodes_min, plan.nodes)
-                && !fault.harms().any(|harm| self.leaves_out(harm, &plan.target))
+        // Only one workload knows what a store with a weaker promise may lose.
+        let lossy = MayLose::of(&*target).filter(|_| parts != [PREFIX]).map(MayLose::fault);
+        let is_survived = |fault: &&Supported| {
+            !fault.harms().any(|harm| self.leaves_out(harm, &plan.target) || Some(harm) == lossy)
         };
+        let survived = || supported.iter().filter(is_survived);
+        let is_error =
+            |name: &&str| plan.nodes == 1 && storage::ERRORS.iter().any(|(error, _)| error == name);
         let faults = Faults {
-            kinds: supported.iter().filter(is_allowed).collect(),
+            kinds: survived()
+                .filter(|fault| scope.has_nodes(fault.variations.nodes_min, plan.nodes))
+                .collect(),
+            errors: survived().map(|fault| fault.name).filter(is_error).collect(),
             tasks,
             favoured: &first.faults,
             scope,
         };
+        let is_load_open = ["workloads", "rate", "time_limit"].iter().all(|key| open.has(key));
+        let has_rate = open.has("rate") && open.has("time_limit") && !first.is_defined_by_target;
+        let load = Load { checks_timeouts: first.checks_timeouts, has_transactions, has_rate };
+        if !dice.is_older() && !has_scenarios && !open.is_empty() {
+            dice.chance(SPECIAL, 0.0);
+        }
         let scenario = match (has_scenarios, open.has("faults")) {
-            (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), first.checks_timeouts, dice),
+            (true, _) => Scenario::draw(&faults, scope.nodes(plan.nodes).len(), load, dice),
             (false, true) => Scenario::Random.record(dice),
             (false, false) => Scenario::Random,
         };
@@ -217,8 +236,11 @@ impl Support {
         if open.has("workloads") && plan.workers < size.0 * size.1 && parts.len() > 1 {
             return None;
         }
-        if ["workloads", "rate", "time_limit"].iter().all(|key| open.has(key)) {
+        if is_load_open {
             let workloads = Workloads { registry, target: &*target, declared: &self.declared };
+            if !dice.is_older() {
+                storage::keys(workloads, &mut plan, scenario, dice);
+            }
             workloads.in_bursts(&mut plan, &parts, scenario.share_of_bursts(), dice);
         }
         if open.has("faults") {
@@ -227,6 +249,9 @@ impl Support {
         }
         if wishes.failpoints {
             faults.sharpen(&mut plan, wishes.threads, dice);
+            if !dice.is_older() {
+                storage::age(&mut plan, dice);
+            }
         }
         plan.faults = plan.faults.into_iter().map(|fault| scope.aim_random(fault, dice)).collect();
         if open.has("workloads") || open.has("faults") {

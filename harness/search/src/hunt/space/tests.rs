@@ -9,6 +9,7 @@ use super::*;
 mod roles;
 
 const SEEDS: u64 = 120;
+const SERVER: &str = "name: t\nports: {client: 1}\nprograms: [{name: s, command: ['true']}]\nready: {port: client}\nclient: {command: ['true']}\n";
 
 /// The draws for the first seeds, from a campaign file or, if `text` is empty, from the default.
 async fn draws(text: &str, change: impl FnOnce(&mut Campaign, Fixed) -> Fixed) -> Vec<Draw> {
@@ -42,10 +43,7 @@ fn all_faults(draws: &[Draw]) -> BTreeSet<&str> {
 }
 
 async fn described(keys: &str, options: serde_json::Value) -> Vec<Draw> {
-    let text = format!(
-        "name: t\nports: {{client: 1}}\nprograms: [{{name: s, command: ['true']}}]\nready: {{port: client}}\n\
-         client: {{command: ['true']}}\n{keys}"
-    );
+    let text = format!("{SERVER}{keys}");
     of_description(&text, options).await
 }
 
@@ -89,12 +87,32 @@ async fn scenarios_repeat_their_fault_for_the_whole_run() {
     let draws = draws("", |_, fixed| fixed).await;
     let scenario = |draw: &Draw| draw.choices["scenario"].clone();
     let names: BTreeSet<_> = draws.iter().map(scenario).collect();
-    assert_eq!(names, ["crashes", "races", "random", "rotation", "takeovers"].map(String::from).into());
-    for draw in draws.iter().filter(|draw| scenario(draw) != "random") {
+    assert_eq!(
+        names,
+        [
+            "crashes",
+            "dense",
+            "errors",
+            "filled",
+            "membership",
+            "races",
+            "random",
+            "rotation",
+            "takeovers",
+            "tears"
+        ]
+        .map(String::from)
+        .into()
+    );
+    for draw in
+        draws.iter().filter(|draw| !["random", "dense", "errors", "filled"].contains(&&*scenario(draw)))
+    {
         let (plan, first) = (&draw.plan, &draw.plan.schedule[0]);
         let expected: &[&str] = match &*scenario(draw) {
             "crashes" => &["failpoint-kill", "failpoint-power-loss"],
             "rotation" => &["rotate"],
+            "membership" => &["membership"],
+            "tears" => &["failpoint-torn-write"],
             "takeovers" => &["pause", "partition", "kill"],
             _ => &["threads"],
         };
@@ -190,7 +208,8 @@ async fn a_description_says_what_varies_and_what_it_does_not_promise() {
     assert_eq!(all(&draws, |plan| plan.target.options.to_string()).len(), 4);
     assert_eq!(all(&draws, |plan| plan.consistency.clone()), ["at-least-once".to_owned()].into());
     assert!(!all_faults(&draws).contains("clock"));
-    let loses_power = |plan: &RunPlan| faults(plan).any(|f| f.ends_with("power-loss") || f == "torn-write");
+    let loses_power =
+        |plan: &RunPlan| faults(plan).any(|f| f.ends_with("power-loss") || f.ends_with("torn-write"));
     let seen = all(&draws, |plan| (plan.target.options["sync"] == "yes", loses_power(plan)));
     assert_eq!(seen, [(false, false), (true, false), (true, true)].into());
     // The condition also holds for a default that nothing varies, and for a value that the user fixed.
@@ -273,16 +292,65 @@ async fn added_faults_are_announced() {
     }
 }
 
-/// The weights were tuned on these draws, and stored hunts name their runs by seeds.
 #[tokio::test]
-async fn seeds_keep_their_runs() {
+async fn a_single_node_gets_errors_old_data_and_many_keys() {
+    let draws = described("supports: [read, write]\nvary: {nodes: [1]}\n", json!(null)).await;
+    let has = |text: &str| draws.iter().any(|draw| json!(draw.plan).to_string().contains(text));
+    for text in [
+        "failpoint-error",
+        r#""bounded":false"#,
+        r#""write_back":"200ms""#,
+        r#""keys":1000"#,
+        "failpoint-torn-write",
+    ] {
+        assert!(has(text), "{text}");
+    }
+    let draws = described("supports: [append.txn]\n", json!(null)).await;
+    assert!(
+        draws.iter().any(|draw| draw.plan.workload.options["life_min"] == "10ms"
+            && faults(&draw.plan).all(|f| f == "threads"))
+    );
+}
+
+#[tokio::test]
+async fn only_the_workload_prefix_meets_the_crashes_that_may_lose_writes() {
+    for (by, lossy) in
+        [("power-loss", &["power-loss", "torn-write"][..]), ("kill", &["kill", "power-loss", "torn-write"])]
+    {
+        let draws =
+            described(&format!("supports: [read, write]\nmay_lose: {{within: 1s, by: {by}}}\n"), json!(null))
+                .await;
+        let loses = |plan: &RunPlan| faults(plan).any(|fault| lossy.contains(&plain_form(fault)));
+        let seen = all(&draws, |plan| (plan.nodes, plan.workload.name == "prefix", loses(plan)));
+        assert_eq!(seen, [(1, false, false), (1, true, false), (1, true, true)].into(), "{by}");
+    }
+}
+
+/// Stored hunts repeat the examples of their findings from seeds and choices. The marker stands for such choices.
+#[tokio::test]
+async fn stored_examples_keep_their_runs() {
+    async fn older(target: Option<Choice>) -> Vec<Draw> {
+        let (registry, mut campaign) = (Registry::default(), Campaign::to_hunt());
+        (campaign.provider, campaign.targets) =
+            (squall_simulated::PROVIDER.parse().unwrap(), target.map_or(campaign.targets, |it| vec![it]));
+        let fixed = Fixed::of(&campaign);
+        let space = Space::prepare(&registry, campaign, &fixed).await.unwrap();
+        let mut draws: Vec<Draw> = (0..SEEDS)
+            .map(|seed| space.draw_with(seed, &[("marker".into(), String::new())].into()))
+            .collect();
+        draws.iter_mut().for_each(|draw| _ = draw.choices.remove("target.invariants"));
+        draws
+    }
     let digest = |draws: Vec<Draw>| {
         draws.iter().fold(0, |hash, Draw { plan, choices }| {
             let run = json!([choices, plan.nodes, plan.workload, plan.faults, plan.schedule, plan.lanes]);
             crate::hunt::features::mix(hash, run.to_string().as_bytes())
         })
     };
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("target.yaml");
     let own = "leader: {port: client}\nmaintenance: {compact: ['true'], defragment: ['true']}\n";
-    let found = [digest(draws("", |_, fixed| fixed).await), digest(described(own, json!(null)).await)];
+    std::fs::write(&path, format!("{SERVER}{own}")).unwrap();
+    let found = [digest(older(None).await), digest(older(Some(Choice::named(path.to_str().unwrap()))).await)];
     assert_eq!(found, [11_128_756_279_048_310_055, 14_089_444_543_208_587_107]);
 }

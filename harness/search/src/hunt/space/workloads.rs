@@ -6,6 +6,7 @@ use serde_json::{Value as Json, json};
 use squall_campaign::Registry;
 use squall_campaign::campaign::{Choice, RunPlan};
 use squall_campaign::registry::suits;
+use squall_engine::losses::PREFIX;
 use squall_engine::protocol::Target;
 use squall_engine::vary::{TargetVariations, WorkloadVariations};
 
@@ -19,6 +20,7 @@ const ACCOMPANIED: f64 = 0.5;
 /// Milliseconds from one burst to the next, with weights. A burst lasts that time divided by the divisor.
 const BURSTS_EVERY: [(u32, u32); 2] = [(700, 2), (1700, 1)];
 const BURST_DIVISOR: u32 = 10;
+const PREFIX_WEIGHT: u32 = 16;
 /// Tries to find options that suit the target.
 const ATTEMPTS: u64 = 64;
 
@@ -41,11 +43,13 @@ pub(super) struct Workloads<'a> {
 
 impl Workloads<'_> {
     /// The workloads that the target supports with some of their options, each with an example of such options.
-    pub fn candidates(self) -> Vec<(Candidate, Choice)> {
+    /// If the target `is_lossy` with some of its options, most runs check what it may lose.
+    pub fn candidates(self, is_lossy: bool) -> Vec<(Candidate, Choice)> {
         let candidate = |name: &'static str| {
             let made = self.registry.make_workload(name, &Json::Null).ok()?;
             // A workload without operations suits every target and checks nothing.
-            let variations = (!made.functions().is_empty()).then(|| made.variations())?;
+            let mut variations = (!made.functions().is_empty()).then(|| made.variations())?;
+            variations.weight += if is_lossy && name == PREFIX { PREFIX_WEIGHT } else { 0 };
             let candidate = Candidate { name, variations, mixes: self.can_mix(&[name]) };
             let example = self.with_options(&candidate, false, &mut Dice::new(0, None))?;
             (candidate.variations.weight > 0).then_some((candidate, example))
@@ -55,6 +59,7 @@ impl Workloads<'_> {
         let built_in = Registry::default();
         let is_maelstrom = |c: &Candidate| {
             !c.mixes
+                && c.name != PREFIX
                 && !c.variations.is_defined_by_target
                 && built_in.workloads().iter().any(|k| k.name == c.name)
         };
@@ -136,9 +141,32 @@ impl Workloads<'_> {
         completed.unwrap_or_else(|| named.clone())
     }
 
-    /// Whether `mix` accepts these parts.
+    /// Sets options of a workload or of the parts of a mix, if they have one of these names and the target does not decide any.
+    pub fn adjust(self, workload: &mut Choice, names: &[&str], options: &Json) {
+        let options = || options.as_object().into_iter().flatten();
+        let adjust = |part: &mut Choice| {
+            let mut declared = self.declared.workloads.get(&part.name).into_iter().flatten();
+            if names.contains(&&*part.name)
+                && !declared.any(|varied| options().any(|(name, _)| name == varied.name()))
+            {
+                options().for_each(|(name, value)| set(&mut part.options, &[name], value.clone()));
+            }
+        };
+        adjust(workload);
+        for part in workload.options.get_mut("of").and_then(Json::as_array_mut).into_iter().flatten() {
+            let (name, options) = part
+                .as_object()
+                .and_then(|it| it.iter().next())
+                .map_or((part.as_str(), &Json::Null), |(name, options)| (Some(name), options));
+            let mut choice = Choice { options: options.clone(), ..Choice::named(name.unwrap_or_default()) };
+            adjust(&mut choice);
+            *part = cell(&choice);
+        }
+    }
+
+    /// Whether `mix` accepts these parts. No other workload survives the crashes that `prefix` is for.
     fn can_mix(self, names: &[&str]) -> bool {
-        self.registry.make_workload(MIX, &json!({ "of": names })).is_ok()
+        !names.contains(&PREFIX) && self.registry.make_workload(MIX, &json!({ "of": names })).is_ok()
     }
 
     /// Those of `candidates` that can run beside `parts`.

@@ -1,0 +1,324 @@
+//! The invariants of consensus and replication, over the states that nodes report of themselves.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value as Json;
+use squall_history::{History, Note};
+
+use super::cluster::anomaly;
+use super::terms::takes_data;
+use crate::{Budget, Check, Verdict};
+
+const NAME: &str = "invariants";
+
+/// The check `invariants`. Within one `group`:
+/// - `two-leaders`: one node leads in a `term`;
+/// - `term-went-back`, `commit-went-back`: neither falls in one `life` of a node, as one `source` sees it. A node never leads
+///   in a lower term than it has led in;
+/// - `leader-behind`: a leader's `last` index is at least any `commit` index of an earlier term;
+/// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`.
+///
+/// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
+/// `unknown` if an announced source gave nothing, or lacked one of its `fields`. Figure: `states`.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Invariants;
+
+impl Invariants {
+    /// The kind of a note with a node's state.
+    pub const STATE: &'static str = "state";
+    /// The kind of the note that announces a `source`, with the `fields` that it should give.
+    pub const SOURCE: &'static str = "state-source";
+    /// The kind of a note that says why a `source` gave nothing.
+    pub const SILENT: &'static str = "state-missing";
+
+    /// Whether the run has looked at states.
+    pub fn fits(history: &History) -> bool {
+        history.notes.iter().any(|note| note.kind == Invariants::SOURCE)
+    }
+}
+
+fn text<'a>(note: &'a Note, key: &str) -> &'a str {
+    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// Nodes report 0 until they have loaded their state.
+fn number(note: &Note, key: &str) -> Option<u64> {
+    note.data.get(key).and_then(Json::as_u64).filter(|number| *number > 0)
+}
+
+fn node(note: &Note) -> &str {
+    note.node.as_deref().unwrap_or_default()
+}
+
+fn who(note: &Note) -> String {
+    format!("{} (at {:.3} s)", node(note), note.time as f64 / 1e9)
+}
+
+fn term_as_leader(note: &Note) -> Option<u64> {
+    number(note, "term").filter(|_| note.data.get("leads") == Some(&Json::Bool(true)))
+}
+
+/// The first violation of each kind, with the note that completes it.
+#[derive(Default)]
+struct Found<'a>(BTreeMap<&'static str, (String, &'a Note)>);
+
+impl<'a> Found<'a> {
+    fn add(&mut self, kind: &'static str, note: &'a Note, text: String) {
+        self.0.entry(kind).or_insert((text, note));
+    }
+
+    fn within_lives(&mut self, states: &[&'a Note]) {
+        let mut highest = BTreeMap::new();
+        for (note, life) in states.iter().filter_map(|note| Some((*note, number(note, "life")?))) {
+            for (field, what, kind) in
+                [("term", "term", "term-went-back"), ("commit", "commit index", "commit-went-back")]
+            {
+                let Some(now) = number(note, field) else { continue };
+                let before =
+                    highest.insert((node(note), text(note, "source"), life, field), now).unwrap_or(0);
+                if before > now {
+                    self.add(
+                        kind,
+                        note,
+                        format!(
+                            "The {what} of {} fell from {before} to {now}, without a restart.",
+                            who(note)
+                        ),
+                    );
+                }
+            }
+        }
+    }
+
+    fn leaders(&mut self, states: &[&'a Note]) {
+        let (mut leaders, mut led) = (BTreeMap::new(), BTreeMap::new());
+        for (note, term) in states.iter().filter_map(|note| Some((*note, term_as_leader(note)?))) {
+            let first = *leaders.entry(term).or_insert(note);
+            if node(first) != node(note) {
+                self.add(
+                    "two-leaders",
+                    note,
+                    format!("{} and {} both led in term {term}.", who(first), who(note)),
+                );
+            }
+            let before = led.insert((node(note), text(note, "source")), term).unwrap_or(0);
+            if before > term {
+                self.add(
+                    "term-went-back",
+                    note,
+                    format!("{} led in term {term}, after it had led in term {before}.", who(note)),
+                );
+            }
+        }
+    }
+
+    fn completeness(&mut self, states: &[&'a Note]) {
+        let mut committed: BTreeMap<u64, (u64, &Note)> = BTreeMap::new();
+        for note in states {
+            if let Some((term, commit)) = number(note, "term").zip(number(note, "commit")) {
+                let highest = committed.entry(term).or_insert((commit, note));
+                *highest = if commit > highest.0 { (commit, note) } else { *highest };
+            }
+        }
+        for note in states {
+            let Some((term, last)) = term_as_leader(note).zip(number(note, "last")) else { continue };
+            if let Some((earlier, (commit, by))) = committed.range(..term).find(|(_, it)| it.0 > last) {
+                let text = format!(
+                    "{} led in term {term} with a log that ends at {last}, although {} had committed {commit} in term {earlier}.",
+                    who(note),
+                    who(by)
+                );
+                self.add("leader-behind", note, text);
+            }
+        }
+    }
+
+    fn digests(&mut self, states: &[&'a Note]) {
+        let mut firsts = BTreeMap::new();
+        for note in states.iter().filter(|note| !text(note, "digest").is_empty()) {
+            let Some(applied) = number(note, "applied") else { continue };
+            let first = *firsts.entry((text(note, "source"), applied)).or_insert(*note);
+            let (one, other) = (text(first, "digest"), text(note, "digest"));
+            if one != other {
+                let text = format!(
+                    "At index {applied}, {} had the digest {one}, and {} had {other}.",
+                    who(first),
+                    who(note)
+                );
+                self.add("diverged-replicas", note, text);
+            }
+        }
+    }
+}
+
+/// What announced sources have not given.
+fn gaps(history: &History) -> BTreeSet<String> {
+    let of = |kind: &'static str| history.notes.iter().filter(move |note| note.kind == kind);
+    let gap = |announced: &Note| {
+        let source = text(announced, "source");
+        let seen = || of(Invariants::STATE).filter(|note| text(note, "source") == source);
+        let fields = announced
+            .data
+            .get("fields")
+            .and_then(Json::as_array)
+            .into_iter()
+            .flatten()
+            .filter_map(Json::as_str);
+        let lacking: Vec<&str> =
+            fields.filter(|field| !seen().any(|note| note.data.contains_key(*field))).collect();
+        let why = of(Invariants::SILENT).rfind(|note| text(note, "source") == source);
+        let why = why.map_or_else(String::new, |note| format!(": {}", note.text));
+        match (seen().next(), &lacking[..]) {
+            (None, _) => Some(format!("{source} never gave a state{why}")),
+            (_, []) => None,
+            (_, ["leads"]) => Some(format!(
+                "{source} never showed a leader; its `role` must be `leader`, `primary`, `master` or `true`"
+            )),
+            _ => Some(format!("{source} never gave `{}`", lacking.join("`, `"))),
+        }
+    };
+    of(Invariants::SOURCE).filter_map(gap).collect()
+}
+
+impl Check for Invariants {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn check(&self, history: &History, _: &Budget) -> Verdict {
+        let mut groups: BTreeMap<&str, Vec<&Note>> = BTreeMap::new();
+        for note in history.notes.iter().filter(|note| note.kind == Invariants::STATE) {
+            groups.entry(text(note, "group")).or_default().push(note);
+        }
+        // A fault is logged once it has begun, so the nodes may show its effect a moment earlier.
+        let harmful = history.faults.iter().filter(|fault| takes_data(fault) || fault.kind == "restore");
+        let planned = |fault: &squall_history::Fault| {
+            let begin =
+                fault.detail["planned_begin_nanos"].as_u64().map(|begin| history.main_phase().0 + begin);
+            begin.unwrap_or(u64::MAX).min(fault.time)
+        };
+        let amnesia = harmful.map(planned).min().unwrap_or(u64::MAX);
+        let mut found = Found::default();
+        for states in groups.values() {
+            found.within_lives(states);
+            let trusted = &states[..states.partition_point(|note| note.time < amnesia)];
+            found.leaders(trusted);
+            found.completeness(trusted);
+            found.digests(trusted);
+        }
+        let anomalies =
+            found.0.into_iter().map(|(kind, (text, note))| anomaly(history, NAME, kind, "", text, note));
+        let (anomalies, gaps): (Vec<_>, _) = (anomalies.collect(), gaps(history));
+        let verdict = match anomalies.is_empty() && !gaps.is_empty() {
+            true => Verdict::unknown(NAME, Vec::from_iter(gaps).join("; ")),
+            false => Verdict::from_anomalies(NAME, anomalies),
+        };
+        verdict.with("states", groups.values().map(Vec::len).sum::<usize>())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::Valid;
+    use crate::run::testing::Script;
+    use crate::txn::random::Random;
+
+    #[derive(Clone, Copy, Debug)]
+    struct State {
+        node: u64,
+        group: u64,
+        life: u64,
+        leads: bool,
+        /// Term, commit, last, applied and digest.
+        numbers: [u64; 5],
+    }
+
+    /// The twin by definition: the invariants that a state breaks together with an earlier one.
+    fn broken(a: &State, b: &State, trusted: bool) -> Vec<&'static str> {
+        let (
+            [term_a, commit_a, last_a, applied_a, digest_a],
+            [term_b, commit_b, last_b, applied_b, digest_b],
+        ) = (a.numbers, b.numbers);
+        let same_life = a.node == b.node && a.life == b.life && a.life > 0;
+        let both_lead = trusted && a.leads && b.leads && term_b > 0;
+        let behind = |leads, term, last, earlier, commit| {
+            leads && 0 < earlier && earlier < term && 0 < last && last < commit
+        };
+        let rules = [
+            ("two-leaders", both_lead && term_a == term_b && a.node != b.node),
+            ("term-went-back", (same_life || both_lead && a.node == b.node) && 0 < term_b && term_b < term_a),
+            ("commit-went-back", same_life && 0 < commit_b && commit_b < commit_a),
+            (
+                "leader-behind",
+                trusted
+                    && (behind(a.leads, term_a, last_a, term_b, commit_b)
+                        || behind(b.leads, term_b, last_b, term_a, commit_a)),
+            ),
+            ("diverged-replicas", trusted && applied_a == applied_b && applied_a > 0 && digest_a != digest_b),
+        ];
+        rules.into_iter().filter(|(_, is)| *is && a.group == b.group).map(|(kind, _)| kind).collect()
+    }
+
+    #[test]
+    fn random_states_break_the_invariants_of_the_definition() {
+        let (mut random, mut seen) = (Random::new(3), BTreeSet::new());
+        for _ in 0..4000 {
+            let harmed = random.below(12);
+            let (mut script, mut states) = (Script::new().fault(harmed, 1, "truncate", &["n0"]), Vec::new());
+            let mut expected = BTreeSet::new();
+            for time in 0..2 + random.below(4) {
+                let [node, group, life, leads] = [2, 5, 3, 2].map(|most| random.below(most));
+                let state = State {
+                    node,
+                    group: group / 4,
+                    life,
+                    leads: leads == 1,
+                    numbers: [4, 4, 4, 6, 2].map(|most| random.below(most)),
+                };
+                expected.extend(states.iter().flat_map(|earlier| broken(earlier, &state, time < harmed)));
+                states.push(state);
+                let [term, commit, last, applied, digest] = state.numbers;
+                let data = [
+                    ("group", json!(state.group.to_string())),
+                    ("life", json!(life)),
+                    ("leads", json!(state.leads)),
+                    ("term", json!(term)),
+                    ("commit", json!(commit)),
+                    ("last", json!(last)),
+                    ("applied", json!(applied)),
+                    ("digest", json!(digest.to_string())),
+                ];
+                script = script.note(time, Invariants::STATE, Some(&format!("n{node}")), &data);
+            }
+            let verdict = Invariants.check(&script.history(), &Budget::default());
+            let found: BTreeSet<&str> = verdict.anomalies.iter().map(|anomaly| &*anomaly.kind).collect();
+            assert_eq!(found, expected, "{states:#?}, harmed at {harmed}");
+            seen.extend(expected);
+        }
+        assert_eq!(seen.len(), 5);
+    }
+
+    #[test]
+    fn a_source_that_gives_too_little_leaves_no_verdict() {
+        let source = ("source", json!("/status"));
+        let announced = || {
+            Script::new().note(
+                0,
+                Invariants::SOURCE,
+                None,
+                &[source.clone(), ("fields", json!(["term", "commit"]))],
+            )
+        };
+        let valid = |script: Script| Invariants.check(&script.history(), &Budget::default()).valid;
+        let with = |script: Script, field| {
+            script.note(1, Invariants::STATE, Some("n1"), &[source.clone(), (field, json!(1))])
+        };
+        assert_eq!(valid(announced()), Valid::Unknown);
+        assert_eq!(valid(with(announced(), "term")), Valid::Unknown);
+        assert_eq!(valid(with(with(announced(), "term"), "commit")), Valid::Yes);
+    }
+}

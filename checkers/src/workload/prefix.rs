@@ -1,0 +1,345 @@
+//! Stores that may lose their latest writes in a crash, but open again as they were at one moment before it.
+//!
+//! Crashes divide a history into eras. Within an era each key must be linearizable, and the next era begins with the values
+//! that all keys had at one moment of this one. Written values are unique, so a write and its reads form a zone in time, and
+//! a key is linearizable unless two zones must each precede the other (Gibbons and Korach, 1997). The moment that survives is
+//! one more read of every key, which each key allows only at certain times.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
+use squall_history::{History, Op, Outcome, Value};
+
+use super::findings::{Cover, Findings, judge};
+use super::reading::{Object, Reader, Stop, element, in_time, same_type};
+use super::report::{brief, seconds};
+use crate::run::windows;
+use crate::{Budget, Check, Verdict};
+
+const NAME: &str = "prefix";
+/// These faults do nothing until the crash, so the store has time to flush while they are active.
+const CRASHES: [&str; 4] = ["power-loss", "torn-write", "failpoint-power-loss", "failpoint-torn-write"];
+
+/// The check `prefix`, of `read` and of `write` with unique values. An operation that overlaps a crash counts as unanswered.
+///
+/// Figures: `crashes`, and `kept`, the number of times that a key was seen to keep a written value through one.
+#[derive(Clone, Copy, Debug, Default)]
+#[non_exhaustive]
+pub struct Prefix;
+
+impl Prefix {
+    /// The kind of the note of a crash, which is made while the node is down. A write must survive it if the store has
+    /// worked undisturbed for `within_nanos` since; without that number any write may be lost.
+    pub const CRASH: &'static str = "lossy-crash";
+}
+
+/// Nanoseconds. Negative is before everything.
+type Time = i128;
+
+#[derive(Debug)]
+struct Crash {
+    at: Time,
+    /// The earliest moment that may survive.
+    earliest: Time,
+    within: u64,
+}
+
+fn crashes(history: &History) -> Vec<Crash> {
+    let mut disturbed: Vec<(Time, Time)> = (windows(history).iter())
+        .filter(|window| !CRASHES.contains(&&*window.begin.kind))
+        .map(|window| (window.from().into(), window.to().into()))
+        .collect();
+    disturbed.sort_unstable_by_key(|(_, to)| -to);
+    let mut all: Vec<Crash> = Vec::new();
+    for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH) {
+        let within = note.data.get("within_nanos").and_then(|it| it.as_u64()).unwrap_or(u64::MAX);
+        let mut calm_until = Time::from(note.time);
+        for (from, to) in disturbed.iter().filter(|_| within > 0) {
+            if *to > calm_until - Time::from(within) {
+                calm_until = calm_until.min(*from);
+            }
+        }
+        let begin = all.last().map_or(0, |crash| crash.at);
+        all.push(Crash {
+            at: note.time.into(),
+            earliest: begin.max(calm_until - Time::from(within)),
+            within,
+        });
+    }
+    all
+}
+
+/// A time, and the operation that gives it.
+#[derive(Clone, Copy, Debug)]
+struct Bound {
+    time: Time,
+    op: Option<u32>,
+}
+
+const BEFORE: Bound = Bound { time: -1, op: None };
+
+/// A value of a key within one era: its write, unless the era began with it, and its reads.
+#[derive(Clone, Copy, Debug)]
+struct Zone<'a> {
+    value: &'a Value,
+    written: Bound,
+    first_end: Bound,
+    last_start: Bound,
+}
+
+impl<'a> Zone<'a> {
+    fn initial(value: &'a Value) -> Self {
+        Zone { value, written: BEFORE, first_end: BEFORE, last_start: BEFORE }
+    }
+
+    fn of_write(write: &Op<'a>, is_answered: bool) -> Self {
+        let written = Bound { time: write.start.into(), op: Some(write.index) };
+        let first_end = Bound { time: if is_answered { write.end.into() } else { Time::MAX }, ..written };
+        Zone { value: write.input, written, first_end, last_start: written }
+    }
+
+    fn add(&mut self, read: &Op<'_>) {
+        if Time::from(read.end) < self.first_end.time {
+            self.first_end = Bound { time: read.end.into(), op: Some(read.index) };
+        }
+        if Time::from(read.start) > self.last_start.time {
+            self.last_start = Bound { time: read.start.into(), op: Some(read.index) };
+        }
+    }
+
+    fn precedes(&self, other: &Zone<'_>) -> bool {
+        self.first_end.time < other.last_start.time
+    }
+}
+
+/// That a key had a value after a crash, as a read shows.
+#[derive(Clone, Copy, Debug)]
+struct Kept<'a> {
+    key: &'a Value,
+    value: &'a Value,
+    read: u32,
+}
+
+impl Kept<'_> {
+    fn words(&self) -> String {
+        format!("key {} has {} (#{})", brief(self.key), brief(self.value), self.read)
+    }
+}
+
+/// When the keys of an era had the values that survived it.
+#[derive(Debug, Default)]
+struct Moment<'a> {
+    from: Option<(Bound, Kept<'a>)>,
+    until: Option<(Bound, Kept<'a>)>,
+    /// Spans in which a key certainly had another value.
+    gaps: Vec<(Time, Bound, Kept<'a>)>,
+}
+
+impl<'a> Moment<'a> {
+    fn not_before(&mut self, bound: Bound, kept: Kept<'a>) {
+        if self.from.is_none_or(|(from, _)| from.time < bound.time) {
+            self.from = Some((bound, kept));
+        }
+    }
+
+    fn add(&mut self, kept: Kept<'a>, own: &Zone<'a>, others: &[Zone<'a>]) {
+        self.not_before(own.written, kept);
+        for other in others.iter().filter(|other| other.value != own.value) {
+            if own.precedes(other) {
+                if self.until.is_none_or(|(until, _)| other.first_end.time < until.time) {
+                    self.until = Some((other.first_end, kept));
+                }
+            } else if other.precedes(own) {
+                self.not_before(other.last_start, kept);
+            } else {
+                self.gaps.push((other.first_end.time, other.last_start, kept));
+            }
+        }
+    }
+
+    fn judge(mut self, crash: &Crash, found: &mut Findings) {
+        let Some((until, lost)) = self.until else { return };
+        self.gaps.sort_by_key(|gap| gap.0);
+        for (begin, end, kept) in std::mem::take(&mut self.gaps) {
+            if begin < self.from.map_or(0, |(from, _)| from.time).max(crash.earliest) {
+                self.not_before(end, kept);
+            }
+        }
+        let at = |time: Time| format!("{:.3} s", seconds(time as u64));
+        let by = until.op.unwrap_or(lost.read);
+        let (when, replaced) =
+            (at(crash.at), format!("{}, which was replaced by {} (#{by})", lost.words(), at(until.time)));
+        if let Some((from, kept)) = self.from.filter(|(from, _)| from.time > until.time) {
+            let since = from.op.unwrap_or(kept.read);
+            let text = format!(
+                "After the crash at {when}, {replaced}. But {}, which it had only from {} (#{since}). The store kept a later \
+                 write and lost an earlier one.",
+                kept.words(),
+                at(from.time)
+            );
+            found.add("not-a-prefix", || (text, vec![lost.read, by, kept.read, since]));
+        } else if crash.earliest > until.time {
+            let may = match crash.within {
+                0 => "no acknowledged write".to_owned(),
+                nanos => format!("only the writes of the last {} s", seconds(nanos)),
+            };
+            let text = format!("After the crash at {when}, {replaced}. The store may lose {may}.");
+            found.add("lost", || (text, vec![lost.read, by]));
+        }
+    }
+}
+
+/// The zones of one key by era, and the values with which eras are known to have begun.
+#[derive(Default)]
+struct Eras<'a> {
+    zones: BTreeMap<usize, Vec<Zone<'a>>>,
+    began: BTreeMap<usize, Kept<'a>>,
+}
+
+/// The era of an operation that was answered within one.
+fn era_of(op: &Op<'_>, crashes: &[Crash]) -> Option<usize> {
+    let era = crashes.partition_point(|crash| crash.at < op.start.into());
+    (op.outcome == Outcome::Ok && crashes.get(era).is_none_or(|crash| Time::from(op.end) < crash.at))
+        .then_some(era)
+}
+
+impl<'a> Eras<'a> {
+    fn of(register: &Object<'a, Op<'a>>, crashes: &[Crash], found: &mut Findings) -> Result<Self, Stop> {
+        let ops = || register.calls.iter().map(|call| &call.what);
+        let (mut eras, mut writes) = (Eras::default(), FxHashMap::default());
+        for write in ops().filter(|op| op.f == "write" && op.outcome != Outcome::Fail) {
+            let place = era_of(write, crashes).map(|era| eras.push(era, Zone::of_write(write, true)));
+            if writes.insert(write.input, (write, place)).is_some() {
+                let reason =
+                    format!("#{} writes {} again; values must be unique", write.index, brief(write.input));
+                return Err(Stop::because(write.index, reason));
+            }
+        }
+        let mut initial = BTreeMap::new();
+        for (read, era) in ops().filter(|op| op.f == "read").filter_map(|op| Some((op, era_of(op, crashes)?)))
+        {
+            let (key, value) = (register.key, read.output);
+            let origin = match writes.get_mut(value).filter(|(write, _)| write.start <= read.end) {
+                // An unanswered write is most harmless if it takes effect in the era that first shows it.
+                Some((write, place)) => {
+                    Some(*place.get_or_insert_with(|| eras.push(era, Zone::of_write(write, false))))
+                }
+                None if value.is_nil() => None,
+                None => {
+                    same_type(read.index, value, |other| writes.contains_key(other))?;
+                    let (index, value, key) = (read.index, brief(value), brief(key));
+                    let text = format!(
+                        "#{index} read {value} of key {key}, which no write can have stored by then."
+                    );
+                    found.add("unexpected", || (text, vec![index]));
+                    continue;
+                }
+            };
+            let (_, place) = match origin.filter(|(written, _)| *written == era) {
+                Some(own) => own,
+                None if eras.carry(
+                    Kept { key, value, read: read.index },
+                    origin.map_or(0, |it| it.0 + 1),
+                    era,
+                    found,
+                ) =>
+                {
+                    *initial.entry(era).or_insert_with(|| eras.push(era, Zone::initial(value)))
+                }
+                None => continue,
+            };
+            eras.zones.entry(era).or_default()[place].add(read);
+        }
+        Ok(eras)
+    }
+
+    fn push(&mut self, era: usize, zone: Zone<'a>) -> (usize, usize) {
+        let zones = self.zones.entry(era).or_default();
+        zones.push(zone);
+        (era, zones.len() - 1)
+    }
+
+    /// The eras from `first` to `last` began with a value. False if one of them began with another.
+    fn carry(&mut self, kept: Kept<'a>, first: usize, last: usize, found: &mut Findings) -> bool {
+        if self.began.get(&last).is_some_and(|other| other.value == kept.value) {
+            return true;
+        }
+        if let Some((_, other)) = self.began.range(first..=last).find(|(_, other)| other.value != kept.value)
+        {
+            let text = format!(
+                "After a crash, {}. Later {}, although nothing wrote that in between.",
+                other.words(),
+                kept.words()
+            );
+            found.add("changed-after-crash", || (text, vec![other.read, kept.read]));
+            return false;
+        }
+        (first..=last).for_each(|era| _ = self.began.entry(era).or_insert(kept));
+        true
+    }
+}
+
+/// Reports two values of a key that must each have come before the other.
+fn linearize(key: &Value, zones: &mut [Zone<'_>], found: &mut Findings) {
+    zones.sort_by_key(|zone| zone.first_end.time);
+    // For each zone, the one up to it that starts last.
+    let mut latest: Vec<&Zone<'_>> = Vec::new();
+    for (place, zone) in zones.iter().enumerate() {
+        let before = zones[..place].partition_point(|other| other.precedes(zone));
+        if let Some(old) = latest[..before].last().filter(|old| zone.precedes(old)) {
+            let ops = [old.first_end, zone.last_start, zone.first_end, old.last_start];
+            let (shown, by) = (old.last_start.op.unwrap_or(0), zone.first_end.op.unwrap_or(0));
+            let (key, old, new) = (brief(key), brief(old.value), brief(zone.value));
+            let text = format!(
+                "Key {key} had {old} in #{shown}, although {new} had replaced that in #{by}, and no crash lay between."
+            );
+            found.add("stale-read", || (text, ops.iter().filter_map(|bound| bound.op).collect()));
+            return;
+        }
+        latest.push(
+            latest.last().filter(|it| it.last_start.time >= zone.last_start.time).map_or(zone, |it| it),
+        );
+    }
+}
+
+impl Check for Prefix {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        judge(NAME, "no read was completed", |found| {
+            let crashes = crashes(history);
+            let mut moments: Vec<Moment<'_>> = crashes.iter().map(|_| Moment::default()).collect();
+            let reader = Reader { history, budget, functions: &["read", "write"] };
+            let mut survivors = 0u64;
+            for register in reader
+                .by_key(|op| if op.f == "write" { element(op).map(|_| Some(*op)) } else { Ok(Some(*op)) })?
+            {
+                in_time(budget)?;
+                let Eras { mut zones, began } = Eras::of(&register, &crashes, found)?;
+                zones.values_mut().for_each(|zones| linearize(register.key, zones, found));
+                for (era, kept) in began.range(1..) {
+                    let zones = zones.get(&(era - 1)).map_or(&[][..], Vec::as_slice);
+                    let own = zones.iter().find(|zone| zone.value == kept.value);
+                    moments[era - 1].add(*kept, own.unwrap_or(&Zone::initial(kept.value)), zones);
+                    survivors += u64::from(!kept.value.is_nil());
+                }
+                let is_read = register.calls.iter().any(|call| call.what.f == "read" && call.is_ok());
+                found.key(register.key, Cover::of(is_read, false));
+            }
+            moments.into_iter().zip(&crashes).for_each(|(moment, crash)| moment.judge(crash, found));
+            if !crashes.is_empty() && survivors == 0 {
+                found.warn(
+                    "no write survived a crash, so this run cannot show that the store keeps any".to_owned(),
+                );
+            }
+            found.figure("crashes", crashes.len());
+            found.figure("kept", survivors);
+            Ok(())
+        })
+    }
+}

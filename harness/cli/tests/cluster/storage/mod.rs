@@ -1,0 +1,207 @@
+//! Crash states, stores that may lose writes, and the states that nodes report.
+
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value as Json;
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::documented::root;
+use crate::needs::python;
+use crate::support::{Done, finish, only_run, run};
+
+const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/storage");
+
+pub fn tests() -> Vec<Test> {
+    let with_cc = |name, run: fn()| Test::new(name, run).needs_program("cc", "gcc");
+    vec![
+        with_cc("crash_states_show_each_mistake_under_its_own_crash", each_mistake_has_its_crash),
+        with_cc("crash_states_that_prove_nothing_give_no_verdict", weak_tests_have_no_verdict),
+        with_cc("crash_states_of_sqlite_need_its_journal", sqlite_needs_its_journal)
+            .needs(|| {
+                (!Path::new("/usr/include/sqlite3.h").exists())
+                    .then(|| "libsqlite3-dev is missing".to_owned())
+            })
+            .nightly(),
+        Test::new("a_store_may_lose_only_a_recent_tail", only_a_recent_tail_may_be_lost).needs(python),
+        Test::new("invariants_are_checked_on_logs_and_probes", invariants_are_checked),
+    ]
+}
+
+/// Runs a description, and returns the folder that has it and the store.
+fn judged(description: &str, flags: &[&str]) -> (Done, TempDir) {
+    let dir = tempfile::tempdir().expect("a folder");
+    let file = dir.path().join("target.yaml");
+    std::fs::write(&file, format!("name: t\n{description}")).expect("a description");
+    (finish(run(&dir.path().join("store"), &["--seed", "1"]).args(flags).arg(&file)), dir)
+}
+
+fn anomalies(done: &Done, check: &str) -> Vec<String> {
+    let all = done.json["runs"][0]["checks"][check]["anomalies"].as_array().into_iter().flatten();
+    all.filter_map(|anomaly| Some(anomaly["type"].as_str()?.to_owned())).collect()
+}
+
+fn compiled(dir: &Path) -> String {
+    let program = dir.join("store");
+    let status = Command::new("cc").arg("-o").arg(&program).arg(format!("{HERE}/store.c")).status();
+    assert!(status.expect("cc starts").success());
+    program.display().to_string()
+}
+
+fn crashed(program: &str, way: &str, keys: &str) -> (Done, TempDir) {
+    judged(
+        &format!("test: {{write: [{program}, write, {way}], verify: [{program}, verify, {way}], {keys}}}"),
+        &[],
+    )
+}
+
+fn each_mistake_has_its_crash() {
+    let built = tempfile::tempdir().expect("a folder");
+    let program = compiled(built.path());
+    for (way, keys, crashes) in [
+        ("sound", "", &[][..]),
+        ("mapped", "", &[]),
+        ("small-in-place", "", &[]),
+        ("small-in-place", "sector: 1", &["a torn write"]),
+        ("in-place", "", &["a torn write"]),
+        ("truncates", "crashes: kill", &["a kill"]),
+        ("forgets-folder", "crashes: [kill, power-loss]", &["a power loss"]),
+        ("mapped-unflushed", "crashes: [kill, power-loss]", &["a power loss"]),
+        ("repairs", "", &["a second crash"]),
+        ("ignores-errors", "", &["a disk error"]),
+    ] {
+        let (done, dir) = crashed(&program, way, keys);
+        let expected: Vec<String> = crashes.iter().map(|crash| format!("verify after {crash}")).collect();
+        assert_eq!(
+            (done.code, anomalies(&done, "properties")),
+            (Some(crashes.len() as i32), expected),
+            "{way}: {}",
+            done.stderr
+        );
+        let figures = &done.json["runs"][0]["checks"]["crash-states"]["details"];
+        if crashes.is_empty() {
+            assert_eq!(
+                (&figures["points_covered"], &figures["untried"]),
+                (&figures["points"], &Json::from(0))
+            );
+            assert!(figures["states"].as_u64() > Some(10), "{figures}");
+            continue;
+        }
+        // The state that is kept fails outside of squall too.
+        let kept =
+            std::fs::read_dir(only_run(&dir.path().join("store")).join("crashes")).expect("kept states");
+        let kept = kept.flatten().next().expect("one state").path();
+        let input = std::fs::File::open(kept.join("printed.txt")).expect("its input");
+        let again =
+            Command::new(&program).args(["verify", way]).current_dir(kept.join("data")).stdin(input).output();
+        assert_eq!(again.expect("it starts").status.code(), Some(1), "{way}");
+    }
+}
+
+fn weak_tests_have_no_verdict() {
+    let built = tempfile::tempdir().expect("a folder");
+    let program = compiled(built.path());
+    let expect = |(done, _): (Done, TempDir), code, words: &str| {
+        assert!(
+            done.code == Some(code) && done.stderr.contains(words),
+            "{words}: {:?} {}",
+            done.code,
+            done.stderr
+        );
+    };
+    expect(crashed(&program, "blind", "crashes: kill"), 2, "would not notice a loss");
+    expect(crashed(&program, "buffers", "crashes: kill"), 2, "flush its standard output");
+    expect(crashed(&program, "sound", "states: 3"), 2, "raise `states`");
+    expect(judged("test: {write: 'echo 1 > /tmp/db', verify: 'true'}", &[]), 255, "changed nothing");
+    expect(judged("test: {write: 'echo 1 > db', verify: 'false'}", &[]), 255, "without any crash");
+    expect(judged("test: {write: 'true'}", &[]), 254, "need both");
+    expect(
+        judged("test: {write: 'true', verify: 'true'}", &["--provider", "local"]),
+        254,
+        "`provider: simulated`",
+    );
+    expect(
+        judged("test: {write: 'true', verify: 'true'}", &["--faults", "kill"]),
+        254,
+        "makes its own crashes",
+    );
+}
+
+fn sqlite_needs_its_journal() {
+    for file in ["target.yaml", "no-journal.yaml"] {
+        let store = tempfile::tempdir().expect("a folder");
+        let done = finish(run(store.path(), &[]).arg(root().join("examples/sqlite").join(file)));
+        assert_eq!(done.code, Some(0), "{}", done.stderr);
+    }
+}
+
+fn only_a_recent_tail_may_be_lost() {
+    let server = |way: &str, promise: &str, flags: &[&str]| {
+        let description = format!(
+            "ports: {{client: 7000}}\nsupports: [read, write]\nready: {{port: client}}\n{promise}\n\
+             programs: [{{name: server, command: [python3, {HERE}/server.py, {way}]}}]\nclient: {{command: [python3, {HERE}/client.py]}}\n"
+        );
+        let usual = [
+            "--provider",
+            "simulated",
+            "--nodes",
+            "1",
+            "--rate",
+            "40",
+            "--warm-up",
+            "2s",
+            "--time-limit",
+            "6s",
+        ];
+        judged(&description, &[&usual, flags].concat()).0
+    };
+    let (power, aged) = (["--faults", "power-loss"], ["--faults", "{power-loss: {write_back: 300ms}}"]);
+    for (way, promise, flags, expected) in [
+        ("log", "may_lose: 1s", power, None),
+        ("shards", "may_lose: any", power, Some("not-a-prefix")),
+        ("never", "may_lose: 1s", power, Some("lost")),
+        ("never", "may_lose: 1s", aged, None),
+    ] {
+        let done = server(way, promise, &flags);
+        assert_eq!(
+            anomalies(&done, "prefix").first().map(String::as_str),
+            expected,
+            "{way}: {}",
+            done.stderr
+        );
+        assert_eq!(done.code, Some(expected.is_some().into()), "{way}: {}", done.stderr);
+        assert!(done.json["runs"][0]["checks"]["prefix"]["details"]["crashes"].as_u64() > Some(0));
+    }
+    let refused =
+        server("log", "may_lose: 1s", &["--faults", "power-loss", "--workload", "{register: {cas: 0}}"]);
+    assert!(refused.code == Some(254) && refused.stderr.contains("use `prefix`"), "{}", refused.stderr);
+}
+
+fn invariants_are_checked() {
+    const LOG: &str = r"{log: '(?P<role>\w+) in (?P<term>\d+)'}";
+    const PROBE: &str = "{command: [cat, status], fields: {applied: at.index, digest: sum}}";
+    const STATUS: &str = r#"printf '\173\"at\": \173\"index\": 4\175, \"sum\": %s\175'"#;
+    for (script, state, code, expected) in [
+        ("echo leader in {id}; sleep 1; echo follower in 5".to_owned(), LOG, 0, None),
+        ("echo leader in 1".to_owned(), LOG, 1, Some("two-leaders")),
+        ("sleep 1; echo follower in 5; echo leader in {id}".to_owned(), LOG, 1, Some("term-went-back")),
+        ("echo nothing".to_owned(), LOG, 2, None),
+        (format!("{} 7 > status", STATUS.replace("\\1", "\\\\1")), PROBE, 0, None),
+        (format!("{} {{id}} > status", STATUS.replace("\\1", "\\\\1")), PROBE, 1, Some("diverged-replicas")),
+    ] {
+        let description = format!(
+            "roles: {{db: {{count: 2, command: \"{script}; exec sleep infinity\", state: {state}}}}}"
+        );
+        let (done, _) = judged(
+            &description,
+            &["--provider", "simulated", "--faults", "none", "--warm-up", "0s", "--time-limit", "2s"],
+        );
+        assert_eq!(
+            (done.code, anomalies(&done, "invariants").first().map(String::as_str)),
+            (Some(code), expected),
+            "{script}: {}",
+            done.stderr
+        );
+    }
+}

@@ -1,0 +1,43 @@
+/* A counter, stored as a file of equal bytes. The second argument names a way to get that wrong. */
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+static const char *way;
+static char bytes[1024];
+
+static int is(const char *name) { return !strcmp(way, name); }
+
+static int replace(int size) {
+    int file = open("new", O_WRONLY | O_CREAT | O_TRUNC, 0644), folder = open(".", O_RDONLY);
+    if (file < 0 || (write(file, bytes, size) != size && !is("ignores-errors")) || fsync(file)) return 1;
+    return rename("new", "db") || (!is("forgets-folder") && fsync(folder));
+}
+
+static int overwrite(int size) {
+    int file = open("db", O_RDWR | (is("truncates") ? O_TRUNC : 0));
+    if (!strstr(way, "mapped")) return write(file, bytes, size) != size || fsync(file);
+    char *mapping = mmap(0, size, PROT_WRITE, MAP_SHARED, file, 0);
+    memcpy(mapping, bytes, size);
+    return is("mapped") && msync(mapping, size, MS_SYNC);
+}
+
+int main(int argc, char **argv) {
+    way = argv[2];
+    int in_place = is("truncates") || strstr(way, "in-place") || strstr(way, "mapped");
+    int size = in_place && !is("in-place") ? 256 : 1024, acknowledged = 0;
+    for (int count = 1; !strcmp(argv[1], "write"); count++) {
+        if (count > 3) return 0;
+        memset(bytes, count, size);
+        if (in_place && count > 1 ? overwrite(size) : replace(size)) return 1;
+        printf("%d\n", count);
+        if (!is("buffers")) fflush(stdout);
+    }
+    while (!is("blind") && scanf("%d", &acknowledged) == 1) {}
+    int file = open("db", O_RDONLY);
+    if (file >= 0 && (read(file, bytes, size) != size || memcmp(bytes, bytes + 1, size - 1))) return puts("damaged"), 1;
+    if (bytes[0] < acknowledged) return printf("%d of %d\n", bytes[0], acknowledged), 1;
+    return is("repairs") && file >= 0 && write(open("db", O_WRONLY | O_TRUNC), bytes, size) != size;
+}

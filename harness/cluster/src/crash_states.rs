@@ -1,0 +1,110 @@
+//! Tries the states in which a crash can leave the files that one command writes.
+//!
+//! The provider records the command's changes, prepares one state after the other in the node's data directory, and says
+//! which command to run next. The caller runs the commands and judges them.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::Error;
+
+/// A way to go wrong, from the plainest to the most involved.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Crash {
+    /// The program ends, and all that it wrote stays.
+    Kill,
+    /// Nothing stays that was not flushed.
+    PowerLoss,
+    /// A part of that stays.
+    TornWrite,
+    /// The recovery from one of these is interrupted by another.
+    SecondCrash,
+    /// A call fails, and the program goes on as it likes.
+    DiskError,
+}
+
+impl Crash {
+    pub const ALL: [Crash; 5] =
+        [Crash::Kill, Crash::PowerLoss, Crash::TornWrite, Crash::SecondCrash, Crash::DiskError];
+
+    /// Its name in YAML and JSON.
+    pub fn name(self) -> &'static str {
+        ["kill", "power-loss", "torn-write", "second-crash", "disk-error"][self as usize]
+    }
+
+    /// Its name in a sentence.
+    pub fn words(self) -> &'static str {
+        ["a kill", "a power loss", "a torn write", "a second crash", "a disk error"][self as usize]
+    }
+}
+
+/// What to try.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Search {
+    pub crashes: Vec<Crash>,
+    /// The bytes that the disk writes as one.
+    pub sector: u64,
+    /// The most states to try.
+    pub states: u64,
+    /// Decides the order within each kind of state.
+    pub seed: u64,
+    /// A crash in which no acknowledged write may be lost, if there is one.
+    pub survived: Option<Crash>,
+}
+
+/// What to run next. Standard input and `SQUALL_CRASH` are provided.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Step {
+    /// The writer, undisturbed. It must pass.
+    Write,
+    /// The writer, of whose calls some fail. It may end in any way.
+    WriteAndFail,
+    /// The verifier, on what the writer left. It must pass.
+    VerifyIntact,
+    /// The verifier, on what it has left itself. It must pass.
+    VerifyAgain,
+    /// The verifier, although all is gone that the writer wrote. It should fail.
+    VerifyNothing,
+    /// The verifier, on a crash state.
+    Verify(Trial),
+    Done(Coverage),
+}
+
+/// One crash state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Trial {
+    pub crash: Crash,
+    /// Where the crash came and what it left, for people.
+    pub words: String,
+    /// The folder of the run that gets a copy of the state if the verifier fails.
+    pub kept_in: Option<String>,
+}
+
+/// How much was tried.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Coverage {
+    /// The moments between the writer's changes and flushes, and those of them at which a state was tried.
+    pub points: u64,
+    pub points_covered: u64,
+    /// Different states that were tried, by the name of the crash.
+    pub states: BTreeMap<String, u64>,
+    /// Kinds of state: a call with the one before it, and a pattern of loss.
+    pub kinds: u64,
+    pub kinds_covered: u64,
+    /// States that were left out, some of which may equal others.
+    pub untried: u64,
+    pub failed: u64,
+    /// Whether the writer printed several lines, but all of them after its last change.
+    pub is_output_late: bool,
+}
+
+/// The crash states of one node.
+pub trait CrashStates: Send + Sync + std::fmt::Debug {
+    /// Begins with the data directory as it is now.
+    fn begin(&self, search: Search) -> Result<Step, Error>;
+
+    /// The command of the last step has `passed` or not, and none of its processes is left.
+    fn next(&self, passed: bool) -> Result<Step, Error>;
+}

@@ -1,0 +1,205 @@
+//! Logs what nodes report of their own state, for the check `invariants`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use serde::Serialize;
+use serde_json::{Value as Json, json};
+use squall_checkers::run::Invariants;
+use squall_cluster::ProgramState;
+use squall_history::{Entry, Note};
+use tokio::task::JoinSet;
+
+use crate::described::role_of;
+pub use crate::logscan::files as logs;
+use crate::protocol::Via;
+use crate::{Deployment, Error};
+
+/// While a node only makes progress, its state is logged at most this often.
+const ROUTINE: Duration = Duration::from_secs(1);
+
+/// What a node says of itself at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct State {
+    /// Tells apart the consensus groups of one role.
+    pub group: String,
+    pub term: Option<u64>,
+    /// Set only if it leads.
+    pub leads: Option<bool>,
+    pub commit: Option<u64>,
+    /// The index at which its log ends.
+    pub last: Option<u64>,
+    /// The index of which `digest` is the state.
+    pub applied: Option<u64>,
+    pub digest: Option<String>,
+}
+
+impl State {
+    /// Whether this later state could be left out without hiding much.
+    fn is_progress_from(&self, before: &State) -> bool {
+        (self.term, self.leads, &self.digest) == (before.term, before.leads, &None)
+            && self.commit >= before.commit
+            && self.last >= before.last
+    }
+}
+
+/// A way to see a node's state.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// For people. It is the same on all nodes of a role.
+    pub name: String,
+    /// The fields of [`State`] that it should give.
+    pub fields: Vec<String>,
+    /// The time between two looks.
+    pub pause: Duration,
+}
+
+/// A target whose nodes show their state.
+#[async_trait]
+pub trait Inside: Send + Sync {
+    fn sources(&self, node: usize) -> Vec<Source>;
+
+    /// The states that the source at this place has shown since the last look, in order. It ends in time by itself.
+    async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error>;
+}
+
+fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
+    let of_node = |node: usize| {
+        let sources = deployment.target.inside().map(|inside| inside.sources(node)).unwrap_or_default();
+        sources.into_iter().enumerate().map(move |(place, source)| (node, place, source))
+    };
+    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, source)| Watcher {
+        deployment: deployment.clone(),
+        node,
+        place,
+        source,
+        life: None,
+        latest: BTreeMap::new(),
+        has_spoken: false,
+    })
+}
+
+/// Looks at every source again and again.
+pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
+    for mut watcher in watchers(deployment) {
+        let Source { name, fields, pause } = watcher.source.clone();
+        watcher.note(Invariants::SOURCE, format!("looks at {name}"), json!({ "fields": fields }));
+        tasks.spawn(async move {
+            loop {
+                watcher.look().await;
+                tokio::time::sleep(pause).await;
+            }
+        });
+    }
+}
+
+/// Looks once more, so that the end of a log is read too.
+pub(crate) fn last_look(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
+    for mut watcher in watchers(deployment) {
+        tasks.spawn(async move { watcher.look().await });
+    }
+}
+
+/// The latest state of a group, in which life it was seen, when a state was last logged, and whether this one was.
+struct Latest {
+    state: State,
+    life: Option<u64>,
+    logged: Instant,
+    is_logged: bool,
+}
+
+struct Watcher {
+    deployment: Arc<Deployment>,
+    node: usize,
+    place: usize,
+    source: Source,
+    /// The node's life before the last look.
+    life: Option<u64>,
+    latest: BTreeMap<String, Latest>,
+    /// Whether it has logged a state, or why there is none.
+    has_spoken: bool,
+}
+
+impl Watcher {
+    /// A number that changes whenever a program of the node is started. `None` unless all of them are known to run.
+    fn life(&self) -> Option<u64> {
+        let pid =
+            |program: &squall_cluster::Program| match self.deployment.nodes[self.node].state(&program.name) {
+                ProgramState::Running { pid } => Some(u64::from(pid)),
+                _ => None,
+            };
+        let pids: Option<u64> = self.deployment.programs(self.node).iter().map(pid).sum();
+        pids.filter(|sum| *sum > 0).map(|sum| sum | u64::from(self.deployment.kills(self.node) as u32) << 32)
+    }
+
+    async fn look(&mut self) {
+        let deployment = self.deployment.clone();
+        let Some(inside) = deployment.target.inside() else { return };
+        let now = self.life();
+        let before = std::mem::replace(&mut self.life, now);
+        match inside.look(self.node, self.place, deployment.via()).await {
+            Ok(states) => {
+                // A line of a log may be as old as the look before this one.
+                let life = before.filter(|_| before == self.life());
+                states.into_iter().for_each(|state| self.take(state, life));
+            }
+            Err(why) if !std::mem::replace(&mut self.has_spoken, true) => {
+                self.note(Invariants::SILENT, why.to_string(), json!({}))
+            }
+            Err(_) => {}
+        }
+    }
+
+    fn take(&mut self, state: State, life: Option<u64>) {
+        let mut new = Latest { state, life, logged: Instant::now(), is_logged: true };
+        match self.latest.remove(&new.state.group) {
+            Some(old) if old.life == life && old.state == new.state => new = old,
+            Some(old)
+                if old.life == life
+                    && new.state.is_progress_from(&old.state)
+                    && old.logged.elapsed() < ROUTINE =>
+            {
+                (new.logged, new.is_logged) = (old.logged, false);
+            }
+            old => {
+                let unlogged = old.filter(|old| {
+                    !(old.is_logged || old.life == life && new.state.is_progress_from(&old.state))
+                });
+                unlogged.iter().chain([&new]).for_each(|latest| self.log(latest));
+            }
+        }
+        self.has_spoken = true;
+        self.latest.insert(new.state.group.clone(), new);
+    }
+
+    fn log(&self, Latest { state, life, .. }: &Latest) {
+        let numbers = [
+            ("term", state.term),
+            ("commit index", state.commit),
+            ("last index", state.last),
+            ("applied index", state.applied),
+        ];
+        let numbers: Vec<String> =
+            numbers.iter().filter_map(|(name, number)| Some(format!("{name} {}", (*number)?))).collect();
+        let (name, leads) =
+            (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
+        let role = role_of(&*self.deployment.target, self.node).map_or("", |role| &role.name);
+        let mut data = json!(state);
+        (data["life"], data["group"]) = (json!(life), format!("{role}/{}", state.group).into());
+        self.note(Invariants::STATE, format!("{name} {leads}: {}", numbers.join(", ")), data);
+    }
+
+    fn note(&self, kind: &str, text: String, mut data: Json) {
+        data["source"] = self.source.name.clone().into();
+        let data = data.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        let (data, node) = (
+            data.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            self.deployment.name(self.node),
+        );
+        self.deployment.recorder.note(|time| {
+            Entry::Note(Box::new(Note { time, kind: kind.into(), node: Some(node), text, data }))
+        });
+    }
+}

@@ -1,0 +1,79 @@
+//! Power losses, and the promise of a store that may lose its latest writes in a crash.
+
+use std::time::Duration;
+
+use squall_checkers::workload::prefix::Prefix;
+use squall_cluster::{Discarded, PowerLoss};
+use squall_history::{Entry, Note};
+
+use crate::described::Group;
+use crate::protocol::Target;
+use crate::{Deployment, Error};
+
+/// The workload that checks such a promise.
+pub const PREFIX: &str = "prefix";
+
+/// What a store may lose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MayLose {
+    /// How old a lost write may be; `None` for any age.
+    pub within: Option<Duration>,
+    /// Whether the end of its process is enough, as opposed to a power loss.
+    pub by_kill: bool,
+}
+
+impl MayLose {
+    /// The promise of a target, if it is that weak.
+    pub fn of(target: &dyn Target) -> Option<MayLose> {
+        target.described()?.may_lose()
+    }
+
+    /// The fault that is enough to lose writes. Others include it.
+    pub fn fault(self) -> &'static str {
+        if self.by_kill { "kill" } else { "power-loss" }
+    }
+}
+
+/// Refuses replicas under the workload [`PREFIX`]: what one of them has lost may show long after its crash.
+pub(crate) fn check(target: &dyn Target, workload: &str, nodes: usize) -> Result<(), Error> {
+    let replicated = Group::all(target).into_iter().find(|group| group.nodes(nodes).len() > 1);
+    match replicated.filter(|_| workload == PREFIX && MayLose::of(target).is_some()) {
+        Some(group) => Err(Error::Config(format!(
+            "`may_lose` can be checked only without replicas, but `{}` has {} nodes; use `--nodes 1` or `count: 1`",
+            group.name,
+            group.nodes(nodes).len()
+        ))),
+        None => Ok(()),
+    }
+}
+
+impl Deployment {
+    /// Discards what is not durable on a node that is down. With `write_back`, changes of that age count as durable.
+    #[doc(hidden)]
+    pub async fn lose_power(
+        &self,
+        node: usize,
+        loss: PowerLoss,
+        write_back: Option<Duration>,
+    ) -> Result<Discarded, Error> {
+        let disk = self.disk(node)?;
+        write_back.map_or(Ok(()), |age| disk.write_back(age))?;
+        let lost = disk.power_loss(loss).await?;
+        self.note_crash(node, false);
+        Ok(lost)
+    }
+
+    /// Logs a moment at which a node is down after a kill or a power loss, if the target may lose writes by that.
+    pub(crate) fn note_crash(&self, node: usize, is_kill: bool) {
+        let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == is_kill) else { return };
+        let data = may
+            .within
+            .map(|within| ("within_nanos".to_owned(), (within.as_nanos() as u64).into()))
+            .into_iter()
+            .collect();
+        let (text, node) =
+            (format!("{} may have lost its latest writes", self.name(node)), Some(self.name(node)));
+        self.recorder
+            .note(|time| Entry::Note(Box::new(Note { time, kind: Prefix::CRASH.into(), node, text, data })));
+    }
+}

@@ -1,0 +1,94 @@
+//! Draws how much state a run has and how old it is, and the faults that only storage engines mind.
+
+use std::time::Duration;
+
+use serde_json::{Value as Json, json};
+use squall_campaign::campaign::RunPlan;
+
+use super::dice::{Dice, set};
+use super::faults::{Faults, plain_form};
+use super::scenario::Scenario;
+use super::steps::{share, step};
+use super::workloads::Workloads;
+
+/// The faults that make file operations fail, with weights.
+pub(super) const ERRORS: [(&str, u32); 3] = [("failpoint-error", 4), ("disk-error", 2), ("disk-full", 1)];
+/// One round of errors, of which they take the first half.
+const ROUND_OF_ERRORS: Duration = Duration::from_secs(3);
+const DOWN: Duration = Duration::from_millis(200);
+
+/// Fails file operations of a single node. It is restarted after each round, as an operator would do with a store that has
+/// stopped writing, which also shows what never reached the disk.
+pub(super) fn errors(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let way = dice.pick(
+        "errors.by",
+        &ERRORS.map(|(name, weight)| (name, weight * u32::from(faults.errors.contains(&name)))),
+    )?;
+    let restart = dice.pick("errors.restart", &faults.among([("kill", 2), ("power-loss", 1)]))?;
+    let mut options = json!({ "targets": ["all"], "bounded": false });
+    if way == "disk-error" {
+        options["calls"] =
+            json!(["write", "fsync", "create", "truncate", "fsync-folder", "rename", "remove"]);
+    }
+    let round = ROUND_OF_ERRORS.min(plan.time_limit);
+    for begin in
+        (0..plan.time_limit.as_millis() / round.as_millis().max(1)).map(|number| round * number as u32)
+    {
+        plan.schedule.push(step(way, options.clone(), begin, share(round, 0.5)));
+        plan.schedule.push(step(
+            restart,
+            json!({ "targets": ["all"] }),
+            begin + share(round, 0.8),
+            DOWN.min(share(round, 0.1)),
+        ));
+    }
+    Some(())
+}
+
+/// Crashes all nodes a few times, once they have had time to roll their logs and fill their tables.
+pub(super) fn late_crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut Dice<'_>) -> Option<()> {
+    let way = dice.pick("filled.by", &faults.among([("power-loss", 3), ("torn-write", 3), ("kill", 2)]))?;
+    let crash = |at| {
+        step(
+            way,
+            json!({ "targets": ["all"] }),
+            share(plan.time_limit, at),
+            DOWN.min(share(plan.time_limit, 0.05)),
+        )
+    };
+    plan.schedule.extend([0.5, 0.7, 0.9].map(crash));
+    Some(())
+}
+
+/// Lets the kernel write back early in some runs, so that a power loss meets old data without a wait of 30 s.
+pub(super) fn age(plan: &mut RunPlan, dice: &mut Dice<'_>) {
+    let all = plan.faults.iter_mut().chain(plan.schedule.iter_mut().flat_map(|step| &mut step.faults));
+    let losses = all.filter(|fault| ["power-loss", "torn-write"].contains(&plain_form(&fault.name)));
+    for fault in losses.filter(|fault| fault.options.get("write_back").is_none()) {
+        if let Some(age) =
+            dice.pick("write_back", &[("30s", 3), ("1s", 1), ("200ms", 1)]).filter(|age| *age != "30s")
+        {
+            set(&mut fault.options, &["write_back"], age.into());
+        }
+    }
+}
+
+/// Draws the life of a drawn workload's keys, and gives a run that fills the store many of them.
+pub(super) fn keys(workloads: Workloads<'_>, plan: &mut RunPlan, scenario: Scenario, dice: &mut Dice<'_>) {
+    // Each key costs a final read, so only short runs get short lives.
+    let lives = match scenario {
+        Scenario::Filled => {
+            return workloads.adjust(&mut plan.workload, &["register", "prefix"], &json!({ "keys": 1000 }));
+        }
+        Scenario::Dense => [1, 1, 3],
+        _ if plan.time_limit.as_secs() <= 6 => [6, 1, 0],
+        _ => return,
+    };
+    let options: Json =
+        match dice.pick("key_life", &[("default", lives[0]), ("1s", lives[1]), ("150ms", lives[2])]) {
+            Some("1s") => json!({ "life_min": "100ms", "life_max": "1s" }),
+            Some("150ms") => json!({ "life_min": "10ms", "life_max": "150ms" }),
+            _ => return,
+        };
+    workloads.adjust(&mut plan.workload, &["register", "append", "wr", "internal", "causal"], &options);
+}

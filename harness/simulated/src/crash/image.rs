@@ -1,0 +1,242 @@
+//! A data folder in memory.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Metadata, Permissions};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use crate::disk::mapped::{PAGE, WHOLE, each_page};
+
+const STEP: u64 = PAGE as u64;
+/// The most bytes that one call writes.
+const RUN: usize = 1 << 20;
+
+/// The place of a file in [`Folder::files`].
+pub(super) type FileId = usize;
+
+/// A file's contents. Copies share their pages.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Image {
+    pub size: u64,
+    /// By offset. Holes have none, and bytes beyond the size are zero.
+    pages: BTreeMap<u64, Arc<[u8; PAGE]>>,
+}
+
+impl Image {
+    pub fn read(file: &File) -> io::Result<Image> {
+        let mut image = Image::default();
+        each_page(file, WHOLE, |offset, bytes| {
+            image.write(offset, bytes);
+            Ok(())
+        })?;
+        image.size = file.metadata()?.len();
+        Ok(image)
+    }
+
+    /// The bytes that it takes in memory.
+    pub fn allocated(&self) -> u64 {
+        self.pages.len() as u64 * STEP
+    }
+
+    /// Whether it has these bytes at the beginning of a page.
+    pub fn has(&self, offset: u64, bytes: &[u8]) -> bool {
+        bytes == &self.pages.get(&offset).map_or(&[0; PAGE], |page| page)[..bytes.len()]
+    }
+
+    pub fn equals(&self, other: &Image) -> bool {
+        let is_within =
+            |one: &Image, other: &Image| one.pages.iter().all(|(offset, page)| other.has(*offset, &**page));
+        self.size == other.size && is_within(self, other) && is_within(other, self)
+    }
+
+    pub fn write(&mut self, offset: u64, bytes: &[u8]) {
+        let end = offset + bytes.len() as u64;
+        for part in by_page(offset..end) {
+            let page =
+                self.pages.entry(part.start - part.start % STEP).or_insert_with(|| Arc::new([0; PAGE]));
+            let bytes = &bytes[(part.start - offset) as usize..(part.end - offset) as usize];
+            Arc::make_mut(page)[(part.start % STEP) as usize..][..bytes.len()].copy_from_slice(bytes);
+            self.size = self.size.max(part.end);
+        }
+    }
+
+    /// The parts of a range that can be overwritten without a change of the file's size or blocks.
+    pub fn allocated_parts(&self, range: Range<u64>) -> Vec<Range<u64>> {
+        let parts = by_page(range.start..range.end.min(self.size));
+        parts.filter(|part| self.pages.contains_key(&(part.start - part.start % STEP))).collect()
+    }
+
+    pub fn resize(&mut self, size: u64) {
+        self.pages.split_off(&size);
+        if let Some(page) = self.pages.get_mut(&(size - size % STEP)) {
+            Arc::make_mut(page)[(size % STEP) as usize..].fill(0);
+        }
+        self.size = size;
+    }
+
+    /// Writes it into an empty file.
+    fn store(&self, file: &File) -> io::Result<()> {
+        let (mut begin, mut run) = (0, Vec::new());
+        for (offset, page) in &self.pages {
+            if begin + run.len() as u64 != *offset || run.len() >= RUN {
+                file.write_all_at(&run, std::mem::replace(&mut begin, *offset))?;
+                run.clear();
+            }
+            run.extend_from_slice(&**page);
+        }
+        file.write_all_at(&run, begin)?;
+        file.set_len(self.size)
+    }
+}
+
+/// A range, cut at the boundaries of pages.
+fn by_page(range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+    let starts = (range.start - range.start % STEP..range.end).step_by(PAGE);
+    starts
+        .map(move |page| page.max(range.start)..(page + STEP).min(range.end))
+        .filter(|part| !part.is_empty())
+}
+
+/// What a name leads to. Sockets and pipes are left out, as if the restart had removed them.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Entry {
+    /// With its permissions.
+    Folder(u32),
+    File(FileId, u32),
+    Link(PathBuf),
+}
+
+impl Entry {
+    /// What is at a path. `id` is asked only for a regular file.
+    pub fn at(
+        path: &Path,
+        about: &Metadata,
+        id: impl FnOnce() -> io::Result<FileId>,
+    ) -> io::Result<Option<Entry>> {
+        let mode = about.mode() & 0o7777;
+        Ok(match about.file_type() {
+            kind if kind.is_dir() => Some(Entry::Folder(mode)),
+            kind if kind.is_file() => Some(Entry::File(id()?, mode)),
+            kind if kind.is_symlink() => Some(Entry::Link(path.read_link()?)),
+            _ => None,
+        })
+    }
+}
+
+/// The device and inode of each real file that stands for one in memory.
+pub(super) type Inodes = BTreeMap<(u64, u64), FileId>;
+
+/// A folder with all that is below it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Folder {
+    /// By relative path, so a folder comes right before its contents.
+    pub names: BTreeMap<PathBuf, Entry>,
+    pub files: Vec<Image>,
+}
+
+impl Folder {
+    pub fn read(root: &Path) -> io::Result<(Folder, Inodes)> {
+        let (mut folder, mut inodes) = (Folder::default(), Inodes::new());
+        for (name, about) in list(root)? {
+            let path = root.join(&name);
+            let entry = Entry::at(&path, &about, || {
+                let id = *inodes.entry((about.dev(), about.ino())).or_insert(folder.files.len());
+                if id == folder.files.len() {
+                    folder.files.push(Image::read(&File::open(&path)?)?);
+                }
+                Ok(id)
+            })?;
+            folder.names.extend(entry.map(|entry| (name, entry)));
+        }
+        Ok((folder, inodes))
+    }
+
+    /// The first name at which two folders differ, apart from permissions.
+    pub fn difference<'a>(&'a self, other: &'a Folder) -> Option<&'a PathBuf> {
+        let differs = |name: &&PathBuf| match (self.names.get(*name), other.names.get(*name)) {
+            (Some(Entry::File(own, _)), Some(Entry::File(its, _))) => {
+                !self.files[*own].equals(&other.files[*its])
+            }
+            (Some(Entry::Folder(_)), Some(Entry::Folder(_))) => false,
+            (own, its) => own != its,
+        };
+        self.names.keys().chain(other.names.keys()).find(differs)
+    }
+
+    /// Takes out a name and all below it, with paths relative to that name.
+    pub fn take(&mut self, name: &Path) -> Vec<(PathBuf, Entry)> {
+        let below = self
+            .names
+            .range(name.to_owned()..)
+            .map(|(path, _)| path)
+            .take_while(|path| path.starts_with(name));
+        let below: Vec<PathBuf> = below.cloned().collect();
+        below
+            .iter()
+            .filter_map(|path| Some((path.strip_prefix(name).ok()?.to_owned(), self.names.remove(path)?)))
+            .collect()
+    }
+
+    /// Puts back what [`Folder::take`] gave, under any name.
+    pub fn put(&mut self, name: &Path, taken: Vec<(PathBuf, Entry)>) {
+        self.names
+            .extend(taken.into_iter().map(|(below, entry)| (name.iter().chain(&below).collect(), entry)));
+    }
+
+    /// Makes a real folder equal to this one, and tells of each thing in it. Files are overwritten in place where that is
+    /// possible, because a simulation has room for only so many.
+    pub fn store(&self, root: &Path, mut made: impl FnMut(&Metadata)) -> io::Result<Inodes> {
+        for (name, about) in list(root)?.into_iter().rev() {
+            match self.names.get(&name) {
+                Some(Entry::Folder(_)) if about.is_dir() => {}
+                Some(Entry::File(..)) if about.is_file() && about.nlink() == 1 => {}
+                _ if about.is_dir() => fs::remove_dir_all(root.join(name))?,
+                _ => fs::remove_file(root.join(name))?,
+            }
+        }
+        let (mut inodes, mut firsts) = (Inodes::new(), BTreeMap::new());
+        for (name, entry) in &self.names {
+            let path = root.join(name);
+            match entry {
+                Entry::Folder(_) => fs::create_dir_all(&path)?,
+                Entry::Link(target) => std::os::unix::fs::symlink(target, &path)?,
+                Entry::File(id, _) => match firsts.get(id) {
+                    Some(first) => {
+                        fs::remove_file(&path).or(Ok(())).and_then(|()| fs::hard_link(first, &path))?
+                    }
+                    None => {
+                        self.files[*id].store(&File::create(firsts.entry(id).or_insert(path.clone()))?)?
+                    }
+                },
+            }
+            let about = path.symlink_metadata()?;
+            if let Entry::Folder(mode) | Entry::File(_, mode) = entry
+                && about.mode() & 0o7777 != *mode
+            {
+                fs::set_permissions(&path, Permissions::from_mode(*mode))?;
+            }
+            if let Entry::File(id, _) = entry {
+                inodes.insert((about.dev(), about.ino()), *id);
+            }
+            made(&about);
+        }
+        Ok(inodes)
+    }
+}
+
+/// All that is below a real folder, by relative path.
+fn list(root: &Path) -> io::Result<BTreeMap<PathBuf, Metadata>> {
+    let (mut all, mut folders) = (BTreeMap::new(), vec![PathBuf::new()]);
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(root.join(&folder))? {
+            let entry = entry?;
+            let (name, about) = (folder.join(entry.file_name()), entry.metadata()?);
+            folders.extend(about.is_dir().then(|| name.clone()));
+            all.insert(name, about);
+        }
+    }
+    Ok(all)
+}

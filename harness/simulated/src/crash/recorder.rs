@@ -1,0 +1,312 @@
+//! Makes a tape of what the programs of a node do to its data folder.
+//!
+//! The disk hears of a call before Linux carries it out. Only one thread runs at a time, so the result can be read from the
+//! files when the next call comes.
+
+use std::collections::BTreeMap;
+use std::fs::{File, Metadata};
+use std::io;
+use std::ops::Range;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use squall_cluster::DiskCall;
+
+use super::cut::Cut;
+use super::image::{Entry, FileId, Folder, Image, Inodes};
+use super::tape::{Change, Event, NEVER, Tape, masked, quoted};
+use crate::disk::mapped::{WHOLE, each_page};
+
+const EVENTS_MAX: usize = 50_000;
+const BYTES_MAX: u64 = 256 << 20;
+/// Mapped files are searched for stores at every call while they have no more data than this, and otherwise at flushes.
+const SEARCHED_MAX: u64 = 1 << 20;
+
+/// A call that can be made to fail.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Call {
+    pub call: DiskCall,
+    pub name: PathBuf,
+    pub grows: bool,
+}
+
+impl Call {
+    pub fn site(&self) -> (DiskCall, String) {
+        (self.call, masked(&self.name))
+    }
+}
+
+/// Makes the call fail that has `skipped` others of its site before it. A full disk stays full.
+#[derive(Clone, Debug)]
+pub(super) struct Failure {
+    pub site: (DiskCall, String),
+    pub skipped: usize,
+    pub is_full: bool,
+}
+
+/// A call whose result is not on the tape yet.
+#[derive(Debug)]
+enum Begun {
+    /// A write of this range, or with an empty one a change of size.
+    Change(FileId, Arc<File>, Range<u64>),
+    Create,
+}
+
+/// What a flush under way covers.
+#[derive(Debug)]
+struct Flush {
+    name: PathBuf,
+    /// The events before this index.
+    end: usize,
+    /// `None` for all files.
+    file: Option<Option<FileId>>,
+    commits_journal: bool,
+}
+
+#[derive(Debug)]
+pub(crate) struct Recorder {
+    root: PathBuf,
+    tape: Tape,
+    /// The files as the tape has left them.
+    files: Vec<Image>,
+    inodes: Inodes,
+    mapped: BTreeMap<FileId, (Arc<File>, PathBuf)>,
+    begun: Option<(Begun, PathBuf)>,
+    /// By thread.
+    flushes: BTreeMap<u32, Flush>,
+    /// The indexes of the events that are not durable.
+    unflushed: Vec<usize>,
+    bytes: u64,
+    /// The command's standard output, and its length at the latest call and at the latest search for stores.
+    pub(super) output: Option<File>,
+    printed: u64,
+    printed_when_searched: u64,
+    pub(super) calls: Vec<Call>,
+    pub(super) failure: Option<Failure>,
+    /// The call that has failed first.
+    pub(super) failed: Option<Call>,
+}
+
+impl Recorder {
+    /// `base` is what the folder `root` has now.
+    pub(super) fn new(root: &Path, base: Folder, inodes: Inodes) -> Recorder {
+        Recorder {
+            root: root.to_owned(),
+            files: base.files.clone(),
+            tape: Tape { base, ..Tape::default() },
+            inodes,
+            mapped: BTreeMap::new(),
+            begun: None,
+            flushes: BTreeMap::new(),
+            unflushed: Vec::new(),
+            bytes: 0,
+            output: None,
+            printed: 0,
+            printed_when_searched: 0,
+            calls: Vec::new(),
+            failure: None,
+            failed: None,
+        }
+    }
+
+    fn relative(&self, path: &Path) -> PathBuf {
+        path.strip_prefix(&self.root).unwrap_or(path).to_owned()
+    }
+
+    fn is_full(&self) -> bool {
+        self.tape.events.len() > EVENTS_MAX || self.bytes > BYTES_MAX
+    }
+
+    fn push(&mut self, change: Change, name: PathBuf, printed: u64) {
+        match &change {
+            _ if self.is_full() => return,
+            Change::Write { file, offset, bytes } => {
+                self.files[*file].write(*offset, bytes);
+                self.bytes += bytes.len() as u64;
+            }
+            Change::Resize { file, size } => self.files[*file].resize(*size),
+            _ => {}
+        }
+        let is_flush = matches!(change, Change::Flush);
+        self.unflushed.extend((!is_flush).then_some(self.tape.events.len()));
+        self.tape.events.push(Event {
+            change,
+            name,
+            printed,
+            durable_from: if is_flush { 0 } else { NEVER },
+        });
+    }
+
+    /// Linux reuses the numbers of removed files, so an empty file with no more than `links` names counts as a new one.
+    fn id(&mut self, about: &Metadata, links: u64) -> FileId {
+        let key = (about.dev(), about.ino());
+        if !self.inodes.contains_key(&key) || about.len() == 0 && about.nlink() <= links {
+            self.inodes.insert(key, self.files.len());
+            self.files.push(Image::default());
+            self.tape.base.files.push(Image::default());
+        }
+        self.inodes[&key]
+    }
+
+    /// Puts on the tape what has happened since the last call. With `all`, large mapped files are searched too.
+    pub fn catch_up(&mut self, all: bool) -> io::Result<()> {
+        match self.begun.take() {
+            Some((Begun::Change(file, real, range), name)) => {
+                let size = real.metadata()?.len();
+                let mut bytes =
+                    vec![0; range.end.min(size).saturating_sub(range.start).min(BYTES_MAX + 1) as usize];
+                real.read_exact_at(&mut bytes, range.start)?;
+                if !bytes.is_empty() {
+                    self.push(Change::Write { file, offset: range.start, bytes }, name, self.printed);
+                } else if size != self.files[file].size {
+                    self.push(Change::Resize { file, size }, name, self.printed);
+                }
+            }
+            Some((Begun::Create, name)) => {
+                // The call may have failed.
+                let path = self.root.join(&name);
+                if let Ok(about) = path.symlink_metadata()
+                    && let Some(entry) = Entry::at(&path, &about, || Ok(self.id(&about, 1)))?
+                {
+                    self.push(Change::Create(entry), name, self.printed);
+                }
+            }
+            None => {}
+        }
+        self.printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
+        if all || self.mapped.keys().map(|file| self.files[*file].allocated()).sum::<u64>() <= SEARCHED_MAX {
+            self.search_stores()?;
+        }
+        Ok(())
+    }
+
+    /// A store may have come at any time since the last search, so nothing that was printed since counts as before it.
+    fn search_stores(&mut self) -> io::Result<()> {
+        for (file, (real, name)) in self.mapped.clone() {
+            each_page(&real, WHOLE, |offset, bytes| {
+                if !self.files[file].has(offset, bytes) {
+                    self.push(
+                        Change::Write { file, offset, bytes: bytes.to_vec() },
+                        name.clone(),
+                        self.printed_when_searched,
+                    );
+                }
+                Ok(())
+            })?;
+        }
+        self.printed_when_searched = self.printed;
+        Ok(())
+    }
+
+    /// Counts a call, and returns the error number if it is to fail.
+    pub fn refuses(&mut self, call: DiskCall, path: &Path, grows: bool) -> Option<i32> {
+        let call = Call { call, name: self.relative(path), grows };
+        let Some(failure) = &mut self.failure else {
+            self.calls.extend((!self.is_full()).then_some(call));
+            return None;
+        };
+        let error = if failure.is_full { libc::ENOSPC } else { libc::EIO };
+        if self.failed.is_some() {
+            return (failure.is_full && grows).then_some(error);
+        } else if call.site() != failure.site {
+            return None;
+        } else if failure.skipped > 0 {
+            failure.skipped -= 1;
+            return None;
+        }
+        self.failed = Some(call);
+        Some(error)
+    }
+
+    /// A range of a file is about to be written, or with an empty range its size to be changed.
+    pub fn changes(&mut self, file: &Arc<File>, path: &Path, range: Range<u64>) -> io::Result<()> {
+        let id = self.id(&file.metadata()?, 0);
+        self.begun = Some((Begun::Change(id, file.clone(), range), self.relative(path)));
+        Ok(())
+    }
+
+    /// Programs can now write to a file through memory.
+    pub fn maps(&mut self, file: &Arc<File>, path: &Path) -> io::Result<()> {
+        let id = self.id(&file.metadata()?, 0);
+        self.mapped.insert(id, (file.clone(), self.relative(path)));
+        Ok(())
+    }
+
+    /// Something is about to get this name.
+    pub fn creates(&mut self, path: &Path) {
+        self.begun = Some((Begun::Create, self.relative(path)));
+    }
+
+    pub fn removed(&mut self, path: &Path) {
+        self.push(Change::Remove, self.relative(path), self.printed);
+    }
+
+    pub fn renamed(&mut self, from: &Path, to: &Path, exchanges: bool) {
+        let to = self.relative(to);
+        let change = if exchanges { Change::Exchange { with: to } } else { Change::Rename { to } };
+        self.push(change, self.relative(from), self.printed);
+    }
+
+    /// A thread begins to flush a file or folder, or without `about` the whole disk.
+    pub fn flushes(&mut self, thread: u32, path: &Path, about: Option<&Metadata>, commits_journal: bool) {
+        let file = about
+            .map(|about| self.inodes.get(&(about.dev(), about.ino())).copied().filter(|_| about.is_file()));
+        self.flushes.insert(
+            thread,
+            Flush { name: self.relative(path), end: self.tape.events.len(), file, commits_journal },
+        );
+    }
+
+    pub fn flushed(&mut self, thread: u32) {
+        let Some(Flush { name, end, file, commits_journal }) = self.flushes.remove(&thread) else { return };
+        let events = &mut self.tape.events;
+        let is_own = |event: &Event| file.is_none_or(|file| file.is_some() && event.file() == file);
+        // A size is saved only with all that precedes it in the journal.
+        let commits = commits_journal
+            || self.unflushed.iter().any(|at| is_own(&events[*at]) && events[*at].is_journaled());
+        let point = events.len() + 1;
+        self.unflushed.retain(|at| {
+            let is_covered = *at < end && (is_own(&events[*at]) || commits && events[*at].is_journaled());
+            events[*at].durable_from = if is_covered { point } else { NEVER };
+            !is_covered
+        });
+        self.push(Change::Flush, name, self.printed);
+    }
+
+    /// The tape, once the programs have ended. It is compared with the folder, in case they wrote in a way that is unknown here.
+    pub(super) fn finish(mut self) -> io::Result<Tape> {
+        self.catch_up(true)?;
+        if self.is_full() {
+            let most = BYTES_MAX >> 20;
+            return Err(io::Error::other(format!(
+                "the command made over {EVENTS_MAX} changes, or wrote over {most} MiB; let it write less"
+            )));
+        }
+        if let Some(output) = &self.output {
+            self.tape.output = vec![0; self.printed.min(BYTES_MAX) as usize];
+            output.read_exact_at(&mut self.tape.output, 0)?;
+        }
+        let end = self.tape.events.len();
+        match Cut::prefix(end, end).apply(&self.tape).0.difference(&Folder::read(&self.root)?.0) {
+            Some(name) => Err(io::Error::other(format!(
+                "the command changed {} in a way that squall cannot record",
+                quoted(name)
+            ))),
+            None => Ok(self.tape),
+        }
+    }
+
+    /// Whether the programs have changed anything.
+    pub(super) fn has_changes(&mut self) -> io::Result<bool> {
+        self.catch_up(true)?;
+        Ok(self.tape.events.iter().any(|event| !matches!(event.change, Change::Flush)))
+    }
+
+    /// The sites of the changes so far, without repetitions in a row.
+    pub(super) fn course(&self) -> Vec<String> {
+        let mut sites: Vec<String> = self.tape.events.iter().map(Event::site).collect();
+        sites.dedup();
+        sites
+    }
+}

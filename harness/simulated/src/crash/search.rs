@@ -1,0 +1,283 @@
+//! Leads the engine through the crash states of one command: one of each kind first, then a second one of each, and so on.
+
+mod queue;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::{self, File};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use squall_cluster::Random;
+use squall_cluster::crash_states::{Coverage, Crash, Search, Step, Trial};
+
+use super::cut::Cut;
+use super::image::Folder;
+use super::recorder::{Failure, Recorder};
+use super::tape::{Change, Tape};
+use queue::{Origin, Queue, State, Task};
+
+/// The verifier's standard input, beside the data folder and beside each copy of it.
+const INPUT: &str = "printed.txt";
+/// The folder of the run with the first failing state of each crash.
+const KEPT: &str = "crashes";
+/// So many recoveries that take the same steps get a second crash.
+const RECOVERIES: u32 = 2;
+const FAILURES_MAX: u64 = 20;
+
+/// The step that the engine is carrying out.
+#[derive(Debug)]
+enum Doing {
+    Write,
+    VerifyIntact,
+    VerifyAgain,
+    VerifyNothing,
+    WriteAndFail(Failure),
+    Verify(State, Folder),
+    Done,
+}
+
+/// Tells the simulation of a file that was made behind its back.
+pub(crate) type Made<'a> = &'a mut dyn FnMut(&fs::Metadata);
+
+#[derive(Debug)]
+pub(crate) struct Explorer {
+    search: Search,
+    root: PathBuf,
+    run: PathBuf,
+    doing: Doing,
+    /// The value of `SQUALL_CRASH` for the verifier; `None` while the writer runs.
+    crash: Option<&'static str>,
+    /// The undisturbed run of the writer.
+    tape: Arc<Tape>,
+    queue: Queue,
+    /// The tape, the digest and the length of the input of each state that was tried.
+    tried: BTreeSet<(u64, u64, usize)>,
+    tapes: u64,
+    recoveries: BTreeMap<Vec<String>, u32>,
+    points: BTreeSet<usize>,
+    failed: BTreeSet<Crash>,
+    coverage: Coverage,
+}
+
+impl Explorer {
+    /// Begins in the data folder `root` of the run in `run`. The first step is [`Step::Write`], with this recorder.
+    pub fn begin(search: Search, root: &Path, run: &Path) -> io::Result<(Explorer, Recorder)> {
+        let (base, inodes) = Folder::read(root)?;
+        let explorer = Explorer {
+            queue: Queue::new(search.sector, Random::new(search.seed)),
+            search,
+            root: root.to_owned(),
+            run: run.to_owned(),
+            doing: Doing::Write,
+            crash: None,
+            tape: Arc::default(),
+            tried: BTreeSet::new(),
+            tapes: 0,
+            recoveries: BTreeMap::new(),
+            points: BTreeSet::new(),
+            failed: BTreeSet::new(),
+            coverage: Coverage::default(),
+        };
+        Ok((explorer, Recorder::new(root, base, inodes)))
+    }
+
+    /// Completes the command of the current step, whose standard output goes to the file `output`.
+    pub fn prepare(&self, command: &mut Command, output: &Path, recorder: &mut Recorder) -> io::Result<()> {
+        match self.crash {
+            Some(crash) => {
+                _ = command.env("SQUALL_CRASH", crash).stdin(File::open(self.root.with_file_name(INPUT))?)
+            }
+            None => {
+                // A buffer would hide when each line was printed.
+                command.env("PYTHONUNBUFFERED", "1");
+                recorder.output = Some(File::open(output)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes the result of the current step, and prepares the folder for the next one.
+    pub fn next(
+        &mut self,
+        passed: bool,
+        mut recorder: Recorder,
+        made: Made<'_>,
+    ) -> io::Result<(Step, Option<Recorder>)> {
+        match std::mem::replace(&mut self.doing, Doing::Done) {
+            Doing::Write => {
+                self.plan(recorder)?;
+                let end = self.tape.events.len();
+                return self
+                    .control(Doing::VerifyIntact, Cut::prefix(end, end), "none", made)
+                    .map(|it| (Step::VerifyIntact, Some(it)));
+            }
+            Doing::VerifyIntact if self.wants(Crash::SecondCrash) && recorder.has_changes()? => {
+                self.doing = Doing::VerifyAgain;
+                let (base, inodes) = Folder::read(&self.root)?;
+                return Ok((Step::VerifyAgain, Some(Recorder::new(&self.root, base, inodes))));
+            }
+            Doing::VerifyIntact | Doing::VerifyAgain => {
+                if let Some(crash) = self.search.survived {
+                    let recorder =
+                        self.control(Doing::VerifyNothing, Cut::prefix(0, 0), crash.name(), made)?;
+                    return Ok((Step::VerifyNothing, Some(recorder)));
+                }
+            }
+            Doing::WriteAndFail(failure) => {
+                // Threads may take another course, and never make the call.
+                if let Some(call) = recorder.failed.clone() {
+                    let origin =
+                        self.origin(recorder.finish()?, |tape| Origin::failure(tape, &call, &failure));
+                    self.queue.add_ends(&origin, self.wants(Crash::PowerLoss));
+                }
+            }
+            Doing::Verify(state, folder) if !passed => self.keep(&state, &folder)?,
+            Doing::Verify(state, _) => self.interrupt(state, recorder)?,
+            Doing::VerifyNothing | Doing::Done => {}
+        }
+        self.advance(made)
+    }
+
+    fn wants(&self, crash: Crash) -> bool {
+        self.search.crashes.contains(&crash)
+    }
+
+    fn origin(&mut self, tape: Tape, make: impl FnOnce(Arc<Tape>) -> Origin) -> Arc<Origin> {
+        self.tapes += 1;
+        Arc::new(Origin { number: self.tapes, ..make(Arc::new(tape)) })
+    }
+
+    /// Lists the states of the writer's undisturbed run.
+    fn plan(&mut self, mut recorder: Recorder) -> io::Result<()> {
+        if !recorder.has_changes()? {
+            return Err(io::Error::other(
+                "`write` changed nothing in its working directory, `{data}`; keep the store's files there",
+            ));
+        }
+        let calls = std::mem::take(&mut recorder.calls);
+        let origin = self.origin(recorder.finish()?, Origin::first);
+        self.tape = origin.tape.clone();
+        self.queue.add_states(&origin, &self.search.crashes);
+        if self.wants(Crash::DiskError) {
+            self.queue.add_failures(&calls);
+        }
+        let (events, lines) =
+            (&self.tape.events, self.tape.output.iter().filter(|byte| **byte == b'\n').count());
+        let flushes = events.iter().filter(|event| matches!(event.change, Change::Flush)).count();
+        self.coverage.points = events.len() as u64 + 1;
+        self.coverage.is_output_late =
+            lines > 2 && flushes != 1 && events.iter().all(|event| event.printed == 0);
+        Ok(())
+    }
+
+    /// Prepares a run of the verifier that tests the verifier itself. It gets all that the writer has printed.
+    fn control(
+        &mut self,
+        doing: Doing,
+        cut: Cut,
+        crash: &'static str,
+        made: Made<'_>,
+    ) -> io::Result<Recorder> {
+        let tape = self.tape.clone();
+        self.doing = doing;
+        self.install(cut.apply(&tape).0, Some((crash, &tape.output)), made)
+    }
+
+    /// Puts a folder in place for the writer, or with the kind of crash and the input for the verifier.
+    fn install(
+        &mut self,
+        folder: Folder,
+        verified: Option<(&'static str, &[u8])>,
+        made: Made<'_>,
+    ) -> io::Result<Recorder> {
+        self.crash = verified.map(|(crash, _)| crash);
+        if let Some((_, input)) = verified {
+            fs::write(self.root.with_file_name(INPUT), input)?;
+        }
+        let inodes = folder.store(&self.root, made)?;
+        Ok(Recorder::new(&self.root, folder, inodes))
+    }
+
+    /// Lists the crashes of a recovery, unless enough others have taken the same steps.
+    fn interrupt(&mut self, state: State, mut recorder: Recorder) -> io::Result<()> {
+        if state.origin.cause.is_some() || !self.wants(Crash::SecondCrash) || !recorder.has_changes()? {
+            return Ok(());
+        }
+        let mut course = recorder.course();
+        course.sort();
+        course.dedup();
+        let count = self.recoveries.entry(course).or_default();
+        *count += 1;
+        if *count <= RECOVERIES {
+            let origin = self.origin(recorder.finish()?, |tape| Origin::recovery(tape, &state));
+            self.queue.add_states(&origin, &self.search.crashes);
+        }
+        Ok(())
+    }
+
+    fn kept_in(&self, crash: Crash) -> Option<String> {
+        (!self.failed.contains(&crash)).then(|| format!("{KEPT}/{}", crash.name()))
+    }
+
+    /// Counts a state that has failed, and copies the first one of its crash as it was before the verifier ran.
+    fn keep(&mut self, state: &State, folder: &Folder) -> io::Result<()> {
+        if let Some(place) = self.kept_in(state.crash()).map(|place| self.run.join(place)) {
+            fs::create_dir_all(place.join("data"))?;
+            folder.store(&place.join("data"), |_| {})?;
+            fs::write(place.join(INPUT), state.input())?;
+        }
+        self.failed.insert(state.crash());
+        self.coverage.failed += 1;
+        Ok(())
+    }
+
+    /// After a failure, the search ends when it has tried one state of each kind.
+    fn is_over(&self) -> bool {
+        let Coverage { failed, states, .. } = &self.coverage;
+        *failed >= FAILURES_MAX
+            || *failed > 0 && self.queue.kinds_left() == 0
+            || states.values().sum::<u64>() >= self.search.states
+    }
+
+    fn advance(&mut self, made: Made<'_>) -> io::Result<(Step, Option<Recorder>)> {
+        while !self.is_over()
+            && let Some(task) = self.queue.pop()
+        {
+            let state = match task {
+                Task::Verify(state) => state,
+                Task::Fail(failure) => {
+                    let mut recorder = self.install(self.tape.base.clone(), None, made)?;
+                    (recorder.failure, self.doing) = (Some(failure.clone()), Doing::WriteAndFail(failure));
+                    return Ok((Step::WriteAndFail, Some(recorder)));
+                }
+            };
+            let tape = &state.origin.tape;
+            let (folder, digest) = state.pattern.cut(tape, state.point, self.search.sector).apply(tape);
+            self.points.extend(state.origin.cause.is_none().then_some(state.point));
+            let key = (state.origin.number, digest, state.input().len());
+            // A kill may lose less, so the verifier may ask more of it. A power loss that leaves the same needs no try.
+            if self.tried.contains(&key) || !state.is_kill() && self.tried.contains(&(key.0, !digest, key.2))
+            {
+                continue;
+            }
+            self.tried.insert(if state.is_kill() { key } else { (key.0, !digest, key.2) });
+            let (crash, words) = (state.crash(), state.words());
+            *self.coverage.states.entry(crash.name().to_owned()).or_default() += 1;
+            let told = if state.is_kill() { Crash::Kill } else { Crash::PowerLoss };
+            let recorder = self.install(folder.clone(), Some((told.name(), state.input())), made)?;
+            self.doing = Doing::Verify(state, folder);
+            return Ok((Step::Verify(Trial { crash, words, kept_in: self.kept_in(crash) }), Some(recorder)));
+        }
+        let (kinds, left) = (self.queue.kinds(), self.queue.kinds_left());
+        let coverage = Coverage {
+            points_covered: self.points.len() as u64,
+            kinds,
+            kinds_covered: kinds - left,
+            untried: self.queue.len(),
+            ..self.coverage.clone()
+        };
+        Ok((Step::Done(coverage), None))
+    }
+}

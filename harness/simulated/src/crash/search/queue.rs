@@ -1,0 +1,217 @@
+//! The states and failures that are still to be tried, in the order of their turn.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use squall_cluster::crash_states::Crash;
+use squall_cluster::{DiskCall, Random};
+
+use crate::crash::patterns::{self, Pattern};
+use crate::crash::recorder::{Call, Failure};
+use crate::crash::tape::{Tape, quoted};
+
+/// So many calls of each kind are made to fail. Each costs a whole run of the writer.
+const FAILURES: u64 = 3;
+
+/// A run of a command, whose crash states are tried.
+#[derive(Debug)]
+pub(super) struct Origin {
+    pub number: u64,
+    pub tape: Arc<Tape>,
+    /// `None` for the writer's undisturbed run.
+    pub cause: Option<Cause>,
+}
+
+#[derive(Debug)]
+pub(super) enum Cause {
+    /// The verifier recovers from this state.
+    Recovery(State),
+    /// A call of the writer has failed, as the words say.
+    Failure(String),
+}
+
+impl Origin {
+    pub fn first(tape: Arc<Tape>) -> Origin {
+        Origin { number: 0, tape, cause: None }
+    }
+
+    pub fn recovery(tape: Arc<Tape>, from: &State) -> Origin {
+        Origin { cause: Some(Cause::Recovery(from.clone())), ..Origin::first(tape) }
+    }
+
+    pub fn failure(tape: Arc<Tape>, call: &Call, failure: &Failure) -> Origin {
+        let what = match call.call {
+            DiskCall::Write => "A write to",
+            DiskCall::Fsync | DiskCall::FsyncFolder => "A flush of",
+            DiskCall::Truncate => "A resizing of",
+            DiskCall::Rename => "A renaming of",
+            DiskCall::Remove => "A removal of",
+            DiskCall::Create | DiskCall::Open | DiskCall::Read => "The creation of",
+        };
+        let error = if failure.is_full { "ENOSPC, and the disk stayed full" } else { "EIO" };
+        let (name, number) = (quoted(&call.name), failure.skipped + 1);
+        let words = format!("{what} {name} (number {number} of its kind) failed with {error}");
+        Origin { cause: Some(Cause::Failure(words)), ..Origin::first(tape) }
+    }
+}
+
+/// One crash state.
+#[derive(Clone, Debug)]
+pub(super) struct State {
+    pub origin: Arc<Origin>,
+    pub point: usize,
+    pub pattern: Pattern,
+}
+
+impl State {
+    pub fn crash(&self) -> Crash {
+        match self.origin.cause {
+            None => self.pattern.crash(),
+            Some(Cause::Recovery(_)) => Crash::SecondCrash,
+            Some(Cause::Failure(_)) => Crash::DiskError,
+        }
+    }
+
+    /// Whether the power has not failed, now or before.
+    pub fn is_kill(&self) -> bool {
+        let first_was_kill = !matches!(&self.origin.cause, Some(Cause::Recovery(first)) if !first.is_kill());
+        self.pattern == Pattern::AllStay && first_was_kill
+    }
+
+    /// What the writer had printed.
+    pub fn input(&self) -> &[u8] {
+        match &self.origin.cause {
+            Some(Cause::Recovery(first)) => first.input(),
+            _ => self.origin.tape.printed_at(self.point),
+        }
+    }
+
+    pub fn words(&self) -> String {
+        let tape = &self.origin.tape;
+        let (point, steps, left) = (self.point, tape.events.len(), self.pattern.words(tape, self.point));
+        let place = match point.checked_sub(1).map(|last| tape.events[last].words()) {
+            None => "before its first change".to_owned(),
+            Some(last) => format!("after step {point} of {steps}, {last}"),
+        };
+        let lines = match self.input().iter().filter(|byte| **byte == b'\n').count() {
+            1 => "1 line".to_owned(),
+            lines => format!("{lines} lines"),
+        };
+        let end = if self.pattern == Pattern::AllStay { "was killed" } else { "lost power" };
+        match &self.origin.cause {
+            None => format!("`write` {end} {place}, and had printed {lines}. {left}"),
+            Some(Cause::Recovery(first)) => format!("{}. Then `verify` {end} {place}. {left}", first.words()),
+            Some(Cause::Failure(failed)) if self.pattern == Pattern::AllStay => {
+                format!("{failed}. `write` printed {lines} in all")
+            }
+            Some(Cause::Failure(failed)) => {
+                format!("{failed}. `write` printed {lines} in all, and then the power failed. {left}")
+            }
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(super) enum Task {
+    Verify(State),
+    Fail(Failure),
+}
+
+/// A crash, a pattern, and the sites that tell one kind of task from another.
+type Kind = (Crash, u8, [Option<String>; 3]);
+
+#[derive(Debug)]
+pub(super) struct Queue {
+    sector: u64,
+    random: Random,
+    /// By round, which is the number of earlier tasks of the same kind; then plain ones first; then by arrival.
+    tasks: BTreeMap<(u64, Crash, u8, u64), Task>,
+    /// Tasks that finish a round's task, and come before all others.
+    urgent: Vec<Task>,
+    counts: BTreeMap<Kind, u64>,
+    added: u64,
+}
+
+impl Queue {
+    pub fn new(sector: u64, random: Random) -> Queue {
+        Queue {
+            sector,
+            random,
+            tasks: BTreeMap::new(),
+            urgent: Vec::new(),
+            counts: BTreeMap::new(),
+            added: 0,
+        }
+    }
+
+    /// Adds tasks in a random order, so that a search which is cut short has not only seen the beginning.
+    fn add(&mut self, mut tasks: Vec<(Kind, Task)>, rounds: u64) {
+        while !tasks.is_empty() {
+            let (kind, task) = tasks.swap_remove(self.random.below(tasks.len() as u64) as usize);
+            let (crash, pattern) = (kind.0, kind.1);
+            let round = self.counts.entry(kind).or_default();
+            if *round < rounds {
+                self.tasks.insert((*round, crash, pattern, self.added), task);
+                (*round, self.added) = (*round + 1, self.added + 1);
+            }
+        }
+    }
+
+    /// Adds the states of a run that come from these `crashes`.
+    pub fn add_states(&mut self, origin: &Arc<Origin>, crashes: &[Crash]) {
+        let tape = &origin.tape;
+        let states = patterns::of(tape, self.sector, &mut self.random).into_iter();
+        let task = |(point, pattern): (usize, Pattern)| {
+            let site = |back: usize| point.checked_sub(back).map(|at| tape.events[at].site());
+            let (number, about) = pattern.kind(tape);
+            let state = State { origin: origin.clone(), point, pattern };
+            ((state.crash(), number, [site(1), site(2), about]), Task::Verify(state))
+        };
+        self.add(
+            states.filter(|(_, pattern)| crashes.contains(&pattern.crash())).map(task).collect(),
+            u64::MAX,
+        );
+    }
+
+    /// Adds a failure of each kind of call.
+    pub fn add_failures(&mut self, calls: &[Call]) {
+        let (mut tasks, mut seen, mut before) = (Vec::new(), BTreeMap::new(), None);
+        for call in calls {
+            let (site, name) = (call.site(), Some(format!("{:?}", call.site())));
+            let skipped = seen.entry(site.clone()).or_insert(0);
+            for is_full in [false, true].into_iter().filter(|is_full| call.grows || !is_full) {
+                let kind = (Crash::DiskError, is_full.into(), [name.clone(), before.clone(), None]);
+                tasks.push((kind, Task::Fail(Failure { site: site.clone(), skipped: *skipped, is_full })));
+            }
+            (*skipped, before) = (*skipped + 1, name);
+        }
+        self.add(tasks, FAILURES);
+    }
+
+    /// Adds the state in which a run has ended, and that after a power loss.
+    pub fn add_ends(&mut self, origin: &Arc<Origin>, loses_power: bool) {
+        let state = |pattern| {
+            Task::Verify(State { origin: origin.clone(), point: origin.tape.events.len(), pattern })
+        };
+        self.urgent.extend(
+            loses_power.then(|| state(Pattern::NoneStays)).into_iter().chain([state(Pattern::AllStay)]),
+        );
+    }
+
+    pub fn pop(&mut self) -> Option<Task> {
+        self.urgent.pop().or_else(|| self.tasks.pop_first().map(|(_, task)| task))
+    }
+
+    pub fn len(&self) -> u64 {
+        (self.tasks.len() + self.urgent.len()) as u64
+    }
+
+    pub fn kinds(&self) -> u64 {
+        self.counts.len() as u64
+    }
+
+    /// The kinds of which nothing was tried yet.
+    pub fn kinds_left(&self) -> u64 {
+        self.tasks.range(..(1, Crash::Kill, 0, 0)).count() as u64 + u64::from(!self.urgent.is_empty())
+    }
+}

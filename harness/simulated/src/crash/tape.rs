@@ -1,0 +1,137 @@
+//! What one command has done to a data folder, in order.
+
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+use super::image::{Entry, FileId, Folder};
+
+/// [`Event::durable_from`] of a change that no flush has covered.
+pub(super) const NEVER: usize = usize::MAX;
+
+#[derive(Clone, Debug)]
+pub(super) enum Change {
+    Write {
+        file: FileId,
+        offset: u64,
+        bytes: Vec<u8>,
+    },
+    Resize {
+        file: FileId,
+        size: u64,
+    },
+    Create(Entry),
+    Remove,
+    Rename {
+        to: PathBuf,
+    },
+    Exchange {
+        with: PathBuf,
+    },
+    /// The end of a flush.
+    Flush,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Event {
+    pub change: Change,
+    /// What its file was called then, relative to the data folder.
+    pub name: PathBuf,
+    /// How many bytes the command had printed before it.
+    pub printed: u64,
+    /// The first point at which it is durable. Point *p* is the moment after *p* events.
+    pub durable_from: usize,
+}
+
+impl Event {
+    /// The file whose contents or size it changes.
+    pub fn file(&self) -> Option<FileId> {
+        match self.change {
+            Change::Write { file, .. } | Change::Resize { file, .. } => Some(file),
+            _ => None,
+        }
+    }
+
+    /// The file and the range of a write.
+    pub fn written(&self) -> Option<(FileId, Range<u64>)> {
+        match &self.change {
+            Change::Write { file, offset, bytes } => Some((*file, *offset..offset + bytes.len() as u64)),
+            _ => None,
+        }
+    }
+
+    /// Whether it changes names or a size. The file system's journal saves such changes in order.
+    pub fn is_journaled(&self) -> bool {
+        !matches!(self.change, Change::Write { .. } | Change::Flush)
+    }
+
+    /// What it has in common with the same step of the program's next transaction, such as `write *.log`.
+    pub fn site(&self) -> String {
+        let verb = match self.change {
+            Change::Write { .. } => "write",
+            Change::Resize { .. } => "truncate",
+            Change::Create(_) => "create",
+            Change::Remove => "unlink",
+            Change::Rename { .. } | Change::Exchange { .. } => "rename",
+            Change::Flush => "flush",
+        };
+        format!("{verb} {}", masked(&self.name))
+    }
+
+    /// Such as "the write of 8 bytes at 4096 of `db`".
+    pub fn words(&self) -> String {
+        let name = quoted(&self.name);
+        match &self.change {
+            Change::Write { offset, bytes, .. } => {
+                format!("the write of {} bytes at {offset} of {name}", bytes.len())
+            }
+            Change::Resize { size, .. } => format!("the resizing of {name} to {size} bytes"),
+            Change::Create(_) => format!("the creation of {name}"),
+            Change::Remove => format!("the removal of {name}"),
+            Change::Rename { to } => format!("the renaming of {name} to {}", quoted(to)),
+            Change::Exchange { with } => format!("the exchange of {name} and {}", quoted(with)),
+            Change::Flush => format!("the flush of {name}"),
+        }
+    }
+}
+
+/// A name for a sentence. Long ones lose their beginning, because the sentence must fit into a message to the engine.
+pub(super) fn quoted(name: &Path) -> String {
+    const CHARS_MAX: usize = 80;
+    let name = name.to_string_lossy();
+    match name.char_indices().nth_back(CHARS_MAX) {
+        _ if name.is_empty() => "the data directory".to_owned(),
+        Some((at, _)) => format!("`…{}`", &name[at..]),
+        None => format!("`{name}`"),
+    }
+}
+
+/// A path with `*` for each word that has a digit, or mixes cases as the names of temporary files do.
+pub(super) fn masked(name: &Path) -> String {
+    let name = name.to_string_lossy();
+    let mask = |piece: &str| {
+        let word = piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
+        let mixes = word.chars().skip(1).any(|c| c.is_ascii_uppercase())
+            && word.chars().any(|c| c.is_ascii_lowercase());
+        let varies = mixes || word.chars().any(|c| c.is_ascii_digit());
+        format!("{}{}", if varies { "*" } else { word }, &piece[word.len()..])
+    };
+    name.split_inclusive(|c: char| !c.is_ascii_alphanumeric()).map(mask).collect()
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Tape {
+    /// The folder at the beginning, all of it durable. Files that were created later are empty here.
+    pub base: Folder,
+    pub events: Vec<Event>,
+    /// What the command has printed.
+    pub output: Vec<u8>,
+}
+
+impl Tape {
+    /// The whole lines that were printed by the last moment of a point.
+    pub fn printed_at(&self, point: usize) -> &[u8] {
+        let Some(next) = self.events.get(point) else { return &self.output };
+        let printed = &self.output[..self.output.len().min(next.printed as usize)];
+        &printed[..printed.iter().rposition(|byte| *byte == b'\n').map_or(0, |at| at + 1)]
+    }
+}

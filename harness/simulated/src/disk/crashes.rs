@@ -1,0 +1,65 @@
+//! Connects the search for crash states with a node's disk.
+
+use std::io;
+use std::path::Path;
+use std::process::Command;
+
+use squall_cluster::crash_states::{Search, Step};
+use squall_simulated_kernel::Kernel;
+use squall_simulated_kernel::files::Origin;
+
+use super::Disks;
+use super::node::NodeDisk;
+use crate::Start;
+use crate::crash::Explorer;
+use crate::root::key;
+use crate::start::outside;
+
+impl Disks {
+    /// Whether a search is under way. Its state is no part of a snapshot.
+    pub fn is_exploring(&self) -> bool {
+        self.explorer.is_some()
+    }
+
+    /// Begins a search in a node's data folder.
+    pub(super) fn explore(
+        &mut self,
+        node: usize,
+        folder: &Path,
+        search: Search,
+        kernel: &mut Kernel,
+    ) -> io::Result<Step> {
+        let mut disk = NodeDisk::new(&outside(folder, &self.run), search.seed, self.now(kernel))?;
+        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run)?;
+        (disk.recorder, self.explorer) = (Some(recorder), Some((node, explorer)));
+        self.nodes.insert(node, disk);
+        kernel.disks |= 1 << node;
+        Ok(Step::Write)
+    }
+
+    /// Goes on with the search after a command that has `passed` or not.
+    pub(super) fn explore_on(&mut self, passed: bool, kernel: &mut Kernel) -> io::Result<Step> {
+        let none = || io::Error::other("no search for crash states is under way");
+        let (node, mut explorer) = self.explorer.take().ok_or_else(none)?;
+        let disk = self.nodes.get_mut(&node).ok_or_else(none)?;
+        let recorder = disk.recorder.take().ok_or_else(none)?;
+        disk.forget()?;
+        let now = kernel.file_time();
+        let mut made = |about: &_| _ = kernel.fs.inodes.create(key(about), Origin::Run, None, now);
+        let (step, recorder) = explorer.next(passed, recorder, &mut made)?;
+        (self.explorer, disk.recorder) = (recorder.is_some().then_some((node, explorer)), recorder);
+        Ok(step)
+    }
+
+    /// Completes a command that is about to start, if it belongs to the search.
+    pub fn prepare(&mut self, command: &mut Command, start: &Start, host: u8) -> io::Result<()> {
+        let Some((node, explorer)) = self.explorer.as_ref().filter(|(node, _)| *node == usize::from(host))
+        else {
+            return Ok(());
+        };
+        let recorder = self.nodes.get_mut(node).and_then(|disk| disk.recorder.as_mut());
+        recorder.map_or(Ok(()), |recorder| {
+            explorer.prepare(command, &outside(&start.output, &self.run), recorder)
+        })
+    }
+}

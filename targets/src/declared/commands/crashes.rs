@@ -1,0 +1,203 @@
+//! Runs `write` once, and `verify` on each state in which a crash can leave its files.
+
+use std::collections::BTreeSet;
+use std::future::pending;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use serde_json::{Value as Json, json};
+use squall_checkers::run::CrashStates as Check;
+use squall_cluster::crash_states::{Coverage, Crash, Search, Step, Trial};
+use squall_engine::described::{TestCommands, UNTESTED};
+use squall_engine::losses::MayLose;
+use squall_engine::{Error, Stop};
+
+use super::execute::{Ended, Execution, Executor};
+use super::plan::{Kind, TestCommand};
+use crate::declared::CommandOf;
+use crate::declared::properties::Properties;
+
+/// The kind of the properties.
+const VERIFIED: &str = "crash-command";
+/// The virtual time after each command. Killed processes end in it, and it earns the simulation its real time.
+const REST: Duration = Duration::from_millis(100);
+
+const BLIND: &str = "`verify` passes although all is gone that `write` has stored, so it would not notice a loss. Let it compare \
+    the store with the lines on its standard input, or say `may_lose` if the store promises less";
+const LATE: &str = "`write` printed all its lines after its last change, so `verify` never learned what was acknowledged before a \
+    crash. Let `write` flush its standard output after each line";
+
+/// The search for the crash states of one run.
+pub(super) struct Crashes<'a> {
+    executor: Executor<'a>,
+    properties: Properties,
+    write: TestCommand,
+    verify: TestCommand,
+    may_lose: Option<MayLose>,
+}
+
+impl<'a> Crashes<'a> {
+    pub fn new(executor: Executor<'a>, [write, verify]: [&CommandOf; 2]) -> Self {
+        let command = |name: &str, command: &CommandOf| TestCommand {
+            name: name.into(),
+            kind: Kind::Finally,
+            command: command.clone(),
+        };
+        Crashes {
+            properties: Properties::new(executor.on.recorder.clone()),
+            may_lose: MayLose::of(&*executor.on.target),
+            write: command("write", write),
+            verify: command("verify", verify),
+            executor,
+        }
+    }
+
+    fn search(&self) -> Search {
+        let test = self.executor.test;
+        Search {
+            crashes: test.crashes(),
+            sector: test.sector.unwrap_or(512),
+            states: test.states.unwrap_or(5000),
+            seed: self.executor.seed.0,
+            survived: match self.may_lose {
+                None => Some(if test.crashes().contains(&Crash::PowerLoss) {
+                    Crash::PowerLoss
+                } else {
+                    Crash::Kill
+                }),
+                Some(may) => (!may.by_kill).then_some(Crash::Kill),
+            },
+        }
+    }
+
+    /// Runs a command, and ends what it has left running.
+    async fn run(&self, command: &TestCommand, node: usize) -> Result<Execution, Error> {
+        let on = &self.executor.on;
+        let execution = self.executor.execute(0, command, Some(node), &on.stop, pending()).await?;
+        on.nodes[node].kill().await?;
+        tokio::time::sleep(REST).await;
+        execution.ok_or(Error::Interrupted)
+    }
+
+    /// Runs a command whose failure is a mistake of the test.
+    async fn must_pass(&self, command: &TestCommand, node: usize, when: &str) -> Result<bool, Error> {
+        let Execution { ended, how, output, .. } = self.run(command, node).await?;
+        let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
+        match ended {
+            Ended::Passed => Ok(true),
+            _ => Err(Error::Target(format!("`{}` failed {when}: {how}{output}", command.name))),
+        }
+    }
+
+    /// Runs the verifier on a state. Only the first failure of each crash is explained.
+    async fn try_state(
+        &self,
+        trial: Trial,
+        node: usize,
+        seen: &mut BTreeSet<(Crash, bool)>,
+    ) -> Result<bool, Error> {
+        let execution = self.run(&self.verify, node).await?;
+        let (name, passed) =
+            (format!("verify after {}", trial.crash.words()), execution.ended == Ended::Passed);
+        let is_first = seen.insert((trial.crash, passed));
+        if passed && is_first {
+            self.properties.record(VERIFIED, &name, Some(true), "", &[]);
+        } else if !passed {
+            let kept = trial
+                .kept_in
+                .map(|folder| format!(". The run's folder `{folder}` has this state"))
+                .unwrap_or_default();
+            let details =
+                if is_first { format!("{}. {}{kept}", execution.how, trial.words) } else { String::new() };
+            self.properties.record_failed_command(
+                VERIFIED,
+                &name,
+                &details,
+                &execution.output,
+                execution.invoked.as_ref(),
+            );
+        }
+        Ok(passed)
+    }
+
+    fn report(&self, coverage: &Coverage, is_blind: bool) {
+        let Coverage { points, points_covered, kinds, kinds_covered, untried, failed, .. } = *coverage;
+        let states: u64 = coverage.states.values().sum();
+        let by_crash = Crash::ALL
+            .iter()
+            .filter_map(|crash| Some(format!("{} {}", coverage.states.get(crash.name())?, crash.name())));
+        let extent = match untried {
+            0 => "all that squall lists".to_owned(),
+            _ => format!("{kinds_covered} of {kinds} kinds, with up to {untried} more left untried"),
+        };
+        let text = format!(
+            "{states} crash states at {points_covered} of {points} points ({}): {extent}",
+            by_crash.collect::<Vec<_>>().join(", ")
+        );
+        let gap = match () {
+            () if is_blind => Some(BLIND.to_owned()),
+            () if coverage.is_output_late && self.may_lose.is_none_or(|may| !may.by_kill) => {
+                Some(LATE.to_owned())
+            }
+            () if failed == 0 && kinds_covered < kinds => Some(format!(
+                "{states} states covered only {kinds_covered} of {kinds} kinds; raise `states` of `test`, or let `write` do less"
+            )),
+            () => None,
+        };
+        if self.may_lose.is_some_and(|may| may.within.is_some()) {
+            self.properties.warn(format!("{UNTESTED}the age in `may_lose`, because crash states have no time; `verify` decides what may be lost"));
+        }
+        let data = json!({
+            "states": states, "states_by_crash": coverage.states, "points": points, "points_covered": points_covered,
+            "kinds": kinds, "kinds_covered": kinds_covered, "untried": untried, "failed": failed, "gap": gap,
+        });
+        self.properties.note(Check::NAME, text, data);
+    }
+}
+
+#[async_trait]
+impl TestCommands for Crashes<'_> {
+    async fn drive(&self, _: &Stop, _: Duration) -> Result<(), Error> {
+        let (on, node) = (&self.executor.on, self.executor.nodes()[0]);
+        let none = || Error::Config("`write` and `verify` need the provider `simulated`".into());
+        let states = on.nodes[node].crash_states().ok_or_else(none)?;
+        self.properties.note(Check::NAME, "records the changes of `write`".into(), Json::Null);
+        let control = TestCommand { kind: Kind::Control, ..self.verify.clone() };
+        let (mut step, mut seen, mut is_blind) = (states.begin(self.search())?, BTreeSet::new(), false);
+        loop {
+            let passed = match step {
+                Step::Write => self.must_pass(&self.write, node, "although nothing had disturbed it").await?,
+                Step::WriteAndFail => {
+                    let execution =
+                        self.run(&TestCommand { kind: Kind::Control, ..self.write.clone() }, node).await?;
+                    if execution.ended == Ended::TimedOut {
+                        self.properties
+                            .warn(format!("`write` hung after a disk error: {}", execution.summary()));
+                    }
+                    true
+                }
+                Step::VerifyIntact => {
+                    self.must_pass(&self.verify, node, "on what `write` left, without any crash").await?
+                }
+                Step::VerifyAgain => {
+                    let when = "on what it had left itself, without any crash; let it keep the contents, or leave `second-crash` out of `crashes`";
+                    self.must_pass(&self.verify, node, when).await?
+                }
+                Step::VerifyNothing => {
+                    is_blind = self.run(&control, node).await?.ended == Ended::Passed;
+                    is_blind
+                }
+                Step::Verify(trial) => self.try_state(trial, node, &mut seen).await?,
+                Step::Done(coverage) => {
+                    self.report(&coverage, is_blind);
+                    return Ok(());
+                }
+            };
+            step = states.next(passed)?;
+        }
+    }
+
+    async fn conclude(&self, _: Duration) -> Result<(), Error> {
+        Ok(())
+    }
+}

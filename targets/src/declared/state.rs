@@ -1,0 +1,269 @@
+//! The key `state`: what nodes say of their term, role, indexes and data, in a probe's answer or in their logs.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use regex_lite::{Captures, Regex};
+use serde::{Deserialize, Serialize};
+use serde_json::Value as Json;
+use squall_engine::Error;
+use squall_engine::inside::{Source, State, logs};
+use squall_engine::protocol::Via;
+
+use super::definition::{CommandOf, ProbeOf};
+use super::excerpt::one_line;
+use super::forms::{Command, Map, Port, Text, Timeout};
+use super::keys::section;
+use super::part::Part;
+use super::probe;
+use super::template::Template;
+
+/// What a source can give.
+const FIELDS: [&str; 7] = ["term", "role", "commit", "last", "applied", "digest", "group"];
+/// The roles that lead, in lower case.
+const LEADING: [&str; 6] = ["leader", "leading", "stateleader", "primary", "master", "true"];
+const PAUSE: Duration = Duration::from_millis(100);
+const HTTP_PATIENCE: Duration = Duration::from_secs(1);
+/// The most bytes of a log that one look reads.
+const READ_MAX: u64 = 16 << 20;
+
+section! {
+    /// Where a node shows its `term`, `role`, `commit`, `last` and `applied` index, `digest` and `group`.
+    #[derive(Clone, Debug, Default)]
+    #[non_exhaustive]
+    pub struct StateKeys as "State" {
+        /// A regular expression for lines of the node's logs, with groups such as `(?P<term>\d+)`.
+        pub log: Option<String> => optional Text,
+        /// The path to request.
+        pub http: Option<Template> => optional Template,
+        /// The port to connect to.
+        pub port: Option<u16> => optional Port,
+        /// A command on the node.
+        pub command: Option<CommandOf> => optional Command,
+        /// Timeout of the command; 2 s by default.
+        pub limit: Option<Duration> => optional Timeout,
+        /// A regular expression for the response or output, with such groups.
+        pub pattern: Option<String> => optional Text,
+        /// Where a response or output in JSON has each of them, such as `{term: raft.term}`.
+        pub fields: BTreeMap<String, String> => optional Map<Text>,
+    }
+}
+
+/// One source of a node's state.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct StateOf {
+    /// `None` for the logs.
+    pub probe: Option<ProbeOf>,
+    /// If there is none, the text is JSON.
+    pub pattern: Option<String>,
+    pub fields: BTreeMap<String, String>,
+}
+
+impl StateOf {
+    fn regex(&self) -> Result<Option<Regex>, String> {
+        self.pattern
+            .as_deref()
+            .map(Regex::new)
+            .transpose()
+            .map_err(|e| format!("the regular expression is invalid: {e}"))
+    }
+
+    fn names(&self) -> Result<Vec<String>, String> {
+        let groups =
+            self.regex()?.map(|regex| regex.capture_names().flatten().map(str::to_owned).collect::<Vec<_>>());
+        Ok(groups.unwrap_or_else(|| self.fields.keys().cloned().collect()))
+    }
+
+    /// Fails unless every field is known and serves an invariant.
+    pub fn validate(&self) -> Result<(), String> {
+        const NEEDS: [(&str, &str); 5] = [
+            ("role", "term"),
+            ("last", "role"),
+            ("digest", "applied"),
+            ("applied", "digest"),
+            ("last", "term"),
+        ];
+        let names = self.names()?;
+        let has = |name: &str| names.iter().any(|it| it == name);
+        if let Some(name) = names.iter().find(|name| !FIELDS.contains(&name.as_str())) {
+            Err(format!("a state has no `{name}`; it has {}", FIELDS.join(", ")))
+        } else if let Some((name, other)) = NEEDS.iter().find(|(name, other)| has(name) && !has(other)) {
+            Err(format!(
+                "`{name}` can be checked only with the `{other}` of the same moment; add that, or remove `{name}`"
+            ))
+        } else if !["term", "commit", "digest"].into_iter().any(has) {
+            Err("nothing can be checked without `term`, `commit` or `digest`; name one, as in `(?P<term>\\d+)`".to_owned())
+        } else {
+            Ok(())
+        }
+    }
+}
+
+/// A state from the texts of its fields.
+fn state(field: impl Fn(&str) -> Option<String>) -> Result<State, String> {
+    let number = |name: &str| {
+        let parse = |text: String| match text.trim().parse::<i128>() {
+            // Logs that count from 0 report -1 while they are empty.
+            Ok(number) => Ok(u64::try_from(number).unwrap_or(0)),
+            Err(_) => Err(format!("`{name}` must be a whole number, not `{}`", one_line(&text))),
+        };
+        field(name).map(parse).transpose()
+    };
+    Ok(State {
+        group: field("group").unwrap_or_default(),
+        term: number("term")?,
+        leads: field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true),
+        commit: number("commit")?,
+        last: number("last")?,
+        applied: number("applied")?,
+        digest: field("digest"),
+    })
+}
+
+fn of_match(found: Captures<'_>) -> Result<State, String> {
+    state(|name| Some(found.name(name)?.as_str().to_owned()))
+}
+
+fn of_json(text: &str, fields: &BTreeMap<String, String>) -> Result<State, String> {
+    let json: Json =
+        serde_json::from_str(text).map_err(|e| format!("the answer is no JSON ({e}): {}", one_line(text)))?;
+    state(|name| match json.pointer(&format!("/{}", fields.get(name)?.replace('.', "/")))? {
+        Json::Null => None,
+        Json::String(text) => Some(text.clone()),
+        other => Some(other.to_string()),
+    })
+}
+
+/// The sources of a role, and how far each has read each log.
+#[derive(Debug, Default)]
+pub(super) struct Sources {
+    all: Vec<(StateOf, Option<Regex>)>,
+    offsets: Mutex<BTreeMap<(usize, PathBuf), u64>>,
+}
+
+impl Sources {
+    pub fn new(all: &[StateOf]) -> Result<Sources, Error> {
+        let all = all.iter().map(|of| Ok((of.clone(), of.regex().map_err(Error::Config)?)));
+        Ok(Sources { all: all.collect::<Result<_, Error>>()?, offsets: Mutex::default() })
+    }
+
+    /// The whole lines that the logs in a folder have gained since this source last asked.
+    fn new_lines(&self, source: usize, folder: &Path) -> io::Result<String> {
+        let (mut offsets, mut text) =
+            (self.offsets.lock().unwrap_or_else(PoisonError::into_inner), String::new());
+        for path in logs(folder)? {
+            let (mut file, mut bytes) = (File::open(&path)?, Vec::new());
+            let offset = offsets.entry((source, path)).or_default();
+            file.seek(SeekFrom::Start(*offset))?;
+            file.take(READ_MAX).read_to_end(&mut bytes)?;
+            let is_endless = bytes.len() as u64 == READ_MAX;
+            let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1);
+            bytes.truncate(whole.unwrap_or(if is_endless { bytes.len() } else { 0 }));
+            *offset += bytes.len() as u64;
+            text += &String::from_utf8_lossy(&bytes);
+        }
+        Ok(text)
+    }
+}
+
+impl Part {
+    pub(super) fn sources(&self) -> Vec<Source> {
+        let role =
+            self.role.as_ref().map_or_else(String::new, |(roles, at)| format!(" of `{}`", roles[*at].name));
+        let source = |(place, (of, _)): (usize, &(StateOf, _))| {
+            let field = |name: String| if name == "role" { "leads".to_owned() } else { name };
+            Source {
+                name: format!("entry {} of `state`{role}", place + 1),
+                fields: of.names().unwrap_or_default().into_iter().map(field).collect(),
+                pause: if matches!(of.probe, Some(ProbeOf::Command { .. })) {
+                    probe::SIMULATED_PAUSE
+                } else {
+                    PAUSE
+                },
+            }
+        };
+        self.state.all.iter().enumerate().map(source).collect()
+    }
+
+    pub(super) async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
+        let (of, regex) = &self.state.all[source];
+        let text = match &of.probe {
+            Some(probe @ ProbeOf::Command { .. }) => probe::answer(self, probe, node, via).await?,
+            Some(probe) => {
+                let answer = tokio::time::timeout(HTTP_PATIENCE, probe::answer(self, probe, node, via)).await;
+                answer.map_err(|_| Error::Target(format!("no response within {HTTP_PATIENCE:?}")))??
+            }
+            None => {
+                let Some(folder) = self.nodes.get().map(|nodes| nodes[node].log_dir()) else {
+                    return Ok(Vec::new());
+                };
+                let text =
+                    self.state.new_lines(source, folder).map_err(|e| Error::io("reading the logs", e))?;
+                let found = text.lines().filter_map(|line| regex.as_ref()?.captures(line));
+                return found.map(of_match).collect::<Result<_, _>>().map_err(Error::Target);
+            }
+        };
+        let states = match regex {
+            Some(regex) if !regex.is_match(&text) => {
+                Err(format!("the pattern does not match: {}", one_line(&text)))
+            }
+            Some(regex) => regex.captures_iter(&text).map(of_match).collect(),
+            None => of_json(&text, &of.fields).map(|state| vec![state]),
+        };
+        states.map_err(Error::Target)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn logged(pattern: &str) -> StateOf {
+        StateOf { probe: None, pattern: Some(pattern.into()), fields: BTreeMap::new() }
+    }
+
+    #[test]
+    fn fields_are_read_from_json_and_from_patterns() {
+        let fields = [("term", "raft.term"), ("role", "raft.state"), ("commit", "ranges.0")]
+            .map(|(a, b)| (a.into(), b.into()))
+            .into();
+        let expected = State { term: Some(7), leads: Some(true), commit: Some(0), ..State::default() };
+        assert_eq!(
+            of_json(r#"{"raft": {"term": "7", "state": "Leader"}, "ranges": [-1]}"#, &fields),
+            Ok(expected)
+        );
+        assert!(
+            of_json(r#"{"raft": {"term": "x"}}"#, &fields).unwrap_err().contains("whole number, not `x`")
+        );
+        let regex = logged(r"became (?P<role>\w+) at term (?P<term>\d+)").regex().unwrap().unwrap();
+        let expected = State { term: Some(3), ..State::default() };
+        assert_eq!(of_match(regex.captures("n1 became follower at term 3").unwrap()), Ok(expected));
+    }
+
+    #[test]
+    fn a_source_that_could_check_nothing_is_refused() {
+        for (pattern, error) in [
+            ("(", "invalid"),
+            ("term", "nothing can be checked"),
+            ("(?P<trem>.)", "no `trem`"),
+            ("(?P<digest>.)", "`applied`"),
+        ] {
+            assert!(logged(pattern).validate().unwrap_err().contains(error), "{pattern}");
+        }
+    }
+
+    #[test]
+    fn a_log_is_read_once_and_in_whole_lines() {
+        let (dir, sources) = (tempfile::tempdir().unwrap(), Sources::default());
+        let after = |text: &str| {
+            std::fs::write(dir.path().join("a.log"), text)
+                .and_then(|()| sources.new_lines(0, dir.path()))
+                .unwrap()
+        };
+        assert_eq!([after("term 1\nterm 1"), after("term 1\nterm 12\n")], ["term 1\n", "term 12\n"]);
+    }
+}

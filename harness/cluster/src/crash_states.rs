@@ -33,11 +33,6 @@ impl Crash {
     pub fn name(self) -> &'static str {
         ["kill", "power-loss", "torn-write", "second-crash", "disk-error"][self as usize]
     }
-
-    /// Its name in a sentence.
-    pub fn words(self) -> &'static str {
-        ["a kill", "a power loss", "a torn write", "a second crash", "a disk error"][self as usize]
-    }
 }
 
 /// What to try.
@@ -78,8 +73,16 @@ pub struct Trial {
     pub crash: Crash,
     /// Where the crash came and what it left, for people.
     pub words: String,
-    /// The folder of the run that gets a copy of the state if the verifier fails.
-    pub kept_in: Option<String>,
+    /// Whether the writer had printed nothing yet, although it does later.
+    pub is_early: bool,
+}
+
+/// How the command of a step has ended.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Outcome {
+    Passed,
+    /// With the folder of the run that gets a copy of the state, if one is wanted.
+    Failed(Option<String>),
 }
 
 /// How much was tried.
@@ -105,6 +108,6 @@ pub trait CrashStates: Send + Sync + std::fmt::Debug {
     /// Begins with the data directory as it is now.
     fn begin(&self, search: Search) -> Result<Step, Error>;
 
-    /// The command of the last step has `passed` or not, and none of its processes is left.
-    fn next(&self, passed: bool) -> Result<Step, Error>;
+    /// The command of the last step has ended, and none of its processes is left.
+    fn next(&self, outcome: Outcome) -> Result<Step, Error>;
 }

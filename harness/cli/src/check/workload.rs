@@ -103,6 +103,12 @@ pub const WORKLOADS: &[WorkloadEntry] = &[
         Box::new(OfWorkload { name: "lease", needs_run: true })
     }),
     entry(
+        "prefix",
+        "for runs of this workload: after a crash the store is as it was at one moment",
+        &[],
+        |_, _| Box::new(OfWorkload { name: "prefix", needs_run: true }),
+    ),
+    entry(
         "lock",
         "acquire, renew, release: never two holders; with write, never a stale token",
         LOCK,

@@ -77,8 +77,12 @@ impl Image {
         self.size = size;
     }
 
-    /// Writes it into an empty file.
-    fn store(&self, file: &File) -> io::Result<()> {
+    /// Replaces the contents of a file.
+    fn store(&self, path: &Path) -> io::Result<()> {
+        let file = File::options().write(true).create(true).truncate(false).open(path)?;
+        // ext4 writes a file back at once if it was emptied.
+        file.set_len(1)?;
+        file.write_all_at(&[0], 0)?;
         let (mut begin, mut run) = (0, Vec::new());
         for (offset, page) in &self.pages {
             if begin + run.len() as u64 != *offset || run.len() >= RUN {
@@ -207,9 +211,7 @@ impl Folder {
                     Some(first) => {
                         fs::remove_file(&path).or(Ok(())).and_then(|()| fs::hard_link(first, &path))?
                     }
-                    None => {
-                        self.files[*id].store(&File::create(firsts.entry(id).or_insert(path.clone()))?)?
-                    }
+                    None => self.files[*id].store(firsts.entry(id).or_insert(path.clone()))?,
                 },
             }
             let about = path.symlink_metadata()?;

@@ -138,6 +138,9 @@ impl Pattern {
             Pattern::JournalWith(at) => {
                 format!("Names and sizes are as after {}, but unflushed data is lost", event(at))
             }
+            Pattern::Head(at, offset) if at + 1 == point => {
+                format!("Only its first {} bytes stay", offset - start(at))
+            }
             Pattern::Head(at, offset) => {
                 format!("Only the first {} bytes stay of {}", offset - start(at), event(at))
             }

@@ -10,7 +10,7 @@ use std::process::Command;
 use std::sync::Arc;
 
 use squall_cluster::Random;
-use squall_cluster::crash_states::{Coverage, Crash, Search, Step, Trial};
+use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
 
 use super::cut::Cut;
 use super::image::Folder;
@@ -20,11 +20,8 @@ use queue::{Origin, Queue, State, Task};
 
 /// The verifier's standard input, beside the data folder and beside each copy of it.
 const INPUT: &str = "printed.txt";
-/// The folder of the run with the first failing state of each crash.
-const KEPT: &str = "crashes";
 /// So many recoveries that take the same steps get a second crash.
 const RECOVERIES: u32 = 2;
-const FAILURES_MAX: u64 = 20;
 
 /// The step that the engine is carrying out.
 #[derive(Debug)]
@@ -55,9 +52,9 @@ pub(crate) struct Explorer {
     /// The tape, the digest and the length of the input of each state that was tried.
     tried: BTreeSet<(u64, u64, usize)>,
     tapes: u64,
-    recoveries: BTreeMap<Vec<String>, u32>,
+    /// By their sites, and by whether the writer had printed nothing yet.
+    recoveries: BTreeMap<(Vec<String>, bool), u32>,
     points: BTreeSet<usize>,
-    failed: BTreeSet<Crash>,
     coverage: Coverage,
 }
 
@@ -77,7 +74,6 @@ impl Explorer {
             tapes: 0,
             recoveries: BTreeMap::new(),
             points: BTreeSet::new(),
-            failed: BTreeSet::new(),
             coverage: Coverage::default(),
         };
         Ok((explorer, Recorder::new(root, base, inodes)))
@@ -101,7 +97,7 @@ impl Explorer {
     /// Takes the result of the current step, and prepares the folder for the next one.
     pub fn next(
         &mut self,
-        passed: bool,
+        outcome: &Outcome,
         mut recorder: Recorder,
         made: Made<'_>,
     ) -> io::Result<(Step, Option<Recorder>)> {
@@ -133,8 +129,10 @@ impl Explorer {
                     self.queue.add_ends(&origin, self.wants(Crash::PowerLoss));
                 }
             }
-            Doing::Verify(state, folder) if !passed => self.keep(&state, &folder)?,
-            Doing::Verify(state, _) => self.interrupt(state, recorder)?,
+            Doing::Verify(state, folder) => match outcome {
+                Outcome::Passed => self.interrupt(state, recorder)?,
+                Outcome::Failed(place) => self.fail(&state, &folder, place.as_deref())?,
+            },
             Doing::VerifyNothing | Doing::Done => {}
         }
         self.advance(made)
@@ -208,7 +206,7 @@ impl Explorer {
         let mut course = recorder.course();
         course.sort();
         course.dedup();
-        let count = self.recoveries.entry(course).or_default();
+        let count = self.recoveries.entry((course, state.input().is_empty())).or_default();
         *count += 1;
         if *count <= RECOVERIES {
             let origin = self.origin(recorder.finish()?, |tape| Origin::recovery(tape, &state));
@@ -217,32 +215,20 @@ impl Explorer {
         Ok(())
     }
 
-    fn kept_in(&self, crash: Crash) -> Option<String> {
-        (!self.failed.contains(&crash)).then(|| format!("{KEPT}/{}", crash.name()))
-    }
-
-    /// Counts a state that has failed, and copies the first one of its crash as it was before the verifier ran.
-    fn keep(&mut self, state: &State, folder: &Folder) -> io::Result<()> {
-        if let Some(place) = self.kept_in(state.crash()).map(|place| self.run.join(place)) {
+    /// Counts a state that has failed. A `place` in the run's folder gets it as it was before the verifier ran.
+    fn fail(&mut self, state: &State, folder: &Folder, place: Option<&str>) -> io::Result<()> {
+        if let Some(place) = place.map(|place| self.run.join(place)) {
             fs::create_dir_all(place.join("data"))?;
             folder.store(&place.join("data"), |_| {})?;
             fs::write(place.join(INPUT), state.input())?;
         }
-        self.failed.insert(state.crash());
+        self.queue.fail_latest();
         self.coverage.failed += 1;
         Ok(())
     }
 
-    /// After a failure, the search ends when it has tried one state of each kind.
-    fn is_over(&self) -> bool {
-        let Coverage { failed, states, .. } = &self.coverage;
-        *failed >= FAILURES_MAX
-            || *failed > 0 && self.queue.kinds_left() == 0
-            || states.values().sum::<u64>() >= self.search.states
-    }
-
     fn advance(&mut self, made: Made<'_>) -> io::Result<(Step, Option<Recorder>)> {
-        while !self.is_over()
+        while self.coverage.states.values().sum::<u64>() < self.search.states
             && let Some(task) = self.queue.pop()
         {
             let state = match task {
@@ -264,11 +250,12 @@ impl Explorer {
             }
             self.tried.insert(if state.is_kill() { key } else { (key.0, !digest, key.2) });
             let (crash, words) = (state.crash(), state.words());
+            let is_early = state.input().is_empty() && !self.tape.output.is_empty();
             *self.coverage.states.entry(crash.name().to_owned()).or_default() += 1;
             let told = if state.is_kill() { Crash::Kill } else { Crash::PowerLoss };
             let recorder = self.install(folder.clone(), Some((told.name(), state.input())), made)?;
             self.doing = Doing::Verify(state, folder);
-            return Ok((Step::Verify(Trial { crash, words, kept_in: self.kept_in(crash) }), Some(recorder)));
+            return Ok((Step::Verify(Trial { crash, words, is_early }), Some(recorder)));
         }
         let (kinds, left) = (self.queue.kinds(), self.queue.kinds_left());
         let coverage = Coverage {

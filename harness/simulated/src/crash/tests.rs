@@ -86,7 +86,8 @@ fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
 }
 
 /// The twin by definition: all that a crash after these calls can leave. The journal stops anywhere after its last commit,
-/// and each of three sectors of each file stops at any call after that file's last flush.
+/// and each of three sectors of each file stops at any call after that file's last flush. Appended data needs a commit after
+/// it was written back, so a file may have grown less than the journal allows.
 fn possible(calls: &[Call]) -> BTreeSet<Left> {
     let last = |is: &dyn Fn(&Call) -> bool| calls.iter().rposition(is).map_or(0, |at| at + 1);
     let mut all = BTreeSet::new();
@@ -95,7 +96,10 @@ fn possible(calls: &[Call]) -> BTreeSet<Left> {
             let flushed = last(&|call| matches!(call, Call::Flush { file, .. } if *file == own));
             let stops = || flushed..=calls.len();
             let stops = stops().flat_map(|a| stops().flat_map(move |b| stops().map(move |c| [a, b, c])));
-            stops.map(|stops| version(calls, own, (journal, flushed), stops)).collect::<BTreeSet<_>>()
+            let grown = stops.flat_map(|stops| (0..=journal).map(move |grown| (stops, grown.max(flushed))));
+            grown
+                .map(|(stops, grown)| version(calls, own, (journal.max(flushed), grown), stops))
+                .collect::<BTreeSet<_>>()
         };
         let (of_a, of_b) = (versions(0), versions(1));
         for (a, b) in of_a.iter().flat_map(|a| of_b.iter().map(move |b| (Some(a.clone()), Some(b.clone())))) {
@@ -105,10 +109,10 @@ fn possible(calls: &[Call]) -> BTreeSet<Left> {
     all
 }
 
-fn version(calls: &[Call], own: usize, (journal, flushed): (usize, usize), stops: [usize; 3]) -> Vec<u8> {
+fn version(calls: &[Call], own: usize, (journal, grown): (usize, usize), stops: [usize; 3]) -> Vec<u8> {
     let (mut bytes, mut has_block) = (vec![b'.'; 600], true);
     for (index, call) in calls.iter().enumerate() {
-        let is_saved = index < journal.max(flushed);
+        let is_saved = index < journal;
         match *call {
             Call::Resize { file, size } if file == own && is_saved => {
                 bytes.resize(size, 0);
@@ -117,7 +121,7 @@ fn version(calls: &[Call], own: usize, (journal, flushed): (usize, usize), stops
             Call::Resize { file, size } if file == own && size < bytes.len() => break,
             Call::Write { file, offset, length } if file == own => {
                 for at in (offset..offset + length).filter(|at| index < stops[at / SECTOR]) {
-                    if is_saved || has_block && at < bytes.len() {
+                    if index < grown || has_block && at < bytes.len() {
                         bytes.resize(bytes.len().max(at + 1), 0);
                         (bytes[at], has_block) = (index as u8 + 1, true);
                     }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use squall_cluster::crash_states::{Search, Step};
+use squall_cluster::crash_states::{Outcome, Search, Step};
 use squall_cluster::{Discarded, DiskCounters, DiskFault, PowerLoss};
 
 /// A question about the disk of a node.
@@ -42,9 +42,7 @@ pub(crate) enum Ask {
         search: Search,
     },
     /// The command of the search's last step has ended.
-    ExploreOn {
-        passed: bool,
-    },
+    ExploreOn(Outcome),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

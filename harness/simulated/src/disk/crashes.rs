@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::process::Command;
 
-use squall_cluster::crash_states::{Search, Step};
+use squall_cluster::crash_states::{Outcome, Search, Step};
 use squall_simulated_kernel::Kernel;
 use squall_simulated_kernel::files::Origin;
 
@@ -37,8 +37,8 @@ impl Disks {
         Ok(Step::Write)
     }
 
-    /// Goes on with the search after a command that has `passed` or not.
-    pub(super) fn explore_on(&mut self, passed: bool, kernel: &mut Kernel) -> io::Result<Step> {
+    /// Goes on with the search after a command has ended.
+    pub(super) fn explore_on(&mut self, outcome: &Outcome, kernel: &mut Kernel) -> io::Result<Step> {
         let none = || io::Error::other("no search for crash states is under way");
         let (node, mut explorer) = self.explorer.take().ok_or_else(none)?;
         let disk = self.nodes.get_mut(&node).ok_or_else(none)?;
@@ -46,7 +46,7 @@ impl Disks {
         disk.forget()?;
         let now = kernel.file_time();
         let mut made = |about: &_| _ = kernel.fs.inodes.create(key(about), Origin::Run, None, now);
-        let (step, recorder) = explorer.next(passed, recorder, &mut made)?;
+        let (step, recorder) = explorer.next(outcome, recorder, &mut made)?;
         (self.explorer, disk.recorder) = (recorder.is_some().then_some((node, explorer)), recorder);
         Ok(step)
     }

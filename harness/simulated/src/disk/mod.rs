@@ -119,7 +119,7 @@ impl Disks {
         let refused = |what: &str, e: io::Error| Answer::Refused(format!("{what}: {e}"));
         let step = match &question.ask {
             Ask::Explore { folder, search } => Some(self.explore(node, folder, search.clone(), kernel)),
-            Ask::ExploreOn { passed } => Some(self.explore_on(*passed, kernel)),
+            Ask::ExploreOn(outcome) => Some(self.explore_on(outcome, kernel)),
             _ => None,
         };
         if let Some(step) = step {
@@ -142,7 +142,7 @@ impl Disks {
             Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) | Ask::Sequel(_) => {
                 Answer::Done
             }
-            Ask::Explore { .. } | Ask::ExploreOn { .. } => Answer::Done,
+            Ask::Explore { .. } | Ask::ExploreOn(_) => Answer::Done,
             Ask::WriteBack(age) => disk
                 .write_back_as_of(*age, now)
                 .map_or_else(|e| refused("writing back", e), |()| Answer::Done),

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use squall_cluster::Error;
-use squall_cluster::crash_states::{CrashStates, Search, Step};
+use squall_cluster::crash_states::{CrashStates, Outcome, Search, Step};
 
 use crate::disk::{Answer, Ask, Question};
 use crate::within;
@@ -31,7 +31,7 @@ impl CrashStates for SimulatedCrashes {
         self.ask(Ask::Explore { folder: self.folder.clone(), search })
     }
 
-    fn next(&self, passed: bool) -> Result<Step, Error> {
-        self.ask(Ask::ExploreOn { passed })
+    fn next(&self, outcome: Outcome) -> Result<Step, Error> {
+        self.ask(Ask::ExploreOn(outcome))
     }
 }

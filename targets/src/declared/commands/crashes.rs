@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
 use squall_checkers::run::CrashStates as Check;
-use squall_cluster::crash_states::{Coverage, Crash, Search, Step, Trial};
+use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
 use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
 use squall_engine::{Error, Stop};
@@ -19,6 +19,10 @@ use crate::declared::properties::Properties;
 
 /// The kind of the properties.
 const VERIFIED: &str = "crash-command";
+/// The lines at the end of the output that make a symptom, and how many symptoms are told apart.
+const SYMPTOM_LINES: usize = 3;
+const SYMPTOMS_MAX: usize = 10;
+const FURTHER: &str = "verify, further symptoms";
 /// The virtual time after each command. Killed processes end in it, and it earns the simulation its real time.
 const REST: Duration = Duration::from_millis(100);
 
@@ -26,6 +30,15 @@ const BLIND: &str = "`verify` passes although all is gone that `write` has store
     the store with the lines on its standard input, or say `may_lose` if the store promises less";
 const LATE: &str = "`write` printed all its lines after its last change, so `verify` never learned what was acknowledged before a \
     crash. Let `write` flush its standard output after each line";
+
+/// A digest of how a command failed, without the words that vary. The output itself may have secrets, and names are not masked.
+fn symptom(execution: &Execution) -> u16 {
+    let last_lines =
+        execution.output.lines().rev().filter(|line| !line.trim().is_empty()).take(SYMPTOM_LINES);
+    let words = last_lines.flat_map(|line| line.split(|c: char| !c.is_alphanumeric()));
+    let fixed = words.filter(|word| !word.chars().any(|c| c.is_ascii_digit())).chain([&*execution.how]);
+    (fixed.fold(squall_hash::FNV_START, |hash, word| squall_hash::fnv(hash, word.as_bytes())) >> 24) as u16
+}
 
 /// The search for the crash states of one run.
 pub(super) struct Crashes<'a> {
@@ -80,44 +93,43 @@ impl<'a> Crashes<'a> {
     }
 
     /// Runs a command whose failure is a mistake of the test.
-    async fn must_pass(&self, command: &TestCommand, node: usize, when: &str) -> Result<bool, Error> {
+    async fn must_pass(&self, command: &TestCommand, node: usize, when: &str) -> Result<Outcome, Error> {
         let Execution { ended, how, output, .. } = self.run(command, node).await?;
         let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
         match ended {
-            Ended::Passed => Ok(true),
+            Ended::Passed => Ok(Outcome::Passed),
             _ => Err(Error::Target(format!("`{}` failed {when}: {how}{output}", command.name))),
         }
     }
 
-    /// Runs the verifier on a state. Only the first failure of each crash is explained.
+    /// Runs the verifier on a state. Only the first failure with each symptom is explained.
     async fn try_state(
         &self,
         trial: Trial,
         node: usize,
-        seen: &mut BTreeSet<(Crash, bool)>,
-    ) -> Result<bool, Error> {
+        names: &mut BTreeSet<String>,
+    ) -> Result<Outcome, Error> {
         let execution = self.run(&self.verify, node).await?;
-        let (name, passed) =
-            (format!("verify after {}", trial.crash.words()), execution.ended == Ended::Passed);
-        let is_first = seen.insert((trial.crash, passed));
-        if passed && is_first {
-            self.properties.record(VERIFIED, &name, Some(true), "", &[]);
-        } else if !passed {
-            let kept = trial
-                .kept_in
-                .map(|folder| format!(". The run's folder `{folder}` has this state"))
-                .unwrap_or_default();
-            let details =
-                if is_first { format!("{}. {}{kept}", execution.how, trial.words) } else { String::new() };
-            self.properties.record_failed_command(
-                VERIFIED,
-                &name,
-                &details,
-                &execution.output,
-                execution.invoked.as_ref(),
-            );
+        if execution.ended == Ended::Passed {
+            return Ok(Outcome::Passed);
         }
-        Ok(passed)
+        let after = match trial.crash {
+            Crash::DiskError => "a disk error",
+            _ if trial.is_early => "an early crash",
+            _ => "a crash",
+        };
+        let name = Some(format!("verify after {after}, symptom {:04x}", symptom(&execution)));
+        let name = name
+            .filter(|name| names.contains(name) || names.len() < SYMPTOMS_MAX)
+            .unwrap_or_else(|| FURTHER.to_owned());
+        let folder = names.insert(name.clone()).then(|| format!("crashes/{}", names.len()));
+        let details = folder.as_ref().map(|folder| {
+            format!("{}. {}. The run's folder `{folder}` has this state", execution.how, trial.words)
+        });
+        let (output, invoked) =
+            if folder.is_some() { (&*execution.output, execution.invoked.as_ref()) } else { ("", None) };
+        self.properties.record_failed_command(VERIFIED, &name, &details.unwrap_or_default(), output, invoked);
+        Ok(Outcome::Failed(folder))
     }
 
     fn report(&self, coverage: &Coverage, is_blind: bool) {
@@ -163,18 +175,19 @@ impl TestCommands for Crashes<'_> {
         let states = on.nodes[node].crash_states().ok_or_else(none)?;
         self.properties.note(Check::NAME, "records the changes of `write`".into(), Json::Null);
         let control = TestCommand { kind: Kind::Control, ..self.verify.clone() };
-        let (mut step, mut seen, mut is_blind) = (states.begin(self.search())?, BTreeSet::new(), false);
+        let (mut step, mut names, mut is_blind) = (states.begin(self.search())?, BTreeSet::new(), false);
+        let mut has_hung = false;
         loop {
-            let passed = match step {
+            let outcome = match step {
                 Step::Write => self.must_pass(&self.write, node, "although nothing had disturbed it").await?,
                 Step::WriteAndFail => {
                     let execution =
                         self.run(&TestCommand { kind: Kind::Control, ..self.write.clone() }, node).await?;
-                    if execution.ended == Ended::TimedOut {
+                    if execution.ended == Ended::TimedOut && !std::mem::replace(&mut has_hung, true) {
                         self.properties
                             .warn(format!("`write` hung after a disk error: {}", execution.summary()));
                     }
-                    true
+                    Outcome::Passed
                 }
                 Step::VerifyIntact => {
                     self.must_pass(&self.verify, node, "on what `write` left, without any crash").await?
@@ -185,15 +198,16 @@ impl TestCommands for Crashes<'_> {
                 }
                 Step::VerifyNothing => {
                     is_blind = self.run(&control, node).await?.ended == Ended::Passed;
-                    is_blind
+                    Outcome::Passed
                 }
-                Step::Verify(trial) => self.try_state(trial, node, &mut seen).await?,
+                Step::Verify(trial) => self.try_state(trial, node, &mut names).await?,
                 Step::Done(coverage) => {
+                    self.properties.record(VERIFIED, &self.verify.name, Some(true), "", &[]);
                     self.report(&coverage, is_blind);
                     return Ok(());
                 }
             };
-            step = states.next(passed)?;
+            step = states.next(outcome)?;
         }
     }
 

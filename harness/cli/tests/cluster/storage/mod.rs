@@ -4,6 +4,8 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value as Json;
+use squall_history::Note;
+use squall_history::runlog::read_log_file;
 use squall_testing::Test;
 use tempfile::TempDir;
 
@@ -16,7 +18,7 @@ const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/storage")
 pub fn tests() -> Vec<Test> {
     let with_cc = |name, run: fn()| Test::new(name, run).needs_program("cc", "gcc");
     vec![
-        with_cc("crash_states_show_each_mistake_under_its_own_crash", each_mistake_has_its_crash),
+        with_cc("crash_states_show_each_mistake", each_mistake_has_its_crash),
         with_cc("crash_states_that_prove_nothing_give_no_verdict", weak_tests_have_no_verdict),
         with_cc("crash_states_of_sqlite_need_its_journal", sqlite_needs_its_journal)
             .needs(|| {
@@ -42,6 +44,11 @@ fn anomalies(done: &Done, check: &str) -> Vec<String> {
     all.filter_map(|anomaly| Some(anomaly["type"].as_str()?.to_owned())).collect()
 }
 
+fn notes(dir: &TempDir, kind: &str) -> Vec<Note> {
+    let log = only_run(&dir.path().join("store")).join("history.jsonl.zst");
+    read_log_file(&log).expect("a whole log").0.notes.into_iter().filter(|note| note.kind == kind).collect()
+}
+
 fn compiled(dir: &Path) -> String {
     let program = dir.join("store");
     let status = Command::new("cc").arg("-o").arg(&program).arg(format!("{HERE}/store.c")).status();
@@ -63,31 +70,33 @@ fn each_mistake_has_its_crash() {
         ("sound", "", &[][..]),
         ("mapped", "", &[]),
         ("small-in-place", "", &[]),
-        ("small-in-place", "sector: 1", &["a torn write"]),
-        ("in-place", "", &["a torn write"]),
-        ("truncates", "crashes: kill", &["a kill"]),
-        ("forgets-folder", "crashes: [kill, power-loss]", &["a power loss"]),
-        ("mapped-unflushed", "crashes: [kill, power-loss]", &["a power loss"]),
-        ("repairs", "", &["a second crash"]),
-        ("ignores-errors", "", &["a disk error"]),
+        ("small-in-place", "sector: 1", &["stay"]),
+        ("in-place", "", &["stay"]),
+        ("truncates", "crashes: kill", &["`write` was killed after step"]),
+        ("forgets-folder", "crashes: [kill, power-loss]", &["What was not flushed is lost"]),
+        ("mapped-unflushed", "crashes: [kill, power-loss]", &["What was not flushed is lost"]),
+        ("repairs", "", &["Then `verify` was killed"]),
+        ("ignores-errors", "", &["failed with E"]),
     ] {
         let (done, dir) = crashed(&program, way, keys);
-        let expected: Vec<String> = crashes.iter().map(|crash| format!("verify after {crash}")).collect();
-        assert_eq!(
-            (done.code, anomalies(&done, "properties")),
-            (Some(crashes.len() as i32), expected),
-            "{way}: {}",
-            done.stderr
-        );
-        let figures = &done.json["runs"][0]["checks"]["crash-states"]["details"];
+        assert_eq!(done.code, Some(crashes.len() as i32), "{way}: {}", done.stderr);
+        assert!(crashes.iter().all(|words| done.stderr.contains(words)), "{way}: {}", done.stderr);
         if crashes.is_empty() {
+            let figures = notes(&dir, "crash-states").pop().expect("a summary").data;
             assert_eq!(
                 (&figures["points_covered"], &figures["untried"]),
                 (&figures["points"], &Json::from(0))
             );
-            assert!(figures["states"].as_u64() > Some(10), "{figures}");
+            assert!(figures["states"].as_u64() > Some(10), "{figures:?}");
             continue;
         }
+        // A kill is blamed only where it is enough.
+        assert_eq!(
+            done.stderr.contains("`write` was killed"),
+            ["truncates", "repairs"].contains(&way),
+            "{way}: {}",
+            done.stderr
+        );
         // The state that is kept fails outside of squall too.
         let kept =
             std::fs::read_dir(only_run(&dir.path().join("store")).join("crashes")).expect("kept states");
@@ -129,10 +138,14 @@ fn weak_tests_have_no_verdict() {
 }
 
 fn sqlite_needs_its_journal() {
-    for file in ["target.yaml", "no-journal.yaml"] {
-        let store = tempfile::tempdir().expect("a folder");
-        let done = finish(run(store.path(), &[]).arg(root().join("examples/sqlite").join(file)));
-        assert_eq!(done.code, Some(0), "{}", done.stderr);
+    for (journal, code) in [("DELETE", 0), ("WAL", 0), ("OFF", 1)] {
+        let (store, file) =
+            (tempfile::tempdir().expect("a folder"), root().join("examples/sqlite/target.yaml"));
+        let done = finish(&mut run(
+            store.path(),
+            &["--target", &format!("{{{file:?}: {{journal_mode: '{journal}'}}}}")],
+        ));
+        assert_eq!(done.code, Some(code), "{journal}: {}", done.stderr);
     }
 }
 
@@ -154,7 +167,7 @@ fn only_a_recent_tail_may_be_lost() {
             "--time-limit",
             "6s",
         ];
-        judged(&description, &[&usual, flags].concat()).0
+        judged(&description, &[&usual, flags].concat())
     };
     let (power, aged) = (["--faults", "power-loss"], ["--faults", "{power-loss: {write_back: 300ms}}"]);
     for (way, promise, flags, expected) in [
@@ -163,7 +176,7 @@ fn only_a_recent_tail_may_be_lost() {
         ("never", "may_lose: 1s", power, Some("lost")),
         ("never", "may_lose: 1s", aged, None),
     ] {
-        let done = server(way, promise, &flags);
+        let (done, dir) = server(way, promise, &flags);
         assert_eq!(
             anomalies(&done, "prefix").first().map(String::as_str),
             expected,
@@ -171,9 +184,9 @@ fn only_a_recent_tail_may_be_lost() {
             done.stderr
         );
         assert_eq!(done.code, Some(expected.is_some().into()), "{way}: {}", done.stderr);
-        assert!(done.json["runs"][0]["checks"]["prefix"]["details"]["crashes"].as_u64() > Some(0));
+        assert!(!notes(&dir, "lossy-crash").is_empty());
     }
-    let refused =
+    let (refused, _) =
         server("log", "may_lose: 1s", &["--faults", "power-loss", "--workload", "{register: {cas: 0}}"]);
     assert!(refused.code == Some(254) && refused.stderr.contains("use `prefix`"), "{}", refused.stderr);
 }

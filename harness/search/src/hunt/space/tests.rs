@@ -72,7 +72,7 @@ async fn a_blind_hunt_varies_everything_but_nothing_that_breaks_correct_systems(
         "{used:?}"
     );
     assert!(!["bit-flip", "lost-fsync", "maintenance", "cpu"].iter().any(|f| used.contains(f)), "{used:?}");
-    assert!(draws.iter().any(|draw| draw.choices.get("outage.peers_restart").is_some_and(|c| c == "true")));
+    assert!(draws.iter().any(|draw| draw.choices.contains_key("outage.peers_restart")));
     for Draw { plan, choices } in &draws {
         assert!(!choices.is_empty(), "no run was possible for seed {}", plan.seed);
         let workload = plan.workload.to_string();

@@ -12,6 +12,8 @@ use crate::crash::tape::{Tape, quoted};
 
 /// So many calls of each kind are made to fail. Each costs a whole run of the writer.
 const FAILURES: u64 = 3;
+/// A kind of which so many states have failed is not tried any more.
+const ENOUGH: u32 = 3;
 
 /// A run of a command, whose crash states are tried.
 #[derive(Debug)]
@@ -89,6 +91,7 @@ impl State {
     pub fn words(&self) -> String {
         let tape = &self.origin.tape;
         let (point, steps, left) = (self.point, tape.events.len(), self.pattern.words(tape, self.point));
+        let left = if self.pattern == Pattern::AllStay { String::new() } else { format!(". {left}") };
         let place = match point.checked_sub(1).map(|last| tape.events[last].words()) {
             None => "before its first change".to_owned(),
             Some(last) => format!("after step {point} of {steps}, {last}"),
@@ -99,13 +102,13 @@ impl State {
         };
         let end = if self.pattern == Pattern::AllStay { "was killed" } else { "lost power" };
         match &self.origin.cause {
-            None => format!("`write` {end} {place}, and had printed {lines}. {left}"),
-            Some(Cause::Recovery(first)) => format!("{}. Then `verify` {end} {place}. {left}", first.words()),
+            None => format!("`write` {end} {place}, and had printed {lines}{left}"),
+            Some(Cause::Recovery(first)) => format!("{}. Then `verify` {end} {place}{left}", first.words()),
             Some(Cause::Failure(failed)) if self.pattern == Pattern::AllStay => {
                 format!("{failed}. `write` printed {lines} in all")
             }
             Some(Cause::Failure(failed)) => {
-                format!("{failed}. `write` printed {lines} in all, and then the power failed. {left}")
+                format!("{failed}. `write` printed {lines} in all, and then the power failed{left}")
             }
         }
     }
@@ -117,19 +120,23 @@ pub(super) enum Task {
     Fail(Failure),
 }
 
-/// A crash, a pattern, and the sites that tell one kind of task from another.
-type Kind = (Crash, u8, [Option<String>; 3]);
+/// What tells one kind of task from another: a crash, a pattern, sites, and whether the writer had printed nothing yet.
+type Kind = (Crash, u8, [Option<String>; 3], bool);
 
 #[derive(Debug)]
 pub(super) struct Queue {
     sector: u64,
     random: Random,
     /// By round, which is the number of earlier tasks of the same kind; then plain ones first; then by arrival.
-    tasks: BTreeMap<(u64, Crash, u8, u64), Task>,
+    tasks: BTreeMap<(u64, Crash, u8, u64), (Arc<Kind>, Task)>,
     /// Tasks that finish a round's task, and come before all others.
     urgent: Vec<Task>,
     counts: BTreeMap<Kind, u64>,
     added: u64,
+    /// The kind of the latest task, how many of each kind have failed, and how many tasks were dropped for that.
+    latest: Option<Arc<Kind>>,
+    failed: BTreeMap<Arc<Kind>, u32>,
+    dropped: u64,
 }
 
 impl Queue {
@@ -141,6 +148,9 @@ impl Queue {
             urgent: Vec::new(),
             counts: BTreeMap::new(),
             added: 0,
+            latest: None,
+            failed: BTreeMap::new(),
+            dropped: 0,
         }
     }
 
@@ -149,9 +159,9 @@ impl Queue {
         while !tasks.is_empty() {
             let (kind, task) = tasks.swap_remove(self.random.below(tasks.len() as u64) as usize);
             let (crash, pattern) = (kind.0, kind.1);
-            let round = self.counts.entry(kind).or_default();
+            let round = self.counts.entry(kind.clone()).or_default();
             if *round < rounds {
-                self.tasks.insert((*round, crash, pattern, self.added), task);
+                self.tasks.insert((*round, crash, pattern, self.added), (Arc::new(kind), task));
                 (*round, self.added) = (*round + 1, self.added + 1);
             }
         }
@@ -165,7 +175,10 @@ impl Queue {
             let site = |back: usize| point.checked_sub(back).map(|at| tape.events[at].site());
             let (number, about) = pattern.kind(tape);
             let state = State { origin: origin.clone(), point, pattern };
-            ((state.crash(), number, [site(1), site(2), about]), Task::Verify(state))
+            (
+                (state.crash(), number, [site(1), site(2), about], state.input().is_empty()),
+                Task::Verify(state),
+            )
         };
         self.add(
             states.filter(|(_, pattern)| crashes.contains(&pattern.crash())).map(task).collect(),
@@ -180,7 +193,7 @@ impl Queue {
             let (site, name) = (call.site(), Some(format!("{:?}", call.site())));
             let skipped = seen.entry(site.clone()).or_insert(0);
             for is_full in [false, true].into_iter().filter(|is_full| call.grows || !is_full) {
-                let kind = (Crash::DiskError, is_full.into(), [name.clone(), before.clone(), None]);
+                let kind = (Crash::DiskError, is_full.into(), [name.clone(), before.clone(), None], false);
                 tasks.push((kind, Task::Fail(Failure { site: site.clone(), skipped: *skipped, is_full })));
             }
             (*skipped, before) = (*skipped + 1, name);
@@ -199,11 +212,24 @@ impl Queue {
     }
 
     pub fn pop(&mut self) -> Option<Task> {
-        self.urgent.pop().or_else(|| self.tasks.pop_first().map(|(_, task)| task))
+        while self.urgent.is_empty() {
+            let (_, (kind, task)) = self.tasks.pop_first()?;
+            if self.failed.get(&kind).is_none_or(|count| *count < ENOUGH) {
+                self.latest = Some(kind);
+                return Some(task);
+            }
+            self.dropped += 1;
+        }
+        self.urgent.pop()
+    }
+
+    /// The latest task has failed.
+    pub fn fail_latest(&mut self) {
+        self.latest.iter().for_each(|kind| *self.failed.entry(kind.clone()).or_default() += 1);
     }
 
     pub fn len(&self) -> u64 {
-        (self.tasks.len() + self.urgent.len()) as u64
+        (self.tasks.len() + self.urgent.len()) as u64 + self.dropped
     }
 
     pub fn kinds(&self) -> u64 {

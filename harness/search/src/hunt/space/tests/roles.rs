@@ -35,8 +35,11 @@ async fn a_run_draws_a_role_and_then_trouble_within_it() {
         let of_role = draws.iter().filter(|draw| roles.contains(&&*draw.choices["role"]));
         Vec::from_iter(of_role.map(|draw| &*draw.choices["scenario"]).collect::<BTreeSet<_>>())
     };
-    assert_eq!(scenarios(&["db", "locks"]), ["crashes", "races", "random", "rotation", "takeovers"]);
-    assert_eq!(scenarios(&["app", "cache"]), ["crashes", "races", "random"]);
+    assert_eq!(
+        scenarios(&["db", "locks"]),
+        ["crashes", "filled", "races", "random", "rotation", "takeovers", "tears"]
+    );
+    assert_eq!(scenarios(&["app", "cache"]), ["crashes", "filled", "races", "random", "tears"]);
     assert_eq!(scenarios(&["all"]), ["random"]);
     for Draw { plan, choices } in &draws {
         let role = choices["role"].as_str();

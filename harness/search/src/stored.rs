@@ -76,6 +76,18 @@ impl Stored {
         logged_steps(&self.history()?, &self.plan, exact)
     }
 
+    /// Refuses a run of crash states, in which no fault or operation can be taken away.
+    pub fn check_reducible(&self) -> Result<(), Refused> {
+        let (folder, reason) = (self.dir.display(), &self.result.reason);
+        match self.result.checks.contains_key(squall_checkers::run::CrashStates::NAME) {
+            true => Err(Refused(format!(
+                "{folder} tried crash states, and has nothing to take away. Its report says which state failed, and its folder \
+                 `crashes` has that state with the steps before it: {reason}"
+            ))),
+            false => Ok(()),
+        }
+    }
+
     /// The run's log.
     pub fn history(&self) -> anyhow::Result<History> {
         history(&self.dir)

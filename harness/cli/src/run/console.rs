@@ -41,8 +41,16 @@ impl CampaignObserver for Console {
         if resumed {
             note(&format!("resuming {}", folder.display()));
         }
-        let time = about(estimate(plans, campaign.parallel));
-        note(&format!("seed {}, about {time}, results in {}", campaign.seed, folder.display()));
+        // Simulated commands without faults, such as those of crash states, take as long as they compute.
+        let computes = |plan: &RunPlan| {
+            plan.workload.name == "commands" && plan.provider.name() == "simulated" && plan.kinds().is_empty()
+        };
+        let time = if plans.iter().all(computes) {
+            String::new()
+        } else {
+            format!(", about {}", about(estimate(plans, campaign.parallel)))
+        };
+        note(&format!("seed {}{time}, results in {}", campaign.seed, folder.display()));
     }
 
     fn run_started(&self, name: &str, (number, total): (usize, usize), remaining: Option<Duration>) {

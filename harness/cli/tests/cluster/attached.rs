@@ -48,9 +48,8 @@ impl Servers {
                 r#"
 version: whatever runs there
 reset: |
-  for n in a b c; do
-    kill -9 $(cat $n.pid); while sh ./state $n RSDT; do sleep 0.02; done; rm -rf $n.data; sh start $n
-  done
+  for n in a b c; do kill -9 $(cat $n.pid); while sh ./state $n RSDT; do sleep 0.02; done; done
+  for n in a b c; do rm -rf $n.data; sh start $n; done
 heal: for n in a b c; do kill -CONT $(cat $n.pid); done
 programs:
   kill: kill -9 $(cat {node}.pid)

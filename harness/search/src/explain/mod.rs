@@ -67,6 +67,7 @@ pub async fn explain(
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<(PathBuf, Option<Story>)> {
     let stored = Stored::read_failed(run)?;
+    stored.check_reducible()?;
     if let Some(story) = story(&stored.dir).filter(|_| !options.again) {
         return Ok((stored.dir, Some(story)));
     }

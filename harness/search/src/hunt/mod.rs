@@ -127,6 +127,8 @@ impl<'a> Hunt<'a> {
         stop: &Stop,
         observer: &dyn SearchObserver,
     ) -> anyhow::Result<HuntSummary> {
+        let options =
+            &HuntOptions { shrink: options.shrink && !self.space.tries_crash_states(), ..options.clone() };
         let known = Known::read(options.known.as_deref(), options.update_known)?;
         let from = earlier::find(&options.from, "--from")?;
         if options.resume {

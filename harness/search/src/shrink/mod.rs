@@ -80,6 +80,7 @@ pub async fn shrink(
     observer: &dyn SearchObserver,
 ) -> anyhow::Result<ShrinkSummary> {
     let stored = Stored::read_failed(run)?;
+    stored.check_reducible()?;
     if stored.findings().is_empty() {
         let text = format!("{} found no anomaly: there is nothing to shrink", stored.dir.display());
         return Err(Refused::new(text).into());

@@ -65,6 +65,9 @@ impl Touched {
     }
 }
 
+/// `at[1]` of a write whose `len` the harness may lower.
+pub const SHORTENS: u64 = 1;
+
 /// In the harness's answer: it has done the call itself. Below this are the nanoseconds by which the program gets to know late.
 pub const DONE: i64 = 1 << 62;
 
@@ -165,7 +168,8 @@ impl Kernel {
         if len == 0 {
             return Touched::NOT;
         }
-        Touched { offset, len, flags, ..Touched::file(Touch::Write, descriptor) }
+        let shortens = if matches!(call.number, nr::WRITE | nr::PWRITE64) { SHORTENS } else { 0 };
+        Touched { how: Touch::Write, at: [descriptor, shortens], offset, len, flags }
     }
 
     /// Goes on with a call of which the harness has heard.
@@ -174,7 +178,10 @@ impl Kernel {
         if answer < 0 {
             return Step::Done(answer);
         }
-        let late = (answer & !DONE) as u64;
+        let (late, call) = ((answer & !DONE) as u64, &mut { *call });
+        if self.touched.how == Touch::Write && self.touched.at[1] == SHORTENS {
+            call.args[2] = self.touched.len;
+        }
         match self.touched.how {
             // After a write that flushes: what that took, and what it returned.
             Touch::Flush => self.flush(self.touched.offset + late, self.touched.len),

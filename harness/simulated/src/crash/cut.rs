@@ -52,7 +52,7 @@ impl Cut {
         let named = folder
             .names
             .values()
-            .filter_map(|entry| if let Entry::File(id, _) = entry { Some(*id) } else { None });
+            .filter_map(|entry| if let Entry::File(id) = entry { Some(*id) } else { None });
         let (mut open, mut digest): (BTreeSet<FileId>, _) = (named.collect(), DefaultHasher::new());
         folder.names.hash(&mut digest);
         for (index, event) in events.iter().enumerate() {

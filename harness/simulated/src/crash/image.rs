@@ -8,7 +8,11 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use squall_simulated_kernel::Kernel;
+use squall_simulated_kernel::files::{Inode, Origin};
+
 use crate::disk::mapped::{PAGE, WHOLE, each_page};
+use crate::root::key;
 
 const STEP: u64 = PAGE as u64;
 /// The most bytes that one call writes.
@@ -21,6 +25,9 @@ pub(super) type FileId = usize;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Image {
     pub size: u64,
+    /// Its permissions, and what the simulation knows of it. No crash undoes a change of these.
+    pub mode: u32,
+    pub inode: Option<Inode>,
     /// By offset. Holes have none, and bytes beyond the size are zero.
     pages: BTreeMap<u64, Arc<[u8; PAGE]>>,
 }
@@ -109,7 +116,7 @@ fn by_page(range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
 pub(super) enum Entry {
     /// With its permissions.
     Folder(u32),
-    File(FileId, u32),
+    File(FileId),
     Link(PathBuf),
 }
 
@@ -120,15 +127,21 @@ impl Entry {
         about: &Metadata,
         id: impl FnOnce() -> io::Result<FileId>,
     ) -> io::Result<Option<Entry>> {
-        let mode = about.mode() & 0o7777;
         Ok(match about.file_type() {
-            kind if kind.is_dir() => Some(Entry::Folder(mode)),
-            kind if kind.is_file() => Some(Entry::File(id()?, mode)),
+            kind if kind.is_dir() => Some(Entry::Folder(mode_of(about))),
+            kind if kind.is_file() => Some(Entry::File(id()?)),
             kind if kind.is_symlink() => Some(Entry::Link(path.read_link()?)),
             _ => None,
         })
     }
 }
+
+pub(super) fn mode_of(about: &Metadata) -> u32 {
+    about.mode() & 0o7777
+}
+
+/// The simulation in which programs see a folder, if there is one.
+pub(crate) type SeenBy<'a> = Option<&'a mut Kernel>;
 
 /// The device and inode of each real file that stands for one in memory.
 pub(super) type Inodes = BTreeMap<(u64, u64), FileId>;
@@ -142,14 +155,20 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    pub fn read(root: &Path) -> io::Result<(Folder, Inodes)> {
+    pub fn read(root: &Path, mut kernel: SeenBy<'_>) -> io::Result<(Folder, Inodes)> {
         let (mut folder, mut inodes) = (Folder::default(), Inodes::new());
         for (name, about) in list(root)? {
             let path = root.join(&name);
             let entry = Entry::at(&path, &about, || {
                 let id = *inodes.entry((about.dev(), about.ino())).or_insert(folder.files.len());
                 if id == folder.files.len() {
-                    folder.files.push(Image::read(&File::open(&path)?)?);
+                    let inode =
+                        kernel.as_mut().and_then(|kernel| kernel.fs.inodes.known(key(&about)).copied());
+                    folder.files.push(Image {
+                        mode: mode_of(&about),
+                        inode,
+                        ..Image::read(&File::open(&path)?)?
+                    });
                 }
                 Ok(id)
             })?;
@@ -161,9 +180,7 @@ impl Folder {
     /// The first name at which two folders differ, apart from permissions.
     pub fn difference<'a>(&'a self, other: &'a Folder) -> Option<&'a PathBuf> {
         let differs = |name: &&PathBuf| match (self.names.get(*name), other.names.get(*name)) {
-            (Some(Entry::File(own, _)), Some(Entry::File(its, _))) => {
-                !self.files[*own].equals(&other.files[*its])
-            }
+            (Some(Entry::File(own)), Some(Entry::File(its))) => !self.files[*own].equals(&other.files[*its]),
             (Some(Entry::Folder(_)), Some(Entry::Folder(_))) => false,
             (own, its) => own != its,
         };
@@ -190,9 +207,9 @@ impl Folder {
             .extend(taken.into_iter().map(|(below, entry)| (name.iter().chain(&below).collect(), entry)));
     }
 
-    /// Makes a real folder equal to this one, and tells of each thing in it. Files are overwritten in place where that is
+    /// Makes a real folder equal to this one. Files are overwritten in place where that is
     /// possible, because a simulation has room for only so many.
-    pub fn store(&self, root: &Path, mut made: impl FnMut(&Metadata)) -> io::Result<Inodes> {
+    pub fn store(&self, root: &Path, mut kernel: SeenBy<'_>) -> io::Result<Inodes> {
         for (name, about) in list(root)?.into_iter().rev() {
             match self.names.get(&name) {
                 Some(Entry::Folder(_)) if about.is_dir() => {}
@@ -207,7 +224,7 @@ impl Folder {
             match entry {
                 Entry::Folder(_) => fs::create_dir_all(&path)?,
                 Entry::Link(target) => std::os::unix::fs::symlink(target, &path)?,
-                Entry::File(id, _) => match firsts.get(id) {
+                Entry::File(id) => match firsts.get(id) {
                     Some(first) => {
                         fs::remove_file(&path).or(Ok(())).and_then(|()| fs::hard_link(first, &path))?
                     }
@@ -215,15 +232,24 @@ impl Folder {
                 },
             }
             let about = path.symlink_metadata()?;
-            if let Entry::Folder(mode) | Entry::File(_, mode) = entry
-                && about.mode() & 0o7777 != *mode
-            {
-                fs::set_permissions(&path, Permissions::from_mode(*mode))?;
+            let (mode, known) = match entry {
+                Entry::File(id) => {
+                    inodes.insert((about.dev(), about.ino()), *id);
+                    (self.files[*id].mode, self.files[*id].inode)
+                }
+                Entry::Folder(mode) => (*mode, None),
+                Entry::Link(_) => (mode_of(&about), None),
+            };
+            if mode_of(&about) != mode {
+                fs::set_permissions(&path, Permissions::from_mode(mode))?;
             }
-            if let Entry::File(id, _) = entry {
-                inodes.insert((about.dev(), about.ino()), *id);
+            if let Some(kernel) = &mut kernel {
+                let now = kernel.file_time();
+                let inode = kernel.fs.inodes.create(key(&about), Origin::Run, known.map(|it| it.number), now);
+                known.inspect(|it| {
+                    (inode.withheld, inode.changed, inode.modified) = (it.withheld, it.changed, it.modified)
+                });
             }
-            made(&about);
         }
         Ok(inodes)
     }

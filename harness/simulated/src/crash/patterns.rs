@@ -12,6 +12,7 @@ use squall_cluster::crash_states::Crash;
 use super::cut::Cut;
 use super::image::FileId;
 use super::tape::{Change, Tape, quoted};
+use crate::disk::mapped::PAGE;
 
 /// Writes are reordered by sectors of at least this size, also if they are torn at smaller ones.
 const SECTOR_MIN: u64 = 512;
@@ -43,6 +44,8 @@ pub(super) enum Pattern {
     /// Only the part of a write before, or from, this offset stays.
     Head(usize, u64),
     Tail(usize, u64),
+    /// Only this part in the middle of a write is lost.
+    Hole(usize, Range<u64>),
     /// These writes are lost, with what was written to their sectors later.
     Without(Vec<usize>),
     /// Of all data only the sectors of this write stay.
@@ -76,6 +79,7 @@ impl Pattern {
             Pattern::Only(_) => (10, None),
             Pattern::Tail(at, _) => (11, Some(at)),
             Pattern::Without(_) => (12, None),
+            Pattern::Hole(_, hole) => (if hole.end - hole.start < PAGE as u64 { 14 } else { 13 }, None),
         };
         (kind, about.map(|at| tape.events[*at].site()))
     }
@@ -102,6 +106,7 @@ impl Pattern {
             Pattern::Without(lost) => {
                 Cut { except: lost.iter().map(|at| part(at, &|range| range)).collect(), ..all }
             }
+            Pattern::Hole(at, hole) => Cut { except: vec![part(at, &|_| hole.clone())], ..all },
             Pattern::Only(at) => Cut { data: 0, except: vec![(sectors(at).0, sectors(at).1, point)], ..all },
             Pattern::WithoutFile(at) => Cut { except: vec![(sectors(at).0, 0..u64::MAX, 0)], ..all },
         }
@@ -155,6 +160,9 @@ impl Pattern {
                 event(at),
                 lost(&|it| it != *at && !is_journaled(it))
             ),
+            Pattern::Hole(_, hole) => {
+                format!("All stays except its {} bytes at {}", hole.end - hole.start, hole.start)
+            }
             Pattern::WithoutFile(at) => {
                 format!("All stays except the unflushed data of {}", quoted(&tape.events[*at].name))
             }
@@ -220,6 +228,12 @@ fn at_point(
         all.extend(
             tears(&range, sector.max(SECTOR_MIN)).into_iter().map(|offset| Pattern::Tail(last, offset)),
         );
+        for unit in [sector.max(SECTOR_MIN), sector.max(PAGE as u64)] {
+            let inner = range.start / unit + 1..(range.end - 1) / unit;
+            let first =
+                (!inner.is_empty()).then(|| (inner.start + random.below(inner.end - inner.start)) * unit);
+            all.extend(first.map(|first| Pattern::Hole(last, first..first + unit)));
+        }
         all.extend((unflushed.len() > 1).then_some(Pattern::Only(last)));
     }
     let precedes_flush = events.get(point).is_none_or(|next| matches!(next.change, Change::Flush));

@@ -3,7 +3,7 @@
 //! The disk hears of a call before Linux carries it out. Only one thread runs at a time, so the result can be read from the
 //! files when the next call comes.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{File, Metadata};
 use std::io;
 use std::ops::Range;
@@ -14,9 +14,9 @@ use std::sync::Arc;
 use squall_cluster::DiskCall;
 
 use super::cut::Cut;
-use super::image::{Entry, FileId, Folder, Image, Inodes};
+use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, mode_of};
 use super::tape::{Change, Event, NEVER, Tape, masked, quoted};
-use crate::disk::mapped::{WHOLE, each_page};
+use crate::disk::mapped::{PAGE, WHOLE, each_page};
 
 const EVENTS_MAX: usize = 50_000;
 const BYTES_MAX: u64 = 256 << 20;
@@ -77,6 +77,8 @@ pub(crate) struct Recorder {
     flushes: BTreeMap<u32, Flush>,
     /// The indexes of the events that are not durable.
     unflushed: Vec<usize>,
+    /// Those of them that a failed flush has given up.
+    dropped: BTreeSet<usize>,
     bytes: u64,
     /// The command's standard output, and its length at the latest call and at the latest search for stores.
     pub(super) output: Option<File>,
@@ -100,6 +102,7 @@ impl Recorder {
             begun: None,
             flushes: BTreeMap::new(),
             unflushed: Vec::new(),
+            dropped: BTreeSet::new(),
             bytes: 0,
             output: None,
             printed: 0,
@@ -146,6 +149,7 @@ impl Recorder {
             self.files.push(Image::default());
             self.tape.base.files.push(Image::default());
         }
+        self.tape.base.files[self.inodes[&key]].mode = mode_of(about);
         self.inodes[&key]
     }
 
@@ -215,8 +219,38 @@ impl Recorder {
             failure.skipped -= 1;
             return None;
         }
+        if call.call == DiskCall::Fsync {
+            let file =
+                path.metadata().ok().and_then(|about| self.inodes.get(&(about.dev(), about.ino())).copied());
+            let is_own =
+                |at: &usize| self.tape.events[*at].written().is_some_and(|(its, _)| Some(its) == file);
+            self.dropped = self.unflushed.iter().copied().filter(is_own).collect();
+        }
         self.failed = Some(call);
         Some(error)
+    }
+
+    /// Whether the disk has room for a part of the next write that is refused, which is so for the first.
+    pub fn has_some_room(&self) -> bool {
+        self.failed.is_none() && self.failure.as_ref().is_some_and(|failure| failure.is_full)
+    }
+
+    /// Linux marks the pages of a failed flush as clean, so the next flush saves only those that were written again.
+    fn revive_dropped(&mut self) {
+        let pages = |range: Range<u64>| range.start / PAGE as u64..range.end.div_ceil(PAGE as u64);
+        for event in self.tape.events.iter().skip(self.dropped.last().map_or(usize::MAX, |at| at + 1)) {
+            let Some((file, later)) = event.written() else { continue };
+            let later = pages(later);
+            // Dropped writes may share pages with each other, so one that is saved takes all along.
+            let shares = |at: &usize| {
+                self.tape.events[*at].written().is_some_and(|(its, range)| {
+                    its == file && pages(range.clone()).start < later.end && later.start < pages(range).end
+                })
+            };
+            if self.dropped.iter().any(shares) {
+                self.dropped.clear();
+            }
+        }
     }
 
     /// A range of a file is about to be written, or with an empty range its size to be changed.
@@ -260,6 +294,7 @@ impl Recorder {
 
     pub fn flushed(&mut self, thread: u32) {
         let Some(Flush { name, end, file, commits_journal }) = self.flushes.remove(&thread) else { return };
+        self.revive_dropped();
         let events = &mut self.tape.events;
         let is_own = |event: &Event| file.is_none_or(|file| file.is_some() && event.file() == file);
         // A size is saved only with all that precedes it in the journal.
@@ -267,7 +302,9 @@ impl Recorder {
             || self.unflushed.iter().any(|at| is_own(&events[*at]) && events[*at].is_journaled());
         let point = events.len() + 1;
         self.unflushed.retain(|at| {
-            let is_covered = *at < end && (is_own(&events[*at]) || commits && events[*at].is_journaled());
+            let is_covered = *at < end
+                && !self.dropped.contains(at)
+                && (is_own(&events[*at]) || commits && events[*at].is_journaled());
             events[*at].durable_from = if is_covered { point } else { NEVER };
             !is_covered
         });
@@ -275,7 +312,7 @@ impl Recorder {
     }
 
     /// The tape, once the programs have ended. It is compared with the folder, in case they wrote in a way that is unknown here.
-    pub(super) fn finish(mut self) -> io::Result<Tape> {
+    pub(super) fn finish(mut self, kernel: SeenBy<'_>) -> io::Result<Tape> {
         self.catch_up(true)?;
         if self.is_full() {
             let most = BYTES_MAX >> 20;
@@ -288,13 +325,30 @@ impl Recorder {
             output.read_exact_at(&mut self.tape.output, 0)?;
         }
         let end = self.tape.events.len();
-        match Cut::prefix(end, end).apply(&self.tape).0.difference(&Folder::read(&self.root)?.0) {
-            Some(name) => Err(io::Error::other(format!(
+        let (recorded, real) =
+            (Cut::prefix(end, end).apply(&self.tape).0, Folder::read(&self.root, kernel)?.0);
+        if let Some(name) = recorded.difference(&real) {
+            return Err(io::Error::other(format!(
                 "the command changed {} in a way that squall cannot record",
                 quoted(name)
-            ))),
-            None => Ok(self.tape),
+            )));
         }
+        for (own, its) in recorded.names.values().zip(real.names.values()) {
+            if let (Entry::File(own), Entry::File(its)) = (own, its) {
+                let (own, its) = (&mut self.tape.base.files[*own], &real.files[*its]);
+                (own.mode, own.inode) = (its.mode, its.inode);
+            }
+        }
+        let created = self.tape.events.iter_mut().filter_map(|event| match &mut event.change {
+            Change::Create(entry) => Some((&event.name, entry)),
+            _ => None,
+        });
+        for (name, entry) in created.chain(&mut self.tape.base.names) {
+            if let (Entry::Folder(own), Some(Entry::Folder(its))) = (entry, real.names.get(name)) {
+                *own = *its;
+            }
+        }
+        Ok(self.tape)
     }
 
     /// Whether the programs have changed anything.

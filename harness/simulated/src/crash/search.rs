@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use squall_cluster::Random;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
+use squall_simulated_kernel::Kernel;
 
 use super::cut::Cut;
 use super::image::Folder;
@@ -35,9 +36,6 @@ enum Doing {
     Done,
 }
 
-/// Tells the simulation of a file that was made behind its back.
-pub(crate) type Made<'a> = &'a mut dyn FnMut(&fs::Metadata);
-
 #[derive(Debug)]
 pub(crate) struct Explorer {
     search: Search,
@@ -60,8 +58,13 @@ pub(crate) struct Explorer {
 
 impl Explorer {
     /// Begins in the data folder `root` of the run in `run`. The first step is [`Step::Write`], with this recorder.
-    pub fn begin(search: Search, root: &Path, run: &Path) -> io::Result<(Explorer, Recorder)> {
-        let (base, inodes) = Folder::read(root)?;
+    pub fn begin(
+        search: Search,
+        root: &Path,
+        run: &Path,
+        kernel: &mut Kernel,
+    ) -> io::Result<(Explorer, Recorder)> {
+        let (base, inodes) = Folder::read(root, Some(kernel))?;
         let explorer = Explorer {
             queue: Queue::new(search.sector, Random::new(search.seed)),
             search,
@@ -99,43 +102,50 @@ impl Explorer {
         &mut self,
         outcome: &Outcome,
         mut recorder: Recorder,
-        made: Made<'_>,
+        kernel: &mut Kernel,
     ) -> io::Result<(Step, Option<Recorder>)> {
         match std::mem::replace(&mut self.doing, Doing::Done) {
             Doing::Write => {
-                self.plan(recorder)?;
+                self.plan(recorder, kernel)?;
                 let end = self.tape.events.len();
                 return self
-                    .control(Doing::VerifyIntact, Cut::prefix(end, end), "none", made)
+                    .control(Doing::VerifyIntact, Cut::prefix(end, end), "none", kernel)
                     .map(|it| (Step::VerifyIntact, Some(it)));
+            }
+            Doing::VerifyIntact | Doing::VerifyAgain if matches!(outcome, Outcome::Failed(_)) => {
+                return Ok((
+                    Step::Done(Coverage { failed: 1, untried: self.queue.len(), ..self.coverage.clone() }),
+                    None,
+                ));
             }
             Doing::VerifyIntact if self.wants(Crash::SecondCrash) && recorder.has_changes()? => {
                 self.doing = Doing::VerifyAgain;
-                let (base, inodes) = Folder::read(&self.root)?;
+                let (base, inodes) = Folder::read(&self.root, Some(kernel))?;
                 return Ok((Step::VerifyAgain, Some(Recorder::new(&self.root, base, inodes))));
             }
             Doing::VerifyIntact | Doing::VerifyAgain => {
                 if let Some(crash) = self.search.survived {
                     let recorder =
-                        self.control(Doing::VerifyNothing, Cut::prefix(0, 0), crash.name(), made)?;
+                        self.control(Doing::VerifyNothing, Cut::prefix(0, 0), crash.name(), kernel)?;
                     return Ok((Step::VerifyNothing, Some(recorder)));
                 }
             }
             Doing::WriteAndFail(failure) => {
                 // Threads may take another course, and never make the call.
                 if let Some(call) = recorder.failed.clone() {
-                    let origin =
-                        self.origin(recorder.finish()?, |tape| Origin::failure(tape, &call, &failure));
+                    let origin = self.origin(recorder.finish(Some(kernel))?, |tape| {
+                        Origin::failure(tape, &call, &failure)
+                    });
                     self.queue.add_ends(&origin, self.wants(Crash::PowerLoss));
                 }
             }
             Doing::Verify(state, folder) => match outcome {
-                Outcome::Passed => self.interrupt(state, recorder)?,
+                Outcome::Passed => self.interrupt(state, recorder, kernel)?,
                 Outcome::Failed(place) => self.fail(&state, &folder, place.as_deref())?,
             },
             Doing::VerifyNothing | Doing::Done => {}
         }
-        self.advance(made)
+        self.advance(kernel)
     }
 
     fn wants(&self, crash: Crash) -> bool {
@@ -148,14 +158,14 @@ impl Explorer {
     }
 
     /// Lists the states of the writer's undisturbed run.
-    fn plan(&mut self, mut recorder: Recorder) -> io::Result<()> {
+    fn plan(&mut self, mut recorder: Recorder, kernel: &mut Kernel) -> io::Result<()> {
         if !recorder.has_changes()? {
             return Err(io::Error::other(
                 "`write` changed nothing in its working directory, `{data}`; keep the store's files there",
             ));
         }
         let calls = std::mem::take(&mut recorder.calls);
-        let origin = self.origin(recorder.finish()?, Origin::first);
+        let origin = self.origin(recorder.finish(Some(kernel))?, Origin::first);
         self.tape = origin.tape.clone();
         self.queue.add_states(&origin, &self.search.crashes);
         if self.wants(Crash::DiskError) {
@@ -176,11 +186,11 @@ impl Explorer {
         doing: Doing,
         cut: Cut,
         crash: &'static str,
-        made: Made<'_>,
+        kernel: &mut Kernel,
     ) -> io::Result<Recorder> {
         let tape = self.tape.clone();
         self.doing = doing;
-        self.install(cut.apply(&tape).0, Some((crash, &tape.output)), made)
+        self.install(cut.apply(&tape).0, Some((crash, &tape.output)), kernel)
     }
 
     /// Puts a folder in place for the writer, or with the kind of crash and the input for the verifier.
@@ -188,18 +198,18 @@ impl Explorer {
         &mut self,
         folder: Folder,
         verified: Option<(&'static str, &[u8])>,
-        made: Made<'_>,
+        kernel: &mut Kernel,
     ) -> io::Result<Recorder> {
         self.crash = verified.map(|(crash, _)| crash);
         if let Some((_, input)) = verified {
             fs::write(self.root.with_file_name(INPUT), input)?;
         }
-        let inodes = folder.store(&self.root, made)?;
+        let inodes = folder.store(&self.root, Some(kernel))?;
         Ok(Recorder::new(&self.root, folder, inodes))
     }
 
     /// Lists the crashes of a recovery, unless enough others have taken the same steps.
-    fn interrupt(&mut self, state: State, mut recorder: Recorder) -> io::Result<()> {
+    fn interrupt(&mut self, state: State, mut recorder: Recorder, kernel: &mut Kernel) -> io::Result<()> {
         if state.origin.cause.is_some() || !self.wants(Crash::SecondCrash) || !recorder.has_changes()? {
             return Ok(());
         }
@@ -209,7 +219,7 @@ impl Explorer {
         let count = self.recoveries.entry((course, state.input().is_empty())).or_default();
         *count += 1;
         if *count <= RECOVERIES {
-            let origin = self.origin(recorder.finish()?, |tape| Origin::recovery(tape, &state));
+            let origin = self.origin(recorder.finish(Some(kernel))?, |tape| Origin::recovery(tape, &state));
             self.queue.add_states(&origin, &self.search.crashes);
         }
         Ok(())
@@ -219,22 +229,23 @@ impl Explorer {
     fn fail(&mut self, state: &State, folder: &Folder, place: Option<&str>) -> io::Result<()> {
         if let Some(place) = place.map(|place| self.run.join(place)) {
             fs::create_dir_all(place.join("data"))?;
-            folder.store(&place.join("data"), |_| {})?;
+            folder.store(&place.join("data"), None)?;
             fs::write(place.join(INPUT), state.input())?;
+            fs::write(place.join("steps.txt"), state.steps())?;
         }
         self.queue.fail_latest();
         self.coverage.failed += 1;
         Ok(())
     }
 
-    fn advance(&mut self, made: Made<'_>) -> io::Result<(Step, Option<Recorder>)> {
+    fn advance(&mut self, kernel: &mut Kernel) -> io::Result<(Step, Option<Recorder>)> {
         while self.coverage.states.values().sum::<u64>() < self.search.states
             && let Some(task) = self.queue.pop()
         {
             let state = match task {
                 Task::Verify(state) => state,
                 Task::Fail(failure) => {
-                    let mut recorder = self.install(self.tape.base.clone(), None, made)?;
+                    let mut recorder = self.install(self.tape.base.clone(), None, kernel)?;
                     (recorder.failure, self.doing) = (Some(failure.clone()), Doing::WriteAndFail(failure));
                     return Ok((Step::WriteAndFail, Some(recorder)));
                 }
@@ -253,7 +264,7 @@ impl Explorer {
             let is_early = state.input().is_empty() && !self.tape.output.is_empty();
             *self.coverage.states.entry(crash.name().to_owned()).or_default() += 1;
             let told = if state.is_kill() { Crash::Kill } else { Crash::PowerLoss };
-            let recorder = self.install(folder.clone(), Some((told.name(), state.input())), made)?;
+            let recorder = self.install(folder.clone(), Some((told.name(), state.input())), kernel)?;
             self.doing = Doing::Verify(state, folder);
             return Ok((Step::Verify(Trial { crash, words, is_early }), Some(recorder)));
         }

@@ -49,7 +49,7 @@ fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
         fs::write(&path, [b'.'; 600]).unwrap();
         Arc::new(File::options().read(true).write(true).open(path).unwrap())
     });
-    let (base, inodes) = Folder::read(dir.path()).unwrap();
+    let (base, inodes) = Folder::read(dir.path(), None).unwrap();
     let mut recorder = Recorder::new(dir.path(), base, inodes);
     for (number, call) in (1..).zip(calls) {
         recorder.catch_up(false).unwrap();
@@ -75,11 +75,11 @@ fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
             }
         }
     }
-    let tape = recorder.finish().unwrap();
+    let tape = recorder.finish(None).unwrap();
     assert_eq!(tape.events.len(), calls.len());
     let state = |(point, pattern): (usize, patterns::Pattern)| {
         assert!(!pattern.words(&tape, point).is_empty());
-        pattern.cut(&tape, point, SECTOR as u64).apply(&tape).0.store(copy.path(), |_| {}).unwrap();
+        pattern.cut(&tape, point, SECTOR as u64).apply(&tape).0.store(copy.path(), None).unwrap();
         (point, contents(copy.path()))
     };
     patterns::of(&tape, SECTOR as u64, &mut Random::new(1)).into_iter().map(state).collect()
@@ -180,6 +180,7 @@ fn the_usual_mistakes_have_their_states() {
     assert!(!has(&[write(0, SECTOR, 8), flush(0), write(0, 0, 8), flush(0)], &pointer_first));
     let (torn, torn_within) = (|a: &[u8]| a[0] != a[599], |a: &[u8]| a[0] != a[255]);
     assert!(has(&[write(0, 0, 600)], &torn) && !has(&[write(0, 0, 600)], &torn_within));
+    assert!(has(&[write(0, 0, 1100)], &|a| a.len() == 1100 && a[0] == a[1099] && a[0] != a[SECTOR]));
     let growth_lost = |a: &[u8]| a[0] != b'.' && a.len() == 600;
     assert!(has(&[Call::Resize { file: 0, size: 1400 }, write(0, 0, 8), flush(0)], &growth_lost));
     let empty = Call::Resize { file: 1, size: 0 };
@@ -190,9 +191,9 @@ fn the_usual_mistakes_have_their_states() {
 #[test]
 fn a_change_that_was_not_recorded_is_an_error() {
     let dir = tempfile::tempdir().unwrap();
-    let (base, inodes) = Folder::read(dir.path()).unwrap();
+    let (base, inodes) = Folder::read(dir.path(), None).unwrap();
     fs::write(dir.path().join("a"), "unseen").unwrap();
-    let error = Recorder::new(dir.path(), base, inodes).finish().unwrap_err();
+    let error = Recorder::new(dir.path(), base, inodes).finish(None).unwrap_err();
     assert!(error.to_string().contains("changed `a` in a way that squall cannot record"), "{error}");
 }
 
@@ -202,15 +203,15 @@ fn folders_move_with_their_contents_and_links_stay_links() {
     fs::create_dir_all(dir.path().join("old/deep")).unwrap();
     fs::write(dir.path().join("old/deep/file"), "x").unwrap();
     fs::hard_link(dir.path().join("old/deep/file"), dir.path().join("old-link")).unwrap();
-    let mut folder = Folder::read(dir.path()).unwrap().0;
+    let mut folder = Folder::read(dir.path(), None).unwrap().0;
     let moved = folder.take(Path::new("old"));
     folder.put(Path::new("new"), moved);
     assert_eq!(
         Vec::from_iter(folder.names.keys()),
         ["new", "new/deep", "new/deep/file", "old-link"].map(PathBuf::from).each_ref()
     );
-    assert_eq!(folder.store(copy.path(), |_| {}).unwrap().len(), 1);
-    assert_eq!(folder.difference(&Folder::read(copy.path()).unwrap().0), None);
+    assert_eq!(folder.store(copy.path(), None).unwrap().len(), 1);
+    assert_eq!(folder.difference(&Folder::read(copy.path(), None).unwrap().0), None);
 }
 
 #[test]

@@ -6,13 +6,11 @@ use std::process::Command;
 
 use squall_cluster::crash_states::{Outcome, Search, Step};
 use squall_simulated_kernel::Kernel;
-use squall_simulated_kernel::files::Origin;
 
 use super::Disks;
 use super::node::NodeDisk;
 use crate::Start;
 use crate::crash::Explorer;
-use crate::root::key;
 use crate::start::outside;
 
 impl Disks {
@@ -30,7 +28,7 @@ impl Disks {
         kernel: &mut Kernel,
     ) -> io::Result<Step> {
         let mut disk = NodeDisk::new(&outside(folder, &self.run), search.seed, self.now(kernel))?;
-        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run)?;
+        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run, kernel)?;
         (disk.recorder, self.explorer) = (Some(recorder), Some((node, explorer)));
         self.nodes.insert(node, disk);
         kernel.disks |= 1 << node;
@@ -44,9 +42,7 @@ impl Disks {
         let disk = self.nodes.get_mut(&node).ok_or_else(none)?;
         let recorder = disk.recorder.take().ok_or_else(none)?;
         disk.forget()?;
-        let now = kernel.file_time();
-        let mut made = |about: &_| _ = kernel.fs.inodes.create(key(about), Origin::Run, None, now);
-        let (step, recorder) = explorer.next(outcome, recorder, &mut made)?;
+        let (step, recorder) = explorer.next(outcome, recorder, kernel)?;
         (self.explorer, disk.recorder) = (recorder.is_some().then_some((node, explorer)), recorder);
         Ok(step)
     }

@@ -86,8 +86,14 @@ impl Disks {
     }
 
     /// The running program is about to write or flush. Returns what [`Kernel::at_disk`] wants.
-    pub fn touched(&mut self, kernel: &Kernel) -> io::Result<i64> {
-        self.change(kernel, &kernel.touched, [Path::new(""); 2])
+    pub fn touched(&mut self, kernel: &mut Kernel) -> io::Result<i64> {
+        let touched = kernel.touched;
+        let change = |disk: &mut NodeDisk, by: &Caller, now| {
+            Ok((disk.touched(&touched, by, now)?, disk.shortened.take()))
+        };
+        let (answer, shortened) = self.with_disk(kernel, [Path::new(""); 2], change)?;
+        kernel.touched.len = shortened.unwrap_or(touched.len);
+        Ok(answer)
     }
 
     /// As [`Disks::touched`], for a call with these paths of the machine.

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use squall_cluster::{
     Discarded, DiskCall, DiskDecision, DiskRules, PowerLoss, Random, Undo, UndoMark, exchange,
 };
-use squall_simulated_kernel::disk::{DONE, Touch, Touched};
+use squall_simulated_kernel::disk::{DONE, SHORTENS, Touch, Touched};
 use squall_simulated_kernel::{NEVER, errno};
 
 use super::lost::{Before, FileLoss};
@@ -89,6 +89,8 @@ pub(super) struct NodeDisk {
     pub rules: DiskRules,
     /// Present while crash states are searched.
     pub recorder: Option<Recorder>,
+    /// How many bytes the call at hand may write, if not all. Whoever has told of the call takes it.
+    pub shortened: Option<u64>,
 }
 
 impl NodeDisk {
@@ -96,7 +98,7 @@ impl NodeDisk {
         let root = folder.canonicalize()?;
         let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
-        Ok(NodeDisk { root, names, files, flushes, searched: now, rules, recorder: None })
+        Ok(NodeDisk { root, names, files, flushes, searched: now, rules, recorder: None, shortened: None })
     }
 
     pub fn files(&self) -> impl Iterator<Item = &File> {
@@ -118,7 +120,16 @@ impl NodeDisk {
             flush.files = flush.files.iter().filter_map(renamed).collect();
         }
         let (root, names, rules) = (self.root.clone(), self.names.clone(), self.rules.clone());
-        Ok(NodeDisk { root, names, files, flushes, searched: self.searched, rules, recorder: None })
+        Ok(NodeDisk {
+            root,
+            names,
+            files,
+            flushes,
+            searched: self.searched,
+            rules,
+            recorder: None,
+            shortened: None,
+        })
     }
 
     /// A program is about to change something. Returns what [`squall_simulated_kernel::Kernel::at_disk`] wants.
@@ -205,7 +216,15 @@ impl NodeDisk {
         let Some((link, path, metadata)) = self.described(touched.at[0], by)? else { return Ok(0) };
         let offset = if touched.offset == NEVER { metadata.len() } else { touched.offset };
         let grows = offset.saturating_add(touched.len) > metadata.len();
-        let decision = self.decide(DiskCall::Write, &path, touched.len, grows, now);
+        let fitting = (touched.len / 2).max(metadata.len().saturating_sub(offset));
+        let can_fit = touched.at[1] == SHORTENS
+            && fitting > 0
+            && self.recorder.as_ref().is_some_and(Recorder::has_some_room);
+        let mut decision = self.decide(DiskCall::Write, &path, touched.len, grows, now);
+        if can_fit && decision.refuse.take().is_some() {
+            self.shortened = Some(fitting);
+        }
+        let touched = &Touched { len: self.shortened.unwrap_or(touched.len), ..*touched };
         if decision.refuse.is_none() && metadata.is_file() {
             self.rules.counts.writes.add(1);
             self.rules.counts.written_bytes.add(touched.len);

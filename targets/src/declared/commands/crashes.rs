@@ -28,6 +28,8 @@ const REST: Duration = Duration::from_millis(100);
 
 const BLIND: &str = "`verify` passes although all is gone that `write` has stored, so it would not notice a loss. Let it compare \
     the store with the lines on its standard input, or say `may_lose` if the store promises less";
+const AGAIN: &str =
+    "what it had left itself. If it is meant to change the contents, leave `second-crash` out of `crashes`";
 const LATE: &str = "`write` printed all its lines after its last change, so `verify` never learned what was acknowledged before a \
     crash. Let `write` flush its standard output after each line";
 
@@ -92,14 +94,32 @@ impl<'a> Crashes<'a> {
         execution.ok_or(Error::Interrupted)
     }
 
-    /// Runs a command whose failure is a mistake of the test.
-    async fn must_pass(&self, command: &TestCommand, node: usize, when: &str) -> Result<Outcome, Error> {
-        let Execution { ended, how, output, .. } = self.run(command, node).await?;
+    /// Runs the writer undisturbed. If it fails, there is nothing to test.
+    async fn record(&self, node: usize) -> Result<Outcome, Error> {
+        let Execution { ended, how, output, .. } = self.run(&self.write, node).await?;
         let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
         match ended {
             Ended::Passed => Ok(Outcome::Passed),
-            _ => Err(Error::Target(format!("`{}` failed {when}: {how}{output}", command.name))),
+            _ => {
+                Err(Error::Target(format!("`write` failed although nothing had disturbed it: {how}{output}")))
+            }
         }
+    }
+
+    /// Runs the verifier on files that no crash has touched. `on` says which.
+    async fn verify_intact(&self, node: usize, on: &str) -> Result<Outcome, Error> {
+        let Execution { ended, how, output, invoked } = self.run(&self.verify, node).await?;
+        if ended == Ended::Passed {
+            return Ok(Outcome::Passed);
+        }
+        self.properties.record_failed_command(
+            VERIFIED,
+            "verify without a crash",
+            &format!("{how}, on {on}"),
+            &output,
+            invoked.as_ref(),
+        );
+        Ok(Outcome::Failed(None))
     }
 
     /// Runs the verifier on a state. Only the first failure with each symptom is explained.
@@ -122,14 +142,14 @@ impl<'a> Crashes<'a> {
         let name = name
             .filter(|name| names.contains(name) || names.len() < SYMPTOMS_MAX)
             .unwrap_or_else(|| FURTHER.to_owned());
-        let folder = names.insert(name.clone()).then(|| format!("crashes/{}", names.len()));
-        let details = folder.as_ref().map(|folder| {
-            format!("{}. {}. The run's folder `{folder}` has this state", execution.how, trial.words)
-        });
-        let (output, invoked) =
-            if folder.is_some() { (&*execution.output, execution.invoked.as_ref()) } else { ("", None) };
-        self.properties.record_failed_command(VERIFIED, &name, &details.unwrap_or_default(), output, invoked);
-        Ok(Outcome::Failed(folder))
+        if !names.insert(name.clone()) {
+            return Ok(Outcome::Failed(None));
+        }
+        let (Execution { how, output, invoked, .. }, folder) =
+            (execution, format!("crashes/{}", names.len()));
+        let details = format!("{how}. {}. The run's folder `{folder}` has this state", trial.words);
+        self.properties.record_failed_command(VERIFIED, &name, &details, &output, invoked.as_ref());
+        Ok(Outcome::Failed(Some(folder)))
     }
 
     fn report(&self, coverage: &Coverage, is_blind: bool) {
@@ -140,6 +160,9 @@ impl<'a> Crashes<'a> {
             .filter_map(|crash| Some(format!("{} {}", coverage.states.get(crash.name())?, crash.name())));
         let extent = match untried {
             0 => "all that squall lists".to_owned(),
+            _ if kinds_covered == kinds => {
+                format!("some of each kind, with up to {untried} more left untried")
+            }
             _ => format!("{kinds_covered} of {kinds} kinds, with up to {untried} more left untried"),
         };
         let text = format!(
@@ -152,10 +175,14 @@ impl<'a> Crashes<'a> {
                 Some(LATE.to_owned())
             }
             () if failed == 0 && kinds_covered < kinds => Some(format!(
-                "{states} states covered only {kinds_covered} of {kinds} kinds; raise `states` of `test`, or let `write` do less"
+                "after {states} states, {} of {kinds} kinds were still untried; raise `states` of `test`, or let `write` do less",
+                kinds - kinds_covered
             )),
             () => None,
         };
+        if failed > 0 && states > 0 {
+            self.properties.warn(format!("{failed} failed among {text}"));
+        }
         if self.may_lose.is_some_and(|may| may.within.is_some()) {
             self.properties.warn(format!("{UNTESTED}the age in `may_lose`, because crash states have no time; `verify` decides what may be lost"));
         }
@@ -179,7 +206,7 @@ impl TestCommands for Crashes<'_> {
         let mut has_hung = false;
         loop {
             let outcome = match step {
-                Step::Write => self.must_pass(&self.write, node, "although nothing had disturbed it").await?,
+                Step::Write => self.record(node).await?,
                 Step::WriteAndFail => {
                     let execution =
                         self.run(&TestCommand { kind: Kind::Control, ..self.write.clone() }, node).await?;
@@ -189,13 +216,8 @@ impl TestCommands for Crashes<'_> {
                     }
                     Outcome::Passed
                 }
-                Step::VerifyIntact => {
-                    self.must_pass(&self.verify, node, "on what `write` left, without any crash").await?
-                }
-                Step::VerifyAgain => {
-                    let when = "on what it had left itself, without any crash; let it keep the contents, or leave `second-crash` out of `crashes`";
-                    self.must_pass(&self.verify, node, when).await?
-                }
+                Step::VerifyIntact => self.verify_intact(node, "what `write` left at its end").await?,
+                Step::VerifyAgain => self.verify_intact(node, AGAIN).await?,
                 Step::VerifyNothing => {
                     is_blind = self.run(&control, node).await?.ended == Ended::Passed;
                     Outcome::Passed

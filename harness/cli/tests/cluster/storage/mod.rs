@@ -77,6 +77,9 @@ fn each_mistake_has_its_crash() {
         ("mapped-unflushed", "crashes: [kill, power-loss]", &["What was not flushed is lost"]),
         ("repairs", "", &["Then `verify` was killed"]),
         ("ignores-errors", "", &["failed with E"]),
+        ("ignores-short-writes", "", &["failed with ENOSPC"]),
+        ("retries-flushes", "", &["A flush of `new`"]),
+        ("executable", "", &[]),
     ] {
         let (done, dir) = crashed(&program, way, keys);
         assert_eq!(done.code, Some(crashes.len() as i32), "{way}: {}", done.stderr);
@@ -123,7 +126,7 @@ fn weak_tests_have_no_verdict() {
     expect(crashed(&program, "buffers", "crashes: kill"), 2, "flush its standard output");
     expect(crashed(&program, "sound", "states: 3"), 2, "raise `states`");
     expect(judged("test: {write: 'echo 1 > /tmp/db', verify: 'true'}", &[]), 255, "changed nothing");
-    expect(judged("test: {write: 'echo 1 > db', verify: 'false'}", &[]), 255, "without any crash");
+    expect(judged("test: {write: 'echo 1 > db', verify: 'false'}", &[]), 1, "without a crash");
     expect(judged("test: {write: 'true'}", &[]), 254, "need both");
     expect(
         judged("test: {write: 'true', verify: 'true'}", &["--provider", "local"]),

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static const char *way;
@@ -12,7 +13,9 @@ static int is(const char *name) { return !strcmp(way, name); }
 
 static int replace(int size) {
     int file = open("new", O_WRONLY | O_CREAT | O_TRUNC, 0644), folder = open(".", O_RDONLY);
-    if (file < 0 || (write(file, bytes, size) != size && !is("ignores-errors")) || fsync(file)) return 1;
+    int written = write(file, bytes, size), is_content = is("ignores-errors") || (is("ignores-short-writes") && written > 0);
+    if (file < 0 || (written != size && !is_content) || fchmod(file, 0755)) return 1;
+    if (fsync(file) && (!is("retries-flushes") || fsync(file))) return 1;
     return rename("new", "db") || (!is("forgets-folder") && fsync(folder));
 }
 
@@ -38,6 +41,7 @@ int main(int argc, char **argv) {
     while (!is("blind") && scanf("%d", &acknowledged) == 1) {}
     int file = open("db", O_RDONLY);
     if (file >= 0 && (read(file, bytes, size) != size || memcmp(bytes, bytes + 1, size - 1))) return puts("damaged"), 1;
+    if (is("executable") && file >= 0 && access("db", X_OK)) return puts("the mode is lost"), 1;
     if (bytes[0] < acknowledged) return printf("%d of %d\n", bytes[0], acknowledged), 1;
     return is("repairs") && file >= 0 && write(open("db", O_WRONLY | O_TRUNC), bytes, size) != size;
 }

@@ -156,6 +156,14 @@ impl<'a> Space<'a> {
         Ok(format!("{:016x}", mix(0, all.to_string().as_bytes())))
     }
 
+    /// Whether its runs try crash states. They name their failing state, and have nothing to shrink.
+    pub fn tries_crash_states(&self) -> bool {
+        let made = |target: &Support| self.registry.make_target(&target.target.name, &target.target.options);
+        self.targets
+            .iter()
+            .all(|target| made(target).is_ok_and(|it| squall_engine::described::tries_crash_states(&*it)))
+    }
+
     pub fn provider(&self) -> Arc<dyn Provider> {
         self.provider.clone()
     }

@@ -8,7 +8,7 @@ use squall_cluster::{DiskCall, Random};
 
 use crate::crash::patterns::{self, Pattern};
 use crate::crash::recorder::{Call, Failure};
-use crate::crash::tape::{Tape, quoted};
+use crate::crash::tape::{Event, Tape, quoted};
 
 /// So many calls of each kind are made to fail. Each costs a whole run of the writer.
 const FAILURES: u64 = 3;
@@ -88,6 +88,19 @@ impl State {
         }
     }
 
+    /// All that had happened, one step in each line.
+    pub fn steps(&self) -> String {
+        let (before, command) = match &self.origin.cause {
+            Some(Cause::Recovery(first)) => (first.steps(), "verify"),
+            _ => (String::new(), "write"),
+        };
+        let step = |(number, event): (usize, &Event)| {
+            let state = if event.durable_from > self.point { " (not flushed)" } else { "" };
+            format!("{command} {number}: {}{state}\n", event.words())
+        };
+        before + &(1..).zip(&self.origin.tape.events[..self.point]).map(step).collect::<String>()
+    }
+
     pub fn words(&self) -> String {
         let tape = &self.origin.tape;
         let (point, steps, left) = (self.point, tape.events.len(), self.pattern.words(tape, self.point));
@@ -127,12 +140,13 @@ type Kind = (Crash, u8, [Option<String>; 3], bool);
 pub(super) struct Queue {
     sector: u64,
     random: Random,
-    /// By round, which is the number of earlier tasks of the same kind; then plain ones first; then by arrival.
-    tasks: BTreeMap<(u64, Crash, u8, u64), (Arc<Kind>, Task)>,
+    /// By round, which is the number of earlier tasks of the same kind, and by turn within that.
+    tasks: BTreeMap<(u64, u64, Crash), (Arc<Kind>, Task)>,
     /// Tasks that finish a round's task, and come before all others.
     urgent: Vec<Task>,
     counts: BTreeMap<Kind, u64>,
-    added: u64,
+    /// The latest turn of each crash in each round.
+    turns: BTreeMap<(u64, Crash), u64>,
     /// The kind of the latest task, how many of each kind have failed, and how many tasks were dropped for that.
     latest: Option<Arc<Kind>>,
     failed: BTreeMap<Arc<Kind>, u32>,
@@ -147,7 +161,7 @@ impl Queue {
             tasks: BTreeMap::new(),
             urgent: Vec::new(),
             counts: BTreeMap::new(),
-            added: 0,
+            turns: BTreeMap::new(),
             latest: None,
             failed: BTreeMap::new(),
             dropped: 0,
@@ -156,14 +170,20 @@ impl Queue {
 
     /// Adds tasks in a random order, so that a search which is cut short has not only seen the beginning.
     fn add(&mut self, mut tasks: Vec<(Kind, Task)>, rounds: u64) {
+        let mut ranked = Vec::new();
         while !tasks.is_empty() {
             let (kind, task) = tasks.swap_remove(self.random.below(tasks.len() as u64) as usize);
-            let (crash, pattern) = (kind.0, kind.1);
             let round = self.counts.entry(kind.clone()).or_default();
-            if *round < rounds {
-                self.tasks.insert((*round, crash, pattern, self.added), (Arc::new(kind), task));
-                (*round, self.added) = (*round + 1, self.added + 1);
-            }
+            ranked.push((*round, kind, task));
+            *round += 1;
+        }
+        ranked.sort_by_key(|(_, kind, _)| kind.1);
+        // Crashes take turns, so that a short search has some of each. The involved ones wait longer, because a symptom is
+        // explained by the first state that shows it.
+        for (round, kind, task) in ranked.into_iter().filter(|(round, ..)| *round < rounds) {
+            let turn = self.turns.entry((round, kind.0)).or_default();
+            *turn += if kind.0 < Crash::SecondCrash { 1 } else { 4 };
+            self.tasks.insert((round, *turn, kind.0), (Arc::new(kind), task));
         }
     }
 
@@ -238,6 +258,6 @@ impl Queue {
 
     /// The kinds of which nothing was tried yet.
     pub fn kinds_left(&self) -> u64 {
-        self.tasks.range(..(1, Crash::Kill, 0, 0)).count() as u64 + u64::from(!self.urgent.is_empty())
+        self.tasks.range(..(1, 0, Crash::Kill)).count() as u64 + u64::from(!self.urgent.is_empty())
     }
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 use squall_checkers::run::Coverage;
-use squall_checkers::run::{Counts, CrashStates, seconds, windows};
+use squall_checkers::run::{Counts, CrashStates, Invariants, seconds, windows};
 use squall_checkers::{Anomaly, Valid, Verdict};
 use squall_history::{History, SCHEMA_VERSION, Skipped};
 
@@ -46,7 +46,7 @@ pub struct Facts {
 const SENTENCE: usize = 600;
 /// What a run without a client and without test commands shows.
 const ONLY_HEALTH: &str =
-    "checked only that no program crashes and that every node becomes ready again; no operation was tested";
+    "that no program crashes and that every node becomes ready again; no operation was tested";
 /// The name of the check that is about liveness.
 const RECOVERY: &str = "recovery";
 /// The anomaly that the recovery check reports.
@@ -252,7 +252,8 @@ fn reason(
         let n = count(history.len() as u64);
         parts.push(match told.is_empty() {
             true if history.run.as_ref().is_some_and(|run| run.workload == "health") => {
-                ONLY_HEALTH.to_owned()
+                let also = if Invariants::fits(history) { " the invariants of `state`," } else { "" };
+                format!("checked only{also} {ONLY_HEALTH}")
             }
             true => match safety
                 .iter()

@@ -19,7 +19,8 @@ const NAME: &str = "invariants";
 /// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
-/// `unknown` if an announced source gave nothing, or lacked one of its `fields`. Figure: `states`.
+/// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields`, gave one that
+/// is `unreadable`, or never gave two nodes' digests for one index. Figure: `states`.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Invariants;
@@ -152,6 +153,15 @@ impl<'a> Found<'a> {
     }
 }
 
+fn share_an_index(states: &[&Note]) -> bool {
+    let mut firsts = BTreeMap::new();
+    states.iter().any(|note| {
+        number(note, "applied").is_some_and(|index| {
+            *firsts.entry((text(note, "group"), index)).or_insert(node(note)) != node(note)
+        })
+    })
+}
+
 /// What announced sources have not given.
 fn gaps(history: &History) -> BTreeSet<String> {
     let of = |kind: &'static str| history.notes.iter().filter(move |note| note.kind == kind);
@@ -167,16 +177,36 @@ fn gaps(history: &History) -> BTreeSet<String> {
             .filter_map(Json::as_str);
         let lacking: Vec<&str> =
             fields.filter(|field| !seen().any(|note| note.data.contains_key(*field))).collect();
-        let why = of(Invariants::SILENT).rfind(|note| text(note, "source") == source);
-        let why = why.map_or_else(String::new, |note| format!(": {}", note.text));
-        match (seen().next(), &lacking[..]) {
-            (None, _) => Some(format!("{source} never gave a state{why}")),
-            (_, []) => None,
-            (_, ["leads"]) => Some(format!(
-                "{source} never showed a leader; its `role` must be `leader`, `primary`, `master` or `true`"
-            )),
-            _ => Some(format!("{source} never gave `{}`", lacking.join("`, `"))),
+        let silent = || of(Invariants::SILENT).filter(|note| text(note, "source") == source);
+        if let Some(note) = seen().find(|note| note.data.contains_key("unreadable")) {
+            return Some(format!("in {source} on {}, {}", who(note), text(note, "unreadable")));
         }
+        match (seen().next(), &lacking[..]) {
+            (None, _) => {
+                let why = silent().next_back().map_or_else(String::new, |note| format!(": {}", note.text));
+                return Some(format!("{source} never gave a state{why}"));
+            }
+            (_, []) => {}
+            (_, ["leads"]) => {
+                return Some(format!(
+                    "{source} never showed a leader; its `role` must be `leader`, `primary`, `master` or `true`"
+                ));
+            }
+            _ => return Some(format!("{source} never gave `{}`", lacking.join("`, `"))),
+        }
+        let is_unseen =
+            |note: &&Note| note.data.contains_key("running") && seen().all(|it| it.node != note.node);
+        if let Some(note) = silent().find(is_unseen) {
+            return Some(format!("{source} never gave a state of {}: {}", node(note), note.text));
+        }
+        let has_peers =
+            of(Invariants::SOURCE).any(|it| text(it, "source") == source && it.node != announced.node);
+        let digests: Vec<&Note> = seen().filter(|note| note.data.contains_key("digest")).collect();
+        (has_peers && !digests.is_empty() && !share_an_index(&digests)).then(|| {
+            format!(
+                "{source} never gave the digests of two nodes at one `applied` index, so none were compared"
+            )
+        })
     };
     of(Invariants::SOURCE).filter_map(gap).collect()
 }
@@ -319,6 +349,24 @@ mod tests {
         };
         assert_eq!(valid(announced()), Valid::Unknown);
         assert_eq!(valid(with(announced(), "term")), Valid::Unknown);
-        assert_eq!(valid(with(with(announced(), "term"), "commit")), Valid::Yes);
+        let whole = || with(with(announced(), "term"), "commit");
+        assert_eq!(valid(whole()), Valid::Yes);
+        assert_eq!(valid(with(whole(), "unreadable")), Valid::Unknown);
+        let failed = |node| {
+            whole().note(2, Invariants::SILENT, Some(node), &[source.clone(), ("running", json!(true))])
+        };
+        assert_eq!([valid(failed("n1")), valid(failed("n2"))], [Valid::Yes, Valid::Unknown]);
+        let digests = |indexes: [u64; 2]| {
+            ["n1", "n2"].into_iter().zip(indexes).fold(Script::new(), |script, (node, index)| {
+                let state = [source.clone(), ("applied", json!(index)), ("digest", json!("a"))];
+                script.note(0, Invariants::SOURCE, Some(node), &state[..1]).note(
+                    0,
+                    Invariants::STATE,
+                    Some(node),
+                    &state,
+                )
+            })
+        };
+        assert_eq!([valid(digests([4, 4])), valid(digests([4, 5]))], [Valid::Yes, Valid::Unknown]);
     }
 }

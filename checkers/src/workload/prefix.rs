@@ -25,7 +25,8 @@ const CRASHES: [&str; 4] = ["power-loss", "torn-write", "failpoint-power-loss", 
 
 /// The check `prefix`, of `read` and of `write` with unique values. An operation that overlaps a crash counts as unanswered.
 ///
-/// Figures: `crashes`, and `kept`, the number of times that a key was seen to keep a written value through one.
+/// Figures: `crashes`, and `kept`, the number of times that a key was seen to keep a written value through one. If there were
+/// crashes and nothing was kept, the verdict is unknown.
 #[derive(Clone, Copy, Debug, Default)]
 #[non_exhaustive]
 pub struct Prefix;
@@ -170,8 +171,10 @@ impl<'a> Moment<'a> {
         }
         let at = |time: Time| format!("{:.3} s", seconds(time as u64));
         let by = until.op.unwrap_or(lost.read);
-        let (when, replaced) =
-            (at(crash.at), format!("{}, which was replaced by {} (#{by})", lost.words(), at(until.time)));
+        let (when, replaced) = (
+            at(crash.at),
+            format!("{}, although #{by} had replaced that before {}", lost.words(), at(until.time)),
+        );
         if let Some((from, kept)) = self.from.filter(|(from, _)| from.time > until.time) {
             let since = from.op.unwrap_or(kept.read);
             let text = format!(
@@ -294,7 +297,8 @@ fn linearize(key: &Value, zones: &mut [Zone<'_>], found: &mut Findings) {
             let (shown, by) = (old.last_start.op.unwrap_or(0), zone.first_end.op.unwrap_or(0));
             let (key, old, new) = (brief(key), brief(old.value), brief(zone.value));
             let text = format!(
-                "Key {key} had {old} in #{shown}, although {new} had replaced that in #{by}, and no crash lay between."
+                "Key {key} had {old} in #{shown}, although {new} had replaced that in #{by}, and no crash that may lose \
+                 writes lay between."
             );
             found.add("stale-read", || (text, ops.iter().filter_map(|bound| bound.op).collect()));
             return;
@@ -333,8 +337,19 @@ impl Check for Prefix {
             }
             moments.into_iter().zip(&crashes).for_each(|(moment, crash)| moment.judge(crash, found));
             if !crashes.is_empty() && survivors == 0 {
+                found.undecided(|| {
+                    "no write survived a crash, so this run cannot show that the store keeps any; leave it more \
+                     time between crashes"
+                        .to_owned()
+                });
+            }
+            let begins = [0].into_iter().chain(crashes.iter().map(|crash| crash.at));
+            let had_to_keep = crashes.iter().zip(begins).any(|(crash, begin)| crash.earliest > begin);
+            if !had_to_keep && crashes.iter().any(|crash| crash.within < u64::MAX) {
                 found.warn(
-                    "no write survived a crash, so this run cannot show that the store keeps any".to_owned(),
+                    "the age in `may_lose` was not tested: before no crash had the store worked that long without \
+                     another fault"
+                        .to_owned(),
                 );
             }
             found.figure("crashes", crashes.len());

@@ -54,8 +54,11 @@ pub struct Search {
 pub enum Step {
     /// The writer, undisturbed. It must pass.
     Write,
-    /// The writer, of whose calls some fail. It may end in any way.
-    WriteAndFail,
+    /// The writer, of whose calls some fail. It may end in any way, and wait for space on a full disk.
+    WriteAndFail {
+        is_full: bool,
+        words: String,
+    },
     /// The verifier, on what the writer left. It must pass.
     VerifyIntact,
     /// The verifier, on what it has left itself. It must pass.

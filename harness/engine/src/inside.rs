@@ -34,12 +34,14 @@ pub struct State {
     /// The index of which `digest` is the state.
     pub applied: Option<u64>,
     pub digest: Option<String>,
+    /// Why one of its fields could not be read.
+    pub unreadable: Option<String>,
 }
 
 impl State {
     /// Whether this later state could be left out without hiding much.
     fn is_progress_from(&self, before: &State) -> bool {
-        (self.term, self.leads, &self.digest) == (before.term, before.leads, &None)
+        (self.term, self.leads, &self.digest, &self.unreadable) == (before.term, before.leads, &None, &None)
             && self.commit >= before.commit
             && self.last >= before.last
     }
@@ -77,7 +79,7 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
         source,
         life: None,
         latest: BTreeMap::new(),
-        has_spoken: false,
+        told: Told::Nothing,
     })
 }
 
@@ -110,6 +112,16 @@ struct Latest {
     is_logged: bool,
 }
 
+/// What a watcher has logged so far.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Told {
+    Nothing,
+    Failure,
+    /// A spare node has no state to give, but one that runs has.
+    FailureWhileRunning,
+    State,
+}
+
 struct Watcher {
     deployment: Arc<Deployment>,
     node: usize,
@@ -118,8 +130,7 @@ struct Watcher {
     /// The node's life before the last look.
     life: Option<u64>,
     latest: BTreeMap<String, Latest>,
-    /// Whether it has logged a state, or why there is none.
-    has_spoken: bool,
+    told: Told,
 }
 
 impl Watcher {
@@ -145,10 +156,14 @@ impl Watcher {
                 let life = before.filter(|_| before == self.life());
                 states.into_iter().for_each(|state| self.take(state, life));
             }
-            Err(why) if !std::mem::replace(&mut self.has_spoken, true) => {
-                self.note(Invariants::SILENT, why.to_string(), json!({}))
+            Err(why) => {
+                let running = now.filter(|_| before == now).map(|_| true);
+                let told = if running.is_some() { Told::FailureWhileRunning } else { Told::Failure };
+                if told > self.told {
+                    self.told = told;
+                    self.note(Invariants::SILENT, why.to_string(), json!({ "running": running }));
+                }
             }
-            Err(_) => {}
         }
     }
 
@@ -170,7 +185,7 @@ impl Watcher {
                 unlogged.iter().chain([&new]).for_each(|latest| self.log(latest));
             }
         }
-        self.has_spoken = true;
+        self.told = Told::State;
         self.latest.insert(new.state.group.clone(), new);
     }
 

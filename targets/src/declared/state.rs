@@ -104,38 +104,35 @@ impl StateOf {
 }
 
 /// A state from the texts of its fields.
-fn state(field: impl Fn(&str) -> Option<String>) -> Result<State, String> {
-    let number = |name: &str| {
-        let parse = |text: String| match text.trim().parse::<i128>() {
-            // Logs that count from 0 report -1 while they are empty.
-            Ok(number) => Ok(u64::try_from(number).unwrap_or(0)),
-            Err(_) => Err(format!("`{name}` must be a whole number, not `{}`", one_line(&text))),
-        };
-        field(name).map(parse).transpose()
-    };
-    Ok(State {
-        group: field("group").unwrap_or_default(),
-        term: number("term")?,
-        leads: field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true),
-        commit: number("commit")?,
-        last: number("last")?,
-        applied: number("applied")?,
-        digest: field("digest"),
-    })
+fn state(field: impl Fn(&str) -> Option<String>) -> State {
+    let field = |name: &str| field(name).filter(|text| !text.trim().is_empty());
+    let mut unreadable = None;
+    let [term, commit, last, applied] = ["term", "commit", "last", "applied"].map(|name| {
+        let text = field(name)?;
+        let number = text.trim().parse::<i128>().ok();
+        if number.is_none() {
+            unreadable = Some(format!("`{name}` must be a whole number, not `{}`", one_line(&text)));
+        }
+        // Logs that count from 0 report -1 while they are empty.
+        number.map(|number| u64::try_from(number).unwrap_or(0))
+    });
+    let leads = field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true);
+    let group = field("group").unwrap_or_default();
+    State { group, term, leads, commit, last, applied, digest: field("digest"), unreadable }
 }
 
-fn of_match(found: Captures<'_>) -> Result<State, String> {
+fn of_match(found: Captures<'_>) -> State {
     state(|name| Some(found.name(name)?.as_str().to_owned()))
 }
 
 fn of_json(text: &str, fields: &BTreeMap<String, String>) -> Result<State, String> {
     let json: Json =
         serde_json::from_str(text).map_err(|e| format!("the answer is no JSON ({e}): {}", one_line(text)))?;
-    state(|name| match json.pointer(&format!("/{}", fields.get(name)?.replace('.', "/")))? {
+    Ok(state(|name| match json.pointer(&format!("/{}", fields.get(name)?.replace('.', "/")))? {
         Json::Null => None,
         Json::String(text) => Some(text.clone()),
         other => Some(other.to_string()),
-    })
+    }))
 }
 
 /// The sources of a role, and how far each has read each log.
@@ -204,14 +201,14 @@ impl Part {
                 let text =
                     self.state.new_lines(source, folder).map_err(|e| Error::io("reading the logs", e))?;
                 let found = text.lines().filter_map(|line| regex.as_ref()?.captures(line));
-                return found.map(of_match).collect::<Result<_, _>>().map_err(Error::Target);
+                return Ok(found.map(of_match).collect());
             }
         };
         let states = match regex {
             Some(regex) if !regex.is_match(&text) => {
                 Err(format!("the pattern does not match: {}", one_line(&text)))
             }
-            Some(regex) => regex.captures_iter(&text).map(of_match).collect(),
+            Some(regex) => Ok(regex.captures_iter(&text).map(of_match).collect()),
             None => of_json(&text, &of.fields).map(|state| vec![state]),
         };
         states.map_err(Error::Target)
@@ -237,11 +234,15 @@ mod tests {
             Ok(expected)
         );
         assert!(
-            of_json(r#"{"raft": {"term": "x"}}"#, &fields).unwrap_err().contains("whole number, not `x`")
+            of_json(r#"{"raft": {"term": "x"}}"#, &fields)
+                .unwrap()
+                .unreadable
+                .unwrap()
+                .contains("whole number, not `x`")
         );
         let regex = logged(r"became (?P<role>\w+) at term (?P<term>\d+)").regex().unwrap().unwrap();
         let expected = State { term: Some(3), ..State::default() };
-        assert_eq!(of_match(regex.captures("n1 became follower at term 3").unwrap()), Ok(expected));
+        assert_eq!(of_match(regex.captures("n1 became follower at term 3").unwrap()), expected);
     }
 
     #[test]

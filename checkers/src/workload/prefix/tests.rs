@@ -170,5 +170,14 @@ fn a_tail_may_be_lost_but_no_hole_and_nothing_old() {
     assert_eq!(after(1, 0, Some(15)).kinds(), [""; 0]);
     assert_eq!(after(0, 0, Some(15)).kinds(), ["lost"]);
     assert_eq!(Case { paused: Some((15, 28)), ..after(0, 0, Some(15)) }.kinds(), [""; 0]);
+    let verdict = |case: Case| Prefix.check(&case.history(), &Budget::default());
+    assert_eq!(
+        [after(0, 0, None), after(1, 0, None)].map(|it| verdict(it).valid),
+        [Valid::Unknown, Valid::Yes]
+    );
+    assert_eq!(
+        [None, Some(15), Some(35)].map(|within| verdict(after(1, 2, within)).warnings.len()),
+        [0, 0, 1]
+    );
     assert_eq!(Case { crashes: Vec::new(), ..after(1, 0, None) }.kinds(), ["stale-read"]);
 }

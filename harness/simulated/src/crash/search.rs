@@ -246,8 +246,12 @@ impl Explorer {
                 Task::Verify(state) => state,
                 Task::Fail(failure) => {
                     let mut recorder = self.install(self.tape.base.clone(), None, kernel)?;
+                    let step = Step::WriteAndFail {
+                        is_full: failure.is_full,
+                        words: failure.words(failure.site.1.as_ref()),
+                    };
                     (recorder.failure, self.doing) = (Some(failure.clone()), Doing::WriteAndFail(failure));
-                    return Ok((Step::WriteAndFail, Some(recorder)));
+                    return Ok((step, Some(recorder)));
                 }
             };
             let tape = &state.origin.tape;

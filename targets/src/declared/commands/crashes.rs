@@ -27,7 +27,8 @@ const FURTHER: &str = "verify, further symptoms";
 const REST: Duration = Duration::from_millis(100);
 
 const BLIND: &str = "`verify` passes although all is gone that `write` has stored, so it would not notice a loss. Let it compare \
-    the store with the lines on its standard input, or say `may_lose` if the store promises less";
+    the store with the lines on its standard input, or say `may_lose` if the store promises less, with `by: kill` if it keeps \
+    writes in its own memory";
 const AGAIN: &str =
     "what it had left itself. If it is meant to change the contents, leave `second-crash` out of `crashes`";
 const LATE: &str = "`write` printed all its lines after its last change, so `verify` never learned what was acknowledged before a \
@@ -104,6 +105,27 @@ impl<'a> Crashes<'a> {
                 Err(Error::Target(format!("`write` failed although nothing had disturbed it: {how}{output}")))
             }
         }
+    }
+
+    /// Runs the writer while a call fails. Only the first hang after each kind of error is told.
+    async fn disturb(
+        &self,
+        node: usize,
+        is_full: bool,
+        words: &str,
+        hangs: &mut BTreeSet<bool>,
+    ) -> Result<Outcome, Error> {
+        let execution = self.run(&TestCommand { kind: Kind::Control, ..self.write.clone() }, node).await?;
+        if execution.ended == Ended::TimedOut && hangs.insert(is_full) {
+            let Execution { how, output, invoked, .. } = execution;
+            if is_full {
+                self.properties.warn(format!("`write` hung, perhaps waiting for space: {how}. {words}"));
+            } else {
+                let (name, details) = ("write after a disk error", format!("{how}. {words}"));
+                self.properties.record_failed_command(VERIFIED, name, &details, &output, invoked.as_ref());
+            }
+        }
+        Ok(Outcome::Passed)
     }
 
     /// Runs the verifier on files that no crash has touched. `on` says which.
@@ -203,18 +225,12 @@ impl TestCommands for Crashes<'_> {
         self.properties.note(Check::NAME, "records the changes of `write`".into(), Json::Null);
         let control = TestCommand { kind: Kind::Control, ..self.verify.clone() };
         let (mut step, mut names, mut is_blind) = (states.begin(self.search())?, BTreeSet::new(), false);
-        let mut has_hung = false;
+        let mut hangs = BTreeSet::new();
         loop {
             let outcome = match step {
                 Step::Write => self.record(node).await?,
-                Step::WriteAndFail => {
-                    let execution =
-                        self.run(&TestCommand { kind: Kind::Control, ..self.write.clone() }, node).await?;
-                    if execution.ended == Ended::TimedOut && !std::mem::replace(&mut has_hung, true) {
-                        self.properties
-                            .warn(format!("`write` hung after a disk error: {}", execution.summary()));
-                    }
-                    Outcome::Passed
+                Step::WriteAndFail { is_full, words } => {
+                    self.disturb(node, is_full, &words, &mut hangs).await?
                 }
                 Step::VerifyIntact => self.verify_intact(node, "what `write` left at its end").await?,
                 Step::VerifyAgain => self.verify_intact(node, AGAIN).await?,

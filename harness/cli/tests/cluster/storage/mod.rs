@@ -123,6 +123,7 @@ fn weak_tests_have_no_verdict() {
         );
     };
     expect(crashed(&program, "blind", "crashes: kill"), 2, "would not notice a loss");
+    expect(crashed(&program, "hangs", "crashes: disk-error"), 1, "`write after a disk error` failed");
     expect(crashed(&program, "buffers", "crashes: kill"), 2, "flush its standard output");
     expect(crashed(&program, "sound", "states: 3"), 2, "raise `states`");
     expect(judged("test: {write: 'echo 1 > /tmp/db', verify: 'true'}", &[]), 255, "changed nothing");
@@ -203,6 +204,8 @@ fn invariants_are_checked() {
         ("echo leader in 1".to_owned(), LOG, 1, Some("two-leaders")),
         ("sleep 1; echo follower in 5; echo leader in {id}".to_owned(), LOG, 1, Some("term-went-back")),
         ("echo nothing".to_owned(), LOG, 2, None),
+        ("echo term 1; echo term x".to_owned(), "{log: 'term (?P<term>.)'}", 2, None),
+        ("echo 1 > status{id}".to_owned(), "{command: [cat, status1], pattern: '(?P<term>1)'}", 2, None),
         (format!("{} 7 > status", STATUS.replace("\\1", "\\\\1")), PROBE, 0, None),
         (format!("{} {{id}} > status", STATUS.replace("\\1", "\\\\1")), PROBE, 1, Some("diverged-replicas")),
     ] {

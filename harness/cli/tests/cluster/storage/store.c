@@ -15,6 +15,7 @@ static int replace(int size) {
     int file = open("new", O_WRONLY | O_CREAT | O_TRUNC, 0644), folder = open(".", O_RDONLY);
     int written = write(file, bytes, size), is_content = is("ignores-errors") || (is("ignores-short-writes") && written > 0);
     if (file < 0 || (written != size && !is_content) || fchmod(file, 0755)) return 1;
+    while (is("hangs") && fsync(file)) pause();
     if (fsync(file) && (!is("retries-flushes") || fsync(file))) return 1;
     return rename("new", "db") || (!is("forgets-folder") && fsync(folder));
 }

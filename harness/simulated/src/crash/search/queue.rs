@@ -1,6 +1,7 @@
 //! The states and failures that are still to be tried, in the order of their turn.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 use std::sync::Arc;
 
 use squall_cluster::crash_states::Crash;
@@ -42,7 +43,14 @@ impl Origin {
     }
 
     pub fn failure(tape: Arc<Tape>, call: &Call, failure: &Failure) -> Origin {
-        let what = match call.call {
+        Origin { cause: Some(Cause::Failure(failure.words(&call.name))), ..Origin::first(tape) }
+    }
+}
+
+impl Failure {
+    /// What happens to the file of this name, for people.
+    pub(super) fn words(&self, name: &Path) -> String {
+        let what = match self.site.0 {
             DiskCall::Write => "A write to",
             DiskCall::Fsync | DiskCall::FsyncFolder => "A flush of",
             DiskCall::Truncate => "A resizing of",
@@ -50,10 +58,9 @@ impl Origin {
             DiskCall::Remove => "A removal of",
             DiskCall::Create | DiskCall::Open | DiskCall::Read => "The creation of",
         };
-        let error = if failure.is_full { "ENOSPC, and the disk stayed full" } else { "EIO" };
-        let (name, number) = (quoted(&call.name), failure.skipped + 1);
-        let words = format!("{what} {name} (number {number} of its kind) failed with {error}");
-        Origin { cause: Some(Cause::Failure(words)), ..Origin::first(tape) }
+        let error = if self.is_full { "ENOSPC, and the disk stayed full" } else { "EIO" };
+        let (name, number) = (quoted(name), self.skipped + 1);
+        format!("{what} {name} (number {number} of its kind) failed with {error}")
     }
 }
 

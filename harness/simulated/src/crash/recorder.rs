@@ -153,6 +153,13 @@ impl Recorder {
         self.inodes[&key]
     }
 
+    /// A file may be gone in the end, when the modes of all others are read.
+    fn keep_mode(&mut self, about: &Metadata) {
+        if let Some(id) = self.inodes.get(&(about.dev(), about.ino())).filter(|_| about.is_file()) {
+            self.tape.base.files[*id].mode = mode_of(about);
+        }
+    }
+
     /// Puts on the tape what has happened since the last call. With `all`, large mapped files are searched too.
     pub fn catch_up(&mut self, all: bool) -> io::Result<()> {
         match self.begun.take() {
@@ -277,6 +284,7 @@ impl Recorder {
     }
 
     pub fn renamed(&mut self, from: &Path, to: &Path, exchanges: bool) {
+        to.symlink_metadata().iter().for_each(|about| self.keep_mode(about));
         let to = self.relative(to);
         let change = if exchanges { Change::Exchange { with: to } } else { Change::Rename { to } };
         self.push(change, self.relative(from), self.printed);
@@ -284,6 +292,7 @@ impl Recorder {
 
     /// A thread begins to flush a file or folder, or without `about` the whole disk.
     pub fn flushes(&mut self, thread: u32, path: &Path, about: Option<&Metadata>, commits_journal: bool) {
+        about.iter().for_each(|about| self.keep_mode(about));
         let file = about
             .map(|about| self.inodes.get(&(about.dev(), about.ino())).copied().filter(|_| about.is_file()));
         self.flushes.insert(

@@ -23,6 +23,8 @@ use queue::{Origin, Queue, State, Task};
 const INPUT: &str = "printed.txt";
 /// So many recoveries that take the same steps get a second crash.
 const RECOVERIES: u32 = 2;
+/// The states that are tried after the latest new symptom. The verdict is settled by then, and someone waits for it.
+const PATIENCE: u64 = 500;
 
 /// The step that the engine is carrying out.
 #[derive(Debug)]
@@ -54,6 +56,8 @@ pub(crate) struct Explorer {
     recoveries: BTreeMap<(Vec<String>, bool), u32>,
     points: BTreeSet<usize>,
     coverage: Coverage,
+    /// The number of states at which the search ends.
+    end: u64,
 }
 
 impl Explorer {
@@ -67,6 +71,7 @@ impl Explorer {
         let (base, inodes) = Folder::read(root, Some(kernel))?;
         let explorer = Explorer {
             queue: Queue::new(search.sector, Random::new(search.seed)),
+            end: search.states,
             search,
             root: root.to_owned(),
             run: run.to_owned(),
@@ -232,6 +237,7 @@ impl Explorer {
             folder.store(&place.join("data"), None)?;
             fs::write(place.join(INPUT), state.input())?;
             fs::write(place.join("steps.txt"), state.steps())?;
+            self.end = self.search.states.min(self.coverage.states.values().sum::<u64>() + PATIENCE);
         }
         self.queue.fail_latest();
         self.coverage.failed += 1;
@@ -239,7 +245,7 @@ impl Explorer {
     }
 
     fn advance(&mut self, kernel: &mut Kernel) -> io::Result<(Step, Option<Recorder>)> {
-        while self.coverage.states.values().sum::<u64>() < self.search.states
+        while self.coverage.states.values().sum::<u64>() < self.end
             && let Some(task) = self.queue.pop()
         {
             let state = match task {

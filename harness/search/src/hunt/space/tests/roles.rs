@@ -39,7 +39,7 @@ async fn a_run_draws_a_role_and_then_trouble_within_it() {
         scenarios(&["db", "locks"]),
         ["crashes", "filled", "races", "random", "rotation", "takeovers", "tears"]
     );
-    assert_eq!(scenarios(&["app", "cache"]), ["crashes", "filled", "races", "random", "tears"]);
+    assert_eq!(scenarios(&["app", "cache"]), ["crashes", "races", "random", "tears"]);
     assert_eq!(scenarios(&["all"]), ["random"]);
     for Draw { plan, choices } in &draws {
         let role = choices["role"].as_str();

@@ -5,12 +5,15 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use squall_campaign::campaign::RunPlan;
 
-use super::space::Choices;
+use super::space::{Choices, special_settings};
 
 /// The highest probability of skipping a run. Another bug may need the same settings as one that was found.
 const SKIP_MAX: f64 = 0.85;
 /// The weight, in runs, of the assumption that a setting is no worse than the average.
 const PRIOR_RUNS: f64 = 3.0;
+/// The runs that a special scenario gets at its full share, and the probability of skipping it afterwards. It tries one
+/// mechanism dozens of times in each run, so it finds its bugs early, whereas the other scenarios need many coincidences.
+const SPECIAL_TURN: (u64, f64) = (6, 0.75);
 
 /// The number of runs, and of wasted runs, overall and for each setting.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -46,7 +49,11 @@ impl Steering {
             let rate = (wasted + usual * PRIOR_RUNS) / (runs as f64 + PRIOR_RUNS);
             (rate - usual) / (1.0 - usual)
         };
-        settings.iter().filter_map(|s| self.settings.get(s)).map(excess).fold(0.0, f64::max).min(SKIP_MAX)
+        let has_had_its_turn = special_settings()
+            .filter(|special| settings.contains(special))
+            .any(|special| self.settings.get(&special).is_some_and(|(runs, _)| *runs >= SPECIAL_TURN.0));
+        let least = if has_had_its_turn { SPECIAL_TURN.1 } else { 0.0 };
+        settings.iter().filter_map(|s| self.settings.get(s)).map(excess).fold(least, f64::max).min(SKIP_MAX)
     }
 }
 
@@ -64,5 +71,18 @@ mod tests {
         }
         assert_eq!(steering.skip_chance(&of("watch")), SKIP_MAX);
         assert!(steering.skip_chance(&of("register")) < 0.01 && steering.skip_chance(&of("lock")) < 0.01);
+    }
+
+    #[test]
+    fn a_special_scenario_gives_way_after_its_first_runs() {
+        let of = |scenario: &str| vec![format!("scenario={scenario}")];
+        let mut steering = Steering::default();
+        for _ in 0..SPECIAL_TURN.0 {
+            assert_eq!(steering.skip_chance(&of("tears")), 0.0);
+            steering.add(of("tears"), 0.0);
+            steering.add(of("rotation"), 0.0);
+        }
+        let chances = ["tears", "rotation", "dense"].map(|scenario| steering.skip_chance(&of(scenario)));
+        assert_eq!(chances, [SPECIAL_TURN.1, 0.0, 0.0]);
     }
 }

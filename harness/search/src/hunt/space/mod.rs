@@ -34,6 +34,7 @@ use super::features::mix;
 pub use dice::Choices;
 pub use faults::plain_form;
 pub use fixed::Fixed;
+pub use scenario::special_settings;
 use support::{Support, Wishes};
 
 /// The target whose nodes speak Maelstrom's protocol. It accepts any operation, although a node implements only one

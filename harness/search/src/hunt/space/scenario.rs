@@ -49,6 +49,14 @@ pub(super) enum Scenario {
     Filled,
 }
 
+/// The choices of the special scenarios, written as `NAME=VALUE`.
+pub fn special_settings() -> impl Iterator<Item = String> {
+    use Scenario::{Dense, Elections, Errors, Filled, Membership, Tears};
+    [Membership, Elections, Tears, Errors, Dense, Filled]
+        .into_iter()
+        .map(|it| format!("{}={it}", Scenario::CHOICE))
+}
+
 /// What a run's first workload needs of its scenario.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Load {

@@ -9,6 +9,8 @@ mod budget;
 mod check;
 pub mod consistency;
 pub mod etcd_report;
+#[doc(hidden)]
+pub mod internal;
 pub mod linear;
 pub mod models;
 pub mod run;

@@ -1,4 +1,4 @@
-"""A client of PostgreSQL with psycopg2: lists, kept as text, read and then overwritten.
+"""A client of PostgreSQL with psycopg2: lists, kept as text, and rows that predicates select.
 
 Whatever goes wrong before COMMIT was sent is `fail`, because nothing commits without it.
 After it, the errors 40001, 40P01 and 25006 are `fail`, because the server says that it
@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import os
 import select
+import time
 from typing import Any
 
 import psycopg2
@@ -20,6 +21,8 @@ ROLLED_BACK = {"40001", "40P01", "25006"}
 UPSERT = (
     "INSERT INTO lists VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
 )
+PUT = "INSERT INTO items VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
+SELECT = "SELECT ARRAY[k, v] FROM items WHERE k >= %s AND k < %s AND v %% %s = %s"
 
 
 def wait(db: extensions.connection) -> None:
@@ -65,9 +68,10 @@ def describe(error: Exception) -> str:
 @squall.setup
 def setup(postgres: Connection) -> None:
     postgres.query("CREATE TABLE lists (k text PRIMARY KEY, v text NOT NULL)")
+    postgres.query("CREATE TABLE items (k bigint PRIMARY KEY, v bigint NOT NULL)")
 
 
-def step(postgres: Connection, f: str, key: int, value: int | None) -> list[Any]:
+def on_list(postgres: Connection, f: str, key: int, value: int | None) -> list[Any]:
     rows = postgres.query("SELECT v FROM lists WHERE k = %s", str(key))
     if f == "append":
         postgres.query(UPSERT, str(key), ",".join([*rows, str(value)]))
@@ -75,11 +79,37 @@ def step(postgres: Connection, f: str, key: int, value: int | None) -> list[Any]
     return [f, key, [int(v) for v in rows[0].split(",")] if rows else None]
 
 
-@squall.handle("append.txn")
+def on_rows(postgres: Connection, f: str, what: Any, value: Any, locks: bool) -> Any:
+    """Does one step, and returns what it read or wrote."""
+    if f == "rp":
+        _, (_, least, end), (_, modulus, remainder) = what
+        sql = SELECT + (" FOR UPDATE" if locks else "")
+        return postgres.query(sql, least, end, modulus, remainder)
+    if f == "r":
+        rows = postgres.query("SELECT v FROM items WHERE k = %s", what)
+        return rows[0] if rows else None
+    if f == "w":
+        postgres.query(PUT, what, value)
+    elif f == "delete":
+        postgres.query("DELETE FROM items WHERE k = %s", what)
+    elif f == "sleep":
+        time.sleep(what / 1000)
+    elif f == "abort":
+        raise psycopg2.Error("rolled back on request")
+    return value
+
+
+@squall.handle("append.txn", "rows.txn", "isolation.txn")
 def transaction(postgres: Connection, op: squall.Op) -> list[Any]:
+    done: list[Any] = []
     try:
         postgres.query(f"BEGIN ISOLATION LEVEL {postgres.level}")
-        done = [step(postgres, *one) for one in op.value]
+        for f, what, value in op.value:
+            if op.message["on"] == "append":
+                done.append(on_list(postgres, f, what, value))
+            else:
+                locks = ["lock", None, None] in done
+                done.append([f, what, on_rows(postgres, f, what, value, locks)])
     except (psycopg2.Error, OSError) as error:
         closed = bool(postgres.db.closed)
         if not closed:

@@ -34,7 +34,7 @@ const PATIENCE: Duration = Duration::from_millis(300);
 const LATE: Duration = Duration::from_millis(450);
 
 /// Every kind of change: what it acts on, the function, its argument. Keys are 1.
-const CHANGES: [(&str, &str, &str); 15] = [
+const CHANGES: [(&str, &str, &str); 16] = [
     ("register", "write", "1"),
     ("register", "cas", "[1,2]"),
     ("set", "add", "1"),
@@ -46,6 +46,7 @@ const CHANGES: [(&str, &str, &str); 15] = [
     ("watch", "change", "[[1,2]]"),
     ("append", "txn", r#"[["append",1,2]]"#),
     ("wr", "txn", r#"[["w",1,2]]"#),
+    ("rows", "txn", r#"[["w",1,2]]"#),
     ("counter", "add", "1"),
     ("queue", "enqueue", "1"),
     ("queue", "dequeue", "null"),

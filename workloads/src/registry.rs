@@ -9,12 +9,14 @@ use crate::bank::{self, Bank};
 use crate::causal::{self, Causal};
 use crate::causal_reverse::{self, CausalReverse};
 use crate::counter::{self, Counter};
+use crate::isolation::{self, Isolation};
 use crate::lease::{self, Lease};
 use crate::lock::{self, Lock};
 use crate::log::{self, Log};
 use crate::long_fork::{self, LongFork};
 use crate::mix::{self, Mix};
 use crate::monotonic::{self, Monotonic};
+use crate::predicates::{self, Predicates};
 use crate::prefix::{self, Prefix};
 use crate::queue::{self, Queue};
 use crate::register::{self, Register};
@@ -138,6 +140,28 @@ pub fn workloads_with_help() -> Vec<(WorkloadKind, Help)> {
                 build: Box::new(Wr::build_internal),
             },
             Help::of::<WithConsistency<wr::Options>>("workloads: [{internal: {length_max: 2}}]"),
+        ),
+        (
+            WorkloadKind {
+                name: "predicates",
+                summary: "transactions that insert and delete rows, and select them by predicates: finds phantoms",
+                needs: "rows.txn",
+                build: Box::new(Predicates::build),
+            },
+            Help::of::<WithConsistency<predicates::Options>>(
+                "workloads: [{predicates: {rows: 4, consistency: serializable}}]",
+            ),
+        ),
+        (
+            WorkloadKind {
+                name: "isolation",
+                summary: "interleaves a few transactions for each anomaly, and prints which the isolation level prevents",
+                needs: "isolation.txn",
+                build: Box::new(Isolation::build),
+            },
+            Help::of::<WithConsistency<isolation::Options>>(
+                "{targets: [postgresql], workloads: [isolation], concurrency: 4}",
+            ),
         ),
         (
             WorkloadKind {

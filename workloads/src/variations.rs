@@ -50,6 +50,17 @@ pub(crate) fn append() -> WorkloadVariations {
     WorkloadVariations::new(3, options)
 }
 
+pub(crate) fn predicates() -> WorkloadVariations {
+    let options = [
+        Varied::new("groups", HALF, [1, 6]),
+        Varied::new("rows", HALF, [2, 16]),
+        Varied::new("life", HALF, ["100ms", "2s"]),
+    ];
+    let mut variations = WorkloadVariations::new(3, options);
+    variations.is_recent = true;
+    variations
+}
+
 pub(crate) fn lock() -> WorkloadVariations {
     let options = [
         Varied::new("keys", 0.8, [20, 20, 50]),

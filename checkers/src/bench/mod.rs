@@ -2,6 +2,7 @@
 //! times [`Row::make`] and the check apart.
 
 mod busy;
+pub(crate) mod cliffs;
 mod collection;
 mod dice;
 mod lock;

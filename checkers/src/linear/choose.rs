@@ -1,5 +1,6 @@
 //! The cheapest algorithm that is complete for an object, by the shape of its operations.
 
+use serde_json::json;
 use squall_history::{History, Outcome, Value};
 
 use super::elements::Patterns;
@@ -10,9 +11,12 @@ use super::queue;
 use super::set::{self, Chain};
 use super::split::Object;
 use super::stack;
+use super::sums::{self, OutOfBounds, Sums};
+use super::vanished::VANISHED;
 use super::versions;
 use super::zones::{self, Broken, Zones};
-use crate::models::{FencedMutex, FencedOp, Model, Mutex, OwnerMutex, OwnerOp, Register, Rule, Set};
+use crate::Certificate;
+use crate::models::{Counter, FencedMutex, FencedOp, Model, Mutex, OwnerOp, Register, Rule, Set};
 
 /// The result of a specialized algorithm.
 pub(crate) enum Fast<M> {
@@ -22,6 +26,28 @@ pub(crate) enum Fast<M> {
     Linearizable(&'static str, Option<Vec<u32>>),
     /// Not linearizable, as these operations alone show.
     Broken(Suspects<M>),
+    /// Not linearizable, and the counterexample needs no search.
+    Refuted(Refutation),
+}
+
+/// A counterexample that a specialized algorithm has found.
+pub(crate) struct Refutation {
+    pub algorithm: &'static str,
+    /// What is wrong, in two or three words; without it, the function of the fatal operation.
+    pub shape: Option<&'static str>,
+    /// With [`Proof::Other`], the whole explanation, or nothing if the operations speak for themselves.
+    pub sentence: String,
+    /// By history index, ascending.
+    pub operations: Vec<u32>,
+    /// The one of them that has no explanation.
+    pub fatal: u32,
+    pub proof: Proof,
+}
+
+pub(crate) enum Proof {
+    /// The operations have no legal order, and the others cannot help them.
+    Listed,
+    Other(Option<Certificate>),
 }
 
 /// A few operations that have no legal order, whatever the others do.
@@ -36,6 +62,8 @@ pub(crate) struct Suspects<M> {
     pub operations: Vec<u32>,
     /// A model restricted to some elements, and those elements, if all others must be ignored.
     pub only: Option<(M, Vec<Value>)>,
+    /// The history index of the operation whose completion shows it, if they are the whole past of that.
+    pub last: Option<u32>,
 }
 
 const ZONES: &str = "zones";
@@ -46,13 +74,32 @@ const PEELING: &str = "stack-peeling";
 const PRIORITIES: &str = "priority-cover";
 const HOLDS: &str = "hold-intervals";
 const TURNS: &str = "lock-turns";
+const STEPS: &str = "counter-steps";
+const BOUNDS: &str = "counter-bounds";
+/// The general search finds the smallest counterexample of this many operations quickly, with or without answers.
+const SEARCHED_MAX: usize = 24;
 
 /// Registers with versions: a sweep, where every completed operation has one.
-pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register) -> Fast<M> {
-    match versions::linearizable(history, object.indexes(history), model) {
-        true => Fast::Linearizable(VERSIONS, None),
-        false => Fast::NotThisShape,
+pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register, keyed: bool) -> Fast<M> {
+    let indexes = object.indexes(history);
+    if versions::linearizable(history, indexes.clone(), model) {
+        return Fast::Linearizable(VERSIONS, None);
     }
+    let pair =
+        indexes.clone().nth(SEARCHED_MAX).and_then(|_| versions::contradiction(history, indexes, model));
+    let Some([(earlier, before), (fatal, after)]) = pair else { return Fast::NotThisShape };
+    let sentence = match before == after {
+        true => format!(
+            "#{earlier} and #{fatal} both have revision {after}, which cannot stand for what each did."
+        ),
+        false => format!(
+            "#{fatal} has revision {after}, although #{earlier} had completed with revision {before}."
+        ),
+    };
+    let body = json!({"model": "versioned-register", "keyed": keyed, "earlier": earlier, "later": fatal});
+    let proof = Proof::Other(Some(Certificate { kind: "nonlinearizable".to_owned(), body }));
+    let operations = vec![earlier.min(fatal), earlier.max(fatal)];
+    Fast::Refuted(Refutation { algorithm: VERSIONS, shape: None, sentence, operations, fatal, proof })
 }
 
 /// Queues and stacks, where every element goes in once.
@@ -69,6 +116,14 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> F
         Patterns::Linearizable => return Fast::Linearizable(algorithm, None),
         Patterns::Broken(found) => found,
     };
+    let is_short = object.indexes(history).nth(SEARCHED_MAX).is_none();
+    if found.shape == VANISHED {
+        return if is_short {
+            Fast::NotThisShape
+        } else {
+            vanished(history, algorithm, rule, found.operations)
+        };
+    }
     let sentence = match found.shape {
         "unmatched-dequeue" => "An element was removed that was never added.",
         "duplicate-dequeue" => "An element was removed twice.",
@@ -92,7 +147,94 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> F
     };
     let operations: Vec<u32> = object.indexes(history).filter(counts).collect();
     let sentence = sentence.to_owned();
-    Fast::Broken(Suspects { algorithm, shape: found.shape, sentence, operations, only: None })
+    let is_unseen =
+        |&i: &u32| history.op(i as usize).outcome == Outcome::Info && !puts(history.op(i as usize).f);
+    if is_short || !operations.iter().any(is_unseen) {
+        return Fast::Broken(Suspects {
+            algorithm,
+            shape: found.shape,
+            sentence,
+            operations,
+            only: None,
+            last: None,
+        });
+    }
+    // All these elements were seen to leave, so no removal with an unknown result took one.
+    let is_needed = |i: &u32| !of(*i).is_nil() || found.operations.contains(i);
+    let operations: Vec<u32> = operations.into_iter().filter(is_needed).collect();
+    let takes = found.operations.iter().copied().filter(|&i| !puts(history.op(i as usize).f));
+    let fatal = takes.max_by_key(|&i| history.op(i as usize).completed).unwrap_or(operations[0]);
+    Fast::Refuted(Refutation {
+        algorithm,
+        shape: Some(found.shape),
+        sentence,
+        operations,
+        fatal,
+        proof: Proof::Listed,
+    })
+}
+
+/// More elements were gone than the unanswered removals can have taken.
+fn vanished<M>(history: &History, algorithm: &'static str, rule: Rule, operations: Vec<u32>) -> Fast<M> {
+    let take = if rule == Rule::Newest { "pop" } else { "dequeue" };
+    let ops = || operations.iter().map(|&i| history.op(i as usize));
+    let unanswered = ops().filter(|op| op.f == take && op.outcome == Outcome::Info).count();
+    let fatal =
+        ops().filter(|op| op.outcome == Outcome::Ok).max_by_key(|op| op.completed).map_or(0, |op| op.index);
+    let sentence = format!(
+        "Elements were lost: {} that no {take} returned must have been gone, and only {unanswered} unanswered ones can \
+         have taken them.",
+        unanswered + 1
+    );
+    Fast::Refuted(Refutation {
+        algorithm,
+        shape: Some(take),
+        sentence,
+        operations,
+        fatal,
+        proof: Proof::Other(None),
+    })
+}
+
+/// Counters: exactly if all additions are equal, and otherwise by the bounds of each read.
+pub(crate) fn counter(history: &History, object: &Object, model: &Counter, keyed: bool) -> Fast<Counter> {
+    let Ok(problem) = project(model, history, object.indexes(history)) else { return Fast::NotThisShape };
+    let index = |call: u32| problem.calls[call as usize].index;
+    let stalled = match sums::in_steps(&problem, model.initial) {
+        Sums::Order(order) => return Fast::Linearizable(STEPS, Some(order.into_iter().map(index).collect())),
+        _ if problem.calls.len() <= SEARCHED_MAX => return Fast::NotThisShape,
+        Sums::NotThisShape => None,
+        Sums::Broken(call) => Some(index(call)),
+    };
+    let Some(OutOfBounds { earlier, read, bound }) = sums::out_of_bounds(&problem, model.initial) else {
+        let Some(fatal) = stalled else { return Fast::NotThisShape };
+        let sentence =
+            "The additions cannot have taken effect in time for all sums that were seen.".to_owned();
+        let (operations, proof) = (vec![fatal], Proof::Other(None));
+        return Fast::Refuted(Refutation {
+            algorithm: STEPS,
+            shape: None,
+            sentence,
+            operations,
+            fatal,
+            proof,
+        });
+    };
+    let (earlier, fatal) = (earlier.map(index), index(read));
+    let seen = |index: u32| history.op(index as usize).output;
+    let since = match earlier {
+        Some(earlier) => format!("#{earlier} had read {} before", seen(earlier)),
+        None => format!("the counter began at {}", model.initial),
+    };
+    let side = if seen(fatal).as_int().is_some_and(|sum| i128::from(sum) < bound) { "least" } else { "most" };
+    let sentence = format!(
+        "#{fatal} read {}, but {since}, so the sum was at {side} {bound}, whichever additions took effect.",
+        seen(fatal)
+    );
+    let body = json!({"model": "counter", "initial": model.initial, "keyed": keyed, "earlier": earlier, "read": fatal});
+    let proof = Proof::Other(Some(Certificate { kind: "nonlinearizable".to_owned(), body }));
+    let operations = earlier.into_iter().chain([fatal]).collect();
+    Fast::Refuted(Refutation { algorithm: BOUNDS, shape: None, sentence, operations, fatal, proof })
 }
 
 /// Locks that anyone may release: acquires and releases in turn.
@@ -101,12 +243,17 @@ pub(crate) fn mutex(history: &History, object: &Object) -> Fast<Mutex> {
 }
 
 /// Locks that their holder releases: intervals that must not overlap.
-pub(crate) fn owner(history: &History, object: &Object) -> Fast<OwnerMutex> {
+pub(crate) fn owner<M: Model<Op = OwnerOp>>(
+    history: &History,
+    object: &Object,
+    model: &M,
+    reentrant: bool,
+) -> Fast<M> {
     let who = |op: &OwnerOp| match *op {
         OwnerOp::Acquire(by) => (true, by),
         OwnerOp::Release(by) => (false, by),
     };
-    locks(history, object, &OwnerMutex, HOLDS, |problem| lock::owned(&OwnerMutex, problem, who))
+    locks(history, object, model, HOLDS, |problem| lock::owned(model, problem, reentrant, who))
 }
 
 /// Locks that give their holder a token: intervals that must not overlap, with tokens that grow.
@@ -115,7 +262,7 @@ pub(crate) fn fenced(history: &History, object: &Object) -> Fast<FencedMutex> {
         FencedOp::Acquire(by, _) => (true, by),
         FencedOp::Release(by) => (false, by),
     };
-    locks(history, object, &FencedMutex, HOLDS, |problem| lock::owned(&FencedMutex, problem, who))
+    locks(history, object, &FencedMutex, HOLDS, |problem| lock::owned(&FencedMutex, problem, false, who))
 }
 
 fn locks<M: Model>(
@@ -141,7 +288,14 @@ fn locks<M: Model>(
                 _ => "A process released a lock that it did not hold, or acquired one that it already held.",
             };
             let operations = before.map(|c| c.index).collect();
-            Fast::Broken(Suspects { algorithm, shape, sentence: sentence.to_owned(), operations, only: None })
+            Fast::Broken(Suspects {
+                algorithm,
+                shape,
+                sentence: sentence.to_owned(),
+                operations,
+                only: None,
+                last: Some(index(call)),
+            })
         }
     }
 }
@@ -172,6 +326,7 @@ pub(crate) fn set(history: &History, object: &Object) -> Fast<Set> {
         sentence,
         operations: found.operations,
         only: Some((only, found.elements)),
+        last: None,
     })
 }
 
@@ -197,7 +352,8 @@ pub(crate) fn register(history: &History, object: &Object, model: &Register) -> 
             let value = history.op(read as usize).output;
             let failed = indexes.clone().find(|&i| {
                 let op = history.op(i as usize);
-                op.outcome == squall_history::Outcome::Fail && op.f == "write" && op.input == value
+                let is_earlier = op.invoked < history.op(read as usize).completed;
+                op.outcome == Outcome::Fail && op.f == "write" && op.input == value && is_earlier
             });
             let sentence = match failed {
                 Some(by) => format!(
@@ -224,5 +380,5 @@ pub(crate) fn register(history: &History, object: &Object, model: &Register) -> 
             ("stale-read", sentence, about(&[&outer, &inner]))
         }
     };
-    Fast::Broken(Suspects { algorithm: ZONES, shape, sentence, operations, only: None })
+    Fast::Broken(Suspects { algorithm: ZONES, shape, sentence, operations, only: None, last: None })
 }

@@ -12,6 +12,9 @@
 //!
 //! The last two are tried on ever smaller groups until none can be weakened without a legal order appearing.
 
+use std::collections::BTreeSet;
+
+use rustc_hash::FxHashMap;
 use squall_history::NEVER;
 
 use super::problem::{Call, Problem};
@@ -24,6 +27,9 @@ use crate::models::{Effect, Model};
 const WINDOWS: [usize; 7] = [4, 16, 64, 128, 256, 1024, 4096];
 /// Operations before a suspect that are each tried as the only other answered one.
 const PREDECESSORS: usize = 4;
+/// A counterexample with more operations is worth a look at later ones, so many completions later.
+const FEW: usize = 24;
+const LATER: [usize; 4] = [1, 4, 12, 32];
 /// How many times the work of the first search one attempt, and all together, may take, and how much they
 /// may in any case. Work is configurations made: a clock would make the result depend on the machine.
 const ATTEMPT: (u64, u64) = (8, 4_000);
@@ -40,13 +46,37 @@ pub(crate) struct Counterexample {
     pub any_start: bool,
     /// The history's index of the operation whose completion has no explanation.
     pub fatal: u32,
+    /// That of the first such operation, which names the anomaly. A later one may show it with fewer others.
+    pub first: u32,
     /// What was possible just before: a state in words, and the operations up to it by history index.
     pub last: Vec<(String, Vec<u32>)>,
+}
+
+impl Counterexample {
+    /// The calls that are worth showing. If they are many, the last of equal open ones stands for all.
+    pub(crate) fn shown(&self) -> impl Iterator<Item = &Call> {
+        let open = self.calls.iter().filter(|c| c.is_open() && self.calls.len() > FEW);
+        let last: FxHashMap<u32, u32> = open.map(|c| (c.class, c.index)).collect();
+        self.calls
+            .iter()
+            .filter(move |c| !c.is_open() || last.get(&c.class).is_none_or(|&index| index == c.index))
+    }
+}
+
+/// The calls of one object that a counterexample is made of.
+pub(crate) struct Reducing<'a, M: Model> {
+    pub model: &'a M,
+    pub problem: &'a Problem<M::Op>,
+    /// Whether unanswered operations that only help each other may be left out together. [`Model::pointless`] does not
+    /// promise that, but it holds for the built-in models.
+    pub is_built_in: bool,
+    pub budget: &'a Budget,
 }
 
 struct Reducer<'a, M: Model> {
     model: &'a M,
     problem: &'a Problem<M::Op>,
+    is_built_in: bool,
     effects: Vec<Effect>,
     budget: &'a Budget,
     first: u64,
@@ -56,41 +86,73 @@ struct Reducer<'a, M: Model> {
     spec: Option<Interned<'a, M>>,
 }
 
-/// Reduces the calls of a problem whose earliest fatal completion is that of `calls[fatal]`, and which the
-/// search saw in making `first` configurations.
-pub(crate) fn reduce<M: Model>(
-    model: &M,
-    problem: &Problem<M::Op>,
-    fatal: u32,
-    first: u64,
-    budget: &Budget,
-) -> Counterexample {
-    let mut reducer = Reducer::new(model, problem, first, budget);
-    let fatal = problem.calls[fatal as usize];
-    let all = reducer.truncated(&problem.calls, fatal.completed);
-    let calls = reducer.window(&all, fatal.completed).unwrap_or(all);
-    reducer.finish(calls, fatal.index)
-}
+impl<M: Model> Reducing<'_, M> {
+    /// Reduces the calls of a problem whose earliest fatal completion is that of `calls[fatal]`, and which the
+    /// search saw in making `first` configurations.
+    pub(crate) fn reduce(&self, fatal: u32, first: u64) -> Counterexample {
+        let mut reducer = Reducer::new(self, first);
+        let fatal = self.problem.calls[fatal as usize];
+        let all = reducer.truncated(&self.problem.calls, fatal.completed);
+        let calls = reducer.window(&all, fatal.completed).unwrap_or(all);
+        let found = reducer.finish(calls, fatal.index);
+        self.or_later(Some(found.clone()), fatal).unwrap_or(found)
+    }
 
-/// A counterexample, if a window before the completion of `calls[suspect]` has no legal order from any state. It spares
-/// the search of the whole past, which would have to exclude every way to use the unanswered operations.
-pub(crate) fn refute<M: Model>(
-    model: &M,
-    problem: &Problem<M::Op>,
-    suspect: u32,
-    budget: &Budget,
-) -> Option<Counterexample> {
-    let mut reducer = Reducer::new(model, problem, REFUTATION, budget);
-    let suspect = problem.calls[suspect as usize];
-    let all = reducer.truncated(&problem.calls, suspect.completed);
-    let window = reducer.predecessors(&all, suspect).or_else(|| reducer.window(&all, suspect.completed))?;
-    Some(reducer.finish(window, suspect.index))
+    /// A counterexample, if a window before the completion of `calls[suspect]`, or soon after it, has no legal order from any
+    /// state. It spares the search of the whole past, which would have to exclude every way to use the unanswered operations.
+    pub(crate) fn refute(&self, suspect: u32) -> Option<Counterexample> {
+        let mut reducer = Reducer::new(self, REFUTATION);
+        let suspect = self.problem.calls[suspect as usize];
+        let all = reducer.truncated(&self.problem.calls, suspect.completed);
+        let window = reducer.predecessors(&all, suspect).or_else(|| reducer.window(&all, suspect.completed));
+        self.or_later(window.map(|window| reducer.finish(window, suspect.index)), suspect)
+    }
+
+    /// The first completion without an explanation may have none only because of the whole past. A few completions later, the
+    /// same fault often shows in a short window.
+    fn or_later(&self, mut best: Option<Counterexample>, first: Call) -> Option<Counterexample> {
+        let size = |found: &Counterexample| found.shown().count();
+        let mut ends: Vec<&Call> =
+            self.problem.calls.iter().filter(|c| !c.is_open() && c.completed > first.completed).collect();
+        ends.sort_unstable_by_key(|c| c.completed);
+        for last in LATER.iter().filter_map(|&count| ends.get(count.min(ends.len()).checked_sub(1)?)) {
+            if best.as_ref().is_some_and(|found| size(found) <= FEW) {
+                break;
+            }
+            let found = self.before(**last).map(|found| Counterexample { first: first.index, ..found });
+            best = best.into_iter().chain(found).min_by_key(size);
+        }
+        best
+    }
+
+    /// A counterexample in a window that ends with this completion.
+    fn before(&self, last: Call) -> Option<Counterexample> {
+        let mut reducer = Reducer::new(self, REFUTATION);
+        let all = reducer.truncated(&self.problem.calls, last.completed);
+        let window = reducer.predecessors(&all, last).or_else(|| reducer.window(&all, last.completed))?;
+        let mut spec = Interned::new(self.model, &self.problem.classes);
+        let Found::Fatal { call, .. } = reducer.run(&window, false, &mut spec).found else { return None };
+        let fatal = window[call as usize];
+        let found = reducer.truncated(&window, fatal.completed);
+        Some(reducer.finish(found, fatal.index))
+    }
 }
 
 impl<'a, M: Model> Reducer<'a, M> {
-    fn new(model: &'a M, problem: &'a Problem<M::Op>, first: u64, budget: &'a Budget) -> Self {
+    fn new(of: &Reducing<'a, M>, first: u64) -> Self {
+        let &Reducing { model, problem, is_built_in, budget } = of;
         let effects = problem.classes.iter().map(|op| model.effect(op)).collect();
-        Reducer { model, problem, effects, budget, first, spent: 0, any_start: false, spec: None }
+        Reducer {
+            model,
+            problem,
+            is_built_in,
+            effects,
+            budget,
+            first,
+            spent: 0,
+            any_start: false,
+            spec: None,
+        }
     }
 
     /// Reduces calls that have no legal order. `fatal` is a history index.
@@ -103,7 +165,7 @@ impl<'a, M: Model> Reducer<'a, M> {
             Found::Fatal { last, .. } => in_words(self.model, &spec, &calls, last),
             Found::Linearizable | Found::Spent { .. } => Vec::new(),
         };
-        Counterexample { calls, any_start: self.any_start, fatal, last }
+        Counterexample { calls, any_start: self.any_start, fatal, first: fatal, last }
     }
 
     fn observes(&self, call: &Call) -> bool {
@@ -208,7 +270,31 @@ impl<'a, M: Model> Reducer<'a, M> {
         calls.iter().enumerate().filter_map(weaker).collect()
     }
 
+    /// Keeps only the unanswered operations that help an answered one, directly or through others.
+    fn keep_helpful(&self, calls: &mut Vec<Call>) {
+        let op = |class: &u32| &self.problem.classes[*class as usize];
+        let classes = |are_open: bool| -> BTreeSet<u32> {
+            calls.iter().filter(|c| c.is_open() == are_open).map(|c| c.class).collect()
+        };
+        let (mut helped, mut idle): (Vec<&M::Op>, _) =
+            (classes(false).iter().map(op).collect(), classes(true));
+        loop {
+            let before = helped.len();
+            idle.retain(|class| {
+                let is_idle = self.model.pointless(op(class), &helped);
+                helped.extend((!is_idle).then(|| op(class)));
+                is_idle
+            });
+            if helped.len() == before {
+                return calls.retain(|c| !(c.is_open() && idle.contains(&c.class)));
+            }
+        }
+    }
+
     fn drop_pointless(&self, calls: &mut Vec<Call>) {
+        if self.is_built_in {
+            return self.keep_helpful(calls);
+        }
         loop {
             let op = |c: &Call| &self.problem.classes[c.class as usize];
             let mut classes: Vec<u32> = calls.iter().map(|c| c.class).collect();

@@ -4,9 +4,6 @@
 //! Times are ranks. An element is *certainly inside* from the completion of its put to the invocation of its
 //! take: its *core*, which is empty where the two overlap.
 
-use std::cmp::{Ordering, Reverse};
-use std::collections::BinaryHeap;
-
 use squall_history::{History, NEVER, Outcome};
 
 use super::numbers::Numbers;
@@ -109,60 +106,6 @@ pub(crate) fn read(
     }
     all.elements.retain(|e| e.take.is_some() || e.entering.1 != NEVER);
     Ok(all)
-}
-
-/// Judges by `found`, which says what is wrong when takes without an answer took nothing. Where there are
-/// such takes, only what they cannot excuse is wrong: what is left when elements that nobody was seen to take
-/// are not looked at. And what is right when each of them took an element is right: which one it took is
-/// guessed, the better guess being the lesser in `order`. What neither shows is for the search.
-pub(crate) fn judge(
-    all: &Elements,
-    order: impl Fn(&Element, &Element) -> Ordering,
-    found: impl Fn(&[Element]) -> Option<Broken>,
-) -> Patterns {
-    if all.unseen.is_empty() {
-        return found(&all.elements).map_or(Patterns::Linearizable, Patterns::Broken);
-    }
-    let taken: Vec<Element> = all.elements.iter().filter(|e| e.take.is_some()).copied().collect();
-    if let Some(broken) = found(&taken) {
-        return Patterns::Broken(broken);
-    }
-    match found(&guessed(all, order)) {
-        Some(_) => Patterns::NotThisShape,
-        None => Patterns::Linearizable,
-    }
-}
-
-/// The elements after each take without an answer took, at some time from its invocation, the best of those
-/// that were certainly inside by then; or, where there was none, one that may have gone in and out at once.
-/// That an element leaves earlier than never only allows more.
-fn guessed(all: &Elements, order: impl Fn(&Element, &Element) -> Ordering) -> Vec<Element> {
-    let mut elements = all.elements.clone();
-    let mut left: Vec<usize> = (0..elements.len()).filter(|&i| elements[i].take.is_none()).collect();
-    left.sort_by(|&a, &b| order(&elements[a], &elements[b]));
-    // By when they are inside; each is called by its place in `left`, the best first.
-    let mut entering: Vec<(u32, usize)> =
-        left.iter().zip(0..).map(|(&i, place)| (elements[i].entering.1, place)).collect();
-    entering.sort_unstable();
-    let mut entering = entering.into_iter().peekable();
-    let mut inside: BinaryHeap<Reverse<usize>> = BinaryHeap::new();
-    let mut without: Vec<u32> = Vec::new();
-    for &(invoked, ..) in &all.unseen {
-        while let Some((_, place)) = entering.next_if(|(inside, _)| *inside < invoked) {
-            inside.push(Reverse(place));
-        }
-        match inside.pop() {
-            Some(Reverse(place)) => elements[left[place]].leaving = (invoked, NEVER),
-            None => without.push(invoked),
-        }
-    }
-    let mut rest: Vec<usize> =
-        inside.into_iter().map(|Reverse(place)| place).chain(entering.map(|(_, place)| place)).collect();
-    rest.sort_unstable();
-    for (invoked, place) in without.into_iter().zip(rest) {
-        elements[left[place]].leaving = (invoked, NEVER);
-    }
-    elements
 }
 
 /// The operations on these elements, ascending.

@@ -1,6 +1,6 @@
 //! Renders a counterexample as text, diagram data and a certificate.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value as Json, json};
 use squall_history::{History, NEVER, Op, Outcome, Value};
@@ -30,12 +30,12 @@ impl About<'_> {
         self.history.op(index as usize)
     }
 
-    pub(crate) fn anomaly(&self, found: &Counterexample, fast: Option<(&'static str, &str)>) -> Anomaly {
+    pub(crate) fn anomaly(&self, found: &Counterexample, fast: Option<(&str, &str)>) -> Anomaly {
         let shape = match fast {
             Some((shape, _)) => shape,
-            None => self.op(found.fatal).f,
+            None => self.op(found.first).f,
         };
-        let mut operations: Vec<u32> = found.calls.iter().map(|c| c.index).collect();
+        let mut operations: Vec<u32> = found.shown().map(|c| c.index).collect();
         operations.sort_unstable();
         Anomaly {
             kind: "nonlinearizable".to_owned(),
@@ -46,17 +46,32 @@ impl About<'_> {
         }
     }
 
-    fn sentences(&self, found: &Counterexample, fast: Option<&str>) -> String {
-        let on = if self.key.is_nil() { String::new() } else { format!("Key {}: ", self.key) };
-        let mut text = on;
-        let fatal = self.op(found.fatal);
+    /// The anomaly with an explanation that is complete.
+    pub(crate) fn told(&self, found: &Counterexample, shape: &str, explanation: &str) -> Anomaly {
+        let plain = self.plainly(&self.op(found.fatal)).map_or(String::new(), |sentence| sentence + " ");
+        Anomaly {
+            explanation: format!("{}{plain}{explanation}", self.on_key()),
+            ..self.anomaly(found, Some((shape, "")))
+        }
+    }
+
+    fn on_key(&self) -> String {
+        if self.key.is_nil() { String::new() } else { format!("Key {}: ", self.key) }
+    }
+
+    /// What went wrong in the usual words, if one other operation shows it.
+    fn plainly(&self, fatal: &Op<'_>) -> Option<String> {
         let scene = Scene { history: self.history, key: self.keyed.then_some(self.key) };
         let by_value = matches!(self.model, "register" | "cas-register" | "versioned-register");
-        let plain = scene.of_failure(&fatal).or_else(|| scene.of_read(&fatal).filter(|_| by_value));
+        let plain = scene.of_failure(fatal).or_else(|| scene.of_read(fatal).filter(|_| by_value));
         let plain =
-            plain.or_else(|| scene.of_mismatch(&fatal).filter(|_| by_value && fatal.output != self.initial));
-        let plain = plain.or_else(|| scene.of_text(&fatal));
-        if let Some(sentence) = plain.as_deref().or(fast) {
+            plain.or_else(|| scene.of_mismatch(fatal).filter(|_| by_value && fatal.output != self.initial));
+        plain.or_else(|| scene.of_text(fatal))
+    }
+
+    fn sentences(&self, found: &Counterexample, fast: Option<&str>) -> String {
+        let (mut text, fatal) = (self.on_key(), self.op(found.fatal));
+        if let Some(sentence) = self.plainly(&fatal).as_deref().or(fast) {
             text.push_str(sentence);
             if found.calls.len() == 1 {
                 // No further explanation is needed.
@@ -64,10 +79,15 @@ impl About<'_> {
             }
             text.push(' ');
         }
-        let told = found.calls.len() <= MAX_LISTED_OPS;
+        let shown = found.shown().count();
+        let told = shown <= MAX_LISTED_OPS;
         if told {
-            for call in found.calls.iter().filter(|c| c.index != found.fatal) {
+            for call in found.shown().filter(|c| c.index != found.fatal) {
                 text.push_str(&self.tell(call));
+            }
+            if shown < found.calls.len() {
+                let more = found.calls.len() - shown;
+                text.push_str(&format!("{more} more operations like these may have taken effect or not. "));
             }
         } else {
             text.push_str(&format!("{} operations together have no legal order. ", found.calls.len()));
@@ -108,7 +128,7 @@ impl About<'_> {
     /// Diagram data: one row per process, times, the last legal states and why each is a dead end.
     fn details(&self, found: &Counterexample) -> Map<String, Json> {
         let mut rows: BTreeMap<u32, Vec<Json>> = BTreeMap::new();
-        for call in &found.calls {
+        for call in found.shown() {
             let op = self.op(call.index);
             let end = if op.end == u64::MAX { Json::Null } else { json!(op.end as f64 / 1e9) };
             let completed = if call.completed == NEVER { Json::Null } else { json!(call.completed) };
@@ -129,11 +149,13 @@ impl About<'_> {
             .map(|(process, operations)| json!({"process": process, "operations": operations}))
             .collect();
         let fatal = self.op(found.fatal);
+        let shown: BTreeSet<u32> = found.shown().map(|call| call.index).collect();
         let ways: Vec<Json> = found
             .last
             .iter()
             .map(|(state, order)| {
                 let why = format!("#{} {}, impossible with {state}", fatal.index, happened(&fatal));
+                let order: Vec<&u32> = order.iter().filter(|index| shown.contains(index)).collect();
                 json!({"order": order, "state": state, "fails": {"operation": fatal.index, "why": why}})
             })
             .collect();

@@ -8,7 +8,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 use squall_history::{BadEvent, Builder, Event, EventKind, History, Order, ProcessId, Value};
 
-use super::judge::{NAME, check_model};
+use super::judge::NAME;
+use super::models::check_model;
 use super::options::Options;
 use crate::{Budget, IncrementalCheck, Valid, Verdict};
 

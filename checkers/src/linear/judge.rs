@@ -2,171 +2,35 @@
 
 use rayon::prelude::*;
 use serde_json::json;
-use squall_history::{History, Outcome, Value};
+use squall_history::{History, Value};
 
-use super::choose::{self, Fast, Suspects};
-use super::counterexample::{Counterexample, reduce, refute};
+use super::choose::{self, Fast, Proof, Refutation, Suspects};
+use super::counterexample::{Counterexample, Reducing};
+use super::difficulty::advice;
 use super::drains::{Meanwhile, drained};
 use super::explain::About;
 use super::interleaved::Projections;
 use super::linearization;
-use super::options::Options;
-use super::problem::{Problem, project};
+use super::problem::{Call, Problem, project};
 use super::search::{Alarm, Effort, Found, Searched, Task, search};
 use super::spec::Interned;
 use super::split::{Object, objects};
-use super::strings::Strings;
 use super::witness::{Stalled, witness};
-use crate::models::{
-    Collection, Counter, Effect, FencedMutex, Model, ModelName, MultiRegister, Mutex, OwnerMutex, Register,
-    Rule, Semaphore, Set, VersionedRegister,
-};
-use crate::{Anomaly, Budget, Certificate, Check, Exhausted, Valid, Verdict};
+use crate::models::{Collection, Effect, Model, Rule};
+use crate::{Anomaly, Budget, Certificate, Exhausted, Valid, Verdict};
 
 pub(super) const NAME: &str = "linearizable";
 const FRONTIER: &str = "frontier";
-/// The maximum number of operations in a linearization certificate, to limit its file size.
-const MAX_CERTIFIED_OPS: usize = 3_000_000;
 /// Limit on configurations when searching for the order of a history known to be linearizable: (base, per
 /// operation).
 const ORDER_SEARCH_LIMIT: (u64, u64) = (250_000, 30);
 /// The minimum history length for which parallel checking pays off.
 const PARALLEL: usize = 1000;
 /// With fewer operations, and fewer unanswered ones, the complete search is quick enough to find a violation.
-const MANY_CALLS: usize = 5000;
-const MANY_UNANSWERED: usize = 24;
+const MANY_CALLS: usize = 500;
+const MANY_UNANSWERED: usize = 8;
 
-/// The check by a built-in model.
-#[derive(Clone, Debug)]
-pub struct Linearizable {
-    options: Options,
-}
-
-impl Linearizable {
-    /// A check by these options.
-    pub fn new(options: Options) -> Self {
-        Linearizable { options }
-    }
-}
-
-impl Check for Linearizable {
-    fn name(&self) -> &str {
-        NAME
-    }
-
-    fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        check_model(history, &self.options, budget)
-    }
-}
-
-/// Judges a history by a built-in model.
-pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Verdict {
-    let name = options.model.as_str();
-    let by_value = matches!(
-        options.model,
-        ModelName::Register
-            | ModelName::CasRegister
-            | ModelName::VersionedRegister
-            | ModelName::MultiRegister
-    );
-    let (nil_reads_unknown, ignored) =
-        if by_value { nil_reads(history, &options.initial) } else { (false, 0) };
-    let initial = options.initial.clone();
-    let number = |default| if initial.is_nil() { Some(default) } else { initial.as_int() };
-    let by = Judge {
-        name,
-        history,
-        keyed: options.keyed,
-        certificate: options.certificate && history.len() <= MAX_CERTIFIED_OPS,
-        initial: &options.initial,
-        nil_reads_unknown,
-        registers: matches!(options.model, ModelName::Register | ModelName::CasRegister),
-        budget,
-    };
-    let register = Register { initial: initial.clone(), nil_reads_unknown };
-    let verdict = match options.model {
-        ModelName::Register | ModelName::CasRegister => {
-            by.either(&register, |object| choose::register(history, object, &register))
-        }
-        ModelName::VersionedRegister => {
-            let model = VersionedRegister { history, register: register.clone() };
-            by.either(&model, |object| choose::versioned(history, object, &register))
-        }
-        ModelName::MultiRegister => by.model(&MultiRegister { initial, nil_reads_unknown }),
-        ModelName::Mutex => by.either(&Mutex, |object| choose::mutex(history, object)),
-        ModelName::OwnerMutex => by.either(&OwnerMutex, |object| choose::owner(history, object)),
-        ModelName::FencedMutex => by.either(&FencedMutex, |object| choose::fenced(history, object)),
-        ModelName::Semaphore => match number(1).filter(|&n| n >= 0) {
-            Some(permits) => by.model(&Semaphore { permits }),
-            None => Verdict::misfit(
-                NAME,
-                format!("the initial value of a semaphore must be a number of permits, not {initial}"),
-            ),
-        },
-        ModelName::Counter => match number(0) {
-            Some(initial) => by.model(&Counter { initial }),
-            None => Verdict::misfit(
-                NAME,
-                format!("the initial value of a counter must be a number, not {initial}"),
-            ),
-        },
-        ModelName::Set => by.either(&Set::default(), |object| choose::set(history, object)),
-        ModelName::FifoQueue => by.collection(Rule::Oldest),
-        ModelName::UnorderedQueue => by.collection(Rule::Any),
-        ModelName::PriorityQueue => by.collection(Rule::Least),
-        ModelName::Stack => by.collection(Rule::Newest),
-        ModelName::KvAppend => Judge { keyed: true, ..by }.model(&Strings::of(history)),
-    };
-    let mut verdict = if ignored > 0 { verdict.with("nil_reads_ignored", ignored) } else { verdict };
-    if options.certificate && verdict.valid == Valid::Yes && verdict.certificate.is_none() {
-        let why = if history.len() > MAX_CERTIFIED_OPS {
-            format!("it has more than {MAX_CERTIFIED_OPS} operations")
-        } else {
-            "a legal order was shown to exist, but finding one would take too long".to_owned()
-        };
-        verdict.warnings.push(format!("there is no certificate for this history: {why}"));
-    }
-    verdict
-}
-
-/// Judges a history by any model. `name` is what the model is called in the verdict.
-pub fn check_with<M: Model>(
-    model: &M,
-    name: &str,
-    history: &History,
-    keyed: bool,
-    budget: &Budget,
-) -> Verdict {
-    let (certificate, initial, nil_reads_unknown) = (false, &Value::Nil, false);
-    Judge { name, history, keyed, certificate, initial, nil_reads_unknown, registers: false, budget }
-        .model(model)
-}
-
-/// Whether ok reads of nil carry no information, and how many there are.
-fn nil_reads(history: &History, initial: &Value) -> (bool, u64) {
-    if !history.nil_reads_may_be_unknown || initial.is_nil() {
-        return (false, 0);
-    }
-    let writes = |f: &Value| matches!(f.as_str(), Some("w" | "write"));
-    let access = |item: &Value| matches!(item.as_list(), Some([f, _, v]) if writes(f) && v.is_nil());
-    let writes_nil = |op: squall_history::Op<'_>| match op.f {
-        "write" => op.input.is_nil(),
-        "cas" => op.input.as_pair().is_some_and(|(_, new)| new.is_nil()),
-        "txn" => op.input.as_list().is_some_and(|items| items.iter().any(access)),
-        _ => false,
-    };
-    if history.ops().any(writes_nil) {
-        return (false, 0);
-    }
-    let nil_read = |item: &Value| matches!(item.as_list(), Some([f, _, v]) if !writes(f) && v.is_nil());
-    let unknown = |op: squall_history::Op<'_>| match op.f {
-        _ if op.outcome != Outcome::Ok => 0,
-        "read" => usize::from(op.output.is_nil()),
-        "txn" => op.output.as_list().map_or(0, |items| items.iter().filter(|i| nil_read(i)).count()),
-        _ => 0,
-    };
-    (true, history.ops().map(unknown).sum::<usize>() as u64)
-}
+type Second<'a, M> = &'a (dyn Fn(&Object) -> Fast<M> + Sync);
 
 /// Maps items with their positions. In parallel they are shared out one by one, because objects are not equally hard.
 fn each<T: Send, R: Send>(items: Vec<T>, parallel: bool, map: impl Fn(usize, T) -> R + Sync) -> Vec<R> {
@@ -187,7 +51,7 @@ struct Judged {
 enum Answer {
     /// With a legal order of history indexes, if one was asked for.
     Valid(Option<Vec<u32>>),
-    Invalid(Box<(Anomaly, Certificate)>),
+    Invalid(Box<(Anomaly, Option<Certificate>)>),
     Unknown(String),
     /// An operation that the model cannot read.
     Misfit(String),
@@ -196,14 +60,15 @@ enum Answer {
 /// What stays the same for every model and object of one judgement.
 #[derive(Clone, Copy)]
 pub(super) struct Judge<'a> {
-    name: &'a str,
-    history: &'a History,
-    keyed: bool,
-    certificate: bool,
-    initial: &'a Value,
-    nil_reads_unknown: bool,
-    /// Whether the model is [`Register`].
-    registers: bool,
+    pub(super) name: &'a str,
+    pub(super) history: &'a History,
+    pub(super) keyed: bool,
+    pub(super) certificate: bool,
+    pub(super) initial: &'a Value,
+    pub(super) nil_reads_unknown: bool,
+    /// Whether the model is [`crate::models::Register`].
+    pub(super) registers: bool,
+    pub(super) is_built_in: bool,
     pub(super) budget: &'a Budget,
 }
 
@@ -217,11 +82,11 @@ impl<'a> Judge<'a> {
     }
 
     /// Checks the history using only the general search.
-    fn model<M: Model>(self, model: &M) -> Verdict {
+    pub(super) fn model<M: Model>(self, model: &M) -> Verdict {
         self.either(model, |_| Fast::NotThisShape)
     }
 
-    fn collection(self, rule: Rule) -> Verdict {
+    pub(super) fn collection(self, rule: Rule) -> Verdict {
         let Some(strict) = drained(self.history, rule, Meanwhile::AtItsEnd) else {
             return self.collected(self.history, rule);
         };
@@ -246,7 +111,17 @@ impl<'a> Judge<'a> {
     }
 
     /// By a fast algorithm where the shape allows, else by the general search.
-    fn either<M: Model>(self, model: &M, fast: impl Fn(&Object) -> Fast<M> + Sync) -> Verdict {
+    pub(super) fn either<M: Model>(self, model: &M, fast: impl Fn(&Object) -> Fast<M> + Sync) -> Verdict {
+        self.staged(model, fast, &|_| Fast::NotThisShape)
+    }
+
+    /// Like [`Judge::either`], with another algorithm for a hard object that has no witness.
+    pub(super) fn staged<M: Model>(
+        self,
+        model: &M,
+        fast: impl Fn(&Object) -> Fast<M> + Sync,
+        second: Second<'_, M>,
+    ) -> Verdict {
         let (objects, object_of) = objects(self.history, self.keyed);
         let parallel = objects.len() > 1 && self.history.len() >= PARALLEL && self.budget.threads > 1;
         let by_shape = each(objects.iter().collect(), parallel, |_, object| match fast(object) {
@@ -267,20 +142,26 @@ impl<'a> Judge<'a> {
                 Some(_) => projections.problem(model, self.history, number),
                 None => project(model, self.history, object.indexes(self.history)).ok(),
             };
-            judged.unwrap_or_else(|| self.searched(model, object, problem()))
+            judged.unwrap_or_else(|| self.searched(model, object, problem(), second))
         });
         self.together(&objects, judged)
     }
 
     /// Looks for a witness first, then searches completely. Without a problem, the model cannot read an operation, which
     /// the complete search reports.
-    fn searched<M: Model>(self, model: &M, object: &Object, problem: Option<Problem<M::Op>>) -> Judged {
+    fn searched<M: Model>(
+        self,
+        model: &M,
+        object: &Object,
+        problem: Option<Problem<M::Op>>,
+        second: Second<'_, M>,
+    ) -> Judged {
         match problem.ok_or(None).and_then(|problem| self.witness(model, &problem, self.certificate)) {
             Ok(order) => {
                 let outcome = Answer::Valid(self.certificate.then_some(order));
                 Judged { outcome, algorithm: FRONTIER, effort: Effort { widest: 1, made: 0 } }
             }
-            Err(stalled) => self.completely(model, object, Fast::NotThisShape, stalled),
+            Err(stalled) => self.completely(model, object, Fast::NotThisShape, Some((stalled, second))),
         }
     }
 
@@ -322,7 +203,7 @@ impl<'a> Judge<'a> {
                 Answer::Invalid(found) => {
                     let (anomaly, certificate) = *found;
                     verdict.anomalies.push(anomaly);
-                    verdict.certificate = verdict.certificate.or(Some(certificate));
+                    verdict.certificate = verdict.certificate.or(certificate);
                 }
             }
         }
@@ -352,7 +233,13 @@ impl<'a> Judge<'a> {
     }
 
     /// Checks one object, with the complete search if `fast` does not decide it.
-    fn completely<M: Model>(self, model: &M, object: &Object, fast: Fast<M>, stalled: Stalled) -> Judged {
+    fn completely<M: Model>(
+        self,
+        model: &M,
+        object: &Object,
+        fast: Fast<M>,
+        stalled: Option<(Stalled, Second<'_, M>)>,
+    ) -> Judged {
         let judged = |outcome, algorithm, effort| Judged { outcome, algorithm, effort };
         let suspects = match fast {
             Fast::NotThisShape => None,
@@ -361,6 +248,14 @@ impl<'a> Judge<'a> {
                 return judged(Answer::Valid(order), algorithm, Effort::default());
             }
             Fast::Broken(suspects) => Some(suspects),
+            Fast::Refuted(refutation) => {
+                let algorithm = refutation.algorithm;
+                return judged(
+                    Answer::Invalid(Box::new(self.refuted(object, refutation))),
+                    algorithm,
+                    Effort::default(),
+                );
+            }
         };
         let algorithm = suspects.as_ref().map_or(FRONTIER, |s| s.algorithm);
         let only = suspects.as_ref().and_then(|s| s.only.as_ref());
@@ -374,11 +269,18 @@ impl<'a> Judge<'a> {
             Err(bad) => return judged(Answer::Misfit(bad.to_string()), algorithm, Effort::default()),
         };
         let unanswered = || problem.calls.iter().filter(|c| c.is_open()).count();
-        let suspect =
-            stalled.filter(|_| problem.calls.len() >= MANY_CALLS || unanswered() >= MANY_UNANSWERED);
-        if let Some(found) = suspect.and_then(|call| refute(model, &problem, call, self.budget)) {
-            let outcome = Answer::Invalid(Box::new(self.report::<M>(object, &found, None)));
+        let last = suspects.as_ref().and_then(|s| problem.calls.iter().position(|c| Some(c.index) == s.last));
+        let is_hard = problem.calls.len() >= MANY_CALLS || unanswered() >= MANY_UNANSWERED;
+        let suspect = stalled.and_then(|(call, _)| call).or(last.map(|call| call as u32)).filter(|_| is_hard);
+        let reducing =
+            Reducing { model, problem: &problem, is_built_in: self.is_built_in, budget: self.budget };
+        if let Some(found) = suspect.and_then(|call| reducing.refute(call)) {
+            let outcome = Answer::Invalid(Box::new(self.report(object, &found, suspects.as_ref())));
             return judged(outcome, algorithm, Effort { widest: 1, made: 0 });
+        }
+        match stalled.filter(|_| is_hard).map(|(_, second)| second(object)) {
+            None | Some(Fast::NotThisShape) => {}
+            Some(fast) => return self.completely(model, object, fast, None),
         }
         let traced = self.certificate && suspects.is_none();
         let (mut found, mut effort, mut order) = self.race(model, &problem, operations, traced);
@@ -389,7 +291,7 @@ impl<'a> Judge<'a> {
         }
         let outcome = match found {
             Found::Fatal { call, .. } => {
-                let found = reduce(model, &problem, call, effort.made, self.budget);
+                let found = reducing.reduce(call, effort.made);
                 Answer::Invalid(Box::new(self.report(object, &found, suspects.as_ref())))
             }
             Found::Linearizable if suspects.is_none() => Answer::Valid(order),
@@ -399,7 +301,10 @@ impl<'a> Judge<'a> {
             Found::Spent { why, call } => {
                 let end = problem.calls.get(call as usize).map_or(0, |c| c.completed);
                 let before = problem.calls.iter().filter(|c| c.completed < end).count();
-                Answer::Unknown(format!("{why}; the first {before} completions are linearizable"))
+                Answer::Unknown(format!(
+                    "{why}; the first {before} completions are linearizable; {}",
+                    advice(self.name, &problem.calls)
+                ))
             }
         };
         judged(outcome, algorithm, effort)
@@ -435,22 +340,44 @@ impl<'a> Judge<'a> {
         (found, effort, order.map(|calls| calls.into_iter().map(index).collect()))
     }
 
+    fn about<'b>(self, object: &'b Object) -> About<'b>
+    where
+        'a: 'b,
+    {
+        let Judge { history, name: model, keyed, initial, nil_reads_unknown, .. } = self;
+        About { history, model, key: &object.key, keyed, initial, nil_reads_unknown }
+    }
+
     fn report<M>(
         self,
         object: &Object,
         found: &Counterexample,
         fast: Option<&Suspects<M>>,
-    ) -> (Anomaly, Certificate) {
-        let about = About {
-            history: self.history,
-            model: self.name,
-            key: &object.key,
-            keyed: self.keyed,
-            initial: self.initial,
-            nil_reads_unknown: self.nil_reads_unknown,
-        };
+    ) -> (Anomaly, Option<Certificate>) {
+        let about = self.about(object);
         let shape = fast.map(|s| (s.shape, s.sentence.as_str()));
         let elements = fast.and_then(|s| s.only.as_ref()).map(|(_, elements)| elements.as_slice());
-        (about.anomaly(found, shape), about.certificate(found, elements))
+        (about.anomaly(found, shape), Some(about.certificate(found, elements)))
+    }
+
+    fn refuted(self, object: &Object, refutation: Refutation) -> (Anomaly, Option<Certificate>) {
+        let Refutation { shape, sentence, operations, fatal, proof, .. } = refutation;
+        let call = |index: u32| {
+            let op = self.history.op(index as usize);
+            Call { class: index, invoked: op.invoked, completed: op.completed, index }
+        };
+        let calls = operations.into_iter().map(call).collect();
+        let (about, found) = (
+            self.about(object),
+            Counterexample { calls, any_start: false, fatal, first: fatal, last: Vec::new() },
+        );
+        let shape = shape.unwrap_or(self.history.op(fatal as usize).f);
+        match proof {
+            Proof::Listed => {
+                (about.anomaly(&found, Some((shape, &sentence))), Some(about.certificate(&found, None)))
+            }
+            Proof::Other(certificate) if sentence.is_empty() => (about.anomaly(&found, None), certificate),
+            Proof::Other(certificate) => (about.told(&found, shape, &sentence), certificate),
+        }
     }
 }

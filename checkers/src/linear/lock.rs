@@ -40,6 +40,9 @@ pub(crate) const TOKEN: &str = "token-not-greater";
 
 struct Hold {
     acquire: u32,
+    /// The acquires and releases of a reentrant lock that lie between the two.
+    inner: Vec<u32>,
+    depth: u32,
     release: Option<u32>,
     /// From the completion of the acquire to the invocation of the release.
     certain: (u32, u32),
@@ -49,9 +52,10 @@ struct Hold {
 pub(crate) fn owned<M: Model>(
     model: &M,
     problem: &Problem<M::Op>,
+    reentrant: bool,
     who: impl Fn(&M::Op) -> (bool, ProcessId),
 ) -> Locks {
-    let (holds, out_of_turn) = match holds(problem, who) {
+    let (holds, out_of_turn) = match holds(problem, reentrant, who) {
         Some(found) => found,
         None => return Locks::NotThisShape,
     };
@@ -68,7 +72,7 @@ pub(crate) fn owned<M: Model>(
             return broken(OVERLAP, hold.acquire);
         }
         until = hold.certain.1;
-        for call in [Some(hold.acquire), hold.release].into_iter().flatten() {
+        for call in [hold.acquire].into_iter().chain(hold.inner).chain(hold.release) {
             let class = problem.calls[call as usize].class;
             match model.step(&state, &problem.classes[class as usize]) {
                 Some(next) => state = next,
@@ -85,7 +89,11 @@ pub(crate) fn owned<M: Model>(
 
 /// The holds, by the time from which they are certain, and the call that first completed out of turn. Nothing
 /// if a process went on after a call without an answer.
-fn holds<O>(problem: &Problem<O>, who: impl Fn(&O) -> (bool, ProcessId)) -> Option<(Vec<Hold>, Option<u32>)> {
+fn holds<O>(
+    problem: &Problem<O>,
+    reentrant: bool,
+    who: impl Fn(&O) -> (bool, ProcessId),
+) -> Option<(Vec<Hold>, Option<u32>)> {
     let mut holds: Vec<Hold> = Vec::new();
     let mut out_of_turn: Option<u32> = None;
     // Of each process: the hold that it has not released, and whether its last call has no answer.
@@ -102,7 +110,17 @@ fn holds<O>(problem: &Problem<O>, who: impl Fn(&O) -> (bool, ProcessId)) -> Opti
             (true, _) | (false, None) if *lost => {}
             (true, None) => {
                 *held = Some(holds.len());
-                holds.push(Hold { acquire: i, release: None, certain: (call.completed, NEVER) });
+                holds.push(Hold {
+                    acquire: i,
+                    inner: Vec::new(),
+                    depth: 0,
+                    release: None,
+                    certain: (call.completed, NEVER),
+                });
+            }
+            (_, Some(hold)) if reentrant && (acquires || holds[hold].depth > 0) => {
+                holds[hold].inner.push(i);
+                holds[hold].depth = if acquires { holds[hold].depth + 1 } else { holds[hold].depth - 1 };
             }
             (false, Some(hold)) => {
                 (holds[hold].release, holds[hold].certain.1) = (Some(i), call.invoked);

@@ -8,9 +8,11 @@
 //! Deliberately absent: clocks and I/O (a [`crate::Budget`] brings time from outside), and any idea of how
 //! a history was made.
 
+mod as_rows;
 mod choose;
 mod counterexample;
 mod deep;
+mod difficulty;
 mod drains;
 mod elements;
 mod events;
@@ -23,6 +25,7 @@ mod judge;
 mod linearization;
 mod lock;
 mod mask;
+mod models;
 mod numbers;
 mod options;
 mod priority;
@@ -37,8 +40,10 @@ mod split;
 mod stabbed;
 mod stack;
 mod strings;
+mod sums;
 mod sweep;
 mod timeline;
+mod vanished;
 pub mod verify;
 mod versions;
 mod witness;
@@ -48,6 +53,11 @@ mod zones;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use difficulty::hardest_advice;
 pub use incremental::Incremental;
-pub use judge::{Linearizable, check_model, check_with};
+#[doc(hidden)]
+pub use models::REENTRANT;
+pub(crate) use models::check_reentrant;
+pub use models::{Linearizable, check_model, check_with};
 pub use options::Options;

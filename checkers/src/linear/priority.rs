@@ -10,7 +10,8 @@
 
 use squall_history::{History, NEVER, Value};
 
-use super::elements::{self, Broken, Element, Patterns, cover, not_empty, operations};
+use super::elements::{self, Broken, Element, Elements, Patterns, cover, not_empty, operations};
+use super::vanished::{Later, by_deadlines, last_rank};
 
 /// Judges the operations with these indexes.
 pub(crate) fn judge(history: &History, indexes: impl Iterator<Item = u32> + Clone) -> Patterns {
@@ -19,11 +20,42 @@ pub(crate) fn judge(history: &History, indexes: impl Iterator<Item = u32> + Clon
         Err(decided) => return decided,
     };
     let value = |e: &Element| history.op(e.put as usize).input;
-    let less = |a: &Element, b: &Element| value(a).cmp(value(b));
-    elements::judge(&all, less, |elements| {
-        let elements = sorted(elements, value);
-        overtaken(&elements).or_else(|| not_empty(&elements, &all.empties))
-    })
+    by_deadlines(
+        &all,
+        || deadlines(&all, &sorted(&all.elements, value)),
+        |elements| {
+            let elements = sorted(elements, value);
+            overtaken(&elements).or_else(|| not_empty(&elements, &all.empties))
+        },
+    )
+}
+
+/// An untaken element must be gone before a greater one is taken that cannot have come out before it was inside, and before
+/// a later dequeue that saw nothing. `ascending` has the elements from the least on.
+fn deadlines(all: &Elements, ascending: &[Element]) -> Vec<u32> {
+    let last = last_rank(ascending);
+    let mut free = Free { next: (0..=last + 2).collect() };
+    let first_moment = |element: &Element| {
+        element.take?;
+        let first = free.from(element.entering.0.max(element.leaving.0) as usize);
+        if element.has_core() {
+            free.cover(element.entering.1 as usize, element.leaving.0 as usize);
+        }
+        Some(first as u32)
+    };
+    let first_moments: Vec<Option<u32>> = ascending.iter().map(first_moment).collect();
+    let (mut greater, mut deadlines) = (Later::of_empties(all, last), vec![NEVER; ascending.len()]);
+    for (element, first) in ascending.iter().zip(first_moments).rev() {
+        match first {
+            // A moment is called by the rank before it, so the one of that name is after the element's enqueue too.
+            Some(first) => greater.note(first + 1, element.leaving.1),
+            None => {
+                let at = all.elements.partition_point(|other| other.put < element.put);
+                deadlines[at] = greater.after(element.entering.1);
+            }
+        }
+    }
+    deadlines
 }
 
 /// The elements from the least on. Numbers are sorted by themselves: to look them up in the history at each comparison
@@ -42,8 +74,7 @@ fn sorted<'a>(elements: &[Element], value: impl Fn(&Element) -> &'a Value) -> Ve
 
 /// An element that came out while a less one was certainly inside all the time. Elements are sorted.
 fn overtaken(elements: &[Element]) -> Option<Broken> {
-    let ranks = elements.iter().flat_map(|e| [e.entering.0, e.entering.1, e.leaving.0, e.leaving.1]);
-    let end = ranks.filter(|&rank| rank != NEVER).max().map_or(0, |last| last + 1);
+    let end = last_rank(elements) + 1;
     // A moment is called by the rank before it; after the last one nothing need be inside.
     let place = |rank: u32| rank.min(end) as usize;
     let mut free = Free { next: (0..=end + 1).collect() };

@@ -10,7 +10,7 @@
 //! * the queue was seen to be empty, though at every moment of that dequeue some element was certainly in it.
 //!
 //! An enqueue without an answer that nobody saw the element of is left out. A dequeue without an answer may
-//! have taken any element: see [`elements::judge`].
+//! have taken any element: see [`super::vanished`].
 
 use squall_history::History;
 
@@ -26,8 +26,7 @@ pub(crate) fn judge(
         Ok(all) => all,
         Err(decided) => return decided,
     };
-    let oldest = |a: &Element, b: &Element| a.entering.1.cmp(&b.entering.1);
-    elements::judge(&all, oldest, |elements| {
+    super::vanished::in_turn(&all, |elements| {
         if ordered { reordered(elements) } else { None }.or_else(|| not_empty(elements, &all.empties))
     })
 }

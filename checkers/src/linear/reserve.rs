@@ -65,6 +65,11 @@ impl Reserve {
         self.len
     }
 
+    /// The number of classes.
+    pub(super) fn kinds(&self) -> usize {
+        self.kinds.len()
+    }
+
     pub(super) fn held_bytes(&self) -> u64 {
         (size_of_val(&self.uses[..]) + size_of_val(&self.kinds[..]) + 4 * self.len) as u64
     }
@@ -87,14 +92,15 @@ impl Reserve {
         self.uses.len() as u32 - 1
     }
 
-    /// For each class its next unused operation among the first `invoked` calls, as (kind, call, class). Those that are
-    /// best kept for later come first: an operation that overwrites is possible in every state.
-    pub(super) fn available(&mut self, mark: u32, invoked: u32) -> Vec<(u32, u32, u32)> {
+    /// For each of the `recent` classes its next unused operation among the first `invoked` calls, as (kind, call, class).
+    /// Those that are best kept for later come first: an operation that overwrites is possible in every state.
+    pub(super) fn available(&mut self, mark: u32, invoked: u32, recent: usize) -> Vec<(u32, u32, u32)> {
         self.switch_to(mark);
         let known = &self.kinds[..self.kinds.partition_point(|kind| kind.calls[0] < invoked)];
-        let mut found = Vec::with_capacity(known.len());
+        let mut found = Vec::with_capacity(known.len().min(recent));
         for overwrites in [true, false] {
-            for (number, kind) in known.iter().enumerate().filter(|(_, kind)| kind.overwrites == overwrites) {
+            let kinds = known.iter().enumerate().skip(known.len().saturating_sub(recent));
+            for (number, kind) in kinds.filter(|(_, kind)| kind.overwrites == overwrites) {
                 let next = kind.calls.get(kind.used).filter(|&&call| call < invoked);
                 found.extend(next.map(|&call| (number as u32, call, kind.class)));
             }

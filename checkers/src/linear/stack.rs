@@ -10,10 +10,14 @@
 //! (Decrease and conquer: Z. Lee & U. Mathur, "Efficient decrease-and-conquer linearizability monitoring",
 //! OOPSLA 2025.)
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
 use squall_history::{History, NEVER};
 
-use super::elements::{self, Broken, Element, Patterns, not_empty, operations};
+use super::elements::{self, Broken, Element, Elements, Patterns, not_empty, operations};
 use super::stabbed::{Counts, Stabbed};
+use super::vanished::{Later, by_deadlines, last_rank};
 
 /// Judges the operations with these indexes.
 pub(crate) fn judge(history: &History, indexes: impl Iterator<Item = u32> + Clone) -> Patterns {
@@ -21,14 +25,43 @@ pub(crate) fn judge(history: &History, indexes: impl Iterator<Item = u32> + Clon
         Ok(all) => all,
         Err(decided) => return decided,
     };
-    let newest = |a: &Element, b: &Element| b.entering.1.cmp(&a.entering.1);
-    elements::judge(&all, newest, |elements| {
-        let left = peeled(elements);
-        if left.is_empty() {
-            return not_empty(elements, &all.empties);
+    by_deadlines(
+        &all,
+        || deadlines(&all),
+        |elements| {
+            let left = peeled(elements);
+            if left.is_empty() {
+                return not_empty(elements, &all.empties);
+            }
+            Some(Broken { shape: "reordered-pop", operations: operations(&fewest(left)) })
+        },
+    )
+}
+
+/// An untaken element must be gone before the pop of one that was certainly inside when it was pushed, and before a later
+/// pop that saw nothing. Its push takes the most convenient moment.
+fn deadlines(all: &Elements) -> Vec<u32> {
+    let last = last_rank(&all.elements);
+    let mut cores: Vec<&Element> = all.elements.iter().filter(|e| e.take.is_some() && e.has_core()).collect();
+    cores.sort_unstable_by_key(|e| e.entering.1);
+    let (mut cores, mut inside) = (cores.into_iter().peekable(), BinaryHeap::new());
+    // For the moment after each rank, the first completion of a pop of an element that is certainly inside then.
+    let first_pop = |rank: u32| {
+        inside.extend(cores.next_if(|e| e.entering.1 <= rank).map(|e| Reverse((e.leaving.1, e.leaving.0))));
+        while inside.peek().is_some_and(|Reverse((_, until))| *until <= rank) {
+            inside.pop();
         }
-        Some(Broken { shape: "reordered-pop", operations: operations(&fewest(left)) })
-    })
+        inside.peek().map_or(NEVER, |Reverse((popped, _))| *popped)
+    };
+    let first_pops: Vec<u32> = (0..=last).map(first_pop).collect();
+    let empties = Later::of_empties(all, last);
+    let deadline = |e: &Element| {
+        let moments = e.take.is_none().then(|| &first_pops[e.entering.0 as usize..e.entering.1 as usize]);
+        moments
+            .and_then(|all| all.iter().max())
+            .map_or(NEVER, |&latest| latest.min(empties.after(e.entering.1)))
+    };
+    all.elements.iter().map(deadline).collect()
 }
 
 /// The four ends of an element's way as places among all of them.

@@ -5,6 +5,7 @@
 //! which is one of the things that may have happened; if that explains all, the history is linearizable, and
 //! if not, the general search must say.
 
+use rustc_hash::FxHashMap;
 use squall_history::{History, Op, Outcome};
 
 use super::sweep::{Placed, conflict};
@@ -28,6 +29,44 @@ pub(crate) fn linearizable(history: &History, indexes: impl Iterator<Item = u32>
     // A change comes before what saw its version.
     all.sort_by_key(|(version, op, _)| (*version, !changes(op)));
     placed(history, &all, model).is_some_and(|placed| conflict(&placed).is_none())
+}
+
+/// The first two operations, with their versions, of which the second has an older version although it began after the first
+/// completed, or has the same version for another change or value. Nothing that went unanswered can excuse that.
+pub(crate) fn contradiction(
+    history: &History,
+    indexes: impl Iterator<Item = u32>,
+    model: &Register,
+) -> Option<[(u32, i64); 2]> {
+    let mut answered: Vec<(Op<'_>, i64, RegisterOp)> = Vec::new();
+    for op in indexes.map(|index| history.op(index as usize)).filter(|op| op.outcome == Outcome::Ok) {
+        let version = history.meta(op.index as usize).and_then(|meta| meta.revision);
+        answered.extend(version.zip(model.project(&op).ok()?).map(|(version, did)| (op, version, did)));
+    }
+    answered.sort_by_key(|(op, ..)| op.completed);
+    let value = |did: &RegisterOp| match did {
+        RegisterOp::Read(value) | RegisterOp::Write(value) | RegisterOp::Cas(_, value) => Some(value.clone()),
+        RegisterOp::Mismatch(_) => None,
+    };
+    // For each number of completions, the one with the greatest version; for each version, a change or else a read.
+    let (mut greatest, mut holders) = (Vec::<usize>::new(), FxHashMap::<i64, usize>::default());
+    for (at, (op, version, did)) in answered.iter().enumerate() {
+        let before = answered[..at].partition_point(|(other, ..)| other.completed < op.invoked);
+        let newer = before.checked_sub(1).map(|last| greatest[last]);
+        let newer =
+            newer.filter(|&it| answered[it].1 > *version || answered[it].1 == *version && changes(did));
+        let differs =
+            |&it: &usize| changes(did) && changes(&answered[it].2) || value(did) != value(&answered[it].2);
+        let rival = holders.get(version).copied().filter(|it| value(did).is_some() && differs(it));
+        if let Some(earlier) = newer.or(rival) {
+            return Some([(answered[earlier].0.index, answered[earlier].1), (op.index, *version)]);
+        }
+        if value(did).is_some() && (changes(did) || !holders.contains_key(version)) {
+            holders.insert(*version, at);
+        }
+        greatest.push(greatest.last().copied().filter(|&it| answered[it].1 >= *version).unwrap_or(at));
+    }
+    None
 }
 
 fn changes(op: &RegisterOp) -> bool {

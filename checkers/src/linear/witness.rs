@@ -27,6 +27,8 @@ const LISTS: usize = 8;
 const ALL_LISTS: usize = 1 << 13;
 /// Earlier configurations that a new one is compared with.
 const COMPARED: usize = 64;
+/// The classes of unanswered operations that are tried first. Most take effect soon or never.
+const RECENT: usize = 48;
 /// The limit on steps of the model: a base, and so many for each completion that was passed.
 const WORK: (u64, u64) = (20_000, 2_000);
 /// The limit on steps of the model without passing a new completion.
@@ -99,6 +101,8 @@ enum Attempt {
     Enabling,
     /// Any other unanswered operation goes first.
     Unanswered,
+    /// An unanswered operation of long ago goes first that makes a pending one possible.
+    Late,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -200,7 +204,7 @@ impl Search<'_> {
         let cost = match attempt {
             Attempt::Due | Attempt::Pending => 0,
             Attempt::Enabling => 1,
-            Attempt::Unanswered => 2,
+            Attempt::Unanswered | Attempt::Late => 2,
         };
         let left = self.reserve.len() + 2 - self.reserve.count(node.config.used) - cost;
         let rank = node.config.passed as usize + self.setback * left;
@@ -231,9 +235,15 @@ impl Search<'_> {
             }
             Attempt::Enabling => {
                 self.enqueue(id, Attempt::Unanswered);
-                self.try_unanswered(config, true);
+                self.try_unanswered(config, true, RECENT);
             }
-            Attempt::Unanswered => self.try_unanswered(config, false),
+            Attempt::Unanswered => {
+                if self.reserve.kinds() > RECENT {
+                    self.enqueue(id, Attempt::Late);
+                }
+                self.try_unanswered(config, false, RECENT);
+            }
+            Attempt::Late => self.try_unanswered(config, true, usize::MAX),
         }
     }
 
@@ -277,7 +287,7 @@ impl Search<'_> {
     }
 
     /// Lets an unanswered operation of each class go first: those that make an owed operation possible, or the others.
-    fn try_unanswered(&mut self, config: Config, enabling: bool) {
+    fn try_unanswered(&mut self, config: Config, enabling: bool, recent: usize) {
         let invoked = self.timeline.invoked(config.passed);
         let mut blocked = 0u64;
         for slot in slots(config.owed) {
@@ -288,7 +298,7 @@ impl Search<'_> {
         if enabling && blocked == 0 {
             return;
         }
-        for (kind, call, class) in self.reserve.available(config.used, invoked) {
+        for (kind, call, class) in self.reserve.available(config.used, invoked, recent) {
             self.timeline.seek(config.passed);
             let state = self.step(config.state, class);
             if state == NONE || state == config.state {

@@ -100,7 +100,9 @@ impl<'a> Scene<'a> {
         let shown = |value: &Value| {
             value == answer.output || answer.output.as_list().is_some_and(|items| items.contains(value))
         };
-        let failed = |op: &Op<'a>| op.outcome == Outcome::Fail && given(op).is_some_and(shown);
+        let failed = |op: &Op<'a>| {
+            op.outcome == Outcome::Fail && op.invoked < answer.completed && given(op).is_some_and(shown)
+        };
         let happened =
             |value: &Value| self.ops().any(|op| op.outcome != Outcome::Fail && given(&op) == Some(value));
         let failure = self.ops().find(|op| failed(op) && !given(op).is_some_and(happened))?;

@@ -57,6 +57,15 @@ impl Model for OwnerMutex {
         Some(holders)
     }
 
+    fn pointless(&self, op: &OwnerOp, others: &[&OwnerOp]) -> bool {
+        // A lock that is never released only keeps the others out, and one that is only released may as well begin free.
+        let counterpart = match *op {
+            OwnerOp::Acquire(by) => OwnerOp::Release(by),
+            OwnerOp::Release(by) => OwnerOp::Acquire(by),
+        };
+        !others.contains(&&counterpart)
+    }
+
     fn describe_state(&self, holder: &Option<ProcessId>) -> String {
         holder.map_or("free".to_owned(), |p| format!("held by process {p}"))
     }
@@ -125,6 +134,14 @@ impl Model for FencedMutex {
         let holders = OwnerMutex.anywhere(&owners.iter().collect::<Vec<_>>())?;
         // The smallest token is the most permissive state, so no others need to be tried.
         Some(holders.into_iter().map(|holder| Fenced { holder, token: i64::MIN }).collect())
+    }
+
+    fn pointless(&self, op: &FencedOp, others: &[&FencedOp]) -> bool {
+        !others.iter().any(|other| match (*op, **other) {
+            (FencedOp::Acquire(a, _), FencedOp::Release(b))
+            | (FencedOp::Release(a), FencedOp::Acquire(b, _)) => a == b,
+            _ => false,
+        })
     }
 
     fn describe_state(&self, state: &Fenced) -> String {

@@ -73,8 +73,18 @@ impl Model for VersionedRegister<'_> {
         }
     }
 
+    fn anywhere(&self, ops: &[&VersionedOp]) -> Option<Vec<Versioned>> {
+        // An unknown version allows all that any version does.
+        let values = self.register.anywhere(&ops.iter().map(|it| &it.op).collect::<Vec<_>>())?;
+        Some(values.into_iter().map(|value| Versioned { value, version: i64::MIN, exact: false }).collect())
+    }
+
+    fn pointless(&self, op: &VersionedOp, others: &[&VersionedOp]) -> bool {
+        self.register.pointless(&op.op, &others.iter().map(|it| &it.op).collect::<Vec<_>>())
+    }
+
     fn describe_state(&self, state: &Versioned) -> String {
         let at = if state.exact { format!(" at revision {}", state.version) } else { String::new() };
-        format!("value {}{at}", state.value)
+        format!("{}{at}", self.register.describe_state(&state.value))
     }
 }

@@ -3,6 +3,7 @@
 use squall_history::{Accesses, History};
 
 use super::append::check::ListAppend;
+use super::rows::has_rows;
 use super::strongest::{Form, ReadWriteCheck, Reading, Strongest, form};
 use crate::consistency::Consistency;
 use crate::{Budget, Check, Verdict};
@@ -39,10 +40,10 @@ impl Check for Transactions {
         let reading = self.reading.clone();
         match (self.model, form(history)) {
             (None, _) => Strongest { reading }.check(history, budget),
-            (Some(model), Form::Lists) => {
+            (Some(model), Form::Lists) if !has_rows(history) => {
                 ListAppend { model, realtime: reading.realtime }.check(history, budget)
             }
-            (Some(model), Form::Plain) => ReadWriteCheck { model, reading }.check(history, budget),
+            (Some(model), _) => ReadWriteCheck { model, reading }.check(history, budget),
         }
     }
 }

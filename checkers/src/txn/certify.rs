@@ -273,7 +273,7 @@ fn neighbours(p: &ReadWriteHistory, part: &mut Vec<u32>) {
 }
 
 /// The subhistory of `part`, keeping only its reads from within `part` and of initial values.
-fn restricted(p: &ReadWriteHistory, part: &[u32]) -> Prepared {
+pub(super) fn restricted(p: &ReadWriteHistory, part: &[u32]) -> Prepared {
     let mut out = ReadWriteHistory::default();
     for &t in part {
         out.txns.push(p.txns[t as usize]);

@@ -6,6 +6,7 @@
 use serde_json::{Map, Value as Json, json};
 use squall_history::{Accesses, History, NEVER, Outcome, Value};
 
+use super::certify::restricted;
 use super::cycles::cycle::Cycle;
 use super::explain::{Step, cycle_anomaly};
 use super::graph::Kind;
@@ -13,6 +14,7 @@ use super::order::Txn;
 use super::parallel::{Clash, Form, Found, MOST, parallel};
 use super::serial::problem::{Follow, Problem, Shape};
 use super::serial::solve::{Solution, solve};
+use super::serial::swept::{Swept, swept};
 use super::witness::{Witnesses, proving};
 use crate::consistency::Consistency;
 use crate::txn::causal::check::{Prepared, prepare, prepare_accesses, prepared};
@@ -91,7 +93,12 @@ impl ModelDecider {
 
     /// Lists, read as registers.
     pub(super) fn of_lists(plain: ReadWriteHistory, realtime: bool) -> Self {
-        ModelDecider::prepared(prepared(plain), &Value::Nil, realtime, "list-append")
+        ModelDecider::of_plain(plain, realtime, "list-append")
+    }
+
+    /// A history whose reads are resolved already.
+    pub(super) fn of_plain(plain: ReadWriteHistory, realtime: bool, check: &'static str) -> Self {
+        ModelDecider::prepared(prepared(plain), &Value::Nil, realtime, check)
     }
 
     /// Decides a model. `None` if the model has no algorithm of its own for this history.
@@ -355,14 +362,31 @@ impl ModelDecider {
         {
             return Answer::Holds(Some(self.order_certificate(shape, follow, order)));
         }
-        if let Some(order) = self.witness((shape, follow), budget) {
+        let proven = |order: &[u32]| {
             let problem = Problem { p, shape, base: Default::default(), reads: Vec::new() };
             let node = |&n: &u32| if n % 2 == 0 { problem.begin(n / 2) } else { problem.commit(n / 2) };
-            return Answer::Holds(Some(self.nodes_certificate(&problem, follow, order.iter().map(node))));
+            Answer::Holds(Some(self.nodes_certificate(&problem, follow, order.iter().map(node))))
+        };
+        let swept = swept(p, (shape, follow), self.realtime, budget);
+        match &swept {
+            Swept::Order(order) => return proven(order),
+            Swept::Impossible(_) => {}
+            Swept::Unknown => {
+                if let Some(order) = self.witness((shape, follow), budget) {
+                    return proven(order);
+                }
+            }
         }
         let lost = if shape == Shape::Prefix { Vec::new() } else { self.lost_updates() };
         if !lost.is_empty() {
             return Answer::Violated(lost);
+        }
+        if let Swept::Impossible(members) = swept
+            && members.len() <= LONG
+            && let violated @ Answer::Violated(_) =
+                self.part(restricted(p, &members)).serial(shape, follow, budget)
+        {
+            return violated;
         }
         // An order in real time serves the weaker forms too, and is the easiest to find.
         if self.realtime && follow != Follow::Realtime {

@@ -4,7 +4,7 @@
 //! orders are known; [`decide`] plain reads and writes, where they are not, with [`causal`] for what follows from
 //! sessions and reads, and [`serial`] for models that ask for an order. [`cycles`] finds and names cycles in a
 //! dependency graph; [`strongest`] places a history on the map of consistency models ([`crate::consistency`]);
-//! [`verify`] accepts certificates and shares nothing with the rest. Predicate reads are not treated.
+//! [`verify`] accepts certificates and shares nothing with the rest. `rows` judges deletes and predicate reads.
 
 pub mod acyclic;
 pub mod any;
@@ -36,6 +36,7 @@ pub mod micro;
 pub mod order;
 pub mod parallel;
 pub mod random;
+pub(crate) mod rows;
 pub mod serial;
 pub mod strongest;
 pub mod verify;

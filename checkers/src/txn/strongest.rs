@@ -11,10 +11,11 @@ use squall_history::{Accesses, History, Value};
 use super::append::check::{Analysis, analysis, analysis_of_accesses};
 use super::decide::{Answer, ModelDecider, serial_form};
 use super::micro::{Micro, list, micro, misfit};
+use super::rows::{Rows, has_rows};
 use crate::consistency::{Consistency, Family, MODELS, forbids, implied, model, split_weakest, strongest};
 use crate::linear::{Options, check_model};
 use crate::models::ModelName;
-use crate::{Anomaly, Budget, Check, Valid, Verdict};
+use crate::{Anomaly, Budget, Certificate, Check, Valid, Verdict};
 
 /// The data model of a history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -207,6 +208,23 @@ pub fn map_of_plain(asked: &ModelDecider, budget: &Budget) -> Standing {
     map
 }
 
+/// The map for a history with deletes or predicate reads.
+fn map_of_rows(rows: &Rows, budget: &Budget) -> Standing {
+    let mut map = Standing::default();
+    // One order usually settles most models, so the strongest are asked first.
+    let first = ["read-committed", "strict-serializable", "strong-snapshot-isolation"];
+    let ordered = ASKED.iter().filter(|name| serial_form(name).is_some());
+    for m in first.iter().chain(ordered).chain(ASKED).filter_map(|name| model(name)) {
+        if !map.known(m) {
+            map.record(m, rows.decide(m, budget).0);
+        }
+    }
+    if !rows.is_single {
+        ["linearizable", "sequential"].into_iter().for_each(|name| map.forget(name));
+    }
+    map
+}
+
 /// The map for a history of list-append transactions.
 pub fn map_of_lists(found: &Analysis, budget: &Budget) -> Standing {
     let mut map = Standing::default();
@@ -229,6 +247,10 @@ impl Check for Strongest {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        if has_rows(history) {
+            let rows = Rows::new(history, &self.reading, "strongest");
+            return rows.map_or_else(|verdict| *verdict, |rows| placed(&map_of_rows(&rows, budget)));
+        }
         if let Some(why) = misfit(history) {
             return Verdict::misfit("strongest", why);
         }
@@ -322,6 +344,10 @@ impl Strongest {
 
     /// What is known of every model.
     pub fn map(&self, history: &History, budget: &Budget) -> Standing {
+        if has_rows(history) {
+            let rows = Rows::new(history, &self.reading, "strongest");
+            return rows.map(|rows| map_of_rows(&rows, budget)).unwrap_or_default();
+        }
         match form(history) {
             Form::Lists => map_of_lists(&analysis(history, self.reading.realtime, budget), budget),
             Form::Plain => {
@@ -398,6 +424,16 @@ impl Check for ReadWriteCheck {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        if has_rows(history) {
+            let mut rows = match Rows::new(history, &self.reading, "rw-register") {
+                Ok(rows) => rows,
+                Err(verdict) => return *verdict,
+            };
+            rows.shows_all = true;
+            let (mut answer, proof) = rows.decide(self.model, budget);
+            let proof = if let Answer::Holds(order) = &mut answer { order.take() } else { proof };
+            return self.verdict(answer, proof, rows.len());
+        }
         if let Some(why) = misfit(history) {
             return Verdict::misfit("rw-register", why);
         }
@@ -443,6 +479,10 @@ impl ReadWriteCheck {
             Answer::Holds(proof @ Some(_)) => proof.take(),
             answer => asked.certify(self.model, answer, budget),
         };
+        self.verdict(answer, certificate, asked.prepared.plain.len())
+    }
+
+    fn verdict(&self, answer: Answer, certificate: Option<Certificate>, transactions: usize) -> Verdict {
         let mut verdict = match answer {
             Answer::Holds(_) => Verdict::valid("rw-register"),
             Answer::Violated(anomalies) => Verdict::from_anomalies("rw-register", anomalies),
@@ -459,7 +499,7 @@ impl ReadWriteCheck {
             .with("not", json!(not))
             .with("also_not", json!(also_not))
             .with("consistency", json!(self.model.name))
-            .with("transactions", json!(asked.prepared.plain.len()))
+            .with("transactions", json!(transactions))
     }
 }
 

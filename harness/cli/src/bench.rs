@@ -1,6 +1,6 @@
 //! `squall bench`: prints one JSON object per measurement.
 
-use squall_bench::benchmarks::{self, Lister, Mode, NAMES};
+use squall_bench::benchmarks::{self, CLIFFS, Lister, Mode, NAMES};
 
 use crate::args::{BenchArgs, VersusPeer};
 use crate::output::print_json;
@@ -14,9 +14,10 @@ pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
     if benchmarks::run_child(&args.names)? {
         return Ok(Exit::Valid);
     }
-    if let Some(unknown) = args.names.iter().find(|n| !NAMES.contains(&n.as_str())) {
+    let known = || NAMES.into_iter().chain([CLIFFS]);
+    if let Some(unknown) = args.names.iter().find(|n| !known().any(|name| name == *n)) {
         return Err(
-            Refused::new(format!("no benchmark is named `{unknown}`; {}", hint(unknown, NAMES))).into()
+            Refused::new(format!("no benchmark is named `{unknown}`; {}", hint(unknown, known()))).into()
         );
     }
     let wanted = match (args.vs, args.soak) {
@@ -34,8 +35,8 @@ pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
         (None, None) => Mode::Standard,
     };
     let lister: Lister = |store| Box::new(serve::lister(store));
-    for name in NAMES {
-        if args.names.is_empty() || args.names.iter().any(|n| n == name) {
+    for name in known() {
+        if args.names.is_empty() && name != CLIFFS || args.names.iter().any(|n| n == name) {
             benchmarks::run(name, mode, lister, |row| Ok(print_json(&row)?))?;
         }
     }

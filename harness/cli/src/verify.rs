@@ -7,6 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use squall_checkers::internal::{REENTRANT, ROW_KINDS};
 use squall_checkers::{Certificate, linear, txn};
 use squall_engine::run::LOG_FILE;
 use squall_history::{History, SCHEMA_VERSION, import};
@@ -48,8 +49,12 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
             let read = read.map_err(|e| Refused(format!("{}: {e}", history.display())))?;
             let mut history = read.imported.history.general();
             // Normalize operation names as `squall check` does.
-            let model = certificate.body["model"].as_str().and_then(|name| name.parse().ok());
-            let known = model.map_or(functions::REGISTER, functions::of_model);
+            let known = match certificate.body["model"].as_str() {
+                Some(REENTRANT) => functions::LOCK,
+                name => name
+                    .and_then(|name| name.parse().ok())
+                    .map_or(functions::TRANSACTIONS, functions::of_model),
+            };
             functions::settle(&mut history, known);
             let verdict = accept(&history, &certificate)?;
             let reason = match &verdict {
@@ -108,7 +113,9 @@ fn certificate(path: &Path) -> Result<Option<Certificate>, Refused> {
 fn accept(history: &History, certificate: &Certificate) -> Result<Result<(), String>, Refused> {
     match certificate.kind.as_str() {
         "linearization" | "nonlinearizable" => Ok(linear::verify::accept(history, certificate)),
-        kind if txn::verify::KINDS.contains(&kind) => Ok(txn::verify::verify(history, certificate)),
+        kind if txn::verify::KINDS.contains(&kind) || ROW_KINDS.contains(&kind) => {
+            Ok(txn::verify::verify(history, certificate))
+        }
         other => Err(Refused(format!("unsupported certificate kind `{other}`"))),
     }
 }

@@ -134,6 +134,9 @@ pub struct WorkloadVariations {
     pub is_defined_by_target: bool,
     /// Whether the workload sends nothing, so that faults which wait for a request or a system call would never strike.
     pub is_idle: bool,
+    /// Whether the workload is newer than stored hunts. It then replaces a share of the others, whose seeds keep their runs.
+    #[doc(hidden)]
+    pub is_recent: bool,
 }
 
 impl Default for WorkloadVariations {
@@ -156,6 +159,7 @@ impl WorkloadVariations {
             checks_timeouts: false,
             is_defined_by_target: false,
             is_idle: false,
+            is_recent: false,
         }
     }
 }

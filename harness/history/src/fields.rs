@@ -10,6 +10,13 @@ pub(crate) enum Field {
     Type,
     /// `invoke`, `ok`, `fail` or `info`, under a name that may also mean something else.
     Status,
+    /// Which event it is, or else the function.
+    Kind,
+    /// What a call and its return have in common.
+    Id,
+    /// The two arguments of a compare-and-set.
+    Old,
+    New,
     Process,
     /// Who acts, where there is no `process`.
     Client,
@@ -120,7 +127,7 @@ fn spelled(name: &str) -> (Field, u64) {
         (false, false) if ["complete", "completion", "done"].contains(&stem) => (Field::End, nanos),
         // A unit that stands behind anything else is part of a measurement.
         (false, false) if known == Field::Unknown => (Field::Measurement, 1),
-        (false, false) if known == Field::Beside => (Field::Beside, 1),
+        (false, false) if matches!(known, Field::Beside | Field::Id) => (Field::Beside, 1),
         (false, false) => (Field::Unknown, 1),
     }
 }
@@ -164,17 +171,21 @@ fn unit(name: &str) -> (&str, u64) {
 fn synonym(name: &str) -> Field {
     match name {
         "status" | "outcome" | "event" | "event_type" | "op_type" => Field::Status,
+        "kind" | "op_kind" | "event_kind" | "phase" => Field::Kind,
+        "id" | "op_id" | "operation_id" | "call_id" | "request_id" => Field::Id,
+        "old" | "old_value" | "expected" | "expected_value" | "expect" => Field::Old,
+        "new" | "new_value" => Field::New,
         "proc" | "process_id" | "pid" | "client" | "client_id" | "thread" | "thread_id" | "worker"
         | "worker_id" | "session" | "session_id" => Field::Client,
-        "func" | "fn" | "function" | "op" | "operation" | "action" | "method" | "command" | "cmd" => {
-            Field::Function
-        }
+        "func" | "fn" | "op_name" | "function" | "op" | "operation" | "action" | "method" | "command"
+        | "cmd" => Field::Function,
         "timestamp" | "ts" => Field::Stamp,
         "begin" | "began" | "started" | "started_at" | "start_time" | "start_ts" | "invoked"
-        | "invoked_at" | "invoke_time" | "call_time" => Field::Start,
+        | "invoked_at" | "invoke_time" | "call_time" | "start_at" | "invoke_ts" | "call_ts" | "called_at"
+        | "t_start" => Field::Start,
         "stop" | "stopped" | "finish" | "finished" | "finished_at" | "ended" | "ended_at" | "end_time"
         | "end_ts" | "stop_time" | "finish_time" | "completed" | "completed_at" | "complete_time"
-        | "return_time" => Field::End,
+        | "return_time" | "end_at" | "complete_ts" | "return_ts" | "returned_at" | "t_end" => Field::End,
         "call" => Field::Call,
         "return" => Field::Return,
         "duration" | "took" | "elapsed" | "latency" => Field::Duration,
@@ -188,14 +199,15 @@ fn synonym(name: &str) -> Field {
         "commit_ts" | "commit_order" | "transaction_order" => Field::Commit,
         "rebalance_log" => Field::Rebalances,
         // What Jepsen's clients, other harnesses and people put beside an operation.
-        "id" | "op_id" | "op_index" | "operation_id" | "request_id" | "trace_id" | "uuid" | "seq"
-        | "line" | "nodes" | "host" | "hostname" | "server" | "endpoint" | "address" | "addr" | "port"
-        | "leader" | "term" | "revision" | "version" | "attempt" | "attempts" | "retries" | "clock"
-        | "clock_offsets" | "debug" | "log" | "msg" | "message" | "comment" | "note" | "notes" | "remark"
-        | "remarks" | "description" | "reason" | "cause" | "details" | "info" | "stacktrace"
-        | "stack_trace" | "trace" | "tags" | "label" | "labels" | "final" | "final?" | "warning"
-        | "warnings" | "code" | "http_status" | "seek_to_beginning?" | "unseen" | "sql" | "ext" | "extra"
-        | "more" | "other" | "metadata" => Field::Beside,
+        "op_index" | "trace_id" | "uuid" | "seq" | "line" | "nodes" | "host" | "hostname" | "server"
+        | "endpoint" | "address" | "addr" | "port" | "leader" | "term" | "revision" | "version"
+        | "attempt" | "attempts" | "retries" | "clock" | "clock_offsets" | "debug" | "log" | "msg"
+        | "message" | "comment" | "note" | "notes" | "remark" | "remarks" | "description" | "reason"
+        | "cause" | "details" | "info" | "stacktrace" | "stack_trace" | "trace" | "tags" | "label"
+        | "labels" | "final" | "final?" | "warning" | "warnings" | "code" | "http_status"
+        | "seek_to_beginning?" | "unseen" | "sql" | "ext" | "extra" | "more" | "other" | "metadata" => {
+            Field::Beside
+        }
         _ => Field::Unknown,
     }
 }
@@ -206,6 +218,15 @@ pub(crate) fn kind(word: &str) -> Option<&'static str> {
         let word = word.trim().trim_start_matches(':');
         word.eq_ignore_ascii_case(kind)
     })
+}
+
+/// Whether an event is a return, if it is named as in Porcupine: a return does not say how the operation ended.
+pub(crate) fn is_return(word: &str) -> Option<bool> {
+    match snake_case(word.trim_start_matches(':')).as_str() {
+        "call" | "call_event" | "invocation" => Some(false),
+        "return" | "return_event" | "response" | "completion" | "complete" => Some(true),
+        _ => None,
+    }
 }
 
 /// What a completion is called by other tools. An `error` is none: nobody knows whether it took effect.

@@ -1,14 +1,19 @@
 //! What functions are called: stores and languages have names of their own for them.
 
+/// The functions that read a range of keys.
+pub(crate) const SCANS: [&str; 4] = ["scan", "range", "range-scan", "get-range"];
+
 /// Names here, and those that mean the same elsewhere.
-const NAMES: [(&str, &[&str]); 9] = [
+const NAMES: [(&str, &[&str]); 11] = [
     ("read", &["get", "r", "load"]),
     ("write", &["put", "set", "w", "store"]),
     ("cas", &["compare-and-set", "compare-and-swap", "compare-exchange", "compare-and-exchange"]),
+    ("delete", &["del", "remove", "erase"]),
+    ("scan", &SCANS),
     ("acquire", &["lock", "try-lock"]),
     ("release", &["unlock"]),
-    ("enqueue", &["push", "offer"]),
-    ("dequeue", &["pop", "poll"]),
+    ("enqueue", &["push", "offer", "enq"]),
+    ("dequeue", &["pop", "poll", "deq"]),
     ("increment", &["inc", "incr"]),
     ("decrement", &["dec", "decr"]),
 ];

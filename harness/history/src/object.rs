@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use crate::fields::{self, Field};
 use crate::json::Json;
 use crate::scan::{Stop, text};
-use crate::{Meta, Value, times};
+use crate::{Meta, Value, plain_name, times, usual_name};
 
 /// Who acts, as written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -53,6 +53,10 @@ pub(crate) struct Object<'a> {
     pub initial: bool,
     pub commit: Option<i64>,
     pub rebalances: Option<Value>,
+    /// The number or name that a call shares with its return, if the event is called so.
+    pub call: Option<Value>,
+    /// Whether it is a return.
+    pub has_returned: bool,
     /// An answer that was taken for how the operation ended.
     pub ended_as: Option<String>,
     /// Fields under alternative names, used if the standard field is missing.
@@ -69,6 +73,10 @@ pub(crate) struct Object<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct Others<'a> {
     pub status: Option<Value>,
+    pub kind: Option<Value>,
+    pub id: Option<Value>,
+    pub old: Option<Value>,
+    pub new: Option<Value>,
     pub client: Option<Actor<'a>>,
     pub function: Option<String>,
     pub stamp: Option<u64>,
@@ -157,6 +165,10 @@ pub(crate) fn read<'a, 'v>(
             Field::Commit => o.commit = json.value(None)?.as_int(),
             Field::Rebalances => o.rebalances = Some(json.value(None)?),
             Field::Status => o.other.status = Some(json.value(None)?),
+            Field::Kind => o.other.kind = Some(json.value(None)?).filter(|kind| !kind.is_nil()),
+            Field::Id if matches!(json.peek()?, b'"' | b'0'..=b'9') => o.other.id = Some(json.value(None)?),
+            Field::Old => o.other.old = Some(json.value(None)?),
+            Field::New => o.other.new = Some(json.value(None)?),
             Field::Client if o.other.client.is_none() => o.other.client = actor(json)?,
             Field::Function if json.peek()? == b'"' => o.other.function = Some(json.string()?.into_owned()),
             Field::Stamp if json.peek()?.is_ascii_digit() => {
@@ -172,6 +184,7 @@ pub(crate) fn read<'a, 'v>(
             }
             Field::Entries
             | Field::Meta
+            | Field::Id
             | Field::Client
             | Field::Function
             | Field::Stamp
@@ -214,11 +227,8 @@ impl Object<'_> {
                 _ => return,
             }
         }
-        let is_value = |name: &Value| {
-            matches!(fields::field(name.as_str().unwrap_or_default()).0, Field::Value | Field::Output)
-        };
         let answer = match self.output.as_ref().map(|output| (output, output.as_map())) {
-            Some((_, Some([(name, answer)]))) if is_value(name) => Some(answer.clone()),
+            Some((_, Some([(name, answer)]))) if names_a_value(name) => Some(answer.clone()),
             // What else an answer says may matter.
             Some((_, Some([_, ..]))) => return,
             Some((output, _)) => Some(output.clone()),
@@ -230,9 +240,62 @@ impl Object<'_> {
         (self.input, self.output) = (Some(value), answer);
     }
 
+    /// Reads the words `call` and `return` wherever they stand, and a `kind` as the event's or else as the function.
+    pub fn settle_kind(&mut self) {
+        let word = |value: &Value| value.as_bool().or_else(|| fields::is_return(value.as_str()?));
+        let text = |value: &Value| fields::is_return(value.as_str()?);
+        let returns = (self
+            .kind
+            .take_if(|kind| fields::is_return(kind).is_some())
+            .and_then(|kind| fields::is_return(&kind)))
+        .or_else(|| self.other.kind.take_if(|kind| word(kind).is_some()).and_then(|kind| word(&kind)))
+        .or_else(|| {
+            self.other.status.take_if(|status| text(status).is_some()).and_then(|status| text(&status))
+        });
+        match self.other.kind.take().as_ref().map(|kind| (kind, kind.as_str())) {
+            Some((kind, Some(word))) if fields::status(word).is_some() && self.other.status.is_none() => {
+                self.other.status = Some(kind.clone());
+            }
+            Some((_, Some(f))) if self.f.is_none() && self.other.function.is_none() => {
+                self.other.function = Some(f.to_owned())
+            }
+            Some(_) => self.unknown.push("kind".to_owned()),
+            None => {}
+        }
+        let Some(returns) = returns else { return };
+        (self.call, self.has_returned) = (self.other.id.take(), returns);
+        if !returns {
+            self.other.status = Some("invoke".into());
+            self.input = self.input.take().or_else(|| self.value.take_if(|value| value.as_map().is_some()));
+        } else if self.other.status.as_ref().is_none_or(Value::is_nil) {
+            // An error does not say whether the operation took effect.
+            let has_error = self.error.as_ref().is_some_and(is_error);
+            let is_given = self.kind.as_deref().and_then(fields::kind).is_some();
+            self.other.status = (!is_given).then(|| if has_error { "info" } else { "ok" }.into());
+        }
+    }
+
+    /// Makes the argument of a compare-and-set from its two parts.
+    fn join_arguments(&mut self, old: Option<Value>, new: Option<Value>) -> Result<(), Stop> {
+        let is_cas = || self.f.as_deref().is_some_and(|f| usual_name(&plain_name(f)) == Some("cas"));
+        match (old, new) {
+            (None, None) => Ok(()),
+            (old, new) if is_cas() => {
+                let new = new.or_else(|| self.value.take()).unwrap_or_default();
+                self.value.take_if(|value| value.is_nil());
+                once(&mut self.input, Value::list([old.unwrap_or_default(), new]), self.from, "input")
+            }
+            (Some(old), _) if !old.is_nil() => Stop::bad(self.from, "an expected value only for a `cas`"),
+            (_, new) => new
+                .filter(|new| !new.is_nil())
+                .map_or(Ok(()), |new| once(&mut self.input, new, self.from, "input")),
+        }
+    }
+
     /// Moves values from alternative names to the standard fields. Conflicting values are an error.
     pub fn settle(&mut self) -> Result<(), Stop> {
         let at = self.from;
+        self.settle_kind();
         let others = std::mem::take(&mut self.other);
         let kind = self.kind.as_deref().and_then(fields::kind);
         let status = others.status.as_ref().and_then(|s| s.as_str()).and_then(fields::status);
@@ -267,12 +330,23 @@ impl Object<'_> {
             (None, Some(answer)) => self.answer(answer, at)?,
             (None, None) => {}
         }
+        self.join_arguments(others.old, others.new)?;
         self.unfold();
         if self.end.is_none() && !self.endless {
             self.end = self.start.zip(self.duration).map(|(start, took)| start.saturating_add(took));
         }
         Ok(())
     }
+}
+
+/// Whether an answer's only field is the value.
+pub(crate) fn names_a_value(name: &Value) -> bool {
+    matches!(fields::field(name.as_str().unwrap_or_default()).0, Field::Value | Field::Output)
+}
+
+/// Whether an `error` says that there was one.
+pub(crate) fn is_error(error: &Value) -> bool {
+    !matches!(error, Value::Nil | Value::Bool(false)) && error.as_str() != Some("")
 }
 
 /// Keeps a value. One that was said before, and differently, is an error.

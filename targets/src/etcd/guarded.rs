@@ -9,7 +9,7 @@ use squall_engine::{Completion, Operation};
 
 use super::client::EtcdClient;
 use super::refusal::failed;
-use super::wire::{ChangeReply, RangeReply, TxnReply, answer_text, base64, encode, unbase64};
+use super::wire::{ChangeReply, Kv, RangeReply, TxnReply, answer_text, base64, encode, unbase64};
 use crate::http::Answer;
 use crate::recipes::{Change, Guarded, Held};
 
@@ -21,6 +21,18 @@ impl Guarded for EtcdClient {
         let answer = self.http.request(Method::POST, "/v3/kv/txn", request).await;
         let answer = answer.map_err(|e| Completion::fail("read-step", e))?;
         looked(keys, &answer).ok_or_else(|| Completion::fail("read-step", answer_text(&answer)))
+    }
+
+    async fn scan(
+        &mut self,
+        from: &str,
+        to: &str,
+        weak: bool,
+    ) -> Result<(Vec<(String, Held)>, i64), Completion> {
+        let request = json!({ "key": base64(from), "range_end": base64(to), "serializable": weak && self.serializable });
+        let answer = self.http.request(Method::POST, "/v3/kv/range", request.to_string()).await;
+        let answer = answer.map_err(|e| Completion::fail("read-step", e))?;
+        scanned(&answer).ok_or_else(|| Completion::fail("read-step", answer_text(&answer)))
     }
 
     async fn commit(
@@ -62,19 +74,29 @@ fn looked(keys: &[String], answer: &Answer) -> Option<(Vec<Held>, i64)> {
     if reply.responses.len() != keys.len() {
         return None;
     }
-    let held = |response: &Response| match response.response_range.kvs.first() {
-        None => Some(Held::default()),
-        Some(kv) => Some(Held {
-            value: serde_json::from_slice(&unbase64(&kv.value)?).ok()?,
-            version: kv.mod_revision.parse().ok()?,
-        }),
-    };
+    let held = |response: &Response| response.response_range.kvs.first().map_or(Some(Held::default()), held);
     Some((reply.responses.iter().map(held).collect::<Option<_>>()?, reply.header.revision.parse().ok()?))
+}
+
+fn held(kv: &Kv) -> Option<Held> {
+    Some(Held {
+        value: serde_json::from_slice(&unbase64(&kv.value)?).ok()?,
+        version: kv.mod_revision.parse().ok()?,
+    })
+}
+
+fn scanned(answer: &Answer) -> Option<(Vec<(String, Held)>, i64)> {
+    let reply: RangeReply = serde_json::from_slice(&answer.body).ok().filter(|_| answer.status == 200)?;
+    let row = |kv: &Kv| Some((String::from_utf8(unbase64(&kv.key)?).ok()?, held(kv)?));
+    Some((reply.kvs.iter().map(row).collect::<Option<_>>()?, reply.header.revision.parse().ok()?))
 }
 
 fn commit_request(guards: &[(String, i64)], changes: &[Change]) -> String {
     let guard = |(key, revision): &(String, i64)| json!({ "key": base64(key), "target": "MOD", "result": "EQUAL", "mod_revision": revision.to_string() });
-    let put = |c: &Change| json!({ "request_put": { "key": base64(&c.key), "value": encode(&c.value) } });
+    let put = |c: &Change| match c.value.is_nil() {
+        true => json!({ "request_delete_range": { "key": base64(&c.key) } }),
+        false => json!({ "request_put": { "key": base64(&c.key), "value": encode(&c.value) } }),
+    };
     let compare: Vec<Json> = guards.iter().map(guard).collect();
     let success: Vec<Json> = changes.iter().map(put).collect();
     json!({ "compare": compare, "success": success }).to_string()

@@ -24,6 +24,11 @@ struct StepReply {
     value: Value,
     #[serde(default)]
     version: i64,
+    /// Of a range: its rows, each with its key.
+    #[serde(default)]
+    items: Vec<StepReply>,
+    #[serde(default)]
+    key: String,
 }
 
 #[async_trait]
@@ -38,6 +43,28 @@ impl Guarded for KvClient {
             Ok(reply) if answer.status == 200 && reply.results.len() == keys.len() => {
                 let held = reply.results.into_iter().map(|r| Held { value: r.value, version: r.version });
                 Ok((held.collect(), reply.version))
+            }
+            _ => Err(Completion::fail("read-step", answer_text(&answer))),
+        }
+    }
+
+    async fn scan(
+        &mut self,
+        from: &str,
+        to: &str,
+        weak: bool,
+    ) -> Result<(Vec<(String, Held)>, i64), Completion> {
+        let query = if weak { self.query() } else { String::new() };
+        let request = json!({ "then": [{ "op": "range", "start": from, "end": to }] });
+        let answer = self.request(Method::POST, &format!("/txn{query}"), request.to_string()).await;
+        let answer = answer.map_err(|e| Completion::fail("read-step", e))?;
+        match serde_json::from_slice::<TxnReply>(&answer.body) {
+            Ok(reply) if answer.status == 200 && reply.results.len() == 1 => {
+                let rows = reply.results.into_iter().flat_map(|range| range.items);
+                Ok((
+                    rows.map(|row| (row.key, Held { value: row.value, version: row.version })).collect(),
+                    reply.version,
+                ))
             }
             _ => Err(Completion::fail("read-step", answer_text(&answer))),
         }
@@ -64,7 +91,10 @@ impl Guarded for KvClient {
 fn commit_request(guards: &[(String, i64)], changes: &[Change]) -> String {
     let guards: Vec<_> =
         guards.iter().map(|(key, version)| json!({ "key": key, "version": version })).collect();
-    let write = |c: &Change| json!({ "op": "write", "key": c.key, "value": c.value });
+    let write = |c: &Change| match c.value.is_nil() {
+        true => json!({ "op": "delete", "key": c.key }),
+        false => json!({ "op": "write", "key": c.key, "value": c.value }),
+    };
     let then: Vec<_> = changes.iter().map(write).collect();
     json!({ "guards": guards, "then": then }).to_string()
 }

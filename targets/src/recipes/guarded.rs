@@ -17,6 +17,7 @@ pub(crate) struct Held {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     pub key: String,
+    /// Nil deletes the key.
     pub value: Value,
 }
 
@@ -26,6 +27,14 @@ pub(crate) trait Guarded: Send {
     /// Reads keys at one moment: what they held, in order, and a version of that moment. `weak`: in the mode
     /// that reads are configured to have, else as fresh as it gets. An error means that nothing was changed.
     async fn look(&mut self, keys: &[String], weak: bool) -> Result<(Vec<Held>, i64), Completion>;
+
+    /// Like `look`, for the keys that exist from `from` up to `to`.
+    async fn scan(
+        &mut self,
+        from: &str,
+        to: &str,
+        weak: bool,
+    ) -> Result<(Vec<(String, Held)>, i64), Completion>;
 
     /// Makes the changes if every guarded key still has its version. `Ok(None)`: one has not, nothing happened.
     async fn commit(

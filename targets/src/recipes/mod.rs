@@ -9,6 +9,7 @@ mod counter;
 mod guarded;
 mod queue;
 mod recipe;
+mod rows;
 mod skew;
 mod steps;
 mod txn;

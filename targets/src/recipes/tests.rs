@@ -32,6 +32,16 @@ impl Guarded for Memory {
         Ok((keys.iter().map(|k| self.keys.get(k).cloned().unwrap_or_default()).collect(), self.version))
     }
 
+    async fn scan(
+        &mut self,
+        from: &str,
+        to: &str,
+        _: bool,
+    ) -> Result<(Vec<(String, Held)>, i64), Completion> {
+        let rows = self.keys.range(from.to_owned()..to.to_owned()).filter(|(_, held)| !held.value.is_nil());
+        Ok((rows.map(|(key, held)| (key.clone(), held.clone())).collect(), self.version))
+    }
+
     async fn commit(
         &mut self,
         _: &Operation,
@@ -129,4 +139,14 @@ fn transactions_see_their_own_steps_and_guard_what_they_only_read() {
         ok(r#"[["r",1,3],["r",2,null]]"#)
     );
     assert_eq!(done(&mut store, "moon", "land", 0, "null"), Outcome::Fail);
+}
+
+#[test]
+fn a_row_that_appears_in_a_selected_range_is_a_conflict() {
+    let select = r#"["rp",["and",["range",0,4],["mod",2,1]]"#;
+    let mut store = Memory::default();
+    let steps = |rows: &str| format!(r#"[["w",0,3],["w",1,4],["w",2,5],["delete",2,null],{select},{rows}]]"#);
+    assert_eq!(done(&mut store, "rows", "txn", 0, &steps("null")), ok(&steps("[[0,3]]")));
+    let mut store = Memory { meanwhile: Some(("p000000000003".into(), 7.into())), ..Memory::default() };
+    assert_eq!(done(&mut store, "rows", "txn", 0, &format!(r#"[{select},null],["w",0,1]]"#)), Outcome::Fail);
 }

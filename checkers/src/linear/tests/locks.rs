@@ -139,7 +139,7 @@ fn every_owned(n: usize, open: u32) {
                     let history = build(shape, by, label, |_| Value::Nil);
                     let problem = project(&OwnerMutex, &history, 0..n as u32).unwrap();
                     let truth = brute::linearizable(&OwnerMutex, &problem);
-                    let answer = lock::owned(&OwnerMutex, &problem, owner);
+                    let answer = lock::owned(&OwnerMutex, &problem, false, owner);
                     assert!(answer != Locks::NotThisShape);
                     let told = || history.ops().collect::<Vec<_>>();
                     assert!(right(&OwnerMutex, &problem, &answer, truth), "{answer:?} {truth} {:?}", told());
@@ -167,7 +167,7 @@ fn every_fenced(n: usize, open: u32) {
                     let history = build(shape, by, &f, |i| tokens[label[i] as usize].clone());
                     let problem = project(&FencedMutex, &history, 0..n as u32).unwrap();
                     let truth = brute::linearizable(&FencedMutex, &problem);
-                    let answer = lock::owned(&FencedMutex, &problem, fenced);
+                    let answer = lock::owned(&FencedMutex, &problem, false, fenced);
                     let told = || history.ops().collect::<Vec<_>>();
                     assert!(right(&FencedMutex, &problem, &answer, truth), "{answer:?} {truth} {:?}", told());
                     seen[usize::from(truth)] += 1;

@@ -27,6 +27,10 @@ pub(super) struct Absence<'a> {
     /// Which elements go in, and which come out.
     put: BTreeSet<&'a Value>,
     taken: BTreeSet<&'a Value>,
+    /// Whether each element goes in once and certainly comes out, so that nobody else can have taken it.
+    all_are_seen_to_leave: bool,
+    /// The processes that release (false) and acquire (true) a lock.
+    turns: BTreeSet<(u32, bool)>,
 }
 
 impl<'a> Absence<'a> {
@@ -44,7 +48,12 @@ impl<'a> Absence<'a> {
                 _ => {}
             }
         }
+        let puts = listed.iter().filter(|l| matches!(l.op.f, "enqueue" | "push")).count();
+        let leaves =
+            |element: &&Value| closed().any(|op| matches!(op.f, "dequeue" | "pop") && op.output == *element);
         Absence {
+            all_are_seen_to_leave: puts == put.len() && put.iter().all(leaves),
+            turns: listed.iter().map(|l| (l.op.process, l.op.f == "acquire")).collect(),
             kind,
             any_start,
             end: closed().map(|op| op.completed).max().unwrap_or(0),
@@ -68,10 +77,10 @@ impl<'a> Absence<'a> {
         match (self.kind.model.as_str(), op.f, op.input.as_pair()) {
             // A value that nobody observes: whatever is legal with it as the value is legal without the
             // operation, unless somebody observed that the value was not another.
-            ("register" | "cas-register", "write", _) => {
+            ("register" | "cas-register" | "versioned-register", "write", _) => {
                 !self.anything_else && !self.observed.contains(op.input)
             }
-            ("register" | "cas-register", "cas", Some((_, new))) => {
+            ("register" | "cas-register" | "versioned-register", "cas", Some((_, new))) => {
                 !self.anything_else && !self.observed.contains(new)
             }
             // An element that nobody takes is only in the way; without it, the rest still come out by the rule.
@@ -80,7 +89,11 @@ impl<'a> Absence<'a> {
             }
             ("fifo-queue" | "unordered-queue" | "priority-queue" | "stack", "dequeue" | "pop", _) => {
                 let seen = op.outcome == squall_history::Outcome::Ok;
-                if seen { !self.put.contains(op.output) } else { self.put.is_empty() }
+                if seen { !self.put.contains(op.output) } else { self.all_are_seen_to_leave }
+            }
+            // A hold that never ends only keeps others out, and one that only ends may as well be over from the start.
+            ("owner-mutex" | "fenced-mutex" | "reentrant-mutex", "acquire" | "release", _) => {
+                !self.turns.contains(&(op.process, op.f != "acquire"))
             }
             // A text that no answer contains was gone before anybody looked.
             ("kv-append", "put" | "append", _) => {

@@ -6,6 +6,7 @@
 //! operations out; [`accept`] checks for each that it can only have made more orders legal by its absence.
 
 mod absent;
+mod bounds;
 mod order;
 mod sequential;
 

@@ -74,6 +74,14 @@ pub fn accept(history: &History, certificate: &Certificate) -> Result<(), String
             every_operation_is_ordered(history, &kind, keyed, &orders)?;
             orders.objects.iter().try_for_each(|object| legal(history, &kind, keyed, object))
         }
+        "nonlinearizable" if kind.model == "counter" && certificate.body.get("read").is_some() => {
+            super::bounds::out_of_bounds(history, &parse(&certificate.body)?)
+        }
+        "nonlinearizable"
+            if kind.model == "versioned-register" && certificate.body.get("later").is_some() =>
+        {
+            super::bounds::revisions_contradict(history, &parse(&certificate.body)?)
+        }
         "nonlinearizable" => {
             let claim: NoOrder = parse(&certificate.body)?;
             kind.elements = claim.elements.as_ref().map(|e| e.iter().cloned().collect());
@@ -207,9 +215,9 @@ fn some_order(history: &History, kind: &Kind, listed: &[Listed<'_>], start: Stat
     Ok(false)
 }
 
-/// For each open operation on a register, the last earlier open one that does the same. It can always go first instead.
+/// For each open operation on a register or an anonymous lock, the last earlier open one that does the same. It can always go first instead.
 fn earlier_twins(kind: &Kind, listed: &[Listed<'_>]) -> Vec<Option<usize>> {
-    let register = matches!(kind.model.as_str(), "register" | "cas-register");
+    let register = matches!(kind.model.as_str(), "register" | "cas-register" | "mutex" | "semaphore");
     let mut last = HashMap::new();
     let twin = |(i, l): (usize, &Listed<'_>)| {
         let does = (l.op.f_id, l.op.outcome, l.op.input.clone(), l.op.output.clone());

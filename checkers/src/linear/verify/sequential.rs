@@ -21,7 +21,7 @@ pub(super) enum State {
     /// The value; the least that its version can be; whether it is that.
     Value(Value, i64, bool),
     Values(BTreeMap<Value, Value>),
-    /// The holder as a number, -1 for an unknown one; the last token.
+    /// The holder as a number, -1 for an unknown one; the last token, or how often a reentrant lock is held.
     Lock(Option<i64>, i64),
     Number(i64),
     Elements(BTreeSet<Value>),
@@ -52,6 +52,7 @@ impl Kind {
             }
             "multi-register" => State::Values(BTreeMap::new()),
             "mutex" | "owner-mutex" | "fenced-mutex" => State::Lock(None, i64::MIN),
+            "reentrant-mutex" => State::Lock(None, 0),
             "semaphore" => State::Number(number(1)?),
             "counter" => State::Number(number(0)?),
             "set" => State::Elements(BTreeSet::new()),
@@ -64,7 +65,7 @@ impl Kind {
     /// Every state that these operations could tell apart, where the model has few.
     pub(super) fn anywhere(&self, ops: &[Op<'_>]) -> Option<Vec<State>> {
         match self.model.as_str() {
-            "register" | "cas-register" => {
+            "register" | "cas-register" | "versioned-register" => {
                 let mut values = BTreeSet::from([Value::list([Value::str("none of them")])]);
                 for op in ops {
                     values.insert(op.output.clone());
@@ -80,6 +81,12 @@ impl Kind {
                 let mut holders = BTreeSet::from([None, Some(ANYBODY)]);
                 holders.extend(ops.iter().map(|op| Some(i64::from(op.process))));
                 Some(holders.into_iter().map(|h| State::Lock(h, i64::MIN)).collect())
+            }
+            "reentrant-mutex" => {
+                let holders = ops.iter().map(|op| i64::from(op.process)).chain([ANYBODY]);
+                let held = holders
+                    .flat_map(|by| (1..=ops.len() as i64 + 1).map(move |times| State::Lock(Some(by), times)));
+                Some(held.chain([State::Lock(None, 0)]).collect::<BTreeSet<_>>().into_iter().collect())
             }
             "semaphore" => match self.start()? {
                 State::Number(all) if all <= 1000 => Some((0..=all).map(State::Number).collect()),
@@ -187,6 +194,12 @@ impl Kind {
         let State::Lock(holder, last) = state else { return false };
         let me = if self.model == "mutex" { ANYBODY } else { i64::from(op.process) };
         match op.f {
+            "acquire" | "release" if self.model == "reentrant-mutex" => {
+                let is_mine = holder.is_none_or(|holder| holder == me);
+                *last += if op.f == "acquire" { 1 } else { -1 };
+                *holder = (*last > 0).then_some(me);
+                return is_mine && *last >= 0;
+            }
             "acquire" if holder.is_some() => return false,
             "acquire" if self.model == "fenced-mutex" => {
                 let token = op.output.as_int().unwrap_or(last.saturating_add(1));

@@ -9,6 +9,7 @@ pub(super) mod retimed;
 pub mod rolling;
 pub mod saturate;
 pub mod solve;
+pub(super) mod swept;
 pub mod times;
 
 #[cfg(test)]

@@ -10,6 +10,7 @@
 //! | `session-orders` | for each session an order explains what it read | each is played through |
 //! | `subhistory` | a few operations alone violate the model | every order is tried |
 //! | `reads` | an operation read what it cannot have read | it is looked up |
+//! | `row-order`, `row-subhistory` | the same as `order` and `subhistory`, with deletes and predicates | the same |
 //!
 //! A part of a history is weaker than the whole: reads of what was left out are left out too, so every order that
 //! explains the whole explains the part.
@@ -20,9 +21,12 @@ mod cycle;
 mod order;
 mod parts;
 mod reads;
+mod rows;
 mod small;
 mod view;
 
+#[doc(hidden)]
+pub use accept::ROW_KINDS;
 pub use accept::{KINDS, verify};
 
 #[cfg(test)]

@@ -13,10 +13,10 @@ use std::time::Instant;
 
 use anyhow::{Context as _, bail};
 use squall_campaign::memory::{peak_bytes, reset_peak};
-use squall_checkers::bench::{Row as Input, rows as inputs};
+use squall_checkers::internal::{Family, families};
 use squall_checkers::linear::{Options, check_model};
 use squall_checkers::models::ModelName;
-use squall_checkers::{Budget, Valid};
+use squall_checkers::{Budget, Valid, Verdict, bench};
 use squall_history::import::{self, Keyed};
 use squall_history::{History, export};
 
@@ -25,11 +25,66 @@ use super::porcupine::{self, Answer, Porcupine};
 use super::{OPERATIONS_MAX, Row};
 
 /// The environment variable that tells a child process which input to measure.
-const INPUT: &str = "SQUALL_BENCH_INPUT";
+pub(super) const INPUT: &str = "SQUALL_BENCH_INPUT";
 /// The environment variable that names the optional folder of labelled histories.
 const CORPORA: &str = "SQUALL_CORPORA";
 /// The name of the input that consists of Jepsen's etcd logs.
 const LOGS: &str = "etcd logs";
+
+/// The families of `squall bench cliffs` that Porcupine is compared on.
+const FAMILIES: [&str; 7] = [
+    "cas-register, 5 values",
+    "cas-register, unique values",
+    "mutex",
+    "fifo-queue",
+    "stack",
+    "counter, increments",
+    "ordered-map",
+];
+/// The size of their histories.
+const FAMILY_OPERATIONS: u32 = 10_000;
+
+enum Input {
+    Row(bench::Row),
+    /// With this share of unanswered operations, in percent.
+    Family(Family, u64),
+}
+
+impl Input {
+    fn all() -> impl Iterator<Item = Input> {
+        let compared = families().into_iter().filter(|family| FAMILIES.contains(&family.name));
+        let compared = compared.flat_map(|family| [0, 2].map(|percent| Input::Family(family, percent)));
+        bench::rows().into_iter().map(Input::Row).chain(compared)
+    }
+
+    fn name(&self) -> String {
+        match self {
+            Input::Row(row) => row.name.to_owned(),
+            Input::Family(family, percent) => format!("{}, 10k, {percent}% info", family.name),
+        }
+    }
+
+    fn history(&self) -> History {
+        match self {
+            Input::Row(row) => (row.make)(),
+            Input::Family(family, percent) => family.history(FAMILY_OPERATIONS, *percent, false, 1),
+        }
+    }
+
+    fn options(&self) -> Option<Options> {
+        match self {
+            Input::Row(row) => Some(row.options.clone()),
+            Input::Family(family, _) => family.options(),
+        }
+    }
+
+    fn judge(&self, history: &History) -> Verdict {
+        match self {
+            Input::Row(row) => check_model(history, &row.options, &Budget::default()),
+            Input::Family(family, _) => family.judge(history, false, &Budget::default()),
+        }
+    }
+}
 
 /// Starts a child process for each input or, in a child, measures its input. With `versus`, also runs Porcupine on the
 /// models that it supports.
@@ -38,31 +93,42 @@ pub(super) fn rows(versus: bool, emit: Emit) -> anyhow::Result<()> {
         if name == LOGS {
             return logs(emit);
         }
-        let input = inputs().into_iter().find(|input| input.name == name);
-        return measure(&input.with_context(|| format!("{INPUT}: there is no input `{name}`"))?, emit);
-    }
-    let this = env::current_exe().context("this program cannot be found")?;
-    let porcupine = if versus { Some(Porcupine::build()?) } else { None };
-    let names = inputs().into_iter().map(|input| input.name);
-    for name in names.chain(env::var_os(CORPORA).filter(|named| named != "none").map(|_| LOGS)) {
-        let mut own = Command::new(&this);
-        own.args(["bench", "checkers"]).env(INPUT, name).envs(porcupine.as_ref().map(Porcupine::for_process));
-        let status = own.status();
-        let status = status.with_context(|| format!("{} cannot be started", this.display()))?;
-        if !status.success() {
-            bail!("measuring `{name}` ended with {status}");
+        let input = Input::all().find(|input| input.name() == name);
+        let input = input.with_context(|| format!("{INPUT}: there is no input `{name}`"))?;
+        if !versus {
+            return measure(&input, emit);
         }
+    }
+    let porcupine = if versus { Some(Porcupine::build()?) } else { None };
+    let logs = env::var_os(CORPORA).filter(|named| named != "none").map(|_| LOGS.to_owned());
+    let names = Input::all().map(|input| input.name()).chain(logs);
+    let mut names = names.filter(|name| env::var(INPUT).map_or(true, |wanted| wanted == *name));
+    names.try_for_each(|name| in_child("checkers", &name, porcupine.as_ref()))
+}
+
+/// Measures one input of a benchmark in a process of its own.
+pub(super) fn in_child(benchmark: &str, input: &str, porcupine: Option<&Porcupine>) -> anyhow::Result<()> {
+    let this = env::current_exe().context("this program cannot be found")?;
+    let mut own = Command::new(&this);
+    own.args(["bench", benchmark]).env(INPUT, input).envs(porcupine.map(Porcupine::for_process));
+    let status = own.status().with_context(|| format!("{} cannot be started", this.display()))?;
+    if !status.success() {
+        bail!("measuring `{input}` ended with {status}");
     }
     Ok(())
 }
 
 fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
-    let made = (input.make)();
-    let prefix = format!("checkers/linearizable/{}", input.name);
-    let history = if input.operations as usize <= OPERATIONS_MAX {
+    let (made, name) = (input.history(), input.name());
+    let prefix = format!("checkers/linearizable/{name}");
+    let (history, parse) = if made.len() <= OPERATIONS_MAX {
         let file = Scratch(env::temp_dir().join(format!("squall-bench-{}.edn", std::process::id())));
         write(&made, &file.0)?;
-        let keyed = if made.is_keyed() { Keyed::Yes } else { Keyed::No };
+        let keyed = match (input.options(), made.is_keyed()) {
+            (None, _) => Keyed::Auto,
+            (_, true) => Keyed::Yes,
+            (_, false) => Keyed::No,
+        };
         drop(made);
         reset_peak();
         let begun = Instant::now();
@@ -71,39 +137,41 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
         emit(Row::new(format!("{prefix}/parse"), seconds, "s"))?;
         let rate = read.history.len() as f64 / seconds;
         emit(Row::new(format!("{prefix}/parse rate"), rate, "operations/s").reach(2e6))?;
-        read.history
+        (read.history, Some(seconds))
     } else {
         reset_peak();
-        made
+        (made, None)
     };
     let begun = Instant::now();
-    let verdict = check_model(&history, &input.options, &Budget::default());
+    let verdict = input.judge(&history);
     let seconds = begun.elapsed().as_secs_f64();
     if verdict.valid == Valid::Unknown {
-        bail!("{}: {}", input.name, verdict.reason.unwrap_or_default());
+        bail!("{name}: {}", verdict.reason.unwrap_or_default());
     }
     let peak = peak_bytes();
     let note = Some(format!("{} operations, {}", history.len(), verdict.algorithm.unwrap_or_default()));
-    let peer = match porcupine::judge(input.options.model, &history)? {
-        Some(Answer::Nothing(why)) => {
-            Some(format!("no answer: {why} ({}, on this machine)", porcupine::VERSION))
-        }
-        Some(Answer::Said(answer, seconds)) => {
-            if (answer.as_str(), verdict.valid) == ("Ok", Valid::No)
-                || (answer.as_str(), verdict.valid) == ("Illegal", Valid::Yes)
-            {
-                bail!("{}: Porcupine says {answer}, squall {:?}", input.name, verdict.valid);
-            }
-            Some(format!("{seconds:.3} s: {answer} ({}, on this machine)", porcupine::VERSION))
-        }
-        None => input.peer.map(str::to_owned),
+    let (reach, mut peer) = match input {
+        Input::Row(row) => (row.reach_seconds, row.peer.map(str::to_owned)),
+        Input::Family(..) => (Some(1.0), None),
     };
-    let check =
-        Row { reach: input.reach_seconds, peer, note, ..Row::new(format!("{prefix}/check"), seconds, "s") };
-    emit(check)?;
+    let mut whole = parse.map(|parse| Row::new(format!("{prefix}/file to verdict"), parse + seconds, "s"));
+    let here = format!("({}, on this machine)", porcupine::VERSION);
+    match porcupine::judge(input.options().as_ref(), &history, seconds)? {
+        Some(Answer::Nothing(why)) => peer = Some(format!("no answer: {why} {here}")),
+        Some(Answer::Said(answer, check, read)) => {
+            if matches!((answer.as_str(), verdict.valid), ("Ok", Valid::No) | ("Illegal", Valid::Yes)) {
+                bail!("{name}: Porcupine says {answer}, squall {:?}", verdict.valid);
+            }
+            peer = Some(format!("{check:.3} s: {answer} {here}"));
+            whole =
+                whole.map(|row| Row { peer: Some(format!("{:.3} s: {answer} {here}", read + check)), ..row });
+        }
+        None => {}
+    }
+    emit(Row { reach, peer, note, ..Row::new(format!("{prefix}/check"), seconds, "s") })?;
+    whole.into_iter().try_for_each(emit)?;
     emit(Row::new(format!("{prefix}/check rate"), history.len() as f64 / seconds, "operations/s"))?;
-    emit(Row::new(format!("{prefix}/peak"), peak as f64, "bytes"))?;
-    Ok(())
+    emit(Row::new(format!("{prefix}/peak"), peak as f64, "bytes"))
 }
 
 /// A file that is removed on drop.

@@ -2,6 +2,7 @@
 
 mod checkers;
 mod client;
+mod cliffs;
 mod engine;
 mod faults;
 mod images;
@@ -38,6 +39,10 @@ pub const NAMES: [&str; 10] = [
     "simulated",
     "images",
 ];
+
+/// A benchmark that takes about an hour, and runs only if it is named.
+#[doc(hidden)]
+pub const CLIFFS: &str = "cliffs";
 
 /// Receives each measured row.
 pub type Emit = fn(Row) -> anyhow::Result<()>;
@@ -102,6 +107,7 @@ pub fn run(name: &str, mode: Mode, lister: Lister, emit: Emit) -> anyhow::Result
             return Ok(runtime()?.block_on(faults::rows(emit))?);
         }
         ("transactions", Mode::Standard) => return transactions::rows(OPERATIONS_MAX as u64, emit),
+        (CLIFFS, Mode::Standard) => return cliffs::rows(emit),
         ("checkers", Mode::Standard | Mode::Versus) => return checkers::rows(mode == Mode::Versus, emit),
         _ => return Err(Refused(format!("there is no benchmark `{name}` with the mode {mode:?}")).into()),
     };

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
 use anyhow::{Context as _, bail};
+use squall_checkers::linear::Options;
 use squall_checkers::models::ModelName;
 use squall_history::{History, NEVER, Op, Outcome, Value};
 use tempfile::TempDir;
@@ -15,7 +16,8 @@ use tempfile::TempDir;
 /// The version that is measured.
 pub(super) const VERSION: &str = "Porcupine 1.3.1";
 
-const FILES: [(&str, &str); 3] = [
+const FILES: [(&str, &str); 4] = [
+    ("models.go", include_str!("porcupine/models.go")),
     ("main.go", include_str!("porcupine/main.go")),
     ("go.mod", include_str!("porcupine/go.mod.txt")),
     ("go.sum", include_str!("porcupine/go.sum.txt")),
@@ -24,8 +26,8 @@ const FILES: [(&str, &str); 3] = [
 /// The environment variable that passes the wrapper's path to child processes.
 const PROGRAM: &str = "SQUALL_BENCH_PORCUPINE";
 
-/// Porcupine's time limit per history, in seconds.
-const LIMIT: &str = "60";
+/// Porcupine's time limit is so many times squall's time, within these seconds.
+const LIMIT: (f64, f64, f64) = (100.0, 10.0, 60.0);
 
 /// The compiled wrapper, which is deleted on drop.
 pub(super) struct Porcupine {
@@ -58,23 +60,34 @@ impl Porcupine {
 /// Porcupine's result.
 #[derive(Debug, PartialEq)]
 pub(super) enum Answer {
-    /// The verdict and the time in seconds.
-    Said(String, f64),
+    /// The verdict, which is `Unknown` at the time limit, and the seconds of checking and of reading.
+    Said(String, f64, f64),
     /// Porcupine exited without a verdict, for this reason.
     Nothing(String),
 }
 
-/// Runs Porcupine. Returns `None` if it was not built or lacks the model.
-pub(super) fn judge(model: ModelName, history: &History) -> anyhow::Result<Option<Answer>> {
-    let model = match model {
-        ModelName::Register | ModelName::CasRegister => "register",
-        ModelName::KvAppend => "strings",
-        _ => return Ok(None),
+/// Runs Porcupine on a history that took squall these seconds. Without options, it is one of an ordered map. Returns `None`
+/// if Porcupine was not built or lacks the model.
+pub(super) fn judge(
+    options: Option<&Options>,
+    history: &History,
+    seconds: f64,
+) -> anyhow::Result<Option<Answer>> {
+    let model = match options.map(|options| options.model) {
+        Some(ModelName::Register | ModelName::CasRegister) => "register",
+        Some(ModelName::KvAppend) => "strings",
+        Some(ModelName::FifoQueue | ModelName::Stack) => "collection",
+        Some(ModelName::Counter) => "counter",
+        Some(ModelName::Mutex) => "mutex",
+        Some(_) => return Ok(None),
+        None => "map",
     };
     let Some(program) = env::var_os(PROGRAM) else { return Ok(None) };
     let file = tempfile::NamedTempFile::new().context("a temporary file cannot be made")?;
     write(history, file.path())?;
-    let done = Command::new(program).arg(model).arg(file.path()).arg(LIMIT).output();
+    let initial = options.map(|options| plain(&options.initial)).unwrap_or_default();
+    let limit = format!("{:.0}", (LIMIT.0 * seconds).clamp(LIMIT.1, LIMIT.2));
+    let done = Command::new(program).arg(model).arg(initial).arg(file.path()).arg(limit).output();
     answer(&done.context("Porcupine cannot be started")?).map(Some)
 }
 
@@ -86,9 +99,12 @@ fn answer(done: &Output) -> anyhow::Result<Answer> {
     let said = String::from_utf8_lossy(&done.stdout);
     let cause = String::from_utf8_lossy(&done.stderr);
     let cause = cause.trim().lines().next().unwrap_or_default();
-    let spoken = said.trim().split_once(' ').and_then(|(word, seconds)| Some((word, seconds.parse().ok()?)));
+    let spoken = match said.split_whitespace().collect::<Vec<_>>()[..] {
+        [word, check, read] => check.parse().ok().zip(read.parse().ok()).map(|seconds| (word, seconds)),
+        _ => None,
+    };
     match (done.status.code(), spoken) {
-        (Some(0), Some((word, seconds))) => Ok(Answer::Said(word.to_owned(), seconds)),
+        (Some(0), Some((word, (check, read)))) => Ok(Answer::Said(word.to_owned(), check, read)),
         (Some(0 | MISUSED), _) => bail!("Porcupine ended with {}: {cause}", done.status),
         _ if cause.is_empty() => Ok(Answer::Nothing(done.status.to_string())),
         _ => Ok(Answer::Nothing(cause.to_owned())),
@@ -100,7 +116,7 @@ fn answer(done: &Output) -> anyhow::Result<Answer> {
 fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     let cannot = || format!("cannot write {}", path.display());
     let mut out = BufWriter::new(File::create(path).with_context(cannot)?);
-    let reads = |op: &Op<'_>| matches!(op.f, "read" | "get");
+    let reads = |op: &Op<'_>| matches!(op.f, "read" | "get" | "scan");
     let counts = |op: &Op<'_>| op.outcome == Outcome::Ok || (op.outcome == Outcome::Info && !reads(op));
     for op in history.ops().filter(counts) {
         let end = if op.completed == NEVER { i64::MAX } else { i64::from(op.completed) };
@@ -108,7 +124,8 @@ fn write(history: &History, path: &Path) -> anyhow::Result<()> {
             Some((old, new)) => format!("{} {}", plain(old), plain(new)),
             None => plain(op.input),
         };
-        let answer = if reads(&op) { plain(op.output) } else { String::new() };
+        let answer =
+            if op.output.as_list().is_some() { plain(op.output).replace(',', "") } else { plain(op.output) };
         writeln!(out, "{}\t{}\t{end}\t{}\t{asked}\t{answer}", plain(op.key), op.invoked, op.f)
             .with_context(cannot)?;
     }
@@ -140,7 +157,7 @@ mod tests {
                 stderr: stderr.into(),
             })
         };
-        assert_eq!(ended(0, "Ok 1.5\n", "").unwrap(), Answer::Said("Ok".to_owned(), 1.5));
+        assert_eq!(ended(0, "Ok 1.5 0.25\n", "").unwrap(), Answer::Said("Ok".to_owned(), 1.5, 0.25));
         assert_eq!(ended(9, "", "").unwrap(), Answer::Nothing("signal: 9 (SIGKILL)".to_owned()));
         let full = "fatal error: runtime: out of memory\n\ngoroutine 1";
         let cause = "fatal error: runtime: out of memory";

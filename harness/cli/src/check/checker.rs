@@ -1,6 +1,7 @@
 //! Selects and runs the checker for `--model`, `--consistency` and `--check`.
 
 use squall_checkers::consistency::{self, Consistency, Family};
+use squall_checkers::internal::REENTRANT;
 use squall_checkers::linear::{self, Options};
 use squall_checkers::models::{self, ModelName};
 use squall_checkers::txn::append::check::ListAppend;
@@ -52,6 +53,12 @@ pub const MODELS: &[ModelEntry] = &[
         specification: Specification::RwRegister,
         consistency: "causal",
     },
+    ModelEntry {
+        name: "ordered-map",
+        summary: "rows by key: read, write, delete, scan [from, to], or transactions with [\"rp\", predicate, rows]",
+        specification: Specification::RwRegister,
+        consistency: "linearizable",
+    },
 ];
 
 /// The only consistency model that sequential specifications support.
@@ -70,7 +77,7 @@ const STRONGEST: &str = "strongest";
 const ANY: &str = "transactions";
 
 /// The models that `--consistency strongest` supports.
-const MAPPED: [&str; 5] = ["register", "cas-register", "list-append", "rw-register", ANY];
+const MAPPED: [&str; 6] = ["register", "cas-register", "list-append", "rw-register", "ordered-map", ANY];
 
 /// The selected checker and its settings.
 #[derive(Clone, Debug)]
@@ -150,19 +157,20 @@ impl By {
         }
     }
 
-    /// Selects a workload's check. Only `set-full` accepts a consistency model.
+    /// Selects a workload's check. Only `set-full` and reentrant locks accept a consistency model.
     fn of_workload(
         entry: &'static WorkloadEntry,
         consistency: Option<&str>,
         initial: &Value,
     ) -> Result<By, Refused> {
-        let linearizable = consistency == Some(LINEARIZABLE) && entry.name == "set-full";
+        let is_asked = consistency == Some(LINEARIZABLE);
+        let linearizable = is_asked && entry.name == "set-full" || entry.name == REENTRANT;
         let name = entry.name;
         let instead = match name.parse::<ModelName>() {
             Ok(_) => format!("; --model {name} checks linearizability"),
             Err(_) => String::new(),
         };
-        if let Some(other) = consistency.filter(|_| !linearizable) {
+        if let Some(other) = consistency.filter(|_| !(linearizable && is_asked)) {
             return Err(Refused(format!(
                 "--consistency {other}: the check `{name}` does not support this consistency model{instead}"
             )));
@@ -247,7 +255,7 @@ impl By {
     pub(super) fn functions(&self) -> &'static [&'static str] {
         match self {
             By::Linear(options) => functions::of_model(options.model),
-            By::Transactions(..) | By::Any(..) => &["txn", "read", "write", "cas", "append"],
+            By::Transactions(..) | By::Any(..) => functions::TRANSACTIONS,
             By::Workload(entry, _) => entry.functions,
         }
     }

@@ -6,17 +6,24 @@
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+use std::time::Duration;
 
+use squall_checkers::internal::{hardest_advice, has_rows};
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
 use squall_history::import::{Format, Held};
-use squall_history::{History, Outcome, Value};
+use squall_history::{History, Op, Outcome, Value};
 
 use super::checker::By;
 use super::command::{initial, with_flags};
 use super::infer::{self, Reading};
 use super::{folder, functions, workload};
 use crate::args::{CheckArgs, KeyedArg};
+
+/// How long a check may take before the user is told why.
+const PATIENCE: Duration = Duration::from_secs(3);
 
 /// A history's surroundings.
 #[derive(Clone, Copy)]
@@ -77,7 +84,7 @@ impl Case<'_> {
     /// A history that does not fit the checker gets no verdict.
     fn run(self, by: &By, history: &History) -> Result<Verdict, String> {
         let verdict = match self.args.version_order {
-            None => by.judge(history, self.format, self.budget),
+            None => self.with_advice(by, history, || by.judge(history, self.format, self.budget)),
             Some(order) => by.judge_in_order(order, history, self.format, self.budget),
         };
         if !verdict.misfit {
@@ -85,6 +92,26 @@ impl Case<'_> {
         }
         let line = Refusal::of(&verdict).and_then(|at| history.line_of(at.operation as usize, at.answer));
         Err(line.map_or(String::new(), |line| format!("line {line}: ")) + &verdict.reason.unwrap_or_default())
+    }
+
+    /// Says why a search for a linearization is slow while it goes on, since it may not end for hours.
+    fn with_advice(self, by: &By, history: &History, judge: impl FnOnce() -> Verdict) -> Verdict {
+        let (By::Linear(options), None, path) = (by, self.args.time_limit, self.path) else { return judge() };
+        let (running, ended) = mpsc::channel::<()>();
+        thread::scope(|scope| {
+            scope.spawn(move || {
+                if ended.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
+                    let advice = hardest_advice(history, options);
+                    eprintln!(
+                        "squall: {}: still searching: {advice}. --time-limit bounds the search",
+                        path.display()
+                    );
+                }
+            });
+            let verdict = judge();
+            drop(running);
+            verdict
+        })
     }
 
     /// The checker for a run of squall's, unless the flags name something else than its workload.
@@ -196,13 +223,23 @@ fn recorded_consistency(path: &Path) -> Option<&'static str> {
 /// Suggests `--initial` if the first read returned a value that nobody can have written by then.
 fn initial_value_hint(history: &History, by: &By) -> Option<String> {
     let is_counter = by.functions().contains(&"add-and-get");
-    if matches!(by, By::Workload(..)) || !(is_counter || by.functions().contains(&"write")) {
+    // The initial value of rows is a map, which one read does not tell.
+    if matches!(by, By::Workload(..))
+        || !matches!(by, By::Linear(_)) && has_rows(history)
+        || !(is_counter || by.functions().contains(&"write"))
+    {
         return None;
     }
-    let read = history.ops().find(|op| op.f == "read" && op.outcome == Outcome::Ok)?;
-    let value = read.output;
-    let changes =
-        history.ops().filter(|op| op.f != "read" && op.key == read.key && op.outcome != Outcome::Fail);
+    let found = |op: &Op<'_>| match op.f {
+        "read" => Some(op.output.clone()),
+        "cas" if op.output.as_str() != Some("mismatch") => op.input.as_pair().map(|(old, _)| old.clone()),
+        _ => None,
+    };
+    let (read, value) =
+        history.ops().filter(|op| op.outcome == Outcome::Ok).find_map(|op| Some((op, found(&op)?)))?;
+    let value = &value;
+    let is_change = |op: &Op<'_>| op.f != "read" && op.index != read.index && op.outcome != Outcome::Fail;
+    let changes = history.ops().filter(|op| op.key == read.key && is_change(op));
     // A read that starts after a completed write says nothing about the initial value.
     let explains = changes.take_while(|op| op.invoked < read.completed).any(|op| {
         let written = if op.f == "cas" { op.input.as_pair().map(|(_, new)| new) } else { Some(op.input) };
@@ -214,8 +251,9 @@ fn initial_value_hint(history: &History, by: &By) -> Option<String> {
         .any(|op| op.outcome == Outcome::Fail && op.invoked < read.completed && op.input == value);
     (!explains && !failed && *value != usual).then(|| {
         format!(
-            "the first read found {value}, which nobody had written: if it was there from the beginning, pass \
-             --initial '{value}'"
+            "the first {} found {value}, which nobody had written: if it was there from the beginning, pass \
+             --initial '{value}'",
+            read.f
         )
     })
 }

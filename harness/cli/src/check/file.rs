@@ -84,6 +84,12 @@ fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, renames: &Renames,
         (Err(_), Ok(tuples)) => {
             (tuples, "values are read as [key value] tuples, because they cannot be checked as plain values")
         }
+        // The error offers both flags, and neither would help.
+        (Err(plain), Err(tuples)) => {
+            let [plain, tuples] = [plain, tuples].map(|problem| unreadable(path, problem).error);
+            let both = format!("with plain values: {plain}; with [key value] tuples: {tuples}");
+            return Err(unreadable(path, Problem::Refused(if plain == tuples { plain } else { both })));
+        }
         _ => return Err(refuse()),
     };
     answer.warnings.push(why.into());

@@ -5,6 +5,8 @@ use squall_history::{History, plain_name, usual_name};
 
 /// Those of registers.
 pub(crate) const REGISTER: &[&str] = &["read", "write", "cas"];
+/// Those of transactions, and the single operations beside them.
+pub(crate) const TRANSACTIONS: &[&str] = &["txn", "read", "write", "cas", "append", "delete", "scan"];
 /// Those of locks.
 pub(crate) const LOCK: &[&str] = &["acquire", "release"];
 
@@ -27,14 +29,23 @@ pub(crate) fn of_model(model: ModelName) -> &'static [&'static str] {
 /// Gives functions the names that `known` has for them. Gives what people should know of it.
 pub(crate) fn settle(history: &mut History, known: &[&'static str]) -> Vec<String> {
     let written: Vec<String> = history.functions().iter().map(|f| f.to_string()).collect();
+    let is_of_registers = known.starts_with(REGISTER);
     let meant = |f: &str| {
         let plain = plain_name(f);
-        let name = known.iter().copied().find(|name| *name == plain).or_else(|| usual_name(&plain))?;
+        let name = match known.iter().copied().find(|name| *name == plain).or_else(|| usual_name(&plain))? {
+            // Jepsen's tests of several keys name a transaction after what it does.
+            "read" | "write" if known == ["txn"] => "txn",
+            "delete" if is_of_registers && history.ops().all(|op| op.f != f || op.input.is_nil()) => "write",
+            name => name,
+        };
         (known.contains(&name) && !known.contains(&f)).then_some(name)
     };
     let renamed: Vec<(&String, &str)> = written.iter().filter_map(|f| Some((f, meant(f)?))).collect();
     for (from, to) in &renamed {
         history.rename_function(from, to);
     }
-    renamed.iter().map(|(from, to)| format!("`{from}` is read as `{to}`")).collect()
+    let of_nil = |from: &str, to| {
+        if to == "write" && usual_name(&plain_name(from)) == Some("delete") { " of null" } else { "" }
+    };
+    renamed.iter().map(|(from, to)| format!("`{from}` is read as `{to}`{}", of_nil(from, *to))).collect()
 }

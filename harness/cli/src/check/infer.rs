@@ -2,8 +2,9 @@
 
 use std::collections::HashSet;
 
+use squall_checkers::internal::has_rows;
 use squall_checkers::workload::subkeys::Subkeys;
-use squall_history::{History, Op, Outcome, Value};
+use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use self::Reading::{Check, Model};
 
@@ -52,7 +53,9 @@ fn canonical_name(name: &str) -> &str {
 
 /// The readings that fit, and further ones that only a recorded name selects.
 fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
-    let functions: Vec<&str> = history.functions().iter().map(|f| &**f).collect();
+    // A name stays in the list when its operations are given another.
+    let is_used = |f: &&str| history.ops().any(|op| op.f == *f);
+    let functions: Vec<&str> = history.functions().iter().map(|f| &**f).filter(is_used).collect();
     let only = |names: &[&str]| functions.iter().all(|f| names.contains(f));
     let has = |name: &str| functions.contains(&name);
     // The names of the micro-operations in a sample of the history.
@@ -61,11 +64,15 @@ fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
     let reads_all = |shape: fn(&Value) -> bool| answers().next().is_some() && answers().all(shape);
     let reads_lists = reads_all(|answer| answer.as_list().is_some());
     let reads_maps = reads_all(|answer| answer.as_map().is_some());
+    let is_scan = |f: &&str| usual_name(&plain_name(f)) == Some("scan");
     let fitting: &[Reading] = match () {
         () if has("poll") && has("send") || micros.contains(&"poll") || micros.contains(&"send") => {
             &[Check("log")]
         }
         () if micros.contains(&"append") => &[Model("list-append")],
+        () if functions.iter().any(is_scan) || has("txn") && has_rows(history) => {
+            return (&[Model("ordered-map")], &[Model("rw-register")]);
+        }
         () if has("txn") || !micros.is_empty() && only(&["read", "write"]) => {
             return transactions(history, has("txn"));
         }

@@ -81,11 +81,12 @@ pub(super) fn untested(history: &Held) -> Option<&'static str> {
 fn reads(op: &Op<'_>) -> bool {
     let is_blind = |f: &str| {
         let plain = plain_name(f);
-        ["w", "write", "add", "append", "enqueue", "broadcast"]
+        ["w", "write", "delete", "init", "add", "append", "enqueue", "broadcast"]
             .contains(&usual_name(&plain).unwrap_or(&plain))
     };
-    let step_is_blind =
-        |step: &Value| step.as_list().and_then(|step| step.first()?.as_str()).is_some_and(is_blind);
+    let step_is_blind = |step: &Value| {
+        step.as_list().and_then(|step| step.first()?.as_str()).is_some_and(|f| f == "insert" || is_blind(f))
+    };
     match op.output.as_list().or(op.input.as_list()).filter(|_| op.f == "txn") {
         Some(steps) => !steps.iter().all(step_is_blind),
         None => !is_blind(op.f),

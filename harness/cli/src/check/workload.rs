@@ -1,6 +1,7 @@
 //! The checks of workloads, for histories that come as files.
 
 use squall_checkers::Check;
+use squall_checkers::internal::{REENTRANT, ReentrantLock};
 use squall_checkers::workload::{
     bank::Bank,
     causal_reverse::CausalReverse,
@@ -141,6 +142,9 @@ pub const WORKLOADS: &[WorkloadEntry] = &[
         of_maelstrom("pn-counter")
     }),
     entry("queue", "enqueue v, dequeue: every dequeued element was enqueued", QUEUE, |_, _| Box::new(Queue)),
+    entry(REENTRANT, "an owner-mutex that its holder may acquire again", super::functions::LOCK, |_, _| {
+        Box::new(ReentrantLock)
+    }),
     entry(
         "replicas",
         "change, digest: nodes at the same revision hold the same data",

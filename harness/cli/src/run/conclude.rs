@@ -30,6 +30,7 @@ pub(super) fn conclude(finished: Finished, args: &RunArgs, interrupted: bool) ->
         }
         note(&format!("campaign: {}", folder.join("index.html").display()));
     }
+    super::levels::table(&folder, &document.runs).iter().for_each(|table| say(table));
     let summary = squall_reports::job_summary(&document) + &squall_reports::triage_summary(&past.signatures);
     report_to_github(&squall_reports::annotations(&document), &summary);
     match args.format {

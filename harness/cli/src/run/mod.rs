@@ -7,6 +7,7 @@ mod console;
 mod display;
 mod explain;
 mod hunt;
+mod levels;
 mod preview;
 mod replay;
 mod search;

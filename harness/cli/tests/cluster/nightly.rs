@@ -66,6 +66,12 @@ fn third_party_systems() -> Vec<Test> {
             .needs(can(Disk))
             .needs_program("valkey-server", "valkey-server")
             .needs(python),
+        clusters("mariadb_has_the_levels_of_hermitage", systems::mariadb_has_the_levels_of_hermitage)
+            .needs_program("mariadbd", "mariadb-server")
+            .needs(python),
+        clusters("postgresql_has_the_levels_of_hermitage", systems::postgresql_has_the_levels_of_hermitage)
+            .needs(postgresql::missing),
+        clusters("postgresql_has_phantoms", systems::postgresql_has_phantoms).needs(postgresql::missing),
         clusters("galera_loses_updates", systems::galera_loses_updates)
             .needs_program("mariadbd", "mariadb-server")
             .needs_program("/usr/lib/galera/libgalera_smm.so", "galera-4")

@@ -20,6 +20,41 @@ pub fn postgresql_keeps_to_its_levels() {
     }
 }
 
+/// Phantoms at read committed and write skew on predicates at repeatable read.
+pub fn postgresql_has_phantoms() {
+    for file in ["phantoms.yaml", "predicate-skew.yaml"] {
+        as_expected(&postgresql::campaign("postgresql", file));
+    }
+}
+
+/// The cells of each row of the table of isolation levels.
+fn levels(done: &Done) -> Vec<String> {
+    as_expected(done);
+    let rows = done.stderr.lines().skip_while(|line| !line.contains("G2-item  G2")).skip(1);
+    let cells =
+        |row: &str| row.split("  ").skip(1).flat_map(str::split_whitespace).collect::<Vec<_>>().join(" ");
+    rows.take_while(|line| !line.contains("not tried")).map(cells).collect()
+}
+
+pub fn postgresql_has_the_levels_of_hermitage() {
+    let expected = ["✓ ✓ ✓ ✓ ✓ — — — — —", "✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ — —", "✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓"];
+    assert_eq!(levels(&postgresql::campaign("postgresql", "isolation.yaml")), expected);
+}
+
+/// Hermitage has the rows of MySQL, without `innodb_snapshot_isolation`.
+pub fn mariadb_has_the_levels_of_hermitage() {
+    let expected = [
+        "✓ — — — — — — — — —",
+        "✓ ✓ ✓ ✓ ✓ — — — — —",
+        "✓ ✓ ✓ ✓ ✓ R/O — R/O — —",
+        "✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ — —",
+        "✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓ ✓",
+    ];
+    assert_eq!(levels(&campaign("mariadb", "isolation.yaml")), expected);
+    as_expected(&campaign("mariadb", "repeatable-read.yaml"));
+    as_expected(&campaign("mariadb", "serializable.yaml"));
+}
+
 /// Plain reads are not linearizable; reads after a sync are, and so are writes.
 pub fn zookeeper_reads_want_a_sync() {
     as_expected(&campaign("zookeeper", "plain-reads.yaml"));

@@ -27,7 +27,7 @@ fn kinds(run: &Json, check: &str) -> Vec<String> {
 }
 
 const ALL: &str = "queue, counter, unique-ids, {lock: {fenced: true, ttl: 1s, hold_min: 500ms, hold_max: 1s}}, wr, internal, bank, long-fork, \
-                   causal, causal-reverse, session, monotonic, write-skew";
+                   causal, causal-reverse, session, monotonic, write-skew, predicates";
 
 /// Says which operations there were: each was asked and answered as the protocol of clients describes it.
 fn all_are_valid_on(target: &str, more: &[&str]) -> BTreeSet<String> {
@@ -39,7 +39,7 @@ fn all_are_valid_on(target: &str, more: &[&str]) -> BTreeSet<String> {
     );
     let done = campaign(dir.path(), &text);
     assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
-    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(13 + more.len()));
+    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(14 + more.len()));
     operations::are_as_described(&dir.path().join("store"), &done)
 }
 

@@ -6,6 +6,7 @@
 use rustc_hash::FxHashMap;
 
 use super::{BadEvent, Builder, History, NEVER, Outcome};
+use crate::names::SCANS;
 use crate::{EventKind, Meta, ProcessId, Value};
 
 /// An event whose function is a number that [`Builder::function_id`] gave.
@@ -381,6 +382,9 @@ impl History {
     pub(crate) fn split_tuples(&mut self) -> Result<(), usize> {
         self.key.resize(self.len(), Value::Nil);
         for i in 0..self.len() {
+            if SCANS.contains(&self.op(i).f) {
+                continue;
+            }
             let (key, input) = self.input[i].as_pair().ok_or(i)?;
             (self.key[i], self.input[i]) = (key.clone(), input.clone());
             if self.outcome[i] == Outcome::Ok {
@@ -394,6 +398,9 @@ impl History {
     /// Undoes [`History::split_tuples`].
     pub(crate) fn join_tuples(&mut self) {
         for (i, key) in std::mem::take(&mut self.key).into_iter().enumerate() {
+            if SCANS.contains(&self.op(i).f) {
+                continue;
+            }
             let input = std::mem::take(&mut self.input[i]);
             self.input[i] = Value::list([key.clone(), input]);
             if self.outcome[i] == Outcome::Ok {

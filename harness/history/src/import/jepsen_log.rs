@@ -91,6 +91,15 @@ fn message(rest: &[u8]) -> &[u8] {
     rest.strip_prefix(b"-").or(rest.strip_prefix(b": ")).unwrap_or(rest).trim_ascii_start()
 }
 
+/// A message without the time that forks of Jepsen put before the process, as in `[ 1100200300 ] 0 :invoke`.
+fn without_time(message: &[u8]) -> &[u8] {
+    let is_time = |byte: &u8| byte.is_ascii_digit() || b" .:".contains(byte);
+    let inner = message
+        .strip_prefix(b"[")
+        .map(|inner| &inner[inner.iter().take_while(|byte| is_time(byte)).count()..]);
+    inner.and_then(|rest| rest.strip_prefix(b"]")).map_or(message, <[u8]>::trim_ascii_start)
+}
+
 /// Where in its line an operation begins.
 struct Start {
     offset: usize,
@@ -101,7 +110,7 @@ struct Start {
 /// The operation in a line: at its beginning, or after the logger's name.
 fn operation(line: &[u8]) -> Option<Start> {
     let at = |from: usize, logged: bool| {
-        let rest = message(&line[from..]);
+        let rest = without_time(message(&line[from..]));
         let mut words = rest.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
         let (actor, kind) = (words.next()?, words.next()?);
         let is_kind = matches!(kind, b":invoke" | b":ok" | b":fail" | b":info");

@@ -52,6 +52,7 @@ pub(super) fn found(
     sink: &mut Sink,
     window: &Window<'_>,
 ) -> Result<Option<Found>, ImportError> {
+    object.settle_kind();
     let (from, unknown) = (object.from, std::mem::take(&mut object.unknown));
     let found = event(object, sink).map_err(|stop| window.error(stop))?;
     if found.is_some() {
@@ -135,8 +136,15 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         EventKind::Ok => o.output.or(o.value).or(o.input),
         EventKind::Invoke | EventKind::Fail | EventKind::Info => o.input.or(o.value).or(o.output),
     };
-    let value = value.unwrap_or(Value::Nil);
-    let f = match o.f.as_deref() {
+    let mut value = value.unwrap_or(Value::Nil);
+    let called = o.call.as_ref().filter(|_| o.has_returned).map(|id| sink.calls.end(id, at)).transpose()?;
+    // A return without a function has only an answer, which may be wrapped like the call's argument.
+    if let (Some([(name, answer)]), None, Some(_)) = (value.as_map(), &o.f, &called)
+        && object::names_a_value(name)
+    {
+        value = answer.clone();
+    }
+    let f = match o.f.as_deref().or(called.as_ref().map(|call| call.f.as_str())) {
         Some(f) => f.strip_prefix(':').unwrap_or(f),
         None if is_transaction(&value) => "txn",
         None => return Stop::bad(at, "an event with an `f`"),
@@ -149,6 +157,14 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
             return Ok(None);
         }
         Some(Actor::Name(name)) => Some(sink.named(&name, at)?),
+    };
+    let process = match (&called, o.call) {
+        (Some(call), _) => Some(call.process),
+        (None, Some(id)) => {
+            let idle = process.filter(|&process| sink.builder.open_input(process).is_none());
+            Some(sink.calls.begin(id, idle, f, at)?)
+        }
+        (None, None) => process,
     };
     let mut meta = o.meta.or_else(|| o.error.as_ref().and_then(error_meta));
     keep_commit(&mut meta, o.commit);

@@ -7,6 +7,7 @@
 
 mod answers;
 mod archive;
+mod calls;
 mod completions;
 mod csv;
 mod dbcop;

@@ -6,14 +6,18 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::FxHashMap;
 
+use super::calls::Calls;
 use super::completions::{Alone, keep_partial};
 use super::functions::Functions;
 use super::keyed::{Judge, Known, is_transaction};
 use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
+use crate::names::SCANS;
 use crate::scan::Stop;
-use crate::{BadEvent, Builder, EventKind, History, Meta, Note, Order, RawEvent, Value};
+use crate::{
+    BadEvent, Builder, EventKind, History, Meta, Note, Order, RawEvent, Value, plain_name, usual_name,
+};
 
 /// The most functions that may occur only in remarks.
 const MAX_REMARK_FUNCTIONS: usize = 64;
@@ -128,6 +132,7 @@ pub(crate) struct Sink {
     pub inexact: u64,
     pub unknown: Unknowns,
     pub words: Words,
+    pub calls: Calls,
     times: Given,
     processes: Given,
     names: FxHashMap<String, u32>,
@@ -160,6 +165,7 @@ impl Sink {
             inexact: 0,
             unknown: Unknowns::default(),
             words: Words::default(),
+            calls: Calls::default(),
             times: Given::Unknown,
             processes: Given::Unknown,
             names: FxHashMap::default(),
@@ -250,7 +256,20 @@ impl Sink {
         let time = self.time(time);
         let mut event = RawEvent { kind, process, time, intended: time, f, key: Value::Nil, value, meta };
         keep_partial(&mut event);
+        let name = &self.builder.history_mut().functions()[usize::from(f)];
+        let is_scan = SCANS.contains(&&**name);
+        if let (Key::None, Some([key, old, new])) = (&key, event.value.as_list())
+            && !matches!(self.judge.known, Known::Plain { line: None })
+            && usual_name(&plain_name(&self.builder.history_mut().functions()[usize::from(f)])) == Some("cas")
+        {
+            event.value = Value::list([key.clone(), Value::list([old.clone(), new.clone()])]);
+        }
         match key {
+            // A scan has no key, so its pair is a range or two rows.
+            Key::None if is_scan => {}
+            Key::Tuple(first) if is_scan => {
+                event.value = Value::list([first, std::mem::take(&mut event.value)])
+            }
             Key::None if self.judge.split() && event.value.as_pair().is_some() => {
                 let (key, value) =
                     event.value.as_pair().map(|(k, v)| (k.clone(), v.clone())).unwrap_or_default();

@@ -16,7 +16,7 @@ use super::window::Window;
 use super::{ImportError, Reader, jsonl};
 use crate::fields::Unknowns;
 use crate::json::Json;
-use crate::object::{Actor, Object};
+use crate::object::{Actor, Object, is_error};
 use crate::pool::Pool;
 use crate::scan::Stop;
 use crate::{BadEvent, History, Outcome, RawOperation, Value};
@@ -78,7 +78,8 @@ impl Spans {
     }
 
     /// Adds the operation that begins at `object.from` in the window. [`Spans::note_line`] must follow.
-    pub fn push(&mut self, object: Object<'_>, window: &Window<'_>) -> Result<(), ImportError> {
+    pub fn push(&mut self, mut object: Object<'_>, window: &Window<'_>) -> Result<(), ImportError> {
+        object.settle_kind();
         self.unknown.note(&object.unknown, true, || window.line(object.from));
         let says_end = object.end.or(object.duration).or(object.other.returned).is_some() || object.endless;
         if !says_end && object.kind.as_deref().and_then(crate::fields::kind).is_none() {
@@ -224,11 +225,6 @@ impl Spans {
         }
         Ok(())
     }
-}
-
-/// Whether an `error` says that there was one.
-fn is_error(error: &Value) -> bool {
-    !matches!(error, Value::Nil | Value::Bool(false)) && error.as_str() != Some("")
 }
 
 #[cfg(test)]

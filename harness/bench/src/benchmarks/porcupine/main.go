@@ -1,13 +1,13 @@
 // Judges histories with Porcupine, for `squall bench checkers --vs porcupine`.
 //
-// A line is an operation: key, call, return, function, argument, answer, with tabs between. Time counts from the
-// first call of the checker to its answer; reading does not count.
+// A line is an operation: key, call, return, function, argument, answer, with tabs between. The output is the verdict,
+// the seconds of the check, and those of reading the file.
 package main
 
 import (
 	"bufio"
 	"fmt"
-	"hash/fnv"
+	"math"
 	"os"
 	"runtime/debug"
 	"strconv"
@@ -18,44 +18,17 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-type asked struct {
-	f, value string
-}
-
 // Operations on one object each: Porcupine calls this a partition.
 func byKey(all [][]porcupine.Operation) func([]porcupine.Operation) [][]porcupine.Operation {
 	return func([]porcupine.Operation) [][]porcupine.Operation { return all }
 }
 
-// A register of numbers: read, write, cas. A cas that did not match is left out before.
-func register(state, input, output interface{}) (bool, interface{}) {
-	held, op := state.(int64), input.(number)
-	switch op.f {
-	case 'r':
-		return held == output.(int64), held
-	case 'w':
-		return true, op.first
-	default:
-		return held == op.first, op.second
+// The number in a cell, if it has one.
+func number(text string) int64 {
+	if text == "" || text[0] > '9' {
+		return none
 	}
-}
-
-type number struct {
-	f             byte
-	first, second int64
-}
-
-// Strings: get, put, append.
-func text(state, input, output interface{}) (bool, interface{}) {
-	held, op := state.(string), input.(asked)
-	switch op.f {
-	case "get":
-		return held == output.(string), held
-	case "put":
-		return true, op.value
-	default:
-		return true, held + op.value
-	}
+	return whole(text)
 }
 
 func whole(text string) int64 {
@@ -91,7 +64,8 @@ func modest() {
 
 func main() {
 	modest()
-	model, name, limit := os.Args[1], os.Args[2], os.Args[3]
+	model, initial, name, limit := os.Args[1], os.Args[2], os.Args[3], os.Args[4]
+	opened := time.Now()
 	file, err := os.Open(name)
 	if err != nil {
 		fail(err)
@@ -103,22 +77,15 @@ func main() {
 	for lines.Scan() {
 		cell := strings.Split(lines.Text(), "\t")
 		op := porcupine.Operation{Call: whole(cell[1]), Return: whole(cell[2])}
-		if model == "strings" {
-			op.Input, op.Output = asked{cell[3], cell[4]}, cell[5]
-		} else {
-			input := number{f: cell[3][0]}
-			first, second, pair := strings.Cut(cell[4], " ")
-			if first != "" {
-				input.first = whole(first)
-			}
-			if pair {
-				input.second = whole(second)
-			}
-			op.Input, op.Output = input, int64(0)
-			if cell[5] != "" {
-				op.Output = whole(cell[5])
-			}
+		input := &call{f: cell[3], argument: cell[4], text: cell[5], open: op.Return == math.MaxInt64}
+		if model != "strings" {
+			first, second, _ := strings.Cut(cell[4], " ")
+			input.first, input.second, input.answer = number(first), number(second), number(cell[5])
 		}
+		if model == "map" {
+			input.key, cell[0] = number(cell[0]), ""
+		}
+		op.Input = input
 		at, known := keys[cell[0]]
 		if !known {
 			at = len(all)
@@ -130,18 +97,9 @@ func main() {
 	if err := lines.Err(); err != nil {
 		fail(err)
 	}
-	spec := porcupine.Model{Partition: byKey(all), Step: register}
-	spec.Init = func() interface{} { return int64(0) }
-	spec.Hash = func(state interface{}) uint64 { return uint64(state.(int64)) }
-	if model == "strings" {
-		spec.Init, spec.Step = func() interface{} { return "" }, text
-		spec.Hash = func(state interface{}) uint64 {
-			hash := fnv.New64a()
-			hash.Write([]byte(state.(string)))
-			return hash.Sum64()
-		}
-	}
+	spec := named(model, number(initial))
+	spec.Partition = byKey(all)
 	begun := time.Now()
 	answer := porcupine.CheckOperationsTimeout(spec, nil, time.Duration(whole(limit))*time.Second)
-	fmt.Printf("%s %.6f\n", answer, time.Since(begun).Seconds())
+	fmt.Printf("%s %.6f %.6f\n", answer, time.Since(begun).Seconds(), begun.Sub(opened).Seconds())
 }

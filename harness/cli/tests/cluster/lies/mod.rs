@@ -39,6 +39,7 @@ fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
         ("append", KEYS.into(), &[]),
         ("wr", KEYS.into(), &[]),
         ("internal", KEYS.into(), &[]),
+        ("predicates", "groups: 1, life: 2s".into(), &[]),
         ("bank", String::new(), &[]),
         ("long-fork", "groups: 1, size: 2, life: 500ms".into(), &["duplicates"]),
         ("write-skew", String::new(), &["forgets", "invents", "duplicates", "applies-refused"]),
@@ -100,7 +101,8 @@ fn unread_keys_are_unknown() {
 fn every_workload_is_in_the_table() {
     for kind in squall::workloads::workloads() {
         assert!(
-            kind.name == "mix" || table().iter().any(|row| row.0 == kind.name),
+            // The store has no open transactions, which `isolation` interleaves. Its check is that of `predicates`.
+            ["mix", "isolation"].contains(&kind.name) || table().iter().any(|row| row.0 == kind.name),
             "{} is missing",
             kind.name
         );

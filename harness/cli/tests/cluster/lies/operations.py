@@ -54,6 +54,19 @@ def read_write(view, f, key, steps):
     ]
 
 
+def rows(view, f, key, steps):
+    def result(f, what, value):
+        if f != "rp":
+            return register(view, "read" if f == "r" else "write", what, value)
+        _, (_, least, end), (_, modulus, remainder) = what
+        found = ([key, register(view, "read", key, None)] for key in range(least, end))
+        return [
+            row for row in found if row[1] is not None and row[1] % modulus == remainder
+        ]
+
+    return [[f, what, result(f, what, value)] for f, what, value in steps]
+
+
 def fifo(view, f, key, value):
     if f == "enqueue":
         push(view, "queue", key, value)
@@ -176,6 +189,7 @@ OBJECTS = {
     "set": grow_only_set,
     "append": append,
     "wr": read_write,
+    "rows": rows,
     "queue": fifo,
     "log": log,
     "counter": counter,

@@ -24,7 +24,10 @@ pub(super) fn delimiter(line: &[u8]) -> Option<u8> {
             line.split(|&b| b == delimiter).map(|cell| String::from_utf8_lossy(cell).trim().to_owned());
         let fields: Vec<Field> = cells.map(|cell| field(cell.trim_matches('"')).0).collect();
         let has = |wanted: &[Field]| fields.iter().any(|f| wanted.contains(f));
-        has(&[Field::F, Field::Function]) && has(&[Field::Type, Field::Status, Field::Start])
+        let (has_function, has_event) =
+            (has(&[Field::F, Field::Function]), has(&[Field::Type, Field::Status, Field::Start]));
+        // `kind` can stand for either.
+        u8::from(has_function) + u8::from(has_event) + u8::from(has(&[Field::Kind])) >= 2
     })
 }
 
@@ -182,7 +185,9 @@ impl Table {
         cells().count() == self.columns.len()
             && self.columns.iter().zip(cells()).all(|((_, field), cell)| match field {
                 Field::Start | Field::Time => is_time(cell.trim()),
-                Field::Type => fields::status(cell.trim()).is_some() || is_function(cell.trim()),
+                Field::Type | Field::Kind => {
+                    fields::status(cell.trim()).is_some() || is_function(cell.trim())
+                }
                 Field::F | Field::Function => is_function(cell.trim()),
                 _ => true,
             })
@@ -216,6 +221,7 @@ impl Table {
             return Ok(());
         }
         if !has(Field::Input)
+            && !has(Field::New)
             && let Some(f) = all_nil(&["write", "cas", "append", "enqueue", "txn"], false)
         {
             return missing(f, "argument", "input");

@@ -44,12 +44,13 @@ pub(in crate::import) struct Forms<'a, 's> {
     pub cursor: Cursor<'a>,
     pub pool: &'s mut Pool,
     depth: u32,
+    is_skipping: bool,
 }
 
 impl<'a, 's> Forms<'a, 's> {
     pub fn new(bytes: &'a [u8], at: usize, pool: &'s mut Pool) -> Self {
         pool.begin();
-        Forms { cursor: Cursor::new(bytes, at), pool, depth: 0 }
+        Forms { cursor: Cursor::new(bytes, at), pool, depth: 0, is_skipping: false }
     }
 
     /// Steps over white space, comments and discarded forms, and gives the byte after them.
@@ -145,8 +146,9 @@ impl<'a, 's> Forms<'a, 's> {
             b'0'..=b'9' | b':' => self.token().map(drop),
             _ => {
                 let inexact = self.pool.inexact;
+                let was_skipping = std::mem::replace(&mut self.is_skipping, true);
                 self.value(None)?;
-                self.pool.inexact = inexact;
+                (self.pool.inexact, self.is_skipping) = (inexact, was_skipping);
                 Ok(())
             }
         }
@@ -198,7 +200,8 @@ impl<'a, 's> Forms<'a, 's> {
         drop(items);
         let map = Value::map(pairs);
         let repeats = map.as_map().is_some_and(|pairs| pairs.windows(2).any(|w| w[0].0 == w[1].0));
-        if repeats { Stop::bad(at, "a map without duplicate keys") } else { Ok(map) }
+        // A keyword and a string of one name are different keys in EDN, and the same value here.
+        if repeats && !self.is_skipping { Stop::bad(at, "a map without duplicate keys") } else { Ok(map) }
     }
 
     fn dispatch(&mut self, like: Option<&Value>) -> Result<Value, Stop> {

@@ -172,7 +172,7 @@ fn other<'a>(forms: &mut Forms<'a, '_>, name: &'a str, fields: &mut Fields<'a>) 
         Field::Output => other.output = Some(forms.value(None)?),
         Field::Commit => fields.commit = forms.value(None)?.as_int(),
         Field::Rebalances => fields.rebalances = forms.value(None)?,
-        Field::Unknown => {
+        Field::Unknown | Field::Kind | Field::Old | Field::New => {
             fields.unknown.push(name);
             forms.skip()?;
         }

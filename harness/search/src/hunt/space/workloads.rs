@@ -13,6 +13,8 @@ use squall_engine::vary::{TargetVariations, WorkloadVariations};
 use super::dice::{Dice, set};
 
 const MIX: &str = "mix";
+/// The choice of whether the first workload is one of those that are newer than stored hunts.
+const RECENT: &str = "recent_workload";
 /// How many workloads run together, with weights. A mix shares the cost of starting the cluster, but dilutes each part.
 const PARTS: [(usize, u32); 3] = [(1, 5), (2, 3), (3, 2)];
 /// The share of the runs to which a workload that checks the whole store is added.
@@ -89,10 +91,16 @@ impl Workloads<'_> {
             let name = dice.pick(name, &weights)?;
             possible.iter().copied().find(|c| c.name == name)
         };
-        let mut parts = vec![pick("workload", &possible, dice)?];
-        if possible.len() > 1 {
+        let (recent, older): (Vec<&Candidate>, Vec<_>) =
+            possible.iter().partition(|c| c.variations.is_recent);
+        let weight = |all: &[&Candidate]| f64::from(all.iter().map(|c| c.variations.weight).sum::<u32>());
+        let may_be_recent = !recent.is_empty() && !dice.is_pinned_without(&[RECENT]);
+        let is_recent =
+            older.is_empty() || may_be_recent && dice.chance(RECENT, weight(&recent) / weight(&possible));
+        let mut parts = vec![pick("workload", if is_recent { &recent } else { &older }, dice)?];
+        if older.len() + usize::from(is_recent) > 1 {
             for place in 2..=dice.pick("workloads", &PARTS)? {
-                parts.extend(pick(&format!("workload{place}"), &self.mixable(&possible, &parts), dice));
+                parts.extend(pick(&format!("workload{place}"), &self.mixable(&older, &parts), dice));
             }
         }
         let companion = self.mixable(&possible, &parts).into_iter().find(|c| c.variations.accompanies);

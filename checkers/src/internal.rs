@@ -1,0 +1,28 @@
+//! What other crates of squall need from this one. It is not part of the public API and can change in any release.
+
+pub use crate::bench::cliffs::{Family, families};
+pub use crate::linear::{REENTRANT, hardest_advice};
+pub use crate::txn::verify::ROW_KINDS;
+
+use squall_history::History;
+
+use crate::{Budget, Check, Verdict};
+
+/// Checks that a history of `acquire` and `release` is linearizable for a reentrant lock.
+#[derive(Clone, Copy, Debug)]
+pub struct ReentrantLock;
+
+impl Check for ReentrantLock {
+    fn name(&self) -> &str {
+        "linearizable"
+    }
+
+    fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        crate::linear::check_reentrant(history, budget)
+    }
+}
+
+/// Whether a history inserts, deletes or selects rows.
+pub fn has_rows(history: &History) -> bool {
+    crate::txn::rows::has_rows(history)
+}

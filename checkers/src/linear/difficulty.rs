@@ -1,0 +1,53 @@
+//! Says why the general search is slow on an object, and what would make it easy.
+
+use squall_history::{History, Outcome};
+
+use super::Options;
+use super::problem::Call;
+use super::split::{Object, objects};
+
+/// With more operations at a time, the number of their orders matters most.
+const WIDE: usize = 16;
+
+/// A clause on the calls of an object of the model with this name.
+pub(super) fn advice(model: &str, calls: &[Call]) -> String {
+    let answered = || calls.iter().filter(|call| !call.is_open());
+    let mut ends: Vec<u32> = answered().map(|call| call.completed).collect();
+    ends.sort_unstable();
+    let width = answered()
+        .enumerate()
+        .map(|(begun, call)| begun + 1 - ends.partition_point(|&end| end < call.invoked));
+    let (width, unanswered) = (width.max().unwrap_or(0), calls.len() - ends.len());
+    let remedy = match model {
+        "fifo-queue" | "unordered-queue" | "priority-queue" | "stack" => "if no element is added twice",
+        "counter" => "if all additions have the same amount",
+        "register" | "cas-register" | "versioned-register" | "multi-register" => {
+            "if no value is written twice to a key"
+        }
+        "set" => "if no element is added twice or removed",
+        "kv-append" => "if no text is appended twice",
+        _ if width > WIDE => "with fewer clients on each key",
+        _ => "with fewer operations on each key",
+    };
+    format!(
+        "up to {width} answered operations overlap, and {unanswered} have no answer; the check is quick {remedy}"
+    )
+}
+
+/// The same clause for the object of a history that has the most unanswered operations, or else the most operations.
+pub fn hardest_advice(history: &History, options: &Options) -> String {
+    let calls = |object: &Object| -> Vec<Call> {
+        let ops = object.indexes(history).map(|index| history.op(index as usize));
+        let counts =
+            ops.filter(|op| op.outcome == Outcome::Ok || op.outcome == Outcome::Info && op.f != "read");
+        counts
+            .map(|op| Call { class: 0, invoked: op.invoked, completed: op.completed, index: op.index })
+            .collect()
+    };
+    let all = objects(history, options.keyed).0;
+    let hardest = all
+        .iter()
+        .map(calls)
+        .max_by_key(|calls| (calls.iter().filter(|it| it.is_open()).count(), calls.len()));
+    advice(&options.model.to_string(), &hardest.unwrap_or_default())
+}

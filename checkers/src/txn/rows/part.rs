@@ -1,0 +1,84 @@
+//! A few transactions of a table as a table of their own, which has an order if the whole has one.
+//!
+//! A demand is dropped if a transaction outside the part could satisfy it. So a part without an order proves a violation.
+
+use super::rules::{Fresh, Rules};
+use super::search::{Outcome, Patience, search};
+use super::sources::{Sources, Time};
+use super::table::{Demand, Read, Seen, Table, Wanted};
+use crate::Budget;
+
+/// The most parts that are tried to make one smaller.
+const ATTEMPTS: usize = 300;
+
+/// The table of `members`, which are ascending positions.
+pub(super) fn restricted(table: &Table, members: &[u32], rules: Rules) -> Table {
+    let is_member = |t: u32| members.binary_search(&t).is_ok();
+    let mut written: Vec<u32> =
+        members.iter().flat_map(|&t| &table.writes[t as usize]).map(|it| it.0).collect();
+    written.sort_unstable();
+    let is_kept = |reader: u32, demand: Demand| {
+        let is_touched = written.binary_search(&demand.key).is_ok() || !table.is_initial(demand);
+        let is_fresh = rules.fresh == Fresh::All;
+        is_touched && {
+            let sources =
+                Sources::among(table, reader, demand, Time::of(rules.realtime && is_fresh), is_member);
+            table.writers(reader, demand).all(|writer| is_member(writer) || !sources.is_in_time(writer))
+        }
+    };
+    let reads = |&reader: &u32| {
+        let kept = table.reads[reader as usize].iter().flat_map(|read| {
+            let demands = table.demands(read).filter(move |&demand| is_kept(reader, demand));
+            demands.map(|demand| Read { step: read.step, predicate: read.predicate, seen: Seen::One(demand) })
+        });
+        kept.collect()
+    };
+    let txns = members.iter().map(|&t| table.txns[t as usize]).collect();
+    let writes = members.iter().map(|&t| table.writes[t as usize].clone()).collect();
+    Table::of(table.names.clone(), txns, members.iter().map(reads).collect(), writes)
+}
+
+/// Those of `members` that have no order, if the search finds that they have none.
+pub(super) fn impossible(table: &Table, members: &[u32], rules: Rules, budget: &Budget) -> Option<Vec<u32>> {
+    match search(&restricted(table, members, rules), rules, Patience::Brief, budget) {
+        Outcome::Impossible(within) => Some(within.into_iter().map(|at| members[at as usize]).collect()),
+        Outcome::Order(_) | Outcome::Spent(_) => None,
+    }
+}
+
+/// As few of `members`, which have no order, as still have none; and a writer of each value that they read.
+pub(crate) fn smallest(table: &Table, mut members: Vec<u32>, rules: Rules, budget: &Budget) -> Vec<u32> {
+    let (mut size, mut attempts) = (members.len().div_ceil(2).max(1), 0);
+    loop {
+        let mut from = 0;
+        while from < members.len() && attempts < ATTEMPTS {
+            let rest = [&members[..from], &members[(from + size).min(members.len())..]].concat();
+            attempts += 1;
+            match impossible(table, &rest, rules, budget) {
+                Some(_) => members = rest,
+                None => from += size,
+            }
+        }
+        if size == 1 {
+            return with_late_sources(table, members, rules);
+        }
+        size = size.div_ceil(2);
+    }
+}
+
+/// Adds the nearest writer for a demand that real time lets no version satisfy, so that a cycle can show why.
+fn with_late_sources(table: &Table, mut members: Vec<u32>, rules: Rules) -> Vec<u32> {
+    let part = restricted(table, &members, rules);
+    let mut demands = (0..).zip(&part.reads).flat_map(|(at, reads)| reads.iter().map(move |read| (at, read)));
+    let late = demands.find_map(|(at, read)| {
+        let Seen::One(demand) = read.seen else { return None };
+        let is_unexplained = !part.is_initial(demand) && part.writers(at, demand).next().is_none();
+        let reader = members[at as usize];
+        let is_named = matches!(demand.wanted, Wanted::Is(_) | Wanted::Missed(_));
+        let writers = table.writers(reader, demand).filter(|_| is_unexplained && is_named);
+        writers.min_by_key(|&writer| (writer > reader, writer.abs_diff(reader)))
+    });
+    members.extend(late);
+    members.sort_unstable();
+    members
+}

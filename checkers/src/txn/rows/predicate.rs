@@ -1,0 +1,124 @@
+//! Predicates as histories write them: Elle's `true`, `["=", v]` and `["mod", m, r]`, comparisons, and ranges of keys.
+
+use squall_history::Value;
+
+/// What a predicate is expected to look like, for errors.
+pub(super) const NOTATION: &str = "true, [\"=\", v] (also !=, <, <=, >, >=), [\"mod\", m, r], [\"range\", from, to], \
+                                   [\"prefix\", text] or [\"and\", …]";
+
+/// A range of keys, and conditions on values. An absent row matches no predicate.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub(crate) struct Predicate {
+    /// The least key.
+    pub from: Option<Value>,
+    /// The first key that is too great.
+    pub to: Option<Value>,
+    /// The most rows that are returned, from the least key on.
+    pub limit: Option<usize>,
+    conditions: Vec<Condition>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Condition {
+    /// Whether a less, an equal and a greater value match.
+    Compare([bool; 3], Value),
+    Remainder {
+        modulus: i64,
+        remainder: i64,
+    },
+}
+
+const COMPARISONS: [(&str, [bool; 3]); 7] = [
+    ("=", [false, true, false]),
+    ("!=", [true, false, true]),
+    ("not=", [true, false, true]),
+    ("<", [true, false, false]),
+    ("<=", [true, true, false]),
+    (">", [false, false, true]),
+    (">=", [false, true, true]),
+];
+
+impl Predicate {
+    pub(super) fn parse(written: &Value) -> Option<Predicate> {
+        let mut predicate = Predicate::default();
+        predicate.require(written).map(|()| predicate)
+    }
+
+    /// The keys from `from` up to `to`, where nil is no bound.
+    pub(super) fn range(from: &Value, to: &Value, limit: &Value) -> Option<Predicate> {
+        let mut predicate = Predicate::default();
+        predicate.narrow(from, to, limit).map(|()| predicate)
+    }
+
+    fn require(&mut self, written: &Value) -> Option<()> {
+        if written.as_bool() == Some(true) || written.as_str() == Some("true") {
+            return Some(());
+        }
+        let (name, arguments) = written.as_list()?.split_first()?;
+        match (name.as_str()?, arguments) {
+            ("and", all) => all.iter().try_for_each(|part| self.require(part))?,
+            ("range", [from, to]) => self.narrow(from, to, &Value::Nil)?,
+            ("range", [from, to, limit]) => self.narrow(from, to, limit)?,
+            ("prefix", [text]) => {
+                self.narrow(text, &Value::str(format!("{}{}", text.as_str()?, char::MAX)), &Value::Nil)?;
+            }
+            ("mod", [modulus, remainder]) => {
+                let (modulus, remainder) = (modulus.as_int().filter(|&m| m > 0)?, remainder.as_int()?);
+                self.conditions.push(Condition::Remainder { modulus, remainder });
+            }
+            (name, [value]) if !value.is_nil() => {
+                let (_, matching) = COMPARISONS.iter().find(|(known, _)| *known == name)?;
+                self.conditions.push(Condition::Compare(*matching, value.clone()));
+            }
+            _ => return None,
+        }
+        Some(())
+    }
+
+    fn narrow(&mut self, from: &Value, to: &Value, limit: &Value) -> Option<()> {
+        let bound = |key: &Value| (!key.is_nil()).then(|| key.clone());
+        self.from = self.from.take().max(bound(from));
+        self.to = self.to.take().into_iter().chain(bound(to)).min();
+        if !limit.is_nil() {
+            let limit = usize::try_from(limit.as_int()?).ok().filter(|&limit| limit > 0)?;
+            self.limit = Some(self.limit.map_or(limit, |other| other.min(limit)));
+        }
+        Some(())
+    }
+
+    pub(super) fn covers(&self, key: &Value) -> bool {
+        self.from.as_ref().is_none_or(|from| from <= key) && self.to.as_ref().is_none_or(|to| key < to)
+    }
+
+    pub(super) fn accepts(&self, value: &Value) -> bool {
+        let holds = |condition: &Condition| match condition {
+            Condition::Compare(matching, other) => matching[(value.cmp(other) as i8 + 1) as usize],
+            Condition::Remainder { modulus, remainder } => {
+                value.as_int().is_some_and(|number| number.rem_euclid(*modulus) == *remainder)
+            }
+        };
+        !value.is_nil() && self.conditions.iter().all(holds)
+    }
+}
+
+impl std::fmt::Display for Predicate {
+    /// The rows that it selects, such as "the rows with key >= 3 and value = 7".
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let bounds = [(">=", &self.from), ("<", &self.to)];
+        let keys = bounds.into_iter().filter_map(|(sign, key)| Some(format!("key {sign} {}", key.as_ref()?)));
+        let values = self.conditions.iter().map(|condition| match condition {
+            Condition::Compare(matching, value) => {
+                let sign = COMPARISONS.iter().find(|(_, its)| its == matching).map_or("", |(sign, _)| sign);
+                format!("value {sign} {value}")
+            }
+            Condition::Remainder { modulus, remainder } => format!("value mod {modulus} = {remainder}"),
+        });
+        let all = keys.chain(values).collect::<Vec<_>>().join(" and ");
+        match (self.limit, all.is_empty()) {
+            (None, true) => f.write_str("all rows"),
+            (None, false) => write!(f, "the rows with {all}"),
+            (Some(limit), true) => write!(f, "the first {limit} rows"),
+            (Some(limit), false) => write!(f, "the first {limit} rows with {all}"),
+        }
+    }
+}

@@ -1,0 +1,106 @@
+//! Looks for an order of snapshots and commits that explains every read, or for transactions that have none.
+//!
+//! [`sweep`] plays the history in the order of completions, except that a node comes after all that the present choices
+//! put before it. So an unanswered transaction takes effect only if somebody needs it. At the first read that sees a wrong
+//! version, [`choices`] decides which version it saw, or on which side of the two the wrong one belongs. The sweep then goes
+//! back as far as that matters, which is usually a few nodes. The search is complete.
+//!
+//! Real time excludes most orders, so the search follows it even if the rules do not. If that leaves some transactions without
+//! an order, they may begin earlier, and the search goes on from where it is.
+
+mod choices;
+mod nodes;
+mod sweep;
+
+use super::clauses::Refuted;
+use super::part::impossible;
+use super::rules::Rules;
+use super::sources::{Sources, Time};
+use super::table::{Demand, Seen, Table, Wanted};
+use crate::{Budget, Exhausted, Share};
+use choices::Choices;
+use nodes::Nodes;
+use sweep::Sweep;
+
+/// The most transactions that are tried by themselves, if they have no order for the second time.
+const SUSPECTS_MAX: usize = 64;
+
+/// A snapshot or a commit of the transaction at this position.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Moment {
+    pub txn: u32,
+    /// How many moments of the transaction come before it.
+    pub part: u32,
+    pub commits: bool,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) enum Outcome {
+    /// It leaves out the unanswered transactions that never took effect.
+    Order(Vec<Moment>),
+    /// The positions of transactions that have no order, whatever the others do; ascending.
+    Impossible(Vec<u32>),
+    /// The budget was spent, or without a reason the patience.
+    Spent(Option<Exhausted>),
+}
+
+/// How much work a search may take.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Patience {
+    /// Another method follows.
+    Brief,
+    Full,
+}
+
+impl Patience {
+    /// The limit on work: a base, and so much for each node.
+    fn work(self, nodes: usize) -> u64 {
+        let (base, each) = match self {
+            Patience::Brief => (1_000_000, 400),
+            Patience::Full => (100_000_000, 4_000),
+        };
+        base + each * nodes as u64
+    }
+}
+
+pub(crate) fn search(table: &Table, rules: Rules, patience: Patience, budget: &Budget) -> Outcome {
+    if let Some(txns) = without_source(table, rules) {
+        return Outcome::Impossible(txns);
+    }
+    let nodes = Nodes::new(table, rules);
+    let (mut choices, mut sweep) = (Choices::new(&nodes), Sweep::new(&nodes));
+    let (limit, mut share) = (patience.work(nodes.len()), Share::new(budget));
+    while let Some(trouble) = sweep.advance(&choices) {
+        if let Err(Refuted(txns)) = choices.mend(trouble, &mut sweep) {
+            let is_suspect = txns.len() <= SUSPECTS_MAX && txns.iter().all(|&txn| nodes.is_relaxed(txn));
+            let alone = is_suspect.then(|| impossible(table, &txns, rules, budget)).flatten();
+            if alone.is_some() || !(choices.reach_further(&txns) | nodes.relax(&txns)) {
+                return Outcome::Impossible(alone.unwrap_or(txns));
+            }
+            choices.forget();
+        }
+        while let Some((earlier, later)) = choices.next_edge() {
+            sweep.respect(earlier, later);
+        }
+        if let Err(why) = share.spend(choices.held_bytes()) {
+            return Outcome::Spent(Some(why));
+        }
+        if sweep.work > limit {
+            return Outcome::Spent(None);
+        }
+    }
+    Outcome::Order(sweep.order().map(|node| nodes.moment(node)).collect())
+}
+
+/// The first reader of a value that no version can have given it, with the writer that overwrote them all. This is found
+/// at once, however hard the history before it is.
+fn without_source(table: &Table, rules: Rules) -> Option<Vec<u32>> {
+    let answered = (0..).zip(&table.reads).filter(|(reader, _)| table.txns[*reader as usize].committed());
+    let mut reads = answered.flat_map(|(reader, reads)| reads.iter().map(move |read| (reader, &read.seen)));
+    reads.find_map(|(reader, seen)| {
+        let Seen::One(demand @ Demand { wanted: Wanted::Is(_), .. }) = *seen else { return None };
+        let sources = Sources::new(table, reader, demand, Time::of(rules.realtime));
+        let has_none = sources.list(true).next().is_none() && sources.list(false).next().is_none();
+        has_none.then(|| sources.overwriter.into_iter().chain([reader]).collect())
+    })
+}

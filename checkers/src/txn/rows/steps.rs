@@ -1,0 +1,207 @@
+//! Reads the operations of a history as transactions of steps.
+
+use squall_history::{History, Op, Outcome, Value};
+
+use super::predicate::{NOTATION, Predicate};
+use crate::models::MISMATCH;
+use crate::txn::order::Txn;
+
+const NIL: &Value = &Value::Nil;
+/// The steps and single operations that only histories of rows have.
+const OF_ROWS: [&str; 5] = ["insert", "delete", "rp", "scan", "init"];
+const SINGLE: [&str; 10] = ["read", "r", "get", "write", "w", "put", "insert", "delete", "cas", "scan"];
+
+/// What a transaction does or observes. Nil stands for an absent row.
+#[derive(Clone, Debug)]
+pub(crate) enum Step<'a> {
+    /// The key had this value.
+    Read(&'a Value, &'a Value),
+    /// The key had another value than this.
+    Differs(&'a Value, &'a Value),
+    Write(Value, &'a Value),
+    /// Exactly these rows matched.
+    Select(Predicate, Vec<(Value, &'a Value)>),
+}
+
+/// A transaction. Without an answer, its reads are the conditions under which it takes effect.
+#[derive(Clone, Debug)]
+pub(crate) struct Entry<'a> {
+    pub txn: Txn,
+    pub steps: Vec<Step<'a>>,
+}
+
+impl<'a> Entry<'a> {
+    pub fn new(op: &Op<'_>, steps: Vec<Step<'a>>) -> Self {
+        let &Op { index, process, outcome, invoked, completed, .. } = op;
+        Entry { txn: Txn { index, process, outcome, invoked, completed }, steps }
+    }
+}
+
+/// Why an operation cannot be read.
+#[derive(Clone, Debug)]
+pub(super) enum Unreadable {
+    /// It may be right, but its effect is not known.
+    Foreign(String),
+    /// It contradicts the notation.
+    Misfit(String),
+}
+
+/// Whether a history inserts, deletes or selects rows.
+pub(crate) fn has_rows(history: &History) -> bool {
+    let is_of_rows = |step: &Value| parts(step).is_some_and(|(name, _)| OF_ROWS.contains(&name));
+    OF_ROWS.iter().any(|f| history.function(f).is_some())
+        || history
+            .ops()
+            .any(|op| is_transaction(&op) && listed(&op).is_some_and(|all| all.iter().any(is_of_rows)))
+}
+
+fn parts(step: &Value) -> Option<(&str, &[Value])> {
+    let (name, rest) = step.as_list()?.split_first()?;
+    Some((name.as_str()?, rest))
+}
+
+/// Jepsen's tests of several keys call their transactions `read` and `write`, so the value decides.
+fn is_transaction(op: &Op<'_>) -> bool {
+    let is_step = |step: &Value| {
+        parts(step).is_some_and(|(name, rest)| !rest.is_empty() && (SINGLE.contains(&name) || name == "rp"))
+    };
+    let has_steps = || op.key.is_nil() && op.input.as_list().and_then(<[Value]>::first).is_some_and(is_step);
+    op.f != "init" && (!SINGLE.contains(&op.f) || has_steps())
+}
+
+fn listed<'a>(op: &Op<'a>) -> Option<&'a [Value]> {
+    if op.outcome == Outcome::Ok && !op.output.is_nil() { op.output.as_list() } else { op.input.as_list() }
+}
+
+/// Reads operations.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Reader {
+    /// Whether keys are numbers, which the objects of JSON can only have as text.
+    has_numeric_keys: bool,
+}
+
+impl Reader {
+    pub fn of(history: &History) -> Self {
+        let keys = history.ops().flat_map(|op| {
+            let steps =
+                listed(&op).filter(|_| is_transaction(&op)).unwrap_or_default().iter().filter_map(parts);
+            let steps = steps.filter(|(name, _)| !matches!(*name, "rp" | "scan"));
+            steps.filter_map(|(_, rest)| rest.first()).chain([op.key]).filter(|key| !key.is_nil())
+        });
+        let mut keys = keys.peekable();
+        Reader { has_numeric_keys: keys.peek().is_some() && keys.all(|key| key.as_int().is_some()) }
+    }
+
+    pub fn entry<'a>(self, op: &Op<'a>) -> Result<Entry<'a>, Unreadable> {
+        let steps = if is_transaction(op) { self.transaction(op) } else { self.single(op) };
+        let at = |what: String| format!("operation #{}, `{}` of {}: {what}", op.index, op.f, op.input);
+        match steps {
+            Ok(steps) => Ok(Entry::new(op, steps)),
+            Err(Unreadable::Foreign(what)) => Err(Unreadable::Foreign(at(what))),
+            Err(Unreadable::Misfit(what)) => Err(Unreadable::Misfit(at(what))),
+        }
+    }
+
+    /// Rows as a map or as a list of pairs.
+    pub fn rows(self, written: &Value) -> Result<Vec<(Value, &Value)>, Unreadable> {
+        let key = |key: &Value| {
+            let number = key.as_str().filter(|_| self.has_numeric_keys).and_then(|text| text.parse().ok());
+            number.map_or_else(|| key.clone(), Value::Int)
+        };
+        let rows: Option<Vec<(Value, &Value)>> = match (written.as_map(), written.as_list()) {
+            (Some(pairs), _) => Some(pairs.iter().map(|(its, value)| (key(its), value)).collect()),
+            (_, Some(pairs)) => {
+                pairs.iter().map(|pair| pair.as_pair().map(|(key, value)| (key.clone(), value))).collect()
+            }
+            _ => None,
+        };
+        rows.filter(|rows| rows.iter().all(|(_, value)| !value.is_nil())).ok_or_else(|| {
+            Unreadable::Misfit(format!(
+                "expected rows as a map or a list of [key, value], each with a value, found {written}"
+            ))
+        })
+    }
+
+    fn single<'a>(self, op: &Op<'a>) -> Result<Vec<Step<'a>>, Unreadable> {
+        let is_answered = op.outcome == Outcome::Ok;
+        let write = |value| Step::Write(op.key.clone(), value);
+        let misfit = |expected: &str| Unreadable::Misfit(format!("expected {expected}"));
+        Ok(match op.f {
+            "init" => self.rows(op.input)?.into_iter().map(|(key, value)| Step::Write(key, value)).collect(),
+            "read" | "r" | "get" | "scan" if !is_answered => Vec::new(),
+            "read" | "r" | "get" => vec![Step::Read(op.key, op.output)],
+            "delete" if op.key.is_nil() && !op.input.is_nil() => vec![Step::Write(op.input.clone(), NIL)],
+            "delete" => vec![write(NIL)],
+            "cas" => match op.input.as_pair().ok_or_else(|| misfit("[old, new]"))? {
+                (old, _) if is_answered && op.output.as_str() == Some(MISMATCH) => {
+                    vec![Step::Differs(op.key, old)]
+                }
+                (old, new) => vec![Step::Read(op.key, old), write(new)],
+            },
+            "scan" => {
+                let range = match (op.key, op.input) {
+                    (Value::Nil, range) => scanned(range),
+                    (from, to) => Predicate::range(from, to, NIL).filter(|_| to.as_list().is_none()),
+                };
+                let range = range.ok_or_else(|| misfit("[from, to] or [from, to, limit] as the argument"))?;
+                vec![Step::Select(range, self.rows(op.output)?)]
+            }
+            _ => vec![write(op.input)],
+        })
+    }
+
+    fn transaction<'a>(self, op: &Op<'a>) -> Result<Vec<Step<'a>>, Unreadable> {
+        let foreign = || Unreadable::Foreign("its effect on rows is unknown".to_owned());
+        let steps = listed(op).ok_or_else(foreign)?;
+        let is_answered = op.outcome == Outcome::Ok;
+        if op.input.as_list().is_some_and(|asked| !fits(asked, steps)) {
+            return Err(Unreadable::Misfit(format!(
+                "the result {} does not match the invocation",
+                op.output
+            )));
+        }
+        let mut all = Vec::with_capacity(steps.len());
+        for step in steps {
+            let (name, rest) = parts(step).ok_or_else(foreign)?;
+            match (name, rest) {
+                ("w" | "write" | "put" | "insert", [key, value]) => all.push(Step::Write(key.clone(), value)),
+                ("delete", [key] | [key, Value::Nil]) => all.push(Step::Write(key.clone(), NIL)),
+                ("r" | "read" | "get" | "rp" | "scan", [_] | [_, _]) if !is_answered => {}
+                ("r" | "read" | "get" | "rp" | "scan", _) if op.output.is_nil() => {
+                    return Err(Unreadable::Misfit("it reads, but its completion has no result".to_owned()));
+                }
+                ("r" | "read" | "get", [key]) => all.push(Step::Read(key, NIL)),
+                ("r" | "read" | "get", [key, value]) => all.push(Step::Read(key, value)),
+                ("rp" | "scan", [asked, rows]) => {
+                    let predicate = if name == "rp" { Predicate::parse(asked) } else { scanned(asked) };
+                    let unknown = || Unreadable::Foreign(format!("the predicate {asked} is not {NOTATION}"));
+                    all.push(Step::Select(predicate.ok_or_else(unknown)?, self.rows(rows)?));
+                }
+                _ => return Err(Unreadable::Foreign(format!("the effect of the step {step} is unknown"))),
+            }
+        }
+        Ok(all)
+    }
+}
+
+/// The range of a scan.
+fn scanned(range: &Value) -> Option<Predicate> {
+    let are_keys = |bounds: [&Value; 2]| bounds.iter().all(|bound| bound.as_list().is_none());
+    match range.as_list() {
+        None if range.is_nil() => Some(Predicate::default()),
+        Some([from, to]) if are_keys([from, to]) => Predicate::range(from, to, NIL),
+        Some([from, to, limit]) if are_keys([from, to]) => Predicate::range(from, to, limit),
+        _ => None,
+    }
+}
+
+/// Whether a result has the steps of its invocation. Only what was read may differ.
+fn fits(asked: &[Value], answered: &[Value]) -> bool {
+    let same = |(asked, answered): (&Value, &Value)| match (parts(asked), parts(answered)) {
+        (Some((name @ ("r" | "read" | "get" | "rp" | "scan"), what)), Some((other, its))) => {
+            name == other && what.first() == its.first()
+        }
+        _ => asked == answered,
+    };
+    asked.len() == answered.len() && asked.iter().zip(answered).all(same)
+}

@@ -1,0 +1,257 @@
+//! Operations on rows and their predicates, read once more.
+
+use std::collections::BTreeMap;
+
+use squall_history::{Op, Outcome, Value};
+
+/// A step of a transaction. Nil stands for an absent row.
+pub(super) enum Act {
+    Put(Value, Value),
+    /// The key, and what its value was or was not.
+    Get(Value, Test),
+    /// The predicate as `rp` writes it, and the rows.
+    Find(Value, Vec<(Value, Value)>),
+}
+
+impl Act {
+    pub fn reads(&self) -> bool {
+        !matches!(self, Act::Put(..))
+    }
+
+    pub fn keys(&self) -> Vec<&Value> {
+        match self {
+            Act::Put(key, _) | Act::Get(key, _) => vec![key],
+            Act::Find(_, rows) => rows.iter().map(|(key, _)| key).collect(),
+        }
+    }
+}
+
+#[derive(Clone)]
+pub(super) enum Test {
+    Is(Value),
+    IsNot(Value),
+    Missed(Value),
+}
+
+impl Test {
+    pub fn passes(&self, key: &Value, value: &Value) -> bool {
+        match self {
+            Test::Is(seen) => seen == value,
+            Test::IsNot(other) => other != value,
+            Test::Missed(predicate) => matches(predicate, key, value) != Some(true),
+        }
+    }
+}
+
+/// The initial rows, and the value of all other keys.
+#[derive(Default)]
+pub(super) struct Given {
+    pub rows: BTreeMap<Value, Value>,
+    pub other: Value,
+}
+
+fn named(list: &Value) -> Option<(&str, &[Value])> {
+    let (name, rest) = list.as_list()?.split_first()?;
+    Some((name.as_str()?, rest))
+}
+
+/// `None` if the predicate cannot be read.
+fn matches(predicate: &Value, key: &Value, value: &Value) -> Option<bool> {
+    if *predicate == Value::Bool(true) || predicate.as_str() == Some("true") {
+        return Some(!value.is_nil());
+    }
+    let holds = match named(predicate)? {
+        ("and", all) => {
+            all.iter().map(|it| matches(it, key, value)).collect::<Option<Vec<_>>>()?.iter().all(|&it| it)
+        }
+        ("range", [from, to] | [from, to, _]) => (from.is_nil() || from <= key) && (to.is_nil() || key < to),
+        ("prefix", [text]) => {
+            key.as_str().unwrap_or_default().starts_with(text.as_str()?) && key.as_str().is_some()
+        }
+        ("mod", [m, r]) => value
+            .as_int()
+            .and_then(|n| n.checked_rem_euclid(m.as_int()?))
+            .is_some_and(|n| Some(n) == r.as_int()),
+        ("=", [other]) => value == other,
+        ("!=" | "not=", [other]) => value != other,
+        ("<", [other]) => value < other,
+        ("<=", [other]) => value <= other,
+        (">", [other]) => value > other,
+        (">=", [other]) => value >= other,
+        _ => return None,
+    };
+    Some(holds && !value.is_nil())
+}
+
+fn limit(predicate: &Value) -> Option<i64> {
+    match named(predicate)? {
+        ("and", all) => all.iter().filter_map(limit).min(),
+        ("range", [_, _, limit]) => limit.as_int(),
+        _ => None,
+    }
+}
+
+/// What each reading step saw of other transactions, key by key. `None` if the transaction is impossible by itself.
+pub(super) fn tests<'a>(
+    acts: &'a [Act],
+    keys: impl Iterator<Item = &'a Value> + Clone,
+    forgives_internal: bool,
+) -> Option<Vec<(usize, &'a Value, Test)>> {
+    let (mut own, mut all, mut step) = (BTreeMap::new(), Vec::new(), 0);
+    for act in acts {
+        let seen: Vec<(&Value, Test)> = match act {
+            Act::Put(key, value) => {
+                own.insert(key, value);
+                continue;
+            }
+            Act::Get(key, test) => vec![(key, test.clone())],
+            Act::Find(predicate, rows) => {
+                let found: BTreeMap<&Value, &Value> = rows.iter().map(|(key, value)| (key, value)).collect();
+                let most = limit(predicate).unwrap_or(i64::MAX);
+                let are_matches =
+                    found.iter().all(|(key, value)| matches(predicate, key, value) == Some(true));
+                if !are_matches || found.len() < rows.len() || rows.len() as i64 > most {
+                    return None;
+                }
+                let last = found.keys().next_back().filter(|_| rows.len() as i64 == most);
+                let missed =
+                    keys.clone().filter(|key| !found.contains_key(key) && last.is_none_or(|last| key < last));
+                let missed: Vec<_> = missed.map(|key| (key, Test::Missed(predicate.clone()))).collect();
+                found.into_iter().map(|(key, value)| (key, Test::Is(value.clone()))).chain(missed).collect()
+            }
+        };
+        for (key, test) in seen {
+            match own.get(key) {
+                Some(value) if test.passes(key, value) => {}
+                Some(_) if !forgives_internal => return None,
+                Some(_) if matches!(test, Test::Missed(_)) => {}
+                _ => all.push((step, key, test)),
+            }
+        }
+        step += 1;
+    }
+    Some(all)
+}
+
+type Read<'a> = Vec<(Op<'a>, Vec<Act>)>;
+
+/// The steps of each operation, and the state before them. `model` names the data type of a linearizable object.
+pub(super) fn read<'a>(
+    ops: Vec<Op<'a>>,
+    model: Option<&str>,
+    initial: &Value,
+    nil_reads_unknown: bool,
+) -> Result<(Read<'a>, Given), String> {
+    let mut all: Read<'a> = Vec::new();
+    for op in &ops {
+        let mut acts = acts(op, model).ok_or_else(|| format!("#{} cannot be read", op.index))?;
+        acts.retain(|act| {
+            !(nil_reads_unknown && op.f != "cas" && matches!(act, Act::Get(_, Test::Is(Value::Nil))))
+        });
+        all.push((*op, acts));
+    }
+    let mut given = Given::default();
+    match initial
+        .as_map()
+        .filter(|_| !model.is_some_and(|model| model.ends_with("register") && model != "multi-register"))
+    {
+        Some(rows) => given.rows.extend(rows.iter().cloned()),
+        None if model == Some("set") => {}
+        None => given.other = initial.clone(),
+    }
+    // The objects of JSON have only text as keys, which stands for numbers if all other keys are numbers.
+    let items = all
+        .iter()
+        .filter(|(op, _)| op.f != "init")
+        .flat_map(|(_, acts)| acts)
+        .filter(|act| !matches!(act, Act::Find(..)));
+    let kinds: Vec<bool> =
+        items.flat_map(Act::keys).filter(|key| !key.is_nil()).map(|key| key.as_int().is_some()).collect();
+    if model.is_none() && kinds.contains(&true) && !kinds.contains(&false) {
+        let number = |key: &Value| {
+            key.as_str().and_then(|text| text.parse().ok()).map_or_else(|| key.clone(), Value::Int)
+        };
+        given.rows = given.rows.iter().map(|(key, value)| (number(key), value.clone())).collect();
+        for act in all.iter_mut().flat_map(|(_, acts)| acts) {
+            match act {
+                Act::Put(key, _) | Act::Get(key, _) => *key = number(key),
+                Act::Find(_, rows) => rows.iter_mut().for_each(|(key, _)| *key = number(key)),
+            }
+        }
+    }
+    while all.len() > 1 && all[0].0.f == "init" && all[0].0.completed < all[1].0.invoked {
+        for act in all.remove(0).1 {
+            let Act::Put(key, value) = act else { continue };
+            given.rows.insert(key, value);
+        }
+    }
+    Ok((all, given))
+}
+
+fn rows(written: &Value) -> Option<Vec<(Value, Value)>> {
+    let pairs = || {
+        written.as_list()?.iter().map(|pair| pair.as_pair().map(|(k, v)| (k.clone(), v.clone()))).collect()
+    };
+    written.as_map().map(<[_]>::to_vec).or_else(pairs)
+}
+
+fn range(bounds: &Value) -> Value {
+    bounds
+        .as_list()
+        .map_or(Value::Bool(true), |bounds| Value::list([&[Value::str("range")], bounds].concat()))
+}
+
+fn acts(op: &Op<'_>, model: Option<&str>) -> Option<Vec<Act>> {
+    let is_answered = op.outcome == Outcome::Ok;
+    let key = if model.is_some() { Value::Nil } else { op.key.clone() };
+    let names = ["r", "read", "get", "w", "write", "put", "insert", "delete", "rp", "scan"];
+    let first = op.input.as_list().and_then(|all| named(all.first()?));
+    let has_steps = model.is_none()
+        && op.key.is_nil()
+        && first.is_some_and(|(name, rest)| names.contains(&name) && !rest.is_empty());
+    Some(match op.f {
+        "init" => rows(op.input)?.into_iter().map(|(key, value)| Act::Put(key, value)).collect(),
+        _ if has_steps => steps(op)?,
+        "read" | "r" | "get" | "scan" if !is_answered => Vec::new(),
+        "add" if model == Some("set") => vec![Act::Put(op.input.clone(), Value::Bool(true))],
+        "remove" if model == Some("set") => vec![Act::Put(op.input.clone(), Value::Nil)],
+        "read" if model == Some("set") => {
+            let elements = op.output.as_list()?.iter().map(|element| (element.clone(), Value::Bool(true)));
+            vec![Act::Find(Value::Bool(true), elements.collect())]
+        }
+        "read" | "r" | "get" => vec![Act::Get(key, Test::Is(op.output.clone()))],
+        "write" | "w" | "put" | "insert" => vec![Act::Put(key, op.input.clone())],
+        "delete" => vec![Act::Put(if key.is_nil() { op.input.clone() } else { key }, Value::Nil)],
+        "cas" => match op.input.as_pair()? {
+            (old, _) if is_answered && op.output.as_str() == Some("mismatch") => {
+                vec![Act::Get(key, Test::IsNot(old.clone()))]
+            }
+            (old, new) => vec![Act::Get(key.clone(), Test::Is(old.clone())), Act::Put(key, new.clone())],
+        },
+        "scan" if key.is_nil() => vec![Act::Find(range(op.input), rows(op.output)?)],
+        "scan" => vec![Act::Find(range(&Value::list([key, op.input.clone()])), rows(op.output)?)],
+        _ => steps(op)?,
+    })
+}
+
+fn steps(op: &Op<'_>) -> Option<Vec<Act>> {
+    let is_answered = op.outcome == Outcome::Ok && !op.output.is_nil();
+    let mut acts = Vec::new();
+    for step in if is_answered { op.output } else { op.input }.as_list()? {
+        acts.push(match named(step)? {
+            ("w" | "write" | "put" | "insert", [key, value]) => Act::Put(key.clone(), value.clone()),
+            ("delete", [key] | [key, Value::Nil]) => Act::Put(key.clone(), Value::Nil),
+            ("r" | "read" | "get" | "rp" | "scan", _) if !is_answered => continue,
+            ("r" | "read" | "get", [key, seen @ ..]) => {
+                Act::Get(key.clone(), Test::Is(seen.first().cloned().unwrap_or_default()))
+            }
+            ("rp", [predicate, found]) => {
+                matches(predicate, &Value::Nil, &Value::Nil)?;
+                Act::Find(predicate.clone(), rows(found)?)
+            }
+            ("scan", [bounds, found]) => Act::Find(range(bounds), rows(found)?),
+            _ => return None,
+        });
+    }
+    Some(acts)
+}

@@ -1,0 +1,120 @@
+//! Known anomalies get their names, and the levels that allow them pass.
+
+use squall_checkers::Valid;
+use squall_history::import::{self, Options};
+use squall_history::{History, Value};
+
+use super::judge;
+
+/// Concurrent transactions in Elle's notation, after `init`. Invocations are derived by dropping what was read.
+fn concurrent(init: &str, txns: &[&str]) -> History {
+    let line = |process: usize, kind: &str, f: &str, value: &str| {
+        format!("{{:process {process} :type :{kind} :f :{f} :value {value}}}\n")
+    };
+    let mut text = line(9, "invoke", "init", init) + &line(9, "ok", "init", init);
+    for kind in ["invoke", "ok"] {
+        text.extend(
+            txns.iter().enumerate().map(|(process, steps)| line(process, kind, "txn", &format!("[{steps}]"))),
+        );
+    }
+    import::read(text.as_bytes(), &Options::default()).unwrap().history
+}
+
+#[test]
+fn anomalies_have_their_names_and_weaker_levels_allow_them() {
+    let cases: [(&str, &[&str], &str, &str, &str); 11] = [
+        (
+            "{}",
+            &["[:rp :true {}] [:insert :a 1]", "[:rp :true {}] [:insert :b 2]"],
+            "serializable",
+            "G2",
+            "snapshot-isolation",
+        ),
+        (
+            "{}",
+            &["[:rp :true {}] [:insert :a 1]", "[:rp :true {}] [:insert :b 2]"],
+            "serializable",
+            "G2",
+            "repeatable-read",
+        ),
+        (
+            "{:x 0 :y 0}",
+            &["[:rp [:= 1] {}] [:w :x 1]", "[:rp [:= 1] {}] [:w :y 1]"],
+            "serializable",
+            "G2",
+            "snapshot-isolation",
+        ),
+        (
+            "{:x 0 :y 0}",
+            &["[:rp :true {:x 0 :y 0}] [:w :x 1]", "[:rp :true {:x 0 :y 0}] [:w :y 1]"],
+            "serializable",
+            "G2-item",
+            "snapshot-isolation",
+        ),
+        (
+            "{}",
+            &["[:rp [:= 3] {}] [:rp [:= 3] {:a 3}]", "[:insert :a 3]"],
+            "snapshot-isolation",
+            "phantom",
+            "repeatable-read",
+        ),
+        (
+            "{}",
+            &["[:rp [:= 30] {}] [:rp [:mod 3 0] {:a 30}]", "[:insert :a 30]"],
+            "serializable",
+            "PMP",
+            "monotonic-atomic-view",
+        ),
+        (
+            "{}",
+            &["[:rp :true {:a 1}]", "[:insert :a 1] [:insert :b 1]"],
+            "serializable",
+            "G-single-predicate",
+            "read-committed",
+        ),
+        (
+            "{:x 0}",
+            &["[:r :x 0] [:r :x nil]", "[:delete :x]"],
+            "repeatable-read",
+            "G-single",
+            "read-committed",
+        ),
+        (
+            "{:x 0 :y 0}",
+            &["[:delete :x] [:rp :true {}]", "[:delete :y] [:rp :true {}]"],
+            "read-committed",
+            "G1c",
+            "read-uncommitted",
+        ),
+        ("{5 3}", &["[:rp [:mod 2 1] {}]"], "read-committed", "predicate-read-miss", "read-uncommitted"),
+        ("{5 3}", &["[:rp [:mod 2 0] {5 3}]"], "read-committed", "predicate-mismatch", "read-uncommitted"),
+    ];
+    for (init, txns, violated, name, allowing) in cases {
+        let history = concurrent(init, txns);
+        let verdict = judge(&history, violated, Value::Nil);
+        assert_eq!(verdict.anomalies.first().map(|it| it.kind.as_str()), Some(name), "{txns:?}: {verdict:?}");
+        assert_eq!(judge(&history, allowing, Value::Nil).valid, Valid::Yes, "{txns:?} under {allowing}");
+    }
+}
+
+#[test]
+fn models_without_an_order_are_decided_by_the_reads_that_name_their_writer() {
+    let half = concurrent("{}", &["[:rp :true {:a 1}]", "[:insert :a 1] [:insert :b 1]"]);
+    let whole = concurrent("{}", &["[:rp :true {:a 1 :b 1}]", "[:insert :a 1] [:insert :b 1]"]);
+    for name in ["read-atomic", "causal", "parallel-snapshot-isolation"] {
+        assert_eq!(
+            [&half, &whole].map(|it| judge(it, name, Value::Nil).valid),
+            [Valid::No, Valid::Yes],
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn what_cannot_be_read_gets_no_verdict() {
+    let unknown = judge(&concurrent("{}", &["[:rp [:like \"a%\"] {}]"]), "serializable", Value::Nil);
+    assert_eq!((unknown.valid, unknown.misfit), (Valid::Unknown, false));
+    assert!(unknown.reason.unwrap().contains("the predicate [\"like\",\"a%\"] is not true, "));
+    assert!(judge(&concurrent("{}", &["[:rp :true nil]"]), "serializable", Value::Nil).misfit);
+    assert!(judge(&concurrent("{}", &["[:rp :true {}]"]), "serializable", 0.into()).misfit);
+}

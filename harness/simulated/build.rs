@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs};
 
-/// Where the shim is linked to; `shim.lds` says the same.
-const ADDRESS: u64 = 0x2000_0000_0000;
+/// Where the shim is linked to; `shim.lds` and the kernel's `CODE` say the same.
+const ADDRESS: u64 = 0x5500_0000_0000;
 
 fn main() {
     let out = PathBuf::from(env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));

@@ -103,13 +103,18 @@ fn filter() {
     // The upper halves of the caller's address and of the first argument.
     const CALLER: u32 = 12;
     const WHERE: u32 = 20;
+    // The flags of `mmap`. Only a mapping that replaces nothing may pass unseen.
+    const FLAGS: u32 = 40;
+    const NO_REPLACE: u32 = 0x10_0000;
     let code = [
         Instruction(0x20, 0, 0, CALLER),
-        Instruction(0x15, 4, 0, (STATE >> 32) as u32),
+        Instruction(0x15, 6, 0, (STATE >> 32) as u32),
         Instruction(0x20, 0, 0, 0),
-        Instruction(0x15, 0, 3, nr::MMAP as u32),
+        Instruction(0x15, 0, 5, nr::MMAP as u32),
         Instruction(0x20, 0, 0, WHERE),
-        Instruction(0x15, 0, 1, (STATE >> 32) as u32),
+        Instruction(0x15, 0, 3, (STATE >> 32) as u32),
+        Instruction(0x20, 0, 0, FLAGS),
+        Instruction(0x45, 0, 1, NO_REPLACE),
         Instruction(0x06, 0, 0, 0x7fff_0000),
         Instruction(0x06, 0, 0, 0x0003_0000),
     ];

@@ -23,14 +23,12 @@ mod switch;
 mod turn;
 
 use squall_simulated_kernel::points::Before;
-use squall_simulated_kernel::{Ask, Call, Delivery, Program as _, Shared, Step, errno, numbers as nr};
+use squall_simulated_kernel::{Ask, Call, Delivery, Program as _, STATE, Shared, Step, errno, numbers as nr};
 
 use frame::Frame;
 use linux::User;
 use turn::Turn;
 
-/// Where the shared memory lies in every simulated process.
-const STATE: u64 = 0x2000_0010_0000;
 const SHARED: *mut Shared = STATE as *mut Shared;
 
 /// Answers the system call that a program has made.

@@ -2,7 +2,7 @@
 ENTRY(shim_boot)
 PHDRS { all PT_LOAD FLAGS(5); }
 SECTIONS {
-  . = 0x200000000000;
+  . = 0x550000000000;
   .text : { KEEP(*(.text.boot)) *(.text .text.*) *(.rodata .rodata.*) *(.data.rel.ro .data.rel.ro.*) *(.got .got.*) } :all
   /DISCARD/ : { *(.data.DW.ref.*) *(.data.rel.local.DW.ref.*) }
   .data : { *(.data .data.*) *(.bss .bss.*) *(.tdata .tdata.* .tbss .tbss.*) } :all

@@ -8,13 +8,11 @@ use std::ptr::NonNull;
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
+pub(crate) use squall_simulated_kernel::STATE;
 use squall_simulated_kernel::Shared;
 
 /// The shim, as the build script has made it. Empty on machines for which there is none.
 pub(crate) static SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shim.bin"));
-
-/// Where the shared memory lies in programs; the shim is linked to this address.
-pub(crate) const STATE: u64 = 0x2000_0010_0000;
 
 /// A file in memory. Its name is seen in `/proc/self/maps`, so it is always the same.
 fn file(name: &std::ffi::CStr) -> io::Result<File> {

@@ -153,6 +153,9 @@ impl Kernel {
             nr::COPY_FILE_RANGE => self.copy_range(call, program),
             nr::LSEEK => self.lseek(a, b, c, program),
             nr::IOCTL => self.file_ioctl(call, program),
+            _ if crate::layout::is_damaged_by(call) => {
+                Err(self.unsupported(call.number, "the simulator's memory at 0x550000000000"))
+            }
             nr::MMAP => self.mmap(call, program),
             nr::MPROTECT => self.mprotect(call, program),
             nr::UNAME => self.uname(a, program),

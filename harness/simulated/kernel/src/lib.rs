@@ -33,6 +33,7 @@ pub mod files;
 mod futex;
 mod identity;
 mod kernel;
+mod layout;
 mod limits;
 #[cfg(test)]
 mod link_contract;
@@ -78,6 +79,7 @@ pub use cpuid::Cpuid;
 pub use file::RESERVED;
 pub use files::{FOLDER, PATH_MAX};
 pub use kernel::{Ask, Kernel, Record, Step};
+pub use layout::{CODE, STATE};
 pub use limits::STACK_LIMIT;
 pub use links::{Counters, Links};
 pub use program::{Call, Program};

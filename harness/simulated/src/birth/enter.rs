@@ -8,13 +8,11 @@ use nix::sys::ptrace;
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
-use squall_simulated_kernel::{RESERVED, Shared, Stack};
+use squall_simulated_kernel::{CODE, RESERVED, Shared, Stack};
 
 use super::wait;
 use crate::memory::{SHIM, STATE, State};
 
-/// Where the shim lies in programs; it is linked to this address.
-const CODE: u64 = 0x2000_0000_0000;
 /// What the shim finds on a new thread's stack: 16 vector registers and 16 others.
 const FRAME: u64 = 16 * 16 + 16 * 8;
 const PAGE: u64 = 4096;

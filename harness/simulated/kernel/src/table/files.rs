@@ -33,6 +33,7 @@ pub(super) const ROWS: &[Rows] = &[
     harmless(&[IOCTL], EOPNOTSUPP, "as on file systems without them").flag("FICLONE, FICLONERANGE, FS_IOC_FIEMAP"),
     harmless(&[IOCTL], ENOTTY, "no file is a terminal or a disk, or has attribute flags").flag("other requests on files"),
     linux(&[MMAP, MUNMAP, MPROTECT, MREMAP, MADVISE, SHMGET, SHMAT, SHMDT, SHMCTL]),
+    unsupported(&[MMAP, MUNMAP, MPROTECT, MREMAP, MADVISE]).flag("the simulator's memory at 0x550000000000"),
     harmless(&[GETXATTR, LGETXATTR, FGETXATTR, LISTXATTR, LLISTXATTR, FLISTXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
     harmless(&[SETXATTR, LSETXATTR, FSETXATTR, REMOVEXATTR, LREMOVEXATTR, FREMOVEXATTR], EOPNOTSUPP, NO_ATTRIBUTES),
     linux(&[INOTIFY_INIT, INOTIFY_INIT1, INOTIFY_RM_WATCH]),

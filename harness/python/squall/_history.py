@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from . import _errors
@@ -81,9 +81,26 @@ class Op:
 class History(list[Op]):
     """The operations of a run, in the order in which they began."""
 
+    # The operations of the workload, if known. A misspelt one would make a check pass.
+    _names: tuple[str, ...] | None = None
+
     def of(self, f: str, *outcomes: str) -> History:
-        """The operations named `f`; with `outcomes`, only those that ended so."""
+        """The operations named `f`; with `outcomes`, only those that ended so.
+
+        It raises `TypeError` if the workload has no such operation.
+        """
+        if self._names is not None and f not in self._names:
+            known = ", ".join(self._names)
+            raise TypeError(f"no operation is named `{f}`; there are: {known}")
         if not set(outcomes) <= {"ok", "fail", "info"}:
             raise TypeError(f"outcomes are ok, fail and info, not {outcomes}")
         named = (op for op in self if op.f == f)
-        return History(op for op in named if not outcomes or op.outcome in outcomes)
+        kept = (op for op in named if not outcomes or op.outcome in outcomes)
+        return history_of(kept, self._names)
+
+
+def history_of(ops: Iterable[Op], names: tuple[str, ...] | None) -> History:
+    """A history that knows the names of its workload's operations."""
+    history = History(ops)
+    history._names = names
+    return history

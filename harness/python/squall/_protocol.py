@@ -11,7 +11,7 @@ from queue import SimpleQueue
 from typing import Any
 
 from ._errors import Fail, attempt, describe, is_driver_error
-from ._history import History, Op
+from ._history import History, Op, history_of
 from ._workload import Draw, Node, options, registry
 
 Message = dict[str, Any]
@@ -182,7 +182,8 @@ class _Process:
 
     def evaluate(self, name: str) -> object:
         function = registry.final.get(name) or registry.eventually[name]
-        result = function(self.connection, History(self.history))
+        history = history_of(self.history, tuple(registry.operations))
+        result = function(self.connection, history)
         if name in registry.final and result is not None:
             raise TypeError(
                 f"`{name}` returned {result!r}; a final check asserts with always()"

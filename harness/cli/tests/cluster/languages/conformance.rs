@@ -235,5 +235,11 @@ impl Suite {
             let text = answer["error"].as_str().unwrap_or_default();
             assert!(answer["type"] == "error" && text.contains(says), "{mistake}: {answer}");
         }
+        // After a failed `echo`, the audit asks for a misspelt operation.
+        let failed = json!({"index": 5, "process": 1, "f": "echo", "outcome": "fail", "start": 1, "end": 2});
+        self.ask(json!({"type": "history", "operations": [failed]}));
+        let answer = self.ask(json!({"type": "evaluate", "name": "audit"}));
+        let text = answer["error"].as_str().unwrap_or_default();
+        assert!(answer["type"] == "error" && text.contains("no operation is named `ehco`"), "{answer}");
     }
 }

@@ -204,6 +204,8 @@ impl Desk {
         shell.args(["300", "bash", "-o", "pipefail", "-c", &command]).current_dir(self.dir.path());
         shell.env("PATH", format!("{bin}:{path}"));
         shell.env("SQUALL_TIME_LIMIT", "5s").env("SQUALL_SEED", "7").env("SQUALL_SETTLE", "2s");
+        // The doctor keeps its logs in a temporary folder.
+        shell.envs(command.contains("squall doctor").then(|| ("TMPDIR", self.dir.path())));
         shell.stdin(Stdio::null());
         shell
     }

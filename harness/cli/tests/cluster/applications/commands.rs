@@ -42,7 +42,10 @@ fn tested(test: &str) -> Run {
 }
 
 fn command(project: &TempDir, args: &str) -> Done {
-    finish(squall().current_dir(project.path()).args(args.split(' ')).args(["--format", "json"]))
+    let mut command = squall();
+    // The doctor keeps its logs in a temporary folder.
+    command.envs(args.starts_with("doctor").then(|| ("TMPDIR", project.path())));
+    finish(command.current_dir(project.path()).args(args.split(' ')).args(["--format", "json"]))
 }
 
 pub fn health_is_checked() {

@@ -81,7 +81,8 @@ fn typed(folder: &Path, line: &str) -> Done {
     if line.contains("squall") {
         shell.env("XDG_CACHE_HOME", folder.join("cache"));
     }
-    finish(&mut shell)
+    // The doctor keeps its logs in a temporary folder.
+    finish(shell.envs(line.contains("squall doctor").then_some(("TMPDIR", folder))))
 }
 
 #[track_caller]

@@ -65,6 +65,12 @@ fn system(role: &Node, scope: &Scope) -> Result<Option<(String, System)>, Compla
 
 /// Adds the names and the placeholders of the `roles` to the scope.
 pub(super) fn announce_all(roles: &Node, scope: &mut Scope) -> Result<(), Complaint> {
+    if matches!(roles.tree, Tree::Null) {
+        let example = "`db: postgresql` or `app: {command: [./server], ports: {client: 8000}}`";
+        return Err(
+            roles.complain(format!("`roles` is empty; write your services below it, such as {example}"))
+        );
+    }
     if entries(roles)?.is_empty() {
         return Err(roles.complain(format!("the roles must have 1 to {MAX_NODES} nodes in all, not 0")));
     }

@@ -91,14 +91,19 @@ fn a_project_within_a_repository_gets_its_workflow_at_the_top() {
 #[test]
 fn what_is_missing_is_said_and_cannot_pass() {
     let refused = "services: {app: {image: app, privileged: true}}";
-    for (files, next) in [
-        (&[("package.json", PACKAGE)][..], "under `roles` in squall.yaml\n  npm install"),
-        (&[("compose.yaml", refused)], "privileged"),
+    for (files, next, error) in [
+        (
+            &[("package.json", PACKAGE)][..],
+            "under `roles` in squall.yaml\n  npm install",
+            "`roles` is empty; write",
+        ),
+        (&[("compose.yaml", refused)], "privileged", "privileged"),
     ] {
         let dir = project(files);
         let (exit, text) = said(&dir, &["init"]);
         assert!(exit == 0 && text.contains(next), "{text}");
-        assert_eq!(said(&dir, &["run", "squall.yaml"]).0, 254);
+        let (exit, text) = said(&dir, &["run", "squall.yaml"]);
+        assert!(exit == 254 && text.contains(error), "{text}");
     }
     let dir = project(&[("compose.yaml", COMPOSE)]);
     assert!(said(&dir, &["init"]).1.contains("Tests: none found"));

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::str::FromStr as _;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
@@ -28,6 +29,13 @@ const HEALTH_WAIT_MAX: Duration = Duration::from_secs(3600);
 const REAL_TIME: std::ops::RangeInclusive<i32> = 34..=64;
 
 static PROGRESS: OnceLock<fn(&str)> = OnceLock::new();
+
+static IS_PREVIEW: AtomicBool = AtomicBool::new(false);
+
+/// While this is set, images are neither pulled nor built, so only those on this machine are found.
+pub fn use_only_local_images(only: bool) {
+    IS_PREVIEW.store(only, Ordering::Relaxed);
+}
 
 /// Lets the user know when an image is being built, pulled or unpacked, which can take minutes.
 pub fn report_image_progress(report: fn(&str)) {
@@ -213,7 +221,8 @@ impl ImageOf {
     fn fetch(&self, name: &str, dir: &Path) -> Result<Image, String> {
         static FOUND: Mutex<Option<HashMap<String, Image>>> = Mutex::new(None);
         let source = Source::parse(name, dir).map_err(|e| e.to_string())?;
-        let key = format!("{source} {:?}", self.build);
+        let is_preview = IS_PREVIEW.load(Ordering::Relaxed);
+        let key = format!("{source} {:?} {is_preview}", self.build);
         let mut found = FOUND.lock().unwrap_or_else(PoisonError::into_inner);
         let found = found.get_or_insert_default();
         if let Some(image) = found.get(&key).filter(|image| image.root().is_dir()) {
@@ -222,6 +231,7 @@ impl ImageOf {
         let progress = |text: &str| PROGRESS.get().map_or((), |report| report(text));
         let cache = Cache::open(&Cache::default_dir()).map_err(|e| e.to_string())?;
         let image = match &self.build {
+            _ if is_preview => cache.obtain(&source, Pull::Never, &progress),
             Some(build) => cache.build(build, &progress),
             None => cache.obtain(&source, self.pull, &progress),
         };

@@ -28,6 +28,7 @@ mod part;
 mod ports;
 mod probe;
 mod properties;
+mod published;
 mod role_images;
 mod roles;
 mod shared;
@@ -51,7 +52,9 @@ pub mod internal {
         Commands, CrashName, ExitCodes, Pattern, Sector, StateCount, TestOf, Violations,
     };
     pub use super::definition::OF_NODES;
-    pub use super::image::{HealthTiming, HookOf, ImageOf, report_image_progress, signal_number};
+    pub use super::image::{
+        HealthTiming, HookOf, ImageOf, report_image_progress, signal_number, use_only_local_images,
+    };
     pub use super::keys::{Key, Section, Visit};
     pub use super::may_lose::{Age, Losses, MayLoseOf};
     pub use super::roles::role_placeholders;

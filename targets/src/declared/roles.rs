@@ -89,6 +89,9 @@ impl Declared {
             let next =
                 started.iter().copied().filter(|at| !done.contains(at)).min_by_key(|at| !is_awaited(at));
             let at = next.ok_or_else(|| Error::Config("the roles depend on each other in a cycle".into()))?;
+            if is_awaited(&at) {
+                self.parts[at].let_settle(on).await?;
+            }
             for node in self.roles[at].nodes.clone() {
                 self.parts[at].wait_for(None, node, on).await?;
                 self.parts[at].warn_of_gaps(node, on);

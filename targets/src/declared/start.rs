@@ -18,6 +18,8 @@ pub(super) const STEP_LIMIT: Duration = Duration::from_secs(120);
 /// The minimum timeout for a node to become ready before the next node or the bootstrap starts.
 const TURN_LIMIT_MIN: Duration = Duration::from_secs(60);
 const ASK_EVERY: Duration = Duration::from_millis(50);
+/// The time between the first success of a container's health check and the one that counts.
+const SETTLING: Duration = Duration::from_secs(1);
 
 impl Part {
     /// Sets a node up and starts its programs. Called for each node in order.
@@ -66,6 +68,23 @@ impl Part {
     fn start_limit(&self, on: &Deployment) -> Duration {
         let usual = on.ready_limit.max(TURN_LIMIT_MIN);
         self.image.as_ref().map_or(usual, |image| image.start_limit(usual))
+    }
+
+    /// Waits until the health checks of a role's containers have passed, and then a little longer.
+    ///
+    /// The entrypoints of databases run a temporary server while they set up, which passes a check such as `pg_isready`.
+    /// Docker asks too seldom to meet that moment often, but squall would start the dependents in it every time.
+    pub(super) async fn let_settle(&self, on: &Deployment) -> Result<(), Error> {
+        let Some(image) = &self.image else { return Ok(()) };
+        let of_image = image.probe().filter(|_| self.definition.ready.is_empty());
+        if self.definition.ready.iter().chain(&of_image).any(|probe| matches!(probe, ProbeOf::Command { .. }))
+        {
+            for node in self.group(on.nodes.len()) {
+                self.wait_for(None, node, on).await?;
+            }
+            tokio::time::sleep(SETTLING).await;
+        }
+        Ok(())
     }
 
     /// Runs the hooks of the role's image on a host whose program has started.

@@ -23,13 +23,10 @@ use super::built_in::{BUILT_IN, BuiltIn};
 use super::definition::{Definition, ProbeOf};
 use super::part::Part;
 use super::properties::Properties;
-use super::role_images;
 use super::state::Sources;
 use super::system::{RoleDefinition, System};
 use super::template::outer;
-
-/// The most ports of one role that are published. Each takes two descriptors.
-const PUBLISHED_MAX: usize = 64;
+use super::{published, role_images};
 
 /// A target that is described in a file.
 #[derive(Debug)]
@@ -337,27 +334,12 @@ impl Described for Declared {
                     .warn(format!("{UNTESTED}whether `{name}` serves its ports; {advice}"));
             }
         }
+        self.published_ports().1.into_iter().for_each(|text| Properties::new(on.recorder.clone()).warn(text));
         self.commands(on, seed).await
     }
 
     fn published(&self) -> Vec<Published> {
-        let runs_on_host = self.front.test.as_ref().is_some_and(|test| test.on.is_none());
-        let roles = self
-            .system
-            .roles
-            .iter()
-            .zip(self.roles.iter())
-            .filter(|_| runs_on_host || self.system.whole.has_client());
-        let mut all = Vec::<Published>::new();
-        for (of, role) in roles {
-            for &(port, target) in of.published.iter().take(PUBLISHED_MAX) {
-                // Services can publish one port on different addresses of their host.
-                if all.iter().all(|earlier| earlier.port != port) {
-                    all.push(Published { port, node: role.nodes.start, target });
-                }
-            }
-        }
-        all
+        self.published_ports().0
     }
 
     fn may_lose(&self) -> Option<MayLose> {
@@ -376,6 +358,17 @@ impl Described for Declared {
 
     fn spared(&self) -> Vec<usize> {
         self.spared_roles().into_iter().flat_map(|at| self.roles[at].nodes.clone()).collect()
+    }
+}
+
+impl Declared {
+    /// The published ports and their warnings, if any program runs on the clients' host.
+    fn published_ports(&self) -> (Vec<Published>, Vec<String>) {
+        let runs_on_host = self.front.test.as_ref().is_some_and(|test| test.on.is_none());
+        if !runs_on_host && !self.system.whole.has_client() {
+            return Default::default();
+        }
+        published::choose(&self.system.roles, &self.roles)
     }
 }
 

@@ -26,6 +26,7 @@ pub fn tests() -> Vec<Test> {
         on_local("services_behave_as_under_docker_for_an_ordinary_user", behave_for_an_ordinary_user)
             .needs(root),
         Test::new("services_get_the_time_that_their_checks_and_ports_need", get_their_time),
+        Test::new("services_do_not_start_with_the_temporary_server_of_a_dependency", await_the_real_server),
         Test::new("services_that_end_are_judged_by_their_keys", are_judged_when_they_end),
         Test::new("services_publish_ports_in_a_simulation", || publish_ports("simulated")),
         clusters("services_publish_ports_on_local", || publish_ports("local")),
@@ -96,6 +97,19 @@ fn get_their_time() {
     assert!(unused.len() == 2 && has("`worker`", "(9000)") && has("`debugged`", "(5678)"), "{}", done.stderr);
 }
 
+fn await_the_real_server() {
+    let project = Project::new();
+    let compose = "services:
+  db:
+    image: box
+    entrypoint: [sh, -c, ': > /dev/shm/done; sleep 0.5; mv /dev/shm/done /dev/shm/set-up; exec facts listen 3 9000']
+  app: {image: box, command: connect db 9000, depends_on: {db: {condition: service_healthy}}}
+";
+    fs::write(project.path().join("project/settles.yaml"), compose).expect("a file");
+    let (done, run) = project.run("settles.yaml", "simulated", SHORT);
+    assert_eq!((done.code, &*facts(&run)), (Some(0), "app: db says\n"), "{}", done.stderr);
+}
+
 fn are_judged_when_they_end() {
     let project = Project::new();
     let ends = |script: &str, keys: &str| {
@@ -139,6 +153,12 @@ fn publish_ports(provider: &str) {
     let pause = "warm_up: 1s\ntime_limit: 2s\nschedule: [{at: 0s, for: 500ms, fault: pause}]";
     let (done, _) = Project::new().run("published.yaml", provider, pause);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
+    for warning in [
+        "`localhost:80` leads to `short:8080`, not to `many:9000`; reach",
+        "only 64 of the 73 ports of `many` are published, so not those from 9062 on",
+    ] {
+        assert!(done.stderr.contains(warning), "{}", done.stderr);
+    }
 }
 
 fn are_built() {

@@ -186,6 +186,9 @@ fn offered(history: &History) -> (u64, u64) {
 
 fn liveness(verdicts: &[Verdict]) -> Liveness {
     let figures = verdicts.iter().find(|v| v.check == RECOVERY).map(|v| &v.details);
+    // A test of crash states has no cluster that recovers: its `verify` is judged instead.
+    let has_crash_states = verdicts.iter().any(|v| v.check == CrashStates::NAME);
+    let figures = figures.filter(|it| !has_crash_states || it.get("recovered") == Some(&Json::Bool(false)));
     let figure = |key: &str| figures.and_then(|d| d.get(key));
     Liveness {
         recovered: figure("recovered").and_then(Json::as_bool),

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use serde_json::Value as Json;
 use squall_checkers::Valid;
-use squall_checkers::run::Quantiles;
+use squall_checkers::run::{CrashStates, Quantiles};
 use squall_history::{Outcome, RunHeader};
 
 use super::run::Run;
@@ -97,7 +97,8 @@ fn facts(run: &Run<'_>) -> Markup {
     let consistency = match r.workload.as_str() {
         // This workload ignores what the target promises.
         "own" => "the properties that the client program defines",
-        "commands" => "the exit codes of the test commands",
+        "commands" if r.checks.contains_key(CrashStates::NAME) => "the command “verify” in each crash state",
+        "commands" => "the test cases and exit codes of the test commands",
         "health" => "only crashes and readiness",
         _ => header.map_or("", |h| h.consistency.as_str()),
     };

@@ -126,6 +126,9 @@ impl Campaign {
         self.apply_overrides(of.workload, &*target, &mut plan);
         let expected = anomalies::warnings(&plan);
         plan.warnings.extend(expected);
+        let described = descriptions(registry).of(of.target).ok().flatten();
+        plan.warnings
+            .extend(described.and_then(|it| declared::nearly_applying(&it.system, &of.target.options)));
         let problem = |plan: &RunPlan| {
             let spec = plan.spec(registry, PathBuf::new());
             spec.and_then(|spec| Ok(squall_engine::run::check(&spec)?)).err().map(|e| format!("{e:#}"))

@@ -131,7 +131,7 @@ pub(super) fn completed(node: &Node, mut system: System, scope: &Scope) -> Resul
         system.variations = super::vary::decode(vary, &system)?;
     }
     system.may_lose =
-        node.child("may_lose").map(|it| super::promises::may_lose(it, &system.whole, scope)).transpose()?;
+        node.child("may_lose").map(|it| super::promises::may_lose(it, &system, scope)).transpose()?;
     system.test = super::test::decode(node, &system.whole, system.named_roles(), scope)?;
     Ok(system)
 }

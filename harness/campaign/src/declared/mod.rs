@@ -25,6 +25,7 @@ pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_var
 pub use load::load;
 pub(crate) use load::{is_path, label};
 pub use nodes::check_nodes;
+pub(crate) use promises::nearly_applying;
 pub use vary::variations;
 
 /// What `crate::internal` exports of this module.

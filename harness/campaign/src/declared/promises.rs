@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use squall_targets::declared::internal::{Age, Losses, MayLoseOf, StateKeys, StateOf};
-use squall_targets::declared::{Definition, ProbeOf};
+use serde_json::Value as Json;
+use squall_targets::declared::ProbeOf;
+use squall_targets::declared::internal::{Age, Losses, MayLoseOf, StateKeys, StateOf, System};
 
 use super::decode::{Decode, Scope, section};
-use crate::suggest::hint;
+use crate::suggest::{hint, nearest};
 use crate::yaml::{Complaint, Node, Tree, positive_duration};
 
 const STATE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -35,18 +36,66 @@ impl Decode for Losses {
     }
 }
 
-/// Decodes the `may_lose` of a description with the options of `whole`.
-pub(super) fn may_lose(node: &Node, whole: &Definition, scope: &Scope) -> Result<MayLoseOf, Complaint> {
+/// Decodes the `may_lose` of a system that has its options and its `vary` already.
+pub(super) fn may_lose(node: &Node, system: &System, scope: &Scope) -> Result<MayLoseOf, Complaint> {
     let losses = Losses::decode(node, &mut scope.clone())?;
-    let place = node.child("when").unwrap_or(node);
-    match losses.when.as_ref().map(|when| when.split_once('=').ok_or(when)) {
-        Some(Err(when)) => Err(place.complain(format!("expected `option=value`, found `{when}`"))),
-        Some(Ok((option, _))) if !whole.options.contains_key(option) => {
-            let hint = hint(option, whole.options.keys().map(String::as_str));
-            Err(place.complain(format!("no option is named `{option}`; {hint}")))
-        }
-        _ => Ok(losses),
+    match losses.when.as_ref().map_or(Ok(()), |when| check_condition(when, system)) {
+        Ok(()) => Ok(losses),
+        Err(text) => Err(node.child("when").unwrap_or(node).complain(text)),
     }
+}
+
+fn plain(value: &Json) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// The values of an option that `vary` and `promises` name.
+fn listed_values(option: &str, system: &System) -> Vec<String> {
+    let varied = system.variations.options.iter().filter(|it| it.name() == option).flat_map(|it| it.values());
+    let promised = system.whole.promises.where_option.iter().filter(|(name, ..)| name == option);
+    varied.map(plain).chain(promised.map(|(_, value, _)| value.clone())).collect()
+}
+
+/// A condition that is never true would turn the losses that the store may have into violations.
+fn check_condition(when: &str, system: &System) -> Result<(), String> {
+    let options = &system.whole.options;
+    let (option, value) =
+        when.split_once('=').ok_or_else(|| format!("expected `option=value`, found `{when}`"))?;
+    let default = options.get(option).ok_or_else(|| {
+        format!("no option is named `{option}`; {}", hint(option, options.keys().map(String::as_str)))
+    })?;
+    let mut known = listed_values(option, system);
+    let is_listed = !known.is_empty();
+    known.push(plain(default));
+    if known.iter().any(|it| it == value) {
+        return Ok(());
+    } else if default.is_boolean() && !["true", "false"].contains(&value) {
+        return Err(format!("`{option}` is `true` or `false`, never `{value}`"));
+    }
+    // A default alone says too little: `async` is near `sync`, and any number near another.
+    match nearest(value, known.iter().map(String::as_str)).filter(|_| is_listed && !has_digits(value)) {
+        Some(meant) => Err(format!(
+            "`{option}` has no value `{value}` elsewhere; did you mean `{meant}`? If not, list it under `vary`"
+        )),
+        None => Ok(()),
+    }
+}
+
+fn has_digits(value: &str) -> bool {
+    value.contains(|c: char| c.is_ascii_digit())
+}
+
+/// A warning if `may_lose` does not apply to a target with these options, but would if its `when` were spelt otherwise.
+pub(crate) fn nearly_applying(system: &System, options: &Json) -> Option<String> {
+    let (option, value) = system.may_lose.as_ref()?.when.as_ref()?.split_once('=')?;
+    let default = system.whole.options.get(option)?;
+    let actual = plain(options.get(option).unwrap_or(default));
+    let is_known = value == plain(default) || listed_values(option, system).iter().any(|it| it == value);
+    nearest(value, [&*actual]).filter(|_| actual != value && !is_known && !has_digits(value))?;
+    Some(format!(
+        "`may_lose` applies to `{option}={value}`, but this run has `{option}={actual}`, so no write may be lost; \
+         if that is a typo, correct `when`"
+    ))
 }
 
 impl Decode for StateKeys {

@@ -42,13 +42,12 @@ pub(crate) fn load_for(
     built_in: fn() -> Campaign,
 ) -> anyhow::Result<Campaign> {
     let mut campaign = load(args, built_in)?;
+    squall_targets::declared::internal::use_only_local_images(args.check);
     campaign.locate_systems(registry)?;
     campaign.targets.iter_mut().try_for_each(|target| prepare_target(registry, target))?;
     let is_default = args.workload.is_empty() && args.consistency.is_none();
     if is_default && campaign.workloads.iter().all(|workload| workload.at.is_none()) {
-        if !args.check {
-            campaign.find_templates(registry);
-        }
+        campaign.find_templates(registry);
         campaign.choose_workload(registry);
     }
     campaign.choose_faults(registry);

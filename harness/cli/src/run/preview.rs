@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use squall_campaign::campaign::{Campaign, RunPlan};
 use squall_campaign::internal::descriptions;
-use squall_engine::described::{COMMANDS, HEALTH};
+use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
@@ -39,6 +39,49 @@ pub(super) fn about(time: Duration) -> String {
     }
 }
 
+/// What a run does, and how it is checked.
+fn settings(registry: &Registry, plan: &RunPlan) -> String {
+    if registry.make_target(&plan.target.name, &plan.target.options).is_ok_and(|it| tries_crash_states(&*it))
+    {
+        return "`write` runs once, and `verify` checks each state in which a crash can leave its files"
+            .to_owned();
+    }
+    let rate = plan.rate.0.map_or("an unlimited rate".to_owned(), |rate| format!("{rate}/s"));
+    let (load, checked) = match &*plan.workload.name {
+        COMMANDS => (commands(registry, plan), "by their exit codes and test cases".to_owned()),
+        HEALTH => ("no clients".to_owned(), "only for crashes and readiness".to_owned()),
+        _ => (
+            format!("{} at {rate}", counted(plan.workers.into(), "client")),
+            format!("as {}", plan.consistency),
+        ),
+    };
+    let (nodes, main, warm_up) =
+        (counted(plan.nodes.into(), "node"), about(plan.time_limit), about(plan.warm_up));
+    format!("{nodes}, {load}, {main} after {warm_up} of warm-up, checked {checked}")
+}
+
+/// Where the commands of a run come from.
+fn commands(registry: &Registry, plan: &RunPlan) -> String {
+    let described = descriptions(registry).of(&plan.target).ok().flatten();
+    match described.as_ref().and_then(|it| it.system.test.as_ref()).map(|test| &test.found_on) {
+        Some(roles) if !roles.is_empty() => format!("the test templates of `{}`", roles.join("`, `")),
+        _ => "test commands".to_owned(),
+    }
+}
+
+/// Says that the real run may differ, because a preview neither pulls nor builds images.
+fn unseen_templates(registry: &Registry, campaign: &Campaign, plan: &RunPlan) -> Option<String> {
+    let is_default = plan.workload.name == HEALTH && campaign.workloads.iter().all(|it| it.at.is_none());
+    let described = descriptions(registry).of(&plan.target).ok().flatten().filter(|_| is_default)?;
+    let roles = described.system.unsearched_roles(&plan.target.options);
+    (!roles.is_empty()).then(|| {
+        format!(
+            "the images of `{}` are not on this machine; if they have test templates, those run by default",
+            roles.join("`, `")
+        )
+    })
+}
+
 /// Prints the runs.
 pub(super) fn preview(
     registry: &Registry,
@@ -53,27 +96,16 @@ pub(super) fn preview(
     }
     let mut out = String::new();
     let runs = counted(plans.len() as u64, "run");
-    let _ = writeln!(out, "{}: {runs}, about {}, seed {}", campaign.name, about(time), campaign.seed);
+    // How long crash states take depends on how many there are.
+    let time = if campaign.tries_crash_states(registry) {
+        String::new()
+    } else {
+        format!(", about {}", about(time))
+    };
+    let _ = writeln!(out, "{}: {runs}{time}, seed {}", campaign.name, campaign.seed);
     for plan in plans {
-        let rate = plan.rate.0.map_or("an unlimited rate".to_owned(), |rate| format!("{rate}/s"));
-        let (load, checked) = match &*plan.workload.name {
-            COMMANDS => ("test commands".to_owned(), "by their exit codes and test cases".to_owned()),
-            HEALTH => ("no clients".to_owned(), "only for crashes and readiness".to_owned()),
-            _ => (
-                format!("{} at {rate}", counted(plan.workers.into(), "client")),
-                format!("as {}", plan.consistency),
-            ),
-        };
-        let _ = writeln!(out, "  {}", plan.name);
-        let _ = writeln!(
-            out,
-            "    {}, {load}, {} after {} of warm-up, checked {checked}, seed {}",
-            counted(plan.nodes.into(), "node"),
-            about(plan.time_limit),
-            about(plan.warm_up),
-            plan.seed
-        );
-        for warning in &plan.warnings {
+        let _ = writeln!(out, "  {}\n    {}, seed {}", plan.name, settings(registry, plan), plan.seed);
+        for warning in plan.warnings.iter().chain(&unseen_templates(registry, campaign, plan)) {
             let _ = writeln!(out, "    {warning}");
         }
     }

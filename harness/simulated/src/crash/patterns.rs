@@ -11,7 +11,7 @@ use squall_cluster::crash_states::Crash;
 
 use super::cut::Cut;
 use super::image::FileId;
-use super::tape::{Change, Tape, quoted};
+use super::tape::{Change, Tape, in_bytes, quoted};
 use crate::disk::mapped::PAGE;
 
 /// Writes are reordered by sectors of at least this size, also if they are torn at smaller ones.
@@ -150,13 +150,17 @@ impl Pattern {
                 format!("Names and sizes are as after {}, but unflushed data is lost", event(at))
             }
             Pattern::Head(at, offset) if at + 1 == point => {
-                format!("Only its first {} bytes stay", offset - start(at))
+                format!("Only its {}", first(offset - start(at), ["stays", "stay"]))
             }
             Pattern::Head(at, offset) => {
-                format!("Only the first {} bytes stay of {}", offset - start(at), event(at))
+                format!("Only the {} of {}", first(offset - start(at), ["stays", "stay"]), event(at))
             }
             Pattern::Tail(at, offset) => {
-                format!("The first {} bytes are lost of {}, but not the rest", offset - start(at), event(at))
+                format!(
+                    "The {} lost of {}, but not the rest",
+                    first(offset - start(at), ["is", "are"]),
+                    event(at)
+                )
             }
             Pattern::Without(lost) => {
                 format!("All stays except {}, which no flush had covered", listed(lost))
@@ -167,13 +171,18 @@ impl Pattern {
                 lost(&|it| it != *at && !is_journaled(it))
             ),
             Pattern::Hole(_, hole) => {
-                format!("All stays except its {} bytes at {}", hole.end - hole.start, hole.start)
+                format!("All stays except its {} at {}", in_bytes(hole.end - hole.start), hole.start)
             }
             Pattern::WithoutFile(at) => {
                 format!("All stays except the unflushed data of {}", quoted(&tape.events[*at].name))
             }
         }
     }
+}
+
+/// Such as "first byte stays" or "first 8 bytes stay".
+fn first(bytes: u64, [singular, plural]: [&str; 2]) -> String {
+    if bytes == 1 { format!("first byte {singular}") } else { format!("first {bytes} bytes {plural}") }
 }
 
 /// The offsets at which a write can be torn: the first and the last boundary of a sector, and with small sectors more.

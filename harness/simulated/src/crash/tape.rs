@@ -83,9 +83,9 @@ impl Event {
         let name = quoted(&self.name);
         match &self.change {
             Change::Write { offset, bytes, .. } => {
-                format!("the write of {} bytes at {offset} of {name}", bytes.len())
+                format!("the write of {} at {offset} of {name}", in_bytes(bytes.len() as u64))
             }
-            Change::Resize { size, .. } => format!("the resizing of {name} to {size} bytes"),
+            Change::Resize { size, .. } => format!("the resizing of {name} to {}", in_bytes(*size)),
             Change::Create(_) => format!("the creation of {name}"),
             Change::Remove => format!("the removal of {name}"),
             Change::Rename { to } => format!("the renaming of {name} to {}", quoted(to)),
@@ -93,6 +93,11 @@ impl Event {
             Change::Flush => format!("the flush of {name}"),
         }
     }
+}
+
+/// Such as "1 byte" or "8 bytes".
+pub(super) fn in_bytes(count: u64) -> String {
+    format!("{count} byte{}", if count == 1 { "" } else { "s" })
 }
 
 /// A name for a sentence. Long ones lose their beginning, because the sentence must fit into a message to the engine.

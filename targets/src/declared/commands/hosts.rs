@@ -50,11 +50,28 @@ fn has_templates(image: &ImageOf) -> bool {
 }
 
 impl System {
+    /// The roles whose images cannot be obtained, although they might have the test templates that would run.
+    pub fn unsearched_roles(&self, options: &serde_json::Value) -> Vec<String> {
+        let Some(target) = self.target(options).ok().filter(|_| self.looks_for_templates()) else {
+            return Vec::new();
+        };
+        let is_missing = |role: &&RoleDefinition| {
+            let obtain = |image: &ImageOf| image.obtain(&role.name, &target.front.common(), &self.whole.dir);
+            !role.once && role.image.as_ref().is_some_and(|image| obtain(image).is_err())
+        };
+        target.system.roles.iter().filter(is_missing).map(|role| role.name.clone()).collect()
+    }
+
+    /// Whether its `test` does not say what runs where.
+    fn looks_for_templates(&self) -> bool {
+        let is_open = |test: &TestOf| test.has_templates() && test.on.is_none() && test.templates.is_none();
+        !self.whole.has_client() && self.test.as_ref().is_none_or(is_open)
+    }
+
     /// Gives a system whose `test` does not say what runs where the roles that have test templates. This obtains their
     /// images, which blocks.
     pub fn find_templates(&mut self, options: &serde_json::Value) -> Result<(), Error> {
-        let is_open = |test: &TestOf| test.has_templates() && test.on.is_none() && test.templates.is_none();
-        if self.whole.has_client() || !self.test.as_ref().is_none_or(is_open) {
+        if !self.looks_for_templates() {
             return Ok(());
         }
         let target = self.target(options)?;

@@ -27,6 +27,8 @@ pub fn tests() -> Vec<Test> {
             })
             .nightly(),
         Test::new("a_store_may_lose_only_a_recent_tail", only_a_recent_tail_may_be_lost).needs(python),
+        Test::new("crash_states_are_previewed_and_reported_as_such", crash_states_are_named),
+        Test::new("a_mistyped_condition_of_may_lose_is_noticed", mistyped_conditions_are_noticed),
         Test::new("invariants_are_checked_on_logs_and_probes", invariants_are_checked),
     ]
 }
@@ -156,6 +158,48 @@ fn sqlite_needs_its_journal() {
         ));
         assert_eq!(done.code, Some(code), "{journal}: {}", done.stderr);
     }
+}
+
+/// What `--check` prints about a description.
+fn previewed(description: &str) -> String {
+    let dir = tempfile::tempdir().expect("a folder");
+    std::fs::write(dir.path().join("target.yaml"), format!("name: t\n{description}")).expect("a description");
+    let output =
+        crate::support::squall().current_dir(dir.path()).args(["run", "target.yaml", "--check"]).output();
+    let output = output.expect("the binary starts");
+    String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
+}
+
+fn crash_states_are_named() {
+    let test = "test: {write: 'printf a > db; printf b >> db; echo done', verify: 'test \"$(cat db)\" != a'}";
+    let preview = previewed(test);
+    assert!(preview.contains("`verify` checks each state") && !preview.contains("warm-up"), "{preview}");
+    let (done, dir) = judged(test, &[]);
+    assert!(
+        done.stderr.contains("the write of 1 byte at") && !done.stderr.contains("recovered"),
+        "{}",
+        done.stderr
+    );
+    let page =
+        std::fs::read_to_string(only_run(&dir.path().join("store")).join("report.html")).expect("a page");
+    assert!(page.contains("in each crash state") && !page.contains("from healing until"));
+}
+
+fn mistyped_conditions_are_noticed() {
+    let store = "ports: {client: 1}\nsupports: [read, write]\nready: {port: client}\nprograms: {name: a, command: a}\n\
+                 client: {command: a}\noptions: {fsync: always, mode: sync, lazy: false}";
+    let varied = "vary: {options: {fsync: [always, everysec]}}";
+    for (when, keys, says) in [
+        ("fsync=evrysec", varied, "did you mean `everysec`?"),
+        ("lazy=yes", "", "`lazy` is `true` or `false`, never `yes`"),
+        ("fsync=alwyas", "", "applies to `fsync=alwyas`, but this run has `fsync=always`"),
+        ("mode=async", "", "1 run"),
+    ] {
+        let text = previewed(&format!("{store}\n{keys}\nmay_lose: {{within: 1s, when: {when}}}"));
+        assert!(text.contains(says), "{when}: {text}");
+    }
+    let right = previewed(&format!("{store}\n{varied}\nmay_lose: {{within: 1s, when: fsync=everysec}}"));
+    assert!(right.contains("1 run") && !right.contains("may_lose"), "{right}");
 }
 
 fn only_a_recent_tail_may_be_lost() {

@@ -8,6 +8,9 @@
 //! harmed, and a kind that is not proven to have taken effect by the end of the main phase gets one more chance, on
 //! a cluster that nothing else harms, with clients that still act.
 //!
+//! A suite that waits out its own timeout sends nothing, so the faults of that time are wasted. The lanes then go on for
+//! as long, up to twice their length.
+//!
 //! A roving storm has fewer lanes than kinds: every injection draws its kind anew. So one run meets them all, a few
 //! at a time, and the cluster still gets something done.
 
@@ -33,6 +36,8 @@ const CHANCE_MIN: Duration = Duration::from_secs(2);
 const CHANCE_WAITS: Duration = Duration::from_secs(5);
 /// How long it may wait for the end of a quiet period that a program has asked for.
 const CHANCE_WAITS_FOR_QUIET: Duration = Duration::from_secs(120);
+/// A shorter storm keeps its length: it is meant to be quick, and other seeds make up for a stall.
+const LENGTHENED_FROM: Duration = Duration::from_secs(45);
 /// Between two looks for a node that can be harmed.
 const LOOK_EVERY: Duration = Duration::from_millis(10);
 
@@ -118,19 +123,33 @@ impl Nemesis for Storm {
     async fn run(self: Box<Self>, deployment: Arc<Deployment>, until: u64) -> Result<(), Error> {
         let from = deployment.recorder.clock().now();
         let (min, landed) = (self.timing.min, Arc::default());
-        let mut lanes = JoinSet::new();
-        for lane in 0..self.lanes() {
-            let planned =
-                self.lane(lane, until.saturating_sub(from), |fault, rng| draw(fault, rng, &deployment));
-            let sky = Sky { from, deployment: deployment.clone(), landed: Arc::clone(&landed) };
-            lanes.spawn(async move { sky.run_lane(planned, until, min).await });
+        let planned_length = until.saturating_sub(from);
+        let (mut done, mut length) = (0, planned_length);
+        while done < length && !deployment.stop.is_stopped() {
+            let mut lanes = JoinSet::new();
+            for lane in 0..self.lanes() {
+                let mut planned = self.lane(lane, length, |fault, rng| draw(fault, rng, &deployment));
+                planned.retain(|(_, injection)| injection.begin >= done);
+                let sky = Sky { from, deployment: deployment.clone(), landed: Arc::clone(&landed) };
+                lanes.spawn(async move { sky.run_lane(planned, from + length, min).await });
+            }
+            join_all(lanes, &deployment).await?;
+            (done, length) = (length, lengthened(planned_length, deployment.signals.stalled()));
         }
-        join_all(lanes, &deployment).await?;
         let sky = Sky { from, deployment, landed };
         for (id, fault) in self.missed(&sky.landed()) {
             sky.once_more(self.seed, id, fault, min).await?;
         }
         Ok(())
+    }
+}
+
+/// The nanoseconds of a storm that was planned with `length`, after the test has only waited for the time `stalled`.
+fn lengthened(length: u64, stalled: Duration) -> u64 {
+    if length < LENGTHENED_FROM.as_nanos() as u64 {
+        length
+    } else {
+        length + length.min(stalled.as_nanos() as u64)
     }
 }
 
@@ -248,6 +267,14 @@ mod tests {
         let names =
             |lane: Vec<(Arc<dyn Fault>, Planned)>| lane.iter().map(|(f, _)| f.name().to_owned()).collect();
         (0..storm.lanes()).map(|l| names(lane(l))).collect()
+    }
+
+    #[test]
+    fn a_long_storm_grows_by_the_stalls_until_it_has_doubled() {
+        let seconds = |length: u64, stalled| {
+            lengthened(length * 1_000_000_000, Duration::from_secs(stalled)) / 1_000_000_000
+        };
+        assert_eq!([seconds(60, 0), seconds(60, 25), seconds(60, 99), seconds(30, 25)], [60, 85, 120, 30]);
     }
 
     #[test]

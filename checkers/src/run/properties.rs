@@ -170,8 +170,12 @@ impl Check for Properties {
                 None => {
                     let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
                     let state = if is_command(kind) { "never passed" } else { "could not be evaluated" };
-                    let after = if kind == "repeated-command" { " after the faults" } else { "" };
-                    open.push(format!("`{name}` {state}{after}{why}"));
+                    let when = match kind {
+                        "repeated-command" => " after the faults",
+                        "faulted-command" => " during the faults",
+                        _ => "",
+                    };
+                    open.push(format!("`{name}` {state}{when}{why}"));
                     "not evaluated"
                 }
             };

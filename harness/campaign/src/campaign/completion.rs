@@ -79,7 +79,14 @@ impl Campaign {
             self.faults = vec![["kill", "power-loss", "torn-write"].map(Choice::named).into()];
             self.nodes = if self.nodes_said { self.nodes } else { 1 };
         } else if is_built_in && is_application && ["local", "simulated"].contains(&self.provider.name()) {
-            self.faults = vec![["kill", "pause", "partition", LOST_REPLY].map(Choice::named).into()];
+            let mut lost_reply = Choice::named(LOST_REPLY);
+            if self.workloads.iter().all(|workload| workload.name == COMMANDS) {
+                // A suite sends its few requests in bursts, and may then wait out a long timeout. So every injection
+                // must count: most would miss with one victim or a small share.
+                lost_reply.options = serde_json::json!({"to": "all", "share": 0.2});
+            }
+            let others = ["kill", "pause", "partition"].map(Choice::named);
+            self.faults = vec![others.into_iter().chain([lost_reply]).collect()];
             // An application needs all its parts, so with long faults it would hardly ever get anything done.
             let second = Duration::from_secs(1);
             self.timing = Timing { on: second, off: 3 * second, min: second / 2, max: 8 * second };

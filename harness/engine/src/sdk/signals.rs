@@ -1,4 +1,5 @@
-//! What programs tell the run itself: that the system is set up, and that it needs a time without faults.
+//! What programs tell the run itself: that the system is set up, that it needs a time without faults, and that faults
+//! were wasted on a test that only waited.
 
 use std::time::Duration;
 
@@ -16,6 +17,8 @@ pub struct Signals {
     quiet_until: watch::Sender<Option<Instant>>,
     /// The number of faults that are active.
     active: watch::Sender<usize>,
+    /// How long the test has only waited, in all.
+    stalled: watch::Sender<Duration>,
 }
 
 /// Counts a fault as active until it is dropped.
@@ -29,6 +32,18 @@ impl Drop for Active<'_> {
 }
 
 impl Signals {
+    /// Adds to the time in which the test only waited, so that faults met no requests.
+    #[doc(hidden)]
+    pub fn add_stall(&self, time: Duration) {
+        self.stalled.send_modify(|sum| *sum += time);
+    }
+
+    /// The sum of those times.
+    #[doc(hidden)]
+    pub fn stalled(&self) -> Duration {
+        *self.stalled.borrow()
+    }
+
     /// The end of the quiet period, during one.
     pub fn quiet_until(&self) -> Option<Instant> {
         self.quiet_until.borrow().filter(|until| *until > Instant::now())

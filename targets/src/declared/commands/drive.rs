@@ -1,5 +1,6 @@
 //! Decides when each test command runs.
 
+use std::collections::BTreeMap;
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -27,6 +28,8 @@ const ONLY_REFUSED: &str = "it exited with 0, but none of its connections carrie
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 /// The pause between two tries of a check is a tenth of the time so far, within these bounds.
 const PAUSES: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
+/// An execution that takes this much longer than without faults is only waiting from then on.
+const STALLED_AFTER: Duration = Duration::from_secs(5);
 
 /// The test commands of one run.
 pub(super) struct Driver<'a> {
@@ -38,6 +41,8 @@ pub(super) struct Driver<'a> {
     turn: RwLock<()>,
     /// Whether a check has ended while the system was still working off a backlog.
     is_draining: AtomicBool,
+    /// How long each workload command has taken before the faults.
+    usual_times: BTreeMap<String, Duration>,
 }
 
 impl<'a> Driver<'a> {
@@ -66,18 +71,19 @@ impl<'a> Driver<'a> {
         };
         let judge = Judge::new(test, executor.on.recorder.clone());
         let ledger = Ledger::new(executor.on.recorder.clone());
-        let driver = Driver {
+        let mut driver = Driver {
             executor,
             judge,
             ledger,
             commands,
             turn: RwLock::new(()),
             is_draining: AtomicBool::new(false),
+            usual_times: BTreeMap::new(),
         };
         if test.has_templates() {
             driver.begin_template().await?
         } else {
-            driver.begin_listed().await?
+            driver.usual_times = driver.begin_listed().await?
         }
         Ok(driver)
     }
@@ -117,8 +123,8 @@ impl<'a> Driver<'a> {
         Ok(())
     }
 
-    /// Runs each workload command once, which shows whether it can pass at all.
-    async fn begin_listed(&self) -> Result<(), Error> {
+    /// Runs each workload command once, which shows whether it can pass at all. Returns their times.
+    async fn begin_listed(&self) -> Result<BTreeMap<String, Duration>, Error> {
         for TestCommand { name, kind, .. } in &self.commands {
             match kind {
                 Kind::Eventually => self.judge.expect(EVENTUALLY, name, NOT_RUN),
@@ -126,10 +132,13 @@ impl<'a> Driver<'a> {
                 _ => self.judge.expect_driver(name),
             }
         }
+        let mut times = BTreeMap::new();
         for command in self.of(&[Kind::Parallel]) {
+            let begun = Instant::now();
             self.judge_driver(command, &self.alone(command, None).await?.ok_or(Error::Interrupted)?);
+            times.insert(command.name.clone(), begun.elapsed());
         }
-        Ok(())
+        Ok(times)
     }
 
     fn judge_driver(&self, command: &TestCommand, execution: &Execution) {
@@ -158,8 +167,13 @@ impl<'a> Driver<'a> {
                 pending::<()>().await;
             }
         };
+        let begun = Instant::now();
         if let Some(execution) = self.executor.execute(slot, command, None, over, cancel).await? {
             self.judge_driver(command, &execution);
+        }
+        if let Some(usual) = self.usual_times.get(&command.name) {
+            let stalled = begun.elapsed().saturating_sub(*usual + STALLED_AFTER);
+            self.executor.on.signals.add_stall(stalled / self.executor.test.concurrency() as u32);
         }
         Ok(())
     }
@@ -350,6 +364,10 @@ impl TestCommands for Driver<'_> {
 
     async fn conclude(&self, limit: Duration) -> Result<(), Error> {
         self.judge.warn_of_tolerated();
+        // A final check judges what the commands have left behind, however they ended.
+        if self.of(&[Kind::Eventually, Kind::Finally]).is_empty() {
+            self.judge.doubt_if_untested();
+        }
         match self.executor.test.has_templates() {
             true => self.conclude_template(limit).await,
             false => self.conclude_listed(limit).await,

@@ -9,11 +9,12 @@ use squall_engine::recorder::Recorder;
 
 use super::execute::{Ended, Execution};
 use super::settings::TestOf;
-use super::suite::Cause;
+use super::suite::{Cause, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
 const DRIVER: &str = "command";
+const UNDER_FAULTS: &str = "faulted-command";
 pub(super) const AGAIN: &str = "repeated-command";
 pub(super) const EVENTUALLY: &str = "eventual-command";
 pub(super) const FINALLY: &str = "final-command";
@@ -29,6 +30,9 @@ struct Tally {
     last_tolerated: String,
     /// Executions that were killed, also by their timeout.
     killed: u32,
+    /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
+    has_tested: bool,
+    has_tried_in_vain: bool,
 }
 
 pub(super) struct Judge {
@@ -92,6 +96,15 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
+        if !is_calm {
+            // What a command had passed when it timed out may precede the faults.
+            let has_passed_case = matches!(execution.ended, Ended::Failed(_))
+                && execution.cases.iter().any(|case| case.state == State::Passed);
+            // A fault that hits the command itself is tested by the next execution.
+            let has_tested = has_passed_case || matches!(execution.ended, Ended::Passed | Ended::Killed);
+            tally.has_tested |= has_tested;
+            tally.has_tried_in_vain |= !has_tested && tally.passed > 0;
+        }
         let has_regressed = self.is_workload && is_calm && tally.passed > 0;
         match execution.ended {
             Ended::Passed => {
@@ -177,6 +190,20 @@ impl Judge {
     /// Warns of a check that passed only after it had failed for long.
     pub fn warn_if_slow(&self, name: &str, took: Duration, limit: Duration) {
         self.properties.warn_if_slow(name, took, limit);
+    }
+
+    /// Makes the run `unknown` if all that ran from the first fault on ended in outages, and so asserted nothing.
+    pub fn doubt_if_untested(&self) {
+        let tallies = self.tallies();
+        let in_vain = tallies.iter().find(|(_, tally)| tally.has_tried_in_vain && tally.tolerated > 0);
+        if let Some((name, tally)) = in_vain.filter(|_| !tallies.values().any(|tally| tally.has_tested)) {
+            let why = format!(
+                "no test case had a result, so lower `timeout`, lengthen the run or add a `finally`; the last \
+                 execution: {}",
+                tally.last_tolerated
+            );
+            self.expect(UNDER_FAULTS, name, &why);
+        }
     }
 
     /// Warns of failures that were no violations. A command that never passed has them in its result instead.

@@ -82,3 +82,25 @@ pub fn exits_do_not_decide_alone() {
     let skips = "rmdir failed; printf 'ok 1 - ships # SKIP no server\\nok 2 - bills\\n1..2\\n'; exit 0";
     run(&project("", skips), 2, &["never passed after the faults: it skipped 1 test case"]);
 }
+
+/// One execution begins before the only fault, and ends after the healing.
+pub fn one_long_execution_must_have_a_result() {
+    let outage = "printf 'not ok 1 - ships\\n# connection refused\\n'; exit 1";
+    for (keys, end, code) in [
+        ("", "exit 0", 0),
+        ("", outage, 2),
+        ("", "sleep 99", 2),
+        ("", &format!("echo ok 2 - bills; {outage}"), 0),
+        ("finally: 'true'", outage, 0),
+    ] {
+        let target = format!(
+            "name: t\nroles: {{db: {{command: [sleep, '900']}}}}\n\
+             test: {{on: db, pause: 10ms, timeout: 9s, workload: {{suite: 'sh {{dir}}/suite.sh'}}, {keys}}}\n"
+        );
+        let suite = format!("echo >> runs; if [ $(wc -l < runs) = 2 ]; then sleep 6; {end}; fi");
+        let says = ["`suite` never passed during the faults: no test case had a result"];
+        let project = Project::new(&[("target.yaml", &target), ("suite.sh", &suite)]);
+        let keys = "targets: [target.yaml]\ntime_limit: 4s\nschedule: {at: 1s, for: 1s, fault: pause}";
+        expect(&mut project.campaign("simulated", keys), code, &says[..usize::from(code == 2)]);
+    }
+}

@@ -80,6 +80,17 @@ pub fn runs(provider: &str) {
         command.env("XDG_CACHE_HOME", project.path().join("cache"));
         command
     };
+    let preview = |images: &str| {
+        let mut command = with_images(crate::support::squall());
+        command
+            .current_dir(project.path())
+            .args(["run", "compose.yaml", "--check"])
+            .env("SQUALL_IMAGES", images);
+        String::from_utf8_lossy(&command.output().expect("the binary starts").stdout).into_owned()
+    };
+    let (without, with) = (preview(""), preview("images"));
+    assert!(without.contains("`auditor` are not on this machine; if they have test templates"), "{without}");
+    assert!(with.contains("the test templates of `client`, `auditor`, 60 s"), "{with}");
     let keys = "targets: [compose.yaml]\ntime_limit: 12s\n\
                 schedule: [{at: 500ms, for: 11s, fault: {kill: {targets: [all]}}}, {at: 11s, for: 1s, fault: kill}]";
     let says = [
@@ -125,4 +136,33 @@ int main(void) {
     assert!(built.expect("a compiler").success());
     expect(&mut project.campaign("simulated", "targets: [target.yaml]\ntime_limit: 1s"), 0, &[]);
     assert_eq!(std::fs::read(project.last_run().join("coverage.bin")).expect("coverage").len(), 3 * 4);
+}
+
+/// Harnesses are often built with Go's race detector, which maps its shadow memory over whatever is there.
+pub fn shadow_memory_is_harmless() {
+    let program = r#"#include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
+int main(int count, char **words) {
+    int ends[2];
+    char byte = 0;
+    if (pipe(ends)) return 1;
+    if (fork() == 0) {
+        mmap((void *)strtoul(words[1], 0, 16), 1ul << 30, 3, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE | MAP_FIXED, -1, 0);
+        if (write(ends[1], "x", 1) == 1) pause();
+    }
+    return read(ends[0], &byte, 1) == 1 && byte == 'x' ? pause() : 1;
+}"#;
+    let project = Project::new(&[("app.c", program)]);
+    let built = Command::new("cc").args(["app.c", "-o", "app"]).current_dir(project.path()).status();
+    assert!(built.expect("a compiler").success());
+    for (address, code, says) in
+        [("0x200000800000", 0, "Valid"), ("0x550000800000", 2, "the simulator's memory")]
+    {
+        project.write(
+            "target.yaml",
+            &format!("name: c\nroles: {{app: {{command: ['{{dir}}/app', '{address}']}}}}"),
+        );
+        expect(&mut project.campaign("simulated", "targets: [target.yaml]\ntime_limit: 1s"), code, &[says]);
+    }
 }

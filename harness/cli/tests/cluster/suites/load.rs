@@ -64,3 +64,28 @@ pub fn is_sustained() {
         (Some(1000.0), &"jobs-own-none".into())
     );
 }
+
+pub fn suites_lose_replies_everywhere() {
+    let target = "name: t\nroles: {db: {command: [sleep, '900']}}\ntest: {workload: 'true'}\n";
+    let project = Project::new(&[("target.yaml", target)]);
+    let planned = expect(&mut project.command("run target.yaml --provider simulated --check"), 0, &[]).json;
+    let lost_reply = serde_json::json!({"name": "lost-reply", "options": {"to": "all", "share": 0.2}});
+    assert_eq!(planned["runs"][0]["faults"][3], lost_reply, "{planned}");
+}
+
+/// The second execution waits, as a test does for something that a fault has lost.
+pub fn stalls_are_made_up_for() {
+    for (limit, waits, ends) in [(50, 0, 45.0..=50.5), (50, 25, 65.0..=72.5), (30, 25, 25.0..=30.5)] {
+        let target = format!(
+            "name: t\nroles: {{db: {{command: [sleep, '900']}}}}\n\
+             test: {{on: db, pause: 1s, workload: 'echo >> runs; [ $(wc -l < runs) != 2 ] || sleep {waits}'}}\n"
+        );
+        let project = Project::new(&[("target.yaml", &target)]);
+        let timing = "timing: {on: 500ms, off: 500ms, min: 500ms, max: 1s}";
+        let keys = format!("targets: [target.yaml]\nfaults: [pause]\n{timing}\ntime_limit: {limit}s");
+        let done = expect(&mut project.campaign("simulated", &keys), 0, &[]);
+        let last =
+            done.json["runs"][0]["faults"].as_array().and_then(|all| all.last()?["end_seconds"].as_f64());
+        assert!(last.is_some_and(|last| ends.contains(&last)), "{limit} s, {waits} s: {last:?}");
+    }
+}

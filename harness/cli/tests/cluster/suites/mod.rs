@@ -35,6 +35,17 @@ pub fn tests() -> Vec<Test> {
             "a_suite_that_skips_or_hides_its_failures_does_not_pass",
             failures::exits_do_not_decide_alone,
         ),
+        Test::new(
+            "a_suite_without_any_result_during_the_faults_does_not_pass",
+            failures::one_long_execution_must_have_a_result,
+        ),
+        Test::new("a_suite_gets_the_faults_back_that_it_has_waited_through", load::stalls_are_made_up_for),
+        Test::new("a_suite_loses_replies_of_all_nodes_by_default", load::suites_lose_replies_everywhere),
+        Test::new(
+            "a_sanitizer_s_shadow_memory_does_not_replace_the_simulator",
+            harness::shadow_memory_is_harmless,
+        )
+        .needs_program("cc", "gcc"),
         Test::new("a_simulated_test_does_not_see_the_runs_in_its_project", || {
             folder::hides_runs("simulated")
         }),

@@ -57,7 +57,9 @@ def step(db: pymysql.Connection, f: str, what: Any, value: Any, locks: bool) -> 
     if f == "w":
         query(db, UPSERT, what, value)
     elif f == "delete":
-        query(db, "DELETE FROM test.t WHERE k = %s", what)
+        # Without a row it writes nothing, which the history cannot say.
+        if not query(db, "DELETE FROM test.t WHERE k = %s RETURNING k", what):
+            raise pymysql.Error("there is no row to delete")
     elif f == "sleep":
         time.sleep(what / 1000)
     elif f == "abort":

@@ -22,6 +22,7 @@ UPSERT = (
     "INSERT INTO lists VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
 )
 PUT = "INSERT INTO items VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
+UPDATE = "UPDATE items SET v = %s WHERE k = %s RETURNING k"
 SELECT = "SELECT ARRAY[k, v] FROM items WHERE k >= %s AND k < %s AND v %% %s = %s"
 
 
@@ -89,9 +90,13 @@ def on_rows(postgres: Connection, f: str, what: Any, value: Any, locks: bool) ->
         rows = postgres.query("SELECT v FROM items WHERE k = %s", what)
         return rows[0] if rows else None
     if f == "w":
-        postgres.query(PUT, what, value)
+        # At repeatable read, only UPDATE notices that the row was deleted meanwhile.
+        if not postgres.query(UPDATE, value, what):
+            postgres.query(PUT, what, value)
     elif f == "delete":
-        postgres.query("DELETE FROM items WHERE k = %s", what)
+        # Without a row it writes and locks nothing, which the history cannot say.
+        if not postgres.query("DELETE FROM items WHERE k = %s RETURNING k", what):
+            raise psycopg2.Error("there is no row to delete")
     elif f == "sleep":
         time.sleep(what / 1000)
     elif f == "abort":

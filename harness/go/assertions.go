@@ -34,6 +34,16 @@ func Sometimes(name string, holds bool) {
 	assertion{"sometimes", name, holds}.report(1, "", nil)
 }
 
+// asserted is the number of all calls of Always and Sometimes so far.
+func asserted() (sum int) {
+	counting.Lock()
+	defer counting.Unlock()
+	for _, count := range counts {
+		sum += count
+	}
+	return sum
+}
+
 func (a assertion) report(limit int, details string, ops History) {
 	counting.Lock()
 	counts[a]++

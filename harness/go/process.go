@@ -179,6 +179,7 @@ func (p *process[C]) evaluate(ctx context.Context, name string) (any, error) {
 	if !isFinal {
 		check, _ = find(p.workload.eventually, name)
 	}
+	before := asserted()
 	err := check(ctx, p.conn, append(History{}, p.history...))
 	var pending *notYet
 	switch isPending := errors.As(err, &pending); {
@@ -188,8 +189,10 @@ func (p *process[C]) evaluate(ctx context.Context, name string) (any, error) {
 		return pending.details, nil
 	case isPending:
 		return message{"details": pending.details, "operations": pending.ops.indexes()}, nil
-	case err != nil || isFinal:
+	case err != nil:
 		return nil, err
+	case isFinal:
+		return message{"asserted": asserted() > before}, nil
 	}
 	return true, nil
 }

@@ -32,6 +32,13 @@ function assert(kind, name, holds, details = "", ops = []) {
       `${kind}() takes a name and then true or false, not ${got}`,
     );
   }
+  const { check } = context.getStore() ?? {};
+  if (check?.isOver) {
+    throw new TypeError(
+      `${kind}() was called after \`${check.name}\` had returned; await everything that it starts`,
+    );
+  }
+  if (check) check.hasAsserted = true;
   const key = `${kind} ${holds} ${name}`;
   const count = sent.get(key) ?? 0;
   if (count >= (kind === "always" && !holds ? FAILURES_MAX : 1)) return;

@@ -2,6 +2,7 @@
 "use strict";
 
 const { setTimeout: sleep } = require("node:timers/promises");
+const { types } = require("node:util");
 const { context } = require("./context.js");
 const { Fail, Info, describe, isDriverError } = require("./errors.js");
 
@@ -50,11 +51,34 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
 }
 
 /**
+ * An array that refuses an `async` callback where its promise would be dropped, or count as true.
+ * @extends {Array<import("squall").PastOp>}
+ */
+class Ops extends Array {}
+for (const method of ["forEach", "filter", "some", "every", "find"]) {
+  /**
+   * @this {unknown[]}
+   * @param {(...args: unknown[]) => unknown} callback
+   * @param {unknown} [self]
+   */
+  function value(callback, self) {
+    if (types.isAsyncFunction(callback)) {
+      throw new TypeError(
+        `${method}() does not wait for an async function; use \`for (const op of …)\``,
+      );
+    }
+    return Reflect.get(Array.prototype, method).call(this, callback, self);
+  }
+  Object.defineProperty(Ops.prototype, method, { value });
+}
+
+/**
  * @param {import("squall").PastOp[]} ops
  * @param {string[]} names The operations of the workload. A misspelt one would make a check pass.
  * @returns {import("squall").History}
  */
 function historyOf(ops, names) {
+  const all = Ops.from(ops);
   /** @type {import("squall").History["of"]} */
   const of = (f, ...outcomes) => {
     if (!names.includes(f)) {
@@ -66,9 +90,9 @@ function historyOf(ops, names) {
       throw new RangeError(`outcomes are ok, fail and info, not ${outcomes}`);
     }
     const ended = outcomes.length > 0 ? outcomes : OUTCOMES;
-    return ops.filter((op) => op.f === f && ended.includes(op.outcome));
+    return all.filter((op) => op.f === f && ended.includes(op.outcome));
   };
-  return Object.assign([...ops], { of });
+  return Object.assign(Ops.from(ops), { of });
 }
 
 module.exports = { historyOf, opOf };

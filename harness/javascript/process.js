@@ -138,9 +138,12 @@ class Process {
     const history = historyOf(this.#history, [
       ...this.#defined.operations.keys(),
     ]);
-    const result = await found.check(this.#connection, history);
-    if (!found.isFinal) return answerOfEventually(name, result);
-    if (result === undefined) return null;
+    const run = () => found.check(this.#connection, history);
+    if (!found.isFinal) return answerOfEventually(name, await run());
+    const check = { name, hasAsserted: false, isOver: false };
+    const result = await context.run({ connected: true, meta: {}, check }, run);
+    check.isOver = true;
+    if (result === undefined) return { asserted: check.hasAsserted };
     throw new TypeError(
       `\`${name}\` returned ${inspect(result)}; a final check asserts with always()`,
     );

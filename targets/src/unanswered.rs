@@ -71,10 +71,11 @@ fn prepares(path: &str, body: &Json) -> Option<Json> {
         "/session" => Some(json!({ "session": 1 })),
         "/txn" => {
             let steps = body["then"].as_array()?;
-            let reads = steps.iter().all(|step| step["op"] == "read");
+            let reads = steps.iter().all(|step| step["op"] == "read" || step["op"] == "range");
             let results: Vec<Json> = steps.iter().map(|step| held(step["key"] == "q1")).collect();
             reads.then(|| json!({ "succeeded": true, "results": results, "version": 3 }))
         }
+        "/v3/kv/range" => Some(json!({ "header": { "revision": "3" } })),
         "/v3/kv/txn" => {
             let range = |step: &Json| {
                 let queue = step.get("request_range")?["key"] == "cTE=";

@@ -62,7 +62,7 @@ pub(crate) struct Suspects<M> {
     pub operations: Vec<u32>,
     /// A model restricted to some elements, and those elements, if all others must be ignored.
     pub only: Option<(M, Vec<Value>)>,
-    /// The history index of the operation whose completion shows it, if they are the whole past of that.
+    /// The history index of the operation whose completion shows it, if they are all operations of the object.
     pub last: Option<u32>,
 }
 
@@ -279,15 +279,13 @@ fn locks<M: Model>(
         Locks::NotThisShape => Fast::NotThisShape,
         Locks::Order(order) => Fast::Linearizable(algorithm, Some(order.into_iter().map(index).collect())),
         Locks::Broken { shape, call } => {
-            let end = problem.calls[call as usize].completed;
-            let before = problem.calls.iter().filter(|c| c.invoked < end);
             let sentence = match shape {
                 lock::OVERLAP => "Two processes held the lock at the same time.",
                 lock::TOKEN => "A token was not greater than the one before it.",
                 _ if algorithm == TURNS => "Acquires and releases cannot have alternated.",
                 _ => "A process released a lock that it did not hold, or acquired one that it already held.",
             };
-            let operations = before.map(|c| c.index).collect();
+            let operations = problem.calls.iter().map(|c| c.index).collect();
             Fast::Broken(Suspects {
                 algorithm,
                 shape,

@@ -85,13 +85,13 @@ fn draw(dice: &mut Dice) -> (Vec<Txn>, twin::State) {
     let initial: twin::State = [0, 1, 2].map(|_| (roll(4) == 0).then(|| roll(3)));
     let (mut states, mut free, mut txns) = (vec![initial], [0; 3], Vec::new());
     let mut processes = [0, 1, 2];
-    for number in 0..2 + roll(4) {
+    for number in 0..3 + roll(3) {
         let client = roll(3) as usize;
         let begin = free[client].max(10 * number as u64) + 1 + roll(8) as u64;
         free[client] = begin + 1 + roll(25) as u64;
-        let (mut lag, mut own, mut steps) = (roll(2) * roll(3), Vec::<(i64, Option<i64>)>::new(), Vec::new());
-        for _ in 0..=roll(3) {
-            lag = if roll(5) == 0 { roll(3) } else { lag };
+        let (mut lag, mut own, mut steps) = (roll(3), Vec::<(i64, Option<i64>)>::new(), Vec::new());
+        for _ in 0..=roll(4) {
+            lag = if roll(3) == 0 { roll(3) } else { lag };
             let mut state = states[states.len().saturating_sub(1 + lag as usize)];
             own.iter().filter(|_| roll(30) > 0).for_each(|&(key, value)| state[key as usize] = value);
             let key = roll(3);

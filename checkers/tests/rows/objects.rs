@@ -109,8 +109,11 @@ fn draw(model: ModelName, operations: i64, dice: &mut Dice) -> History {
     history(&all, &revisions)
 }
 
+/// The general search explodes on a few of these histories, which is why the other algorithms exist.
 fn searched(model: &impl Model, history: &History) -> Verdict {
-    check_with(model, "twin", history, false, &Budget::default())
+    let mut budget = Budget::default();
+    budget.memory_bytes = 4 << 20;
+    check_with(model, "twin", history, false, &budget)
 }
 
 #[test]
@@ -130,7 +133,7 @@ fn specialized_algorithms_agree_with_the_general_search() {
     let mut dice = Dice::new(2);
     for model in models {
         let mut counts = [0; 2];
-        for number in 0..histories(360) / 9 {
+        for number in 0..histories(900) / 9 {
             let is_long = matches!(model, CasRegister | MultiRegister | Set);
             let history = draw(model, if is_long { 70 } else { 30 }, &mut dice);
             let twin = match model {
@@ -147,6 +150,9 @@ fn specialized_algorithms_agree_with_the_general_search() {
                 MultiRegister => searched(&self::MultiRegister::default(), &history),
                 _ => searched(&self::Set::default(), &history),
             };
+            if twin.valid == Valid::Unknown {
+                continue;
+            }
             let verdict = check_model(
                 &history,
                 &Options { certificate: true, ..Options::new(model) },
@@ -157,10 +163,7 @@ fn specialized_algorithms_agree_with_the_general_search() {
             };
             assert_eq!(verdict.valid, twin.valid, "{}", about());
             counts[usize::from(verdict.valid == Valid::Yes)] += 1;
-            let accepted = verdict.certificate.as_ref().map(|certificate| match certificate.kind.as_str() {
-                "row-subhistory" => squall_checkers::txn::verify::verify(&history, certificate),
-                _ => verify::accept(&history, certificate),
-            });
+            let accepted = verdict.certificate.as_ref().map(|it| verify::accept(&history, it));
             assert_eq!(accepted.unwrap_or(Ok(())), Ok(()), "{:?} {}", verdict.certificate, about());
         }
         assert!(counts.iter().all(|&count| count >= 5), "{model}: {counts:?}");

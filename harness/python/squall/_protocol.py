@@ -6,7 +6,7 @@ import json
 import os
 import sys
 import threading
-from collections.abc import Iterable
+from collections.abc import Awaitable, Iterable, Iterator
 from queue import SimpleQueue
 from typing import Any
 
@@ -72,6 +72,13 @@ def _assert(kind: str, name: str, holds: bool, details: object, ops: list[Op]) -
         _send({**message, "details": str(details)[:1000], "operations": _indexes(ops)})
 
 
+def _truth(kind: str, holds: object) -> bool:
+    """A function, a coroutine or a generator is true whatever it would have said."""
+    if callable(holds) or isinstance(holds, (Awaitable, Iterator)):
+        raise TypeError(f"{kind}() takes the result of a condition, not {holds!r}")
+    return bool(holds)
+
+
 def always(
     name: str, holds: object, details: object = "", ops: Iterable[Op] = ()
 ) -> None:
@@ -80,20 +87,17 @@ def always(
     `details` explain a violation, and `ops` are the operations of a history that show it.
     """
     current: Op | None = getattr(_running, "op", None)
-    if not holds and current is not None:
+    is_true = _truth("always", holds)
+    if not is_true and current is not None:
         current.meta.setdefault("violated", []).append(name)
     _assert(
-        "always",
-        name,
-        bool(holds),
-        "" if holds else details,
-        [] if holds else list(ops),
+        "always", name, is_true, "" if is_true else details, [] if is_true else list(ops)
     )
 
 
 def sometimes(name: str, holds: object) -> None:
     """Asserts that the run reaches a situation; it is unknown if this is never true."""
-    _assert("sometimes", name, bool(holds), "", [])
+    _assert("sometimes", name, _truth("sometimes", holds), "", [])
 
 
 class _Process:
@@ -183,14 +187,15 @@ class _Process:
     def evaluate(self, name: str) -> object:
         function = registry.final.get(name) or registry.eventually[name]
         history = history_of(self.history, tuple(registry.operations))
+        before = sum(_sent.values())
         result = function(self.connection, history)
         if name in registry.final and result is not None:
             raise TypeError(
                 f"`{name}` returned {result!r}; a final check asserts with always()"
             )
-        return (
-            _answer_of_eventually(name, result) if name in registry.eventually else None
-        )
+        if name in registry.eventually:
+            return _answer_of_eventually(name, result)
+        return {"asserted": sum(_sent.values()) > before}
 
 
 def _answer_of_eventually(name: str, result: object) -> object:

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use squall_engine::described::{OWN, OwnWorkload, client_nodes};
+use squall_engine::described::{OWN, OwnWorkload, UNTESTED, client_nodes};
 use squall_engine::protocol::{Layout, Via};
 use squall_engine::{Deployment, Error, Operation};
 use squall_history::{Event, Value};
@@ -238,10 +238,16 @@ impl OwnWorkload for Part {
         }
         for name in &declared.r#final {
             on.set_awaited(Some(format!("the final check `{name}`")));
-            let error = match is_settled {
-                true => evaluator.answered(name, Instant::now(), limit).await.err(),
-                false => Some(TOO_EARLY.to_owned()),
+            let answer = match is_settled {
+                true => evaluator.answered(name, Instant::now(), limit).await,
+                false => Err(TOO_EARLY.to_owned()),
             };
+            if answer.as_ref().is_ok_and(|answer| json!(answer)["asserted"] == false) {
+                properties.warn(format!(
+                    "{UNTESTED}the final check `{name}` asserted nothing; call `always` also when a property holds"
+                ));
+            }
+            let error = answer.err();
             properties.record(
                 "final",
                 name,

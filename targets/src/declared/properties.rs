@@ -109,9 +109,10 @@ impl Properties {
     pub fn warn_if_slow(&self, name: &str, took: Duration, limit: Duration) {
         if took > limit / 4 {
             let (took, limit) = (took.as_secs(), limit.as_secs());
-            self.warn(format!(
+            let text = format!(
                 "`{name}` became true only {took} s after recovery; `recovery_limit` allows {limit} s"
-            ));
+            );
+            self.note("warning", text, json!({"limit_seconds": limit}));
         }
     }
 

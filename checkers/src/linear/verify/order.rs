@@ -10,6 +10,7 @@ use super::absent::{Absence, Listed};
 use super::sequential::{Kind, State};
 use crate::Certificate;
 use crate::linear::drains::{Meanwhile, drained};
+use crate::txn::verify::ROW_KINDS;
 
 /// Orders tried before giving up.
 const MAX_ORDERS: usize = 4_000_000;
@@ -52,6 +53,9 @@ struct Entry {
 
 /// Accepts a certificate of linearizability or of its absence, or says what is wrong with it.
 pub fn accept(history: &History, certificate: &Certificate) -> Result<(), String> {
+    if ROW_KINDS.contains(&certificate.kind.as_str()) {
+        return crate::txn::verify::verify(history, certificate);
+    }
     let about: About = parse(&certificate.body)?;
     let keyed = about.keyed || about.model == "kv-append";
     let mut kind = Kind {

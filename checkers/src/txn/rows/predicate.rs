@@ -106,7 +106,9 @@ impl std::fmt::Display for Predicate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let bounds = [(">=", &self.from), ("<", &self.to)];
         let keys = bounds.into_iter().filter_map(|(sign, key)| Some(format!("key {sign} {}", key.as_ref()?)));
-        let values = self.conditions.iter().map(|condition| match condition {
+        let says_something =
+            |it: &&Condition| !matches!(it, Condition::Remainder { modulus: 1, remainder: 0 });
+        let values = self.conditions.iter().filter(says_something).map(|condition| match condition {
             Condition::Compare(matching, value) => {
                 let sign = COMPARISONS.iter().find(|(_, its)| its == matching).map_or("", |(sign, _)| sign);
                 format!("value {sign} {value}")

@@ -22,10 +22,14 @@ const OTHERS: &str = "G-nonadjacent G-nonadjacent-process G-nonadjacent-realtime
 /// Anomalies of the log workloads.
 const OF_LOGS: &str = "duplicate inconsistent-offsets int-nonmonotonic-poll int-nonmonotonic-send int-poll-skip \
     no-writer-of-value nonmonotonic-poll nonmonotonic-send poll-skip precommitted-read unseen";
+/// Anomalies of deletes, scans and predicates.
+const OF_ROWS: &str = "G-nonadjacent-predicate G-nonadjacent-predicate-process G-nonadjacent-predicate-realtime \
+    G-single-predicate G-single-predicate-process G-single-predicate-realtime G2 G2-process G2-realtime PMP \
+    duplicate-elements no-order phantom predicate-mismatch predicate-read-miss";
 
 fn known() -> BTreeSet<String> {
     let forbidden = MODELS.iter().flat_map(|model| model.forbids).copied();
-    generalize(forbidden.chain(OTHERS.split_whitespace()).chain(OF_LOGS.split_whitespace()))
+    generalize(forbidden.chain([OTHERS, OF_LOGS, OF_ROWS].into_iter().flat_map(str::split_whitespace)))
 }
 
 fn named(expect: &Expect) -> Vec<&String> {

@@ -90,7 +90,7 @@ pub(crate) fn with_subject(registry: &Registry, args: RunArgs, prefer: Prefer) -
             Ok(RunArgs { file: None, target: vec![target], ..args })
         }
         Subject::Target(_) => Err(Refused(format!(
-            "`{}` is a target, and --target names another; use --target for each",
+            "`{}` is a target, and so is the value of --target; leave out the first, or use --target for each",
             argument.display()
         ))),
     }

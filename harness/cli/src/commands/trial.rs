@@ -12,7 +12,7 @@ use squall_campaign::internal::{masked, scrub_run};
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
-use squall_engine::described::{COMMANDS, HEALTH, UNTESTED, client_nodes, nodes_of_roles};
+use squall_engine::described::{COMMANDS, HEALTH, OWN, UNTESTED, client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
@@ -151,7 +151,8 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
         seed: 1,
         nodes,
         workers: 2 * client_nodes(&*target, nodes),
-        rate: Some(100.0),
+        // An application may work off its queue far more slowly than a store answers.
+        rate: Some(if kind.name == OWN { 10.0 } else { 100.0 }),
         warm_up: Duration::ZERO,
         time_limit: Duration::from_secs(3),
         recovery_limit: RECOVERY_LIMIT,
@@ -316,6 +317,15 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
         let own = Properties::declared(history, "operations");
         document.problems.extend(needed.iter().chain(&own).filter_map(|f| never_ok(history, f)));
     }
+    if let Some(op) = history.ops().find(|op| op.outcome == Outcome::Info) {
+        let error =
+            history.meta(op.index as usize).and_then(|meta| meta.error.as_deref()).unwrap_or("no answer");
+        document.warnings.push(format!(
+            "without any fault, `{}` had an unknown outcome: {}",
+            op.f,
+            masked(error)
+        ));
+    }
     let properties = Properties::default().check(history, &Budget::default());
     if document.problems.is_empty() && document.workload == COMMANDS && properties.valid == Valid::Unknown {
         document.problems.extend(properties.reason);
@@ -344,6 +354,8 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
                     .push(format!("the cluster never healed, although no fault was injected: {}", note.text));
             }
             "warning" if note.text.starts_with(UNTESTED) => document.warnings.push(note.text.clone()),
+            // A slow `eventually` has still become true.
+            "warning" if note.data.contains_key("limit_seconds") => {}
             "warning" if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
                 document.problems.push(note.text.clone());
             }

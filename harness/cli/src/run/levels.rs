@@ -15,9 +15,20 @@ pub(super) fn table(folder: &Path, runs: &[RunResult]) -> Option<String> {
             serde_json::from_slice(&std::fs::read(folder.join(&run.name).join("results.json")).ok()?).ok()?;
         let table = results["verdicts"].as_array()?.iter().find_map(|verdict| verdict.get(CHECK))?;
         let cells = serde_json::from_value::<Vec<(String, String)>>(table.clone()).ok()?;
-        Some((run.name.clone(), cells))
+        Some((label(folder, run).unwrap_or_else(|| run.name.clone()), cells))
     };
     rendered(&runs.iter().filter(|run| run.checks.contains_key(CHECK)).filter_map(cells).collect::<Vec<_>>())
+}
+
+/// The target with its options, which the run's name may only have as a hash.
+fn label(folder: &Path, run: &RunResult) -> Option<String> {
+    let plan: Json =
+        serde_yaml::from_slice(&std::fs::read(folder.join(&run.name).join("run.yaml")).ok()?).ok()?;
+    let option = |(name, value): (&String, &Json)| {
+        format!("{name}={}", value.as_str().map_or_else(|| value.to_string(), str::to_owned))
+    };
+    let options: Vec<String> = plan["target"]["options"].as_object()?.iter().map(option).collect();
+    Some(format!("{} {}", run.target, options.join(", ")))
 }
 
 fn rendered(rows: &[(String, Vec<(String, String)>)]) -> Option<String> {

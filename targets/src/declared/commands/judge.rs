@@ -5,6 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use squall_checkers::run::internal::{UNCLEAR, took};
+use squall_engine::described::UNTESTED;
 use squall_engine::recorder::Recorder;
 
 use super::execute::{Ended, Execution};
@@ -111,6 +112,7 @@ impl Judge {
                 tally.passed += 1;
                 if tally.passed == 1 {
                     self.satisfy(DRIVER, name);
+                    self.warn_of_skips(name, execution);
                 }
             }
             Ended::Killed => {}
@@ -148,7 +150,10 @@ impl Judge {
     /// Judges the deciding execution of a check after the faults. `when` follows the exit code in a violation.
     pub fn check(&self, kind: &str, name: &str, execution: &Execution, when: &str) {
         match execution.ended {
-            Ended::Passed => self.satisfy(kind, name),
+            Ended::Passed => {
+                self.satisfy(kind, name);
+                self.warn_of_skips(name, execution);
+            }
             Ended::Failed(_) => self.violated(kind, name, execution, when),
             Ended::TimedOut if execution.cause() == Some(Cause::WrongAnswer) && kind != EVENTUALLY => {
                 self.violated(kind, name, execution, when);
@@ -162,6 +167,19 @@ impl Judge {
                 );
             }
             Ended::Skipped | Ended::TimedOut | Ended::Killed => self.expect(kind, name, &execution.summary()),
+        }
+    }
+
+    fn warn_of_skips(&self, name: &str, execution: &Execution) {
+        let mut skipped = execution.cases.iter().filter(|case| case.state == State::Skipped);
+        if let Some(first) = skipped.next() {
+            let more =
+                Some(skipped.count()).filter(|&count| count > 0).map(|count| format!(" and {count} more"));
+            self.properties.warn(format!(
+                "{UNTESTED}`{name}` skips the test case `{}`{}",
+                first.name,
+                more.unwrap_or_default()
+            ));
         }
     }
 

@@ -169,12 +169,13 @@ impl Suite {
             json!({"type": "history", "operations": [op]})
         };
         let evaluate = |name| json!({"type": "evaluate", "name": name});
+        assert_eq!(self.ask(evaluate("audit")), ok(json!({"asserted": false})));
         self.ask(part(0, "echo", "ok", 0.5));
         self.ask(part(1, "echo", "ok", 0.25));
         self.ask(part(2, "echo", "info", 0.0));
         assert_eq!(self.ask(evaluate("it settles")), ok(true.into()));
         let (assertions, answer) = self.client.ask(self.processes, evaluate("audit"));
-        assert_eq!(json!([assertions[0]["holds"], answer["type"]]), json!([true, "ok"]));
+        assert_eq!((&assertions[0]["holds"], answer), (&json!(true), ok(json!({"asserted": true}))));
         assert_eq!(assertions[1..], [violation("values stay", "of process 41", &[1])]);
         self.ask(part(3, "act", "info", 0.0));
         assert_eq!(self.ask(evaluate("it settles")), ok(json!({"details": "1 stuck", "operations": [3]})));
@@ -226,6 +227,9 @@ impl Suite {
     /// A bug of the test must not become an outcome.
     fn mistakes(&mut self, language: Language) {
         let mut mistakes = vec![("mistake", "workload."), ("nan", "JSON")];
+        if language.name == "python" {
+            mistakes.push(("function", "the result of a condition"));
+        }
         if language.name == "javascript" {
             mistakes.extend([("promise", "true or false"), ("set", "not JSON"), ("error", "squall.Info")]);
             assert_eq!(self.act("fetch", ())["type"], "info");

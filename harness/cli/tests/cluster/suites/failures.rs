@@ -81,6 +81,9 @@ pub fn exits_do_not_decide_alone() {
     );
     let skips = "rmdir failed; printf 'ok 1 - ships # SKIP no server\\nok 2 - bills\\n1..2\\n'; exit 0";
     run(&project("", skips), 2, &["never passed after the faults: it skipped 1 test case"]);
+    let target = "name: t\nroles: {db: {command: [sleep, '900']}}\n\
+                  test: {on: db, workload: {suite: 'echo \"ok 1 - ships # SKIP\"; echo ok 2 - bills; echo 1..2'}}\n";
+    run(&Project::new(&[("target.yaml", target)]), 0, &["not tested: `suite` skips the test case `ships`"]);
 }
 
 /// One execution begins before the only fault, and ends after the healing.

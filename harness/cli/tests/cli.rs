@@ -6,6 +6,8 @@
 mod book;
 #[path = "cli/files.rs"]
 mod files;
+#[path = "cli/forms.rs"]
+mod forms;
 #[path = "cli/init.rs"]
 mod init;
 #[path = "cli/library.rs"]

@@ -160,7 +160,7 @@ pub fn workloads_with_help() -> Vec<(WorkloadKind, Help)> {
                 build: Box::new(Isolation::build),
             },
             Help::of::<WithConsistency<isolation::Options>>(
-                "{targets: [postgresql], workloads: [isolation], concurrency: 4}",
+                "{targets: [examples/postgresql/target.yaml], workloads: [isolation], concurrency: 4}",
             ),
         ),
         (

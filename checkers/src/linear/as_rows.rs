@@ -36,11 +36,11 @@ impl AsSteps for RegisterOp {
 
 impl AsSteps for Vec<Access> {
     fn steps(&self) -> Option<Vec<Step<'_>>> {
-        let step = |access| match access {
-            &Access::Read(ref key, ref seen) => Step::Read(key, seen),
+        let steps = self.iter().map(|access| match access {
+            Access::Read(key, seen) => Step::Read(key, seen),
             Access::Write(key, new) => Step::Write(key.clone(), new),
-        };
-        Some(self.iter().map(step).collect())
+        });
+        Some(steps.collect())
     }
 }
 

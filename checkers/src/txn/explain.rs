@@ -25,6 +25,9 @@ impl Step {
     /// A step of process order or real time.
     pub fn order(from: &Txn, to: &Txn, kind: Kind) -> Self {
         let text = match kind {
+            Kind::Process if from.index == to.index => {
+                format!("#{} made these reads in this order", from.index)
+            }
             Kind::Process => format!("process {} ran #{} before #{}", from.process, from.index, to.index),
             Kind::Realtime => format!("#{} was completed before #{} was invoked", from.index, to.index),
             Kind::Ww | Kind::Wr | Kind::Rw | Kind::Pass => {

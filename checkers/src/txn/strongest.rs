@@ -11,7 +11,7 @@ use squall_history::{Accesses, History, Value};
 use super::append::check::{Analysis, analysis, analysis_of_accesses};
 use super::decide::{Answer, ModelDecider, serial_form};
 use super::micro::{Micro, list, micro, misfit};
-use super::rows::{Rows, has_rows};
+use super::rows::{ATOMIC_VIEW, REPEATABLE_READ, Rows, has_rows};
 use crate::consistency::{Consistency, Family, MODELS, forbids, implied, model, split_weakest, strongest};
 use crate::linear::{Options, check_model};
 use crate::models::ModelName;
@@ -218,6 +218,12 @@ fn map_of_rows(rows: &Rows, budget: &Budget) -> Standing {
         if !map.known(m) {
             map.record(m, rows.decide(m, budget).0);
         }
+    }
+    // For rows, the first of these does not imply the second.
+    if let (Answer::Holds(_), Some(view)) = (map.answer(REPEATABLE_READ), model(ATOMIC_VIEW))
+        && !matches!(rows.decide(view, budget).0, Answer::Holds(_))
+    {
+        map.forget(ATOMIC_VIEW);
     }
     if !rows.is_single {
         ["linearizable", "sequential"].into_iter().for_each(|name| map.forget(name));

@@ -111,10 +111,28 @@ fn models_without_an_order_are_decided_by_the_reads_that_name_their_writer() {
 }
 
 #[test]
+fn a_scan_may_miss_part_of_a_transaction_only_until_it_was_seen() {
+    let writer = "[:insert 1 5] [:insert 2 6]";
+    for (reader, valid) in [("[:r 1 5] [:scan [2 5] []]", Valid::No), ("[:scan [0 5] [[2 6]]]", Valid::Yes)] {
+        let history = concurrent("{}", &[writer, reader]);
+        assert_eq!(judge(&history, "monotonic-atomic-view", Value::Nil).valid, valid, "{reader}");
+        let all = judge(&history, "strongest", Value::Nil);
+        assert_eq!(
+            all.details["models"]["monotonic-atomic-view"] == "holds",
+            valid == Valid::Yes,
+            "{reader}"
+        );
+    }
+}
+
+#[test]
 fn what_cannot_be_read_gets_no_verdict() {
     let unknown = judge(&concurrent("{}", &["[:rp [:like \"a%\"] {}]"]), "serializable", Value::Nil);
     assert_eq!((unknown.valid, unknown.misfit), (Valid::Unknown, false));
     assert!(unknown.reason.unwrap().contains("the predicate [\"like\",\"a%\"] is not true, "));
+    for steps in [r#"[:w 1 1] [:scan ["0" "5"] []]"#, r#"[:w 1 1] [:w "1" 2] [:rp :true {1 1}]"#] {
+        assert!(judge(&concurrent("{}", &[steps]), "serializable", Value::Nil).misfit, "{steps}");
+    }
     assert!(judge(&concurrent("{}", &["[:rp :true nil]"]), "serializable", Value::Nil).misfit);
     assert!(judge(&concurrent("{}", &["[:rp :true {}]"]), "serializable", 0.into()).misfit);
 }

@@ -2,6 +2,8 @@
 //!
 //! `SQUALL_HISTORIES` sets the number of random histories.
 
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
 mod examples;
 mod objects;
 mod twin;

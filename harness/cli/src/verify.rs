@@ -20,6 +20,9 @@ use crate::{Exit, Refused};
 /// A certificate's name in a run's folder.
 const FILE: &str = "certificate.json";
 
+/// The field of a certificate with the nanoseconds of `--clock-error`.
+pub(crate) const CLOCK_ERROR: &str = "clock_error";
+
 #[derive(Serialize)]
 struct Document {
     schema_version: u32,
@@ -43,7 +46,8 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
             reason: format!("there is no {}: the verdict came without a certificate", file.display()),
         },
         Some(certificate) => {
-            let options = import::Options { keyed: args.keyed.into(), ..import::Options::default() };
+            let clock_error = certificate.body[CLOCK_ERROR].as_u64().unwrap_or(0);
+            let options = import::Options { keyed: args.keyed.into(), clock_error };
             let reader = import::Reader::new(&options).renaming(renames.pairs());
             let read = std::fs::File::open(&history).map_err(Into::into).and_then(|file| reader.read(file));
             let read = read.map_err(|e| Refused(format!("{}: {e}", history.display())))?;
@@ -58,7 +62,11 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
             functions::settle(&mut history, known);
             let verdict = accept(&history, &certificate)?;
             let reason = match &verdict {
-                Ok(()) => format!("the certificate ({}) proves the verdict", certificate.kind),
+                Ok(()) => format!(
+                    "the certificate ({}) proves the verdict: {}",
+                    certificate.kind,
+                    claim(&certificate)
+                ),
                 Err(why) => why.clone(),
             };
             Document {
@@ -80,6 +88,16 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
         Format::Human => say(&format!("{}: {word}: {}", document.run, document.reason)),
     }
     Ok(exit)
+}
+
+/// What a certificate proves and assumes. Whoever has the file can change both.
+fn claim(Certificate { kind, body }: &Certificate) -> String {
+    let holds =
+        ["linearization", "order", "arbitration", "session-orders", "row-order"].contains(&kind.as_str());
+    let given =
+        ["model", "consistency", "initial", CLOCK_ERROR].into_iter().filter(|name| !body[name].is_null());
+    let given: String = given.map(|name| format!(", {name} {}", body[name])).collect();
+    format!("{}{given}", if holds { "valid" } else { "invalid" })
 }
 
 /// The paths of the history and the certificate that `args` select.

@@ -216,14 +216,18 @@ impl Object<'_> {
         else {
             return;
         };
-        let (mut f, mut key, mut value) = (None, None, Value::Nil);
+        let (mut f, mut key, mut value, mut old) = (None, None, Value::Nil, None);
         for (name, part) in parts {
             match fields::field(name.as_str().unwrap_or_default()).0 {
                 Field::F | Field::Function | Field::Type if part.as_str().is_some() => {
                     f = part.as_str().map(str::to_owned);
                 }
+                // Porcupine's tests number their functions.
+                Field::F | Field::Function if part.as_int().is_some() => f = Some(part.to_string()),
                 Field::Key => key = Some(part.clone()),
-                Field::Value | Field::Input => value = part.clone(),
+                Field::Old => old = Some(part.clone()),
+                Field::Value | Field::Input | Field::New if value.is_nil() => value = part.clone(),
+                Field::Value | Field::Input | Field::New if part.is_nil() => {}
                 _ => return,
             }
         }
@@ -235,6 +239,11 @@ impl Object<'_> {
             None => None,
         };
         let Some(f) = f else { return };
+        match old {
+            Some(old) if usual_name(&plain_name(&f)) == Some("cas") => value = Value::list([old, value]),
+            Some(old) if !old.is_nil() => return,
+            _ => {}
+        }
         self.f = Some(Cow::Owned(f));
         self.key = self.key.take().or(key);
         (self.input, self.output) = (Some(value), answer);
@@ -340,13 +349,16 @@ impl Object<'_> {
 }
 
 /// Whether an answer's only field is the value.
-pub(crate) fn names_a_value(name: &Value) -> bool {
+fn names_a_value(name: &Value) -> bool {
     matches!(fields::field(name.as_str().unwrap_or_default()).0, Field::Value | Field::Output)
 }
 
 /// Whether an `error` says that there was one.
 pub(crate) fn is_error(error: &Value) -> bool {
-    !matches!(error, Value::Nil | Value::Bool(false)) && error.as_str() != Some("")
+    const NONE: [&str; 7] = ["", "ok", "success", "nil", "<nil>", "null", "none"];
+    let says_none = |text: &str| NONE.iter().any(|word| text.eq_ignore_ascii_case(word));
+    !matches!(error, Value::Nil | Value::Bool(false) | Value::Int(0))
+        && !error.as_str().is_some_and(says_none)
 }
 
 /// Keeps a value. One that was said before, and differently, is an error.

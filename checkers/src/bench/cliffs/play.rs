@@ -55,11 +55,13 @@ pub(super) fn played(f: &'static str, input: impl Into<Value>, output: impl Into
     Played { f, key: Value::Nil, input: input.into(), output: Some(output.into()), revision: None }
 }
 
+type Lie = dyn Fn(&[&Played]) -> Vec<Played>;
+
 /// An object, and a violation for it.
 pub(super) struct Subject {
     pub play: Box<dyn FnMut(&mut Turn<'_>) -> Played>,
     /// Operations that follow each other, given the answered ones that have completed.
-    pub lie: Box<dyn Fn(&[&Played]) -> Vec<Played>>,
+    pub lie: Box<Lie>,
     /// Whether one operation in 3,000 takes effect before its invocation.
     pub is_early: bool,
 }

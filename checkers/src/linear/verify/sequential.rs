@@ -116,6 +116,8 @@ impl Kind {
     pub(super) fn only_looks(&self, op: &Op<'_>) -> bool {
         match op.f {
             "read" | "get" => true,
+            "add" | "increment" | "decrement" if self.model == "counter" => op.input.as_int() == Some(0),
+            "acquire" | "release" if self.model == "semaphore" => op.input.as_int() == Some(0),
             "cas" => op.output.as_str() == Some("mismatch"),
             "dequeue" | "pop" => op.outcome == Outcome::Ok && op.output.is_nil(),
             "txn" => accesses(op).is_some_and(|all| all.iter().all(|(write, ..)| !write)),

@@ -104,7 +104,8 @@ impl ReadWriteHistory {
         let several = if self.ignored == 1 { "operation is" } else { "operations are" };
         let text = || {
             format!(
-                "{} {several} neither reads nor writes of single values: the effect is unknown",
+                "{} {several} neither reads nor writes of single values: the effect is unknown; steps are r, w, insert, \
+                 delete, scan and rp",
                 self.ignored
             )
         };

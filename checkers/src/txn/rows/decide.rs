@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 
+use rustc_hash::FxHashSet;
 use serde_json::{Value as Json, json};
 use squall_history::{History, Outcome as Ended, Value};
 
@@ -25,6 +26,8 @@ const SAMPLES_MAX: usize = 40;
 const SAMPLED_TXNS: usize = 200_000;
 /// The most anomalies of one kind that are shown.
 const OF_A_KIND_MAX: usize = 3;
+pub(crate) const ATOMIC_VIEW: &str = "monotonic-atomic-view";
+pub(crate) const REPEATABLE_READ: &str = "repeatable-read";
 /// What makes the search easy.
 const ADVICE: &str = "it is easy if no value is written twice to a key, and a deleted key is not used again";
 
@@ -104,6 +107,9 @@ impl Rows {
             }
         }
         let (mut table, mut findings) = Table::new(&entries, &initial);
+        if let Some(why) = foreign_bound(&table) {
+            return Err(refuse(Unreadable::Misfit(why)));
+        }
         table.has_time = reading.realtime;
         without_writer(&table, &entries, &failed, &mut findings);
         let is_single =
@@ -224,7 +230,9 @@ impl Rows {
         let implies = |stronger: &'static Consistency, weaker: &Consistency| {
             implied(stronger).iter().any(|it| it.name == weaker.name)
         };
-        let misses = !model("repeatable-read").is_some_and(|it| implies(it, wanted));
+        // Repeatable read says nothing of rows that were not returned, so here it does not imply monotonic atomic view.
+        let misses =
+            wanted.name == ATOMIC_VIEW || !model(REPEATABLE_READ).is_some_and(|it| implies(it, wanted));
         let (items, dropped) = self.items[usize::from(misses)].get_or_init(|| {
             let (plain, dropped) = as_items(&self.table, misses);
             (ModelDecider::of_plain(plain, self.reading.realtime, self.check), dropped)
@@ -236,7 +244,9 @@ impl Rows {
             _ => {}
         }
         let defined = || MODELS.iter().filter_map(|it| Some((it, Rules::of(it.name)?)));
-        let stronger = defined().filter(|(it, _)| implies(it, wanted)).map(|(_, rules)| rules);
+        let stronger = defined()
+            .filter(|(it, _)| implies(it, wanted) && !(misses && it.name == REPEATABLE_READ))
+            .map(|(_, rules)| rules);
         let mut proving = Rules::proving(wanted.name).into_iter().chain(stronger);
         let holds = |rules: Rules| {
             (self.reading.realtime || !rules.realtime)
@@ -256,6 +266,17 @@ impl Rows {
             ))
         })
     }
+}
+
+/// Says so if a range has a bound of another type than all keys, because it would match all of them or none.
+fn foreign_bound(table: &Table) -> Option<String> {
+    let (keys, kind) = (&table.names.keys, std::mem::discriminant::<Value>);
+    let kinds: FxHashSet<_> = keys.iter().map(kind).collect();
+    let mut bounds = table.names.predicates.iter().flat_map(|it| [&it.from, &it.to]).flatten();
+    let (bound, key) = (bounds.find(|bound| !kinds.contains(&kind(bound)))?, keys.first()?);
+    Some(format!(
+        "a range has the bound {bound}, but the keys are of another type, such as {key}; write both alike"
+    ))
 }
 
 /// Reports the reads of values that no transaction has left.
@@ -282,6 +303,7 @@ fn without_writer(table: &Table, entries: &[Entry<'_>], failed: &[Entry<'_>], fi
             if findings.iter().map(|(.., count)| count).sum::<u64>() >= WITHOUT_WRITER_MAX {
                 return;
             }
+            break;
         }
     }
 }
@@ -309,6 +331,9 @@ fn origin(
         }
         (_, Some(by)) => ("G1a", Some(by), format!("which only the failed #{by} had {did}")),
         (Some(_), None) => ("future-read", None, format!("which only it had {did}, in another step")),
-        (None, None) => ("thin-air-read", None, format!("which nobody had {did}")),
+        (None, None) if value.is_nil() => ("thin-air-read", None, "which nobody had deleted".to_owned()),
+        (None, None) => {
+            ("thin-air-read", None, "which nobody had written, and which is no initial row".to_owned())
+        }
     }
 }

@@ -4,7 +4,7 @@
 //! result is one of the table, but not the other way round.
 
 use super::sources::only_source;
-use super::table::{Seen, Table};
+use super::table::{Read, Seen, Table};
 use crate::txn::causal::columns::{Access, INITIAL, ReadWriteHistory};
 
 /// The most keys that are looked at for predicates that missed them.
@@ -16,6 +16,9 @@ pub(super) fn as_items(table: &Table, misses: bool) -> (ReadWriteHistory, usize)
     let mut resolved: Vec<Vec<Access>> = vec![Vec::new(); table.txns.len()];
     let mut happened: Vec<bool> = table.txns.iter().map(|txn| txn.committed()).collect();
     for (reader, reads) in (0..).zip(&table.reads).filter(|(t, _)| table.txns[*t as usize].committed()) {
+        // A scan need not be atomic, so what it missed may precede what it returned.
+        let mut reads: Vec<&Read> = reads.iter().collect();
+        reads.sort_by_key(|read| (read.step, matches!(read.seen, Seen::One(_))));
         for read in reads {
             if let Seen::Misses { keys, .. } = &read.seen {
                 looked_at += keys.len();

@@ -18,7 +18,7 @@ mod steps;
 mod table;
 
 pub(crate) use cycle::explain;
-pub(crate) use decide::{Rows, part_certificate};
+pub(crate) use decide::{ATOMIC_VIEW, REPEATABLE_READ, Rows, part_certificate};
 pub(crate) use part::smallest;
 pub(crate) use predicate::Predicate;
 pub(crate) use rules::{Rules, Shape};

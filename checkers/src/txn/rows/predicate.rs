@@ -105,7 +105,12 @@ impl std::fmt::Display for Predicate {
     /// The rows that it selects, such as "the rows with key >= 3 and value = 7".
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let bounds = [(">=", &self.from), ("<", &self.to)];
-        let keys = bounds.into_iter().filter_map(|(sign, key)| Some(format!("key {sign} {}", key.as_ref()?)));
+        let keys = bounds.into_iter().filter_map(|(sign, key)| {
+            Some(match key.as_ref()?.as_str().and_then(|text| text.strip_suffix(char::MAX)) {
+                Some(prefix) => format!("key beginning with {}", Value::str(prefix)),
+                None => format!("key {sign} {}", key.as_ref()?),
+            })
+        });
         let says_something =
             |it: &&Condition| !matches!(it, Condition::Remainder { modulus: 1, remainder: 0 });
         let values = self.conditions.iter().filter(says_something).map(|condition| match condition {

@@ -11,6 +11,8 @@ const NIL: &Value = &Value::Nil;
 const OF_ROWS: [&str; 5] = ["insert", "delete", "rp", "scan", "init"];
 const SINGLE: [&str; 10] = ["read", "r", "get", "write", "w", "put", "insert", "delete", "cas", "scan"];
 
+const RANGE: &str = "[from, to] or [from, to, limit] with a limit above 0 as the range of a scan";
+
 /// What a transaction does or observes. Nil stands for an absent row.
 #[derive(Clone, Debug)]
 pub(crate) enum Step<'a> {
@@ -76,8 +78,11 @@ fn listed<'a>(op: &Op<'a>) -> Option<&'a [Value]> {
 /// Reads operations.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Reader {
-    /// Whether keys are numbers, which the objects of JSON can only have as text.
-    has_numeric_keys: bool,
+    /// The kinds of keys. An object of JSON cannot tell the key 1 from the key "1", so these decide.
+    has_numbers: bool,
+    has_texts: bool,
+    /// Whether one of the texts is the digits of a number.
+    has_digits: bool,
 }
 
 impl Reader {
@@ -88,8 +93,13 @@ impl Reader {
             let steps = steps.filter(|(name, _)| !matches!(*name, "rp" | "scan"));
             steps.filter_map(|(_, rest)| rest.first()).chain([op.key]).filter(|key| !key.is_nil())
         });
-        let mut keys = keys.peekable();
-        Reader { has_numeric_keys: keys.peek().is_some() && keys.all(|key| key.as_int().is_some()) }
+        let mut reader = Reader { has_numbers: false, has_texts: false, has_digits: false };
+        for key in keys {
+            reader.has_numbers |= key.as_int().is_some();
+            reader.has_texts |= key.as_int().is_none();
+            reader.has_digits |= key.as_str().is_some_and(|text| text.parse::<i64>().is_ok());
+        }
+        reader
     }
 
     pub fn entry<'a>(self, op: &Op<'a>) -> Result<Entry<'a>, Unreadable> {
@@ -104,9 +114,16 @@ impl Reader {
 
     /// Rows as a map or as a list of pairs.
     pub fn rows(self, written: &Value) -> Result<Vec<(Value, &Value)>, Unreadable> {
-        let key = |key: &Value| {
-            let number = key.as_str().filter(|_| self.has_numeric_keys).and_then(|text| text.parse().ok());
-            number.map_or_else(|| key.clone(), Value::Int)
+        if self.has_numbers && self.has_digits && written.as_map().is_some_and(|rows| !rows.is_empty()) {
+            return Err(Unreadable::Misfit(format!(
+                "some keys are numbers and some are digits as text, which the map {written} cannot tell apart; write rows as \
+                 a list of [key, value]"
+            )));
+        }
+        let key = |key: &Value| match (key.as_int(), key.as_str().and_then(|text| text.parse().ok())) {
+            (Some(number), _) if self.has_texts && !self.has_numbers => Value::str(number.to_string()),
+            (_, Some(number)) if self.has_numbers && !self.has_texts => Value::Int(number),
+            _ => key.clone(),
         };
         let rows: Option<Vec<(Value, &Value)>> = match (written.as_map(), written.as_list()) {
             (Some(pairs), _) => Some(pairs.iter().map(|(its, value)| (key(its), value)).collect()),
@@ -130,8 +147,10 @@ impl Reader {
             "init" => self.rows(op.input)?.into_iter().map(|(key, value)| Step::Write(key, value)).collect(),
             "read" | "r" | "get" | "scan" if !is_answered => Vec::new(),
             "read" | "r" | "get" => vec![Step::Read(op.key, op.output)],
-            "delete" if op.key.is_nil() && !op.input.is_nil() => vec![Step::Write(op.input.clone(), NIL)],
-            "delete" => vec![write(NIL)],
+            "delete" => {
+                let answer = if op.output == op.input { NIL } else { op.output };
+                vec![deletion(if op.key.is_nil() { op.input } else { op.key }, answer)?]
+            }
             "cas" => match op.input.as_pair().ok_or_else(|| misfit("[old, new]"))? {
                 (old, _) if is_answered && op.output.as_str() == Some(MISMATCH) => {
                     vec![Step::Differs(op.key, old)]
@@ -143,7 +162,7 @@ impl Reader {
                     (Value::Nil, range) => scanned(range),
                     (from, to) => Predicate::range(from, to, NIL).filter(|_| to.as_list().is_none()),
                 };
-                let range = range.ok_or_else(|| misfit("[from, to] or [from, to, limit] as the argument"))?;
+                let range = range.ok_or_else(|| misfit(RANGE))?;
                 vec![Step::Select(range, self.rows(op.output)?)]
             }
             _ => vec![write(op.input)],
@@ -165,7 +184,8 @@ impl Reader {
             let (name, rest) = parts(step).ok_or_else(foreign)?;
             match (name, rest) {
                 ("w" | "write" | "put" | "insert", [key, value]) => all.push(Step::Write(key.clone(), value)),
-                ("delete", [key] | [key, Value::Nil]) => all.push(Step::Write(key.clone(), NIL)),
+                ("delete", [key]) => all.push(deletion(key, NIL)?),
+                ("delete", [key, answer @ (Value::Nil | Value::Bool(_))]) => all.push(deletion(key, answer)?),
                 ("r" | "read" | "get" | "rp" | "scan", [_] | [_, _]) if !is_answered => {}
                 ("r" | "read" | "get" | "rp" | "scan", _) if op.output.is_nil() => {
                     return Err(Unreadable::Misfit("it reads, but its completion has no result".to_owned()));
@@ -174,13 +194,27 @@ impl Reader {
                 ("r" | "read" | "get", [key, value]) => all.push(Step::Read(key, value)),
                 ("rp" | "scan", [asked, rows]) => {
                     let predicate = if name == "rp" { Predicate::parse(asked) } else { scanned(asked) };
-                    let unknown = || Unreadable::Foreign(format!("the predicate {asked} is not {NOTATION}"));
+                    let unknown = || match name {
+                        "rp" => Unreadable::Foreign(format!("the predicate {asked} is not {NOTATION}")),
+                        _ => Unreadable::Misfit(format!("expected {RANGE}, found {asked}")),
+                    };
                     all.push(Step::Select(predicate.ok_or_else(unknown)?, self.rows(rows)?));
                 }
                 _ => return Err(Unreadable::Foreign(format!("the effect of the step {step} is unknown"))),
             }
         }
         Ok(all)
+    }
+}
+
+/// A delete that answers `false` has found no row, and written nothing.
+fn deletion<'a>(key: &'a Value, answer: &Value) -> Result<Step<'a>, Unreadable> {
+    match answer {
+        Value::Bool(false) => Ok(Step::Read(key, NIL)),
+        Value::Int(0) => Err(Unreadable::Misfit(
+            "the answer 0 may mean success, or that there was no row; write true or false".to_owned(),
+        )),
+        _ => Ok(Step::Write(key.clone(), NIL)),
     }
 }
 
@@ -198,7 +232,7 @@ fn scanned(range: &Value) -> Option<Predicate> {
 /// Whether a result has the steps of its invocation. Only what was read may differ.
 fn fits(asked: &[Value], answered: &[Value]) -> bool {
     let same = |(asked, answered): (&Value, &Value)| match (parts(asked), parts(answered)) {
-        (Some((name @ ("r" | "read" | "get" | "rp" | "scan"), what)), Some((other, its))) => {
+        (Some((name @ ("r" | "read" | "get" | "rp" | "scan" | "delete"), what)), Some((other, its))) => {
             name == other && what.first() == its.first()
         }
         _ => asked == answered,

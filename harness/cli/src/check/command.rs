@@ -29,7 +29,12 @@ pub(crate) fn check_renaming(args: &CheckArgs, renames: &Renames) -> anyhow::Res
     for file in &args.files {
         let _last_words = last_words(file, by.as_ref(), args, &exits)?;
         match check_renamed(file, by.as_ref(), args, renames) {
-            Ok((answer, certificate)) => {
+            Ok((answer, mut certificate)) => {
+                let body = certificate.as_mut().and_then(|it| it.body.as_object_mut());
+                if let Some(body) = body.filter(|_| !args.clock_error.is_zero()) {
+                    let nanoseconds = u64::try_from(args.clock_error.as_nanos()).unwrap_or(u64::MAX);
+                    body.insert(crate::verify::CLOCK_ERROR.to_owned(), nanoseconds.into());
+                }
                 if let Some(path) = &args.certificate {
                     keep(path, certificate.as_ref())?;
                 }

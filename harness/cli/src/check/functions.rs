@@ -1,7 +1,7 @@
 //! What the functions of a history are called: stores and languages have names of their own for them.
 
 use squall_checkers::models::ModelName;
-use squall_history::{History, plain_name, usual_name};
+use squall_history::{History, Op, Value, plain_name, usual_name};
 
 /// Those of registers.
 pub(crate) const REGISTER: &[&str] = &["read", "write", "cas"];
@@ -30,12 +30,15 @@ pub(crate) fn of_model(model: ModelName) -> &'static [&'static str] {
 pub(crate) fn settle(history: &mut History, known: &[&'static str]) -> Vec<String> {
     let written: Vec<String> = history.functions().iter().map(|f| f.to_string()).collect();
     let is_of_registers = known.starts_with(REGISTER);
+    // An answer that there was nothing to delete is a read, which `ordered-map` checks.
+    let is_blind =
+        |op: &Op<'_>| op.input.is_nil() && !matches!(op.output, Value::Bool(false) | Value::Int(0));
     let meant = |f: &str| {
         let plain = plain_name(f);
         let name = match known.iter().copied().find(|name| *name == plain).or_else(|| usual_name(&plain))? {
             // Jepsen's tests of several keys name a transaction after what it does.
             "read" | "write" if known == ["txn"] => "txn",
-            "delete" if is_of_registers && history.ops().all(|op| op.f != f || op.input.is_nil()) => "write",
+            "delete" if is_of_registers && history.ops().all(|op| op.f != f || is_blind(&op)) => "write",
             name => name,
         };
         (known.contains(&name) && !known.contains(&f)).then_some(name)

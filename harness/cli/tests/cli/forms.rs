@@ -2,7 +2,7 @@
 
 use super::{code, squall, stderr, stdout};
 
-const FORMS: [(&str, &str); 9] = [
+const FORMS: [(&str, &str); 16] = [
     (
         "--model register",
         r#"{"kind":"call","id":1,"value":{"op":"put","key":"x","value":1}}
@@ -46,6 +46,40 @@ const FORMS: [(&str, &str); 9] = [
         "--consistency serializable",
         r#"{"process":0,"start":0,"end":5,"value":[["rp",["=",1],[]],["insert",1,10]]}
            {"process":1,"start":1,"end":6,"value":[["rp",["=",10],[]],["insert",2,SEEN]]}"#,
+    ),
+    (
+        "--model cas-register",
+        r#"{"kind":"call","id":1,"value":{"op":"cas","key":"x","old":null,"new":2}} {"kind":"return","id":1,"value":{"ok":true}}
+           {"kind":"call","id":2,"value":{"op":"put","key":"x","value":3}} {"kind":"return","id":2,"value":{"error":"timeout"}}
+           {"kind":"call","id":3,"value":{"op":"get","key":"x"}}
+           {"kind":"return","id":3,"value":{"ok":true,"value":SEEN},"error":"OK"}"#,
+    ),
+    (
+        "--model ordered-map",
+        r#"{"start":0,"end":5,"value":[["w","2",10]]} {"start":6,"end":7,"value":[["scan",[null,null],{"SEEN":10}]]}"#,
+    ),
+    (
+        "--model ordered-map",
+        r#"{"f":"put","key":2,"value":"7","start":1,"end":2} {"f":"put","key":7,"value":"2","start":3,"end":4}
+           {"f":"scan","args":[0,9],"result":[[2,"7"],[7,"SEEN"]],"start":5,"end":6}"#,
+    ),
+    (
+        "--model ordered-map",
+        r#"{"f":"put","key":1,"value":1,"start":1,"end":2} {"f":"delete","key":SEEN,"output":false,"start":3,"end":4}"#,
+    ),
+    (
+        "--consistency strict-serializable",
+        "{:process 0 :type :invoke :f :txn :value [[:w 1 1] [:w 2 1] [:delete 2]]}
+         {:process 0 :type :ok :f :txn :value [[:w 1 1] [:w 2 1] [:delete 2 nil]]}
+         {:process 0 :type :invoke :f :txn :value [[:r SEEN nil]]} {:process 0 :type :ok :f :txn :value [[:r SEEN nil]]}",
+    ),
+    (
+        "--model counter --consistency linearizable",
+        r#"{"f":"add","value":0,"start":1,"end":2} {"f":"add","value":2,"start":3,"end":4} {"f":"read","value":SEEN,"start":5,"end":6}"#,
+    ),
+    (
+        "--model register --clock-error 1ms",
+        r#"{"f":"read","value":SEEN,"start":1,"end":2} {"f":"write","value":2,"start":3,"end":4}"#,
     ),
     (
         "--check reentrant-mutex",

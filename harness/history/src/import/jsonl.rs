@@ -122,7 +122,7 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     o.settle()?;
     sink.words.note_outcome(o.ended_as.take());
     let kind = o.kind.as_deref().and_then(|word| sink.words.kind(word)).and_then(EventKind::of);
-    let Some(kind) = kind else {
+    let Some(mut kind) = kind else {
         if let Some(list) = o.list {
             let what = format!(
                 "events, one per line or in a list (for the nested list, use `jq .{list} FILE | squall \
@@ -138,12 +138,11 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     };
     let mut value = value.unwrap_or(Value::Nil);
     let called = o.call.as_ref().filter(|_| o.has_returned).map(|id| sink.calls.end(id, at)).transpose()?;
-    // A return without a function has only an answer, which may be wrapped like the call's argument.
-    if let (Some([(name, answer)]), None, Some(_)) = (value.as_map(), &o.f, &called)
-        && object::names_a_value(name)
-    {
-        value = answer.clone();
+    if let (Some(call), None, EventKind::Ok) = (&called, &o.f, kind) {
+        let answer = super::calls::answer(&call.f, value, at)?;
+        (kind, value) = answer.map_or((EventKind::Info, Value::Nil), |answer| (kind, answer));
     }
+    sink.calls.unclear += u64::from(called.is_some() && kind == EventKind::Info);
     let f = match o.f.as_deref().or(called.as_ref().map(|call| call.f.as_str())) {
         Some(f) => f.strip_prefix(':').unwrap_or(f),
         None if is_transaction(&value) => "txn",

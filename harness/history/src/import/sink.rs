@@ -468,6 +468,12 @@ impl Sink {
         self.judge.finish()?;
         self.words.check(self.builder.history_mut())?;
         self.warnings.extend(std::mem::take(&mut self.words).warning());
+        self.warnings.extend((self.calls.unclear > 0).then(|| {
+            format!(
+                "{} returns do not tell of a success: whether their calls took effect counts as unknown",
+                self.calls.unclear
+            )
+        }));
         let mut warn = |n: u64, what: &str| {
             if n > 0 {
                 self.warnings.push(format!("{n} {what}"));

@@ -97,10 +97,18 @@ impl Spans {
     pub fn finish(mut self, unit: u64) -> Result<Finished, ImportError> {
         self.settle_processes()?;
         self.words.check(&self.history)?;
+        let is_of_lock = |f: &std::sync::Arc<str>| {
+            crate::usual_name(&crate::plain_name(f)) == Some("acquire") || &**f == "acquire"
+        };
+        let lacks_owners =
+            self.actor == Some(Says::Nothing) && self.history.functions().iter().any(is_of_lock);
         let Spans { mut history, words, failed_somehow, inexact, unknown, functions, clock_error, .. } = self;
         history.widen(clock_error);
         let mut warnings: Vec<String> = words.warning().into_iter().collect();
         warnings.extend(jsonl::unit_warning(unit));
+        if lacks_owners {
+            warnings.push("operations have no `process`, so only `mutex` and `semaphore` apply: other locks need their owners".to_owned());
+        }
         if failed_somehow > 0 {
             warnings.push(format!(
                 "{failed_somehow} operations have an error and no `type`: whether they took effect counts as unknown"

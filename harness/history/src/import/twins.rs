@@ -6,13 +6,15 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::keyed::is_transaction;
+use crate::names::SCANS;
 use crate::{History, Op, Value, float};
 
 /// Brings answers to the type in which their values were written. Gives what people should know of it.
 pub(super) fn settle(history: &mut History) -> Option<String> {
+    let has_scans = has_scans(history);
     let (mut asked, mut answered) = (Types::default(), Types::default());
     for op in history.ops() {
-        written_by(&op, &mut |scalar| asked.note(scalar));
+        written_by(&op, has_scans, &mut |scalar| asked.note(scalar));
         each(op.output, &mut |scalar| answered.note(scalar));
     }
     let floats = (asked.floats + answered.floats > 0).then(|| settle_floats(history)).flatten();
@@ -21,9 +23,10 @@ pub(super) fn settle(history: &mut History) -> Option<String> {
 
 fn settle_floats(history: &mut History) -> Option<String> {
     let float_of = |value: &Value| float::of_decimal(value.as_str()?).filter(|it| it.as_float().is_some());
-    let (mut written, mut spellings) = (FxHashSet::default(), FxHashMap::default());
+    let (mut written, mut spellings, has_scans) =
+        (FxHashSet::default(), FxHashMap::default(), has_scans(history));
     for op in history.ops() {
-        written_by(&op, &mut |scalar| {
+        written_by(&op, has_scans, &mut |scalar| {
             if let Some(float) = scalar.as_float().map(|_| scalar.clone()).or_else(|| float_of(scalar)) {
                 written.insert(scalar.clone());
                 spellings.insert(float, scalar.clone());
@@ -52,9 +55,9 @@ fn settle_integers(history: &mut History, asked: &Types, answered: &Types) -> Op
     if answered.numbers == 0 || asked.texts == 0 {
         return None;
     }
-    let mut written = FxHashSet::default();
+    let (mut written, has_scans) = (FxHashSet::default(), has_scans(history));
     for op in history.ops() {
-        written_by(&op, &mut |scalar| {
+        written_by(&op, has_scans, &mut |scalar| {
             written.insert(scalar.clone());
         });
     }
@@ -95,10 +98,18 @@ fn as_number(value: &Value) -> Option<i64> {
     text.parse().ok().filter(|n: &i64| n.to_string() == text)
 }
 
-/// What an operation brought along. Where one field stands for argument and answer, that of a read is its answer.
-fn written_by(op: &Op<'_>, see: &mut impl FnMut(&Value)) {
+fn has_scans(history: &History) -> bool {
+    SCANS.iter().any(|f| history.function(f).is_some())
+}
+
+/// What an operation brought along. Where one field stands for argument and answer, that of a read is its answer. Scans
+/// return keys too.
+fn written_by(op: &Op<'_>, has_scans: bool, see: &mut impl FnMut(&Value)) {
     const READS: [&str; 7] = ["r", "read", "get", "dequeue", "drain", "poll", "generate"];
     let reads = |f: &Value| f.as_str().is_some_and(|f| READS.contains(&f));
+    if has_scans {
+        each(op.key, see);
+    }
     if is_transaction(op.input) {
         let micros = op.input.as_list().into_iter().flatten().filter_map(Value::as_list);
         micros

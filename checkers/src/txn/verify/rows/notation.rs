@@ -159,7 +159,7 @@ pub(super) fn read<'a>(
         None if model == Some("set") => {}
         None => given.other = initial.clone(),
     }
-    // The objects of JSON have only text as keys, which stands for numbers if all other keys are numbers.
+    // The objects of JSON cannot tell the key 1 from "1", so their keys are of the kind of all others.
     let items = all
         .iter()
         .filter(|(op, _)| op.f != "init")
@@ -167,15 +167,21 @@ pub(super) fn read<'a>(
         .filter(|act| !matches!(act, Act::Find(..)));
     let kinds: Vec<bool> =
         items.flat_map(Act::keys).filter(|key| !key.is_nil()).map(|key| key.as_int().is_some()).collect();
-    if model.is_none() && kinds.contains(&true) && !kinds.contains(&false) {
-        let number = |key: &Value| {
-            key.as_str().and_then(|text| text.parse().ok()).map_or_else(|| key.clone(), Value::Int)
+    if model.is_none() && kinds.contains(&true) != kinds.contains(&false) {
+        let are_numbers = kinds[0];
+        let usual = |key: &Value| match key.as_int() {
+            Some(number) if !are_numbers => Value::str(number.to_string()),
+            _ => key
+                .as_str()
+                .filter(|_| are_numbers)
+                .and_then(|text| text.parse().ok())
+                .map_or_else(|| key.clone(), Value::Int),
         };
-        given.rows = given.rows.iter().map(|(key, value)| (number(key), value.clone())).collect();
+        given.rows = given.rows.iter().map(|(key, value)| (usual(key), value.clone())).collect();
         for act in all.iter_mut().flat_map(|(_, acts)| acts) {
             match act {
-                Act::Put(key, _) | Act::Get(key, _) => *key = number(key),
-                Act::Find(_, rows) => rows.iter_mut().for_each(|(key, _)| *key = number(key)),
+                Act::Put(key, _) | Act::Get(key, _) => *key = usual(key),
+                Act::Find(_, rows) => rows.iter_mut().for_each(|(key, _)| *key = usual(key)),
             }
         }
     }
@@ -221,7 +227,11 @@ fn acts(op: &Op<'_>, model: Option<&str>) -> Option<Vec<Act>> {
         }
         "read" | "r" | "get" => vec![Act::Get(key, Test::Is(op.output.clone()))],
         "write" | "w" | "put" | "insert" => vec![Act::Put(key, op.input.clone())],
-        "delete" => vec![Act::Put(if key.is_nil() { op.input.clone() } else { key }, Value::Nil)],
+        "delete" => {
+            let key = if key.is_nil() { op.input.clone() } else { key };
+            let found_none = *op.output == Value::Bool(false) && op.output != op.input;
+            vec![if found_none { Act::Get(key, Test::Is(Value::Nil)) } else { Act::Put(key, Value::Nil) }]
+        }
         "cas" => match op.input.as_pair()? {
             (old, _) if is_answered && op.output.as_str() == Some("mismatch") => {
                 vec![Act::Get(key, Test::IsNot(old.clone()))]
@@ -240,7 +250,8 @@ fn steps(op: &Op<'_>) -> Option<Vec<Act>> {
     for step in if is_answered { op.output } else { op.input }.as_list()? {
         acts.push(match named(step)? {
             ("w" | "write" | "put" | "insert", [key, value]) => Act::Put(key.clone(), value.clone()),
-            ("delete", [key] | [key, Value::Nil]) => Act::Put(key.clone(), Value::Nil),
+            ("delete", [key, Value::Bool(false)]) => Act::Get(key.clone(), Test::Is(Value::Nil)),
+            ("delete", [key] | [key, Value::Nil | Value::Bool(true)]) => Act::Put(key.clone(), Value::Nil),
             ("r" | "read" | "get" | "rp" | "scan", _) if !is_answered => continue,
             ("r" | "read" | "get", [key, seen @ ..]) => {
                 Act::Get(key.clone(), Test::Is(seen.first().cloned().unwrap_or_default()))

@@ -118,7 +118,7 @@ impl Client for KvClient {
         match (op.on, &*op.f) {
             ("lock", _) => return lock::invoke(self, op).await,
             ("watch", _) => return watch::invoke(self, op).await,
-            ("bank" | "skew", _) | ("queue", "dequeue") | ("counter", "read") => {
+            ("bank" | "skew" | "rows", _) | ("queue", "dequeue") | ("counter", "read") => {
                 return recipes::invoke(self, op).await;
             }
             _ => {}

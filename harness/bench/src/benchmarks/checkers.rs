@@ -121,14 +121,11 @@ pub(super) fn in_child(benchmark: &str, input: &str, porcupine: Option<&Porcupin
 fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     let (made, name) = (input.history(), input.name());
     let prefix = format!("checkers/linearizable/{name}");
-    let (history, parse) = if made.len() <= OPERATIONS_MAX {
+    // Jepsen's tuples have no form for a scan, which has no key.
+    let (history, parse) = if made.len() <= OPERATIONS_MAX && input.options().is_some() {
         let file = Scratch(env::temp_dir().join(format!("squall-bench-{}.edn", std::process::id())));
         write(&made, &file.0)?;
-        let keyed = match (input.options(), made.is_keyed()) {
-            (None, _) => Keyed::Auto,
-            (_, true) => Keyed::Yes,
-            (_, false) => Keyed::No,
-        };
+        let keyed = if made.is_keyed() { Keyed::Yes } else { Keyed::No };
         drop(made);
         reset_peak();
         let begun = Instant::now();

@@ -61,14 +61,14 @@ for (const method of ["forEach", "filter", "some", "every", "find"]) {
    * @param {(...args: unknown[]) => unknown} callback
    * @param {unknown} [self]
    */
-  function value(callback, self) {
+  const value = function (callback, self) {
     if (types.isAsyncFunction(callback)) {
       throw new TypeError(
         `${method}() does not wait for an async function; use \`for (const op of …)\``,
       );
     }
     return Reflect.get(Array.prototype, method).call(this, callback, self);
-  }
+  };
   Object.defineProperty(Ops.prototype, method, { value });
 }
 

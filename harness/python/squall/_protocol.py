@@ -91,7 +91,11 @@ def always(
     if not is_true and current is not None:
         current.meta.setdefault("violated", []).append(name)
     _assert(
-        "always", name, is_true, "" if is_true else details, [] if is_true else list(ops)
+        "always",
+        name,
+        is_true,
+        "" if is_true else details,
+        [] if is_true else list(ops),
     )
 
 

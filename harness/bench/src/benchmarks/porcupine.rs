@@ -125,7 +125,7 @@ fn write(history: &History, path: &Path) -> anyhow::Result<()> {
             None => plain(op.input),
         };
         let answer =
-            if op.output.as_list().is_some() { plain(op.output).replace(',', "") } else { plain(op.output) };
+            if op.output.as_list().is_some() { plain(op.output).replace(',', " ") } else { plain(op.output) };
         writeln!(out, "{}\t{}\t{end}\t{}\t{asked}\t{answer}", plain(op.key), op.invoked, op.f)
             .with_context(cannot)?;
     }

@@ -14,6 +14,7 @@ programs:
        --listen-client-urls, "http://{address}:{port.client}", --advertise-client-urls, "http://{address}:{port.client}",
        --listen-peer-urls, "http://{address}:{port.peer}", --initial-advertise-peer-urls, "http://{address}:{port.peer}",
        --initial-cluster, "{peers}"]
+    env: {ETCD_UNSUPPORTED_ARCH: arm64}   # etcd 3.4 needs this on ARM
 
 ready: {http: /health, port: client, contains: '"true"'}
 trouble: ["panic: "]
@@ -24,7 +25,7 @@ members:
   list: [python3, "{dir}/members.py", "{address}", list]
   add: [python3, "{dir}/members.py", "{address}", add, "http://{member.address}:{port.peer}"]
   remove: [python3, "{dir}/members.py", "{address}", remove, "http://{member.address}:{port.peer}"]
-  joining: [{name: etcd, command: *etcd, env: {ETCD_INITIAL_CLUSTER_STATE: existing}}]
+  joining: [{name: etcd, command: *etcd, env: {ETCD_INITIAL_CLUSTER_STATE: existing, ETCD_UNSUPPORTED_ARCH: arm64}}]
   keeps_data: false
 
 client: {command: [python3, client.py]}

@@ -17,6 +17,7 @@ programs:
       ["{option.binary}", --name, "{name}", --data-dir, "{data}/etcd", --initial-cluster, "{peers}",
        --listen-client-urls, "http://{address}:{port.client}", --advertise-client-urls, "http://{address}:{port.client}",
        --listen-peer-urls, "http://{address}:{port.peer}", --initial-advertise-peer-urls, "http://{address}:{port.peer}"]
+    env: {ETCD_UNSUPPORTED_ARCH: arm64}   # etcd 3.4 needs this on ARM
 
 ready: {http: /health, port: client, contains: '"true"'}
 trouble: ["panic: "]

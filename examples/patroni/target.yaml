@@ -29,6 +29,7 @@ roles:
       [etcd, --name, "{name}", --data-dir, "{data}/etcd", --initial-cluster, "{members}",
        --listen-client-urls, "http://{address}:{port.api}", --advertise-client-urls, "http://{address}:{port.api}",
        --listen-peer-urls, "http://{address}:{port.peer}", --initial-advertise-peer-urls, "http://{address}:{port.peer}"]
+    env: {ETCD_UNSUPPORTED_ARCH: arm64}   # etcd 3.4 needs this on ARM
     ready: {http: /health, port: api}
   patroni:
     count: 3

@@ -13,7 +13,7 @@ fn main() {
         println!("cargo::rerun-if-changed={folder}");
     }
     let flat = out.join("shim.bin");
-    if env::var("TARGET").is_ok_and(|target| target == "x86_64-unknown-linux-gnu") {
+    if env::var("TARGET").is_ok_and(|target| target.ends_with("-linux-gnu")) {
         fs::write(flat, build(&out)).expect("the shim can be written");
     } else {
         // Elsewhere the provider says that it is not available.
@@ -62,7 +62,8 @@ fn absolute(path: &str) -> PathBuf {
 /// registers the shim does not save.
 fn rustc(source: &str, args: &[&str], to: &Path) {
     let mut rustc = Command::new(env::var_os("RUSTC").expect("cargo sets RUSTC"));
-    rustc.args(["--edition=2024", "--target=x86_64-unknown-linux-gnu", "-Copt-level=3", "-Cpanic=abort"]);
+    rustc.arg("--target").arg(env::var_os("TARGET").expect("cargo sets TARGET"));
+    rustc.args(["--edition=2024", "-Copt-level=3", "-Cpanic=abort"]);
     rustc.args(["-Cforce-unwind-tables=no", "-Ccodegen-units=1", "-Cdebuginfo=0", "--cap-lints=warn"]);
     // The same bytes wherever it is built.
     rustc.arg(format!("--remap-path-prefix={}=simulated", absolute("").display()));

@@ -157,10 +157,10 @@ pub(crate) const SERVICE: &[Row] = &[
     (
         "platform build.platforms",
         Conditional {
-            accepts: |value| value.one_or_more().iter().filter_map(Node::as_str).any(is_x86_linux),
-            accepted: "`linux/amd64`",
-            note: "nodes are always linux/amd64",
-            refusal: "squall runs only programs for linux/amd64; use an image for that platform",
+            accepts: |value| value.one_or_more().iter().filter_map(Node::as_str).any(is_this_platform),
+            accepted: "this machine's, `linux/amd64` or `linux/arm64`",
+            note: "nodes always have this machine's processor",
+            refusal: "squall emulates no other processor than this machine's; remove `platform`, and use an image that has a build for it",
         },
     ),
     (
@@ -277,10 +277,14 @@ fn acts_on_machine(capability: &str) -> bool {
     names.split(' ').any(|name| name == capability.to_uppercase().trim_start_matches("CAP_"))
 }
 
-fn is_x86_linux(platform: &str) -> bool {
+fn is_this_platform(platform: &str) -> bool {
     let platform = platform.to_lowercase();
     let architecture = platform.strip_prefix("linux/").unwrap_or(&platform).split('/').next();
-    matches!(architecture, Some("linux" | "amd64" | "x86_64" | "x86-64"))
+    match architecture {
+        Some("amd64" | "x86_64" | "x86-64") => std::env::consts::ARCH == "x86_64",
+        Some("arm64" | "aarch64") => std::env::consts::ARCH == "aarch64",
+        other => other == Some("linux"),
+    }
 }
 
 fn keys(table: &'static [Row]) -> impl Iterator<Item = (&'static str, Class)> {

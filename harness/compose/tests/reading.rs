@@ -51,7 +51,7 @@ fn each_refusal_names_the_key_that_accepts_it() {
         ("privileged: true", "privileged", "no privileges"),
         ("cap_add: [NET_ADMIN, cap_sys_module]", "cap_add", "no capabilities"),
         ("sysctls: [net.ipv4.tcp_keepalive_time=1]", "sysctls", "no kernel parameters"),
-        ("platform: linux/arm64", "platform", "linux/amd64"),
+        ("platform: linux/s390x", "platform", "no other processor"),
         ("ipc: host", "ipc", "share no memory"),
         ("build: {ssh: [default]}", "build.ssh", "build the image yourself"),
         (
@@ -94,8 +94,21 @@ fn each_refusal_names_the_key_that_accepts_it() {
 }
 
 #[test]
+fn only_the_platform_of_this_machine_is_accepted() {
+    for (platform, processor) in
+        [("linux/amd64", "x86_64"), ("linux/arm64/v8", "aarch64"), ("linux/arm/v7", "arm")]
+    {
+        assert_eq!(
+            service(&format!("platform: {platform}")).is_ok(),
+            processor == std::env::consts::ARCH,
+            "{platform}"
+        );
+    }
+}
+
+#[test]
 fn harmless_values_are_notes() {
-    let keys = "network_mode: bridge, privileged: false, devices: [], cap_add: [NET_ADMIN], platform: linux/amd64, \
+    let keys = "network_mode: bridge, privileged: false, devices: [], cap_add: [NET_ADMIN], platform: linux, \
                 sysctls: {net.core.somaxconn: 1}, deploy: {resources: {limits: {memory: 1.5G}}}, x-other: 1";
     let notes: Vec<String> = service(keys).unwrap().notes.into_iter().map(|note| note.key).collect();
     assert_eq!(notes, ["network_mode", "cap_add", "platform", "sysctls", "deploy.resources.limits"]);

@@ -6,11 +6,12 @@
 #[path = "call.rs"]
 mod call;
 
-use core::arch::{asm, global_asm};
+use core::arch::global_asm;
 use core::ffi::{CStr, c_char};
 use core::sync::atomic::Ordering::{Acquire, Relaxed, Release};
 use core::sync::atomic::{AtomicPtr, AtomicU64};
 
+use call::arch::{self, CLOSE, GETRANDOM, MMAP, OPENAT, WRITEV};
 use call::call;
 
 const FOLDER: &CStr = c"/run/antithesis/";
@@ -34,11 +35,6 @@ static MAPPED: AtomicPtr<State> = AtomicPtr::new(core::ptr::null_mut());
 /// The generation of coverage leases. It never changes, because an edge needs to be reported only once.
 static GENERATION: u64 = 0;
 
-const WRITEV: usize = 20;
-const OPENAT: usize = 257;
-const CLOSE: usize = 3;
-const MMAP: usize = 9;
-const GETRANDOM: usize = 318;
 const O_RDWR: usize = 2;
 /// `O_WRONLY | O_CREAT | O_APPEND`.
 const APPEND: usize = 0o2101;
@@ -62,15 +58,12 @@ fn with_file(path: *const c_char, flags: usize, work: impl FnOnce(usize)) {
 /// The file that the user has set the variable to, or else squall's.
 fn output() -> *const c_char {
     type Getenv = unsafe extern "C" fn(*const c_char) -> *const c_char;
-    let address: *const ();
-    // SAFETY: reads the loader's table, which holds the function's address or null.
-    unsafe { asm!("mov {}, qword ptr [rip + getenv@GOTPCREL]", out(reg) address) };
     // SAFETY: null becomes `None`, and the function has this signature.
-    let getenv = unsafe { core::mem::transmute::<*const (), Option<Getenv>>(address) };
+    let getenv = unsafe { core::mem::transmute::<*const (), Option<Getenv>>(arch::getenv_address()) };
     // SAFETY: the name ends with a zero.
     let set = getenv.map_or(core::ptr::null(), |getenv| unsafe { getenv(VARIABLE.as_ptr()) });
     // SAFETY: the comparison stops at the first difference, so at the value's final zero at the latest.
-    let matches = |(at, byte): (usize, &u8)| unsafe { *set.add(at) } as u8 == *byte;
+    let matches = |(at, byte): (usize, &u8)| unsafe { *set.cast::<u8>().add(at) } == *byte;
     if set.is_null() || FOLDER.to_bytes().iter().enumerate().all(matches) { OUTPUT.as_ptr() } else { set }
 }
 
@@ -203,6 +196,5 @@ unsafe extern "C" fn __sanitizer_cov_trace_pc_guard_internal(guard: *const u32, 
 #[cfg(freestanding)]
 #[panic_handler]
 fn panic(_: &core::panic::PanicInfo<'_>) -> ! {
-    // SAFETY: ends the process with SIGILL.
-    unsafe { asm!("ud2", options(noreturn)) }
+    arch::crash()
 }

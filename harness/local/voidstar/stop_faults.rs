@@ -13,6 +13,7 @@ mod call;
 
 use core::ffi::CStr;
 
+use call::arch::{EXIT_GROUP, LSEEK, NANOSLEEP, OPENAT, WRITE, WRITEV};
 use call::call;
 
 /// Each request is a line of this file. The other file is as long as the requests that were granted.
@@ -25,20 +26,11 @@ const DIGITS_MAX: usize = 20;
 const PAUSE: u64 = 20_000_000;
 const LOOKS: u32 = 6000;
 
-const WRITE: usize = 1;
-const LSEEK: usize = 8;
-const WRITEV: usize = 20;
-const NANOSLEEP: usize = 35;
-const EXIT_GROUP: usize = 231;
-const OPENAT: usize = 257;
 const AT_FDCWD: usize = -100_isize as usize;
 /// `O_WRONLY | O_APPEND`.
 const APPEND: usize = 0o2001;
 const SEEK_CUR: usize = 1;
 const SEEK_END: usize = 2;
-
-#[cfg(freestanding)]
-core::arch::global_asm!(".globl _start", "_start:", "mov rdi, rsp", "call {}", sym begin);
 
 fn exit(code: usize, complaint: &str) -> ! {
     loop {

@@ -1,8 +1,9 @@
 //! Real system calls, and the calling program's memory.
 
-use core::arch::asm;
-
+use squall_simulated_kernel::arch::native_number;
 use squall_simulated_kernel::{Call, Kernel, Program, RESERVED, numbers as nr};
+
+use crate::arch::{entry, running_frame};
 
 /// The descriptor that new ones are copies of: `/dev/null`.
 const BLANK: u64 = *RESERVED.start() + 2;
@@ -16,13 +17,23 @@ pub unsafe fn syscall(number: u64, args: &[u64]) -> i64 {
     for (to, from) in a.iter_mut().zip(args) {
         *to = *from;
     }
-    let result;
-    // SAFETY: the caller guarantees that the call leaves the shim's memory intact. Linux clobbers only rax, rcx and r11.
-    unsafe {
-        asm!("syscall", inlateout("rax") number => result, in("rdi") a[0], in("rsi") a[1], in("rdx") a[2],
-            in("r10") a[3], in("r8") a[4], in("r9") a[5], lateout("rcx") _, lateout("r11") _, options(nostack));
-    }
-    result
+    // SAFETY: the conditions are the same.
+    unsafe { entry::syscall(native_number(number), a) }
+}
+
+/// Maps memory for code that the shim writes. False if the range is not free.
+pub fn map_code(at: u64, len: u64) -> bool {
+    const READ_WRITE_EXECUTE: u64 = 7;
+    // MAP_PRIVATE, MAP_ANONYMOUS, MAP_FIXED_NOREPLACE.
+    const EXACTLY: u64 = 0x10_0022;
+    // SAFETY: MAP_FIXED_NOREPLACE never replaces an existing mapping.
+    unsafe { syscall(nr::MMAP, &[at, len, READ_WRITE_EXECUTE, EXACTLY, u64::MAX, 0]) == at as i64 }
+}
+
+/// Makes reading the processor's counter fault, because it would tell the real time. False if Linux cannot do that.
+pub fn trap_counter() -> bool {
+    // SAFETY: PR_SET_TSC takes no pointers.
+    unsafe { syscall(nr::PRCTL, &[26, 2]) == 0 }
 }
 
 /// Permission to access memory and make system calls on behalf of the calling program. A bad address faults, and the
@@ -75,7 +86,7 @@ impl Program for User {
 
     fn stack_pointer(&mut self) -> u64 {
         // SAFETY: the running thread's frame is at the top of its stack in the shim.
-        unsafe { (*((*crate::SHARED).stack as *const crate::frame::Frame).sub(1)).rsp }
+        unsafe { (*running_frame()).sp }
     }
 
     fn native(&mut self, call: &Call) -> i64 {
@@ -111,9 +122,9 @@ impl Program for User {
         unsafe { syscall(nr::KILL, &[process, 9]) };
         if handle >= 0 {
             // The handle is readable once the process is gone, and its files are closed.
-            let mut wanted = [handle as u32, 1];
-            // SAFETY: `wanted` is one writable `pollfd`.
-            while unsafe { syscall(nr::POLL, &[wanted.as_mut_ptr() as u64, 1, 10_000]) }
+            let (mut wanted, mut limit) = ([handle as u32, 1], [10_u64, 0]);
+            // SAFETY: `wanted` is one writable `pollfd`, and `limit` a writable `timespec`.
+            while unsafe { syscall(nr::PPOLL, &[wanted.as_mut_ptr() as u64, 1, limit.as_mut_ptr() as u64]) }
                 == squall_simulated_kernel::errno::EINTR
             {}
             // SAFETY: this function owns the descriptor.

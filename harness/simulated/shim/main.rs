@@ -2,18 +2,15 @@
 //! simulated kernel in shared memory.
 //!
 //! It runs on the program's only kernel thread, but on stacks of its own. All threads of the program share that kernel
-//! thread and are switched here. The FS register belongs to the program, so there is nothing thread-local, and the shim has
+//! thread and are switched here. The thread pointer belongs to the program, so there is nothing thread-local, and the shim has
 //! no writable data of its own.
 //!
 //! Exactly one thread of all simulated processes has the turn. Only that one touches the shared memory.
 #![no_std]
 #![cfg_attr(freestanding, no_main)]
-#![cfg(all(target_arch = "x86_64", target_os = "linux"))]
 
-mod cpuid;
-mod entry;
+mod arch;
 mod fault;
-mod frame;
 mod linux;
 mod patch;
 mod preempt;
@@ -25,11 +22,16 @@ mod turn;
 use squall_simulated_kernel::points::Before;
 use squall_simulated_kernel::{Ask, Call, Delivery, Program as _, STATE, Shared, Step, errno, numbers as nr};
 
-use frame::Frame;
+use arch::Frame;
 use linux::User;
 use turn::Turn;
 
 const SHARED: *mut Shared = STATE as *mut Shared;
+
+/// Whether an instruction belongs to the shim. The seccomp filter makes the same comparison.
+fn is_in_shim(pc: u64) -> bool {
+    pc >> 32 == STATE >> 32
+}
 
 /// Answers the system call that a program has made.
 ///
@@ -44,7 +46,7 @@ unsafe extern "C" fn system_call(frame: *mut Frame) {
     if turn.with(|k| k.enter(&call)) {
         switch::others(turn);
     }
-    let before = turn.with(|k| k.before_call(&call, [frame.rsp, frame.rbp], user));
+    let before = turn.with(|k| k.before_call(&call, frame.callers(), user));
     if before == Before::Held {
         switch::others(turn);
     }
@@ -78,7 +80,7 @@ unsafe fn complete(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fr
         let Some(result) = known.take().or_else(|| unsafe { answer(turn, user, call, frame) }) else {
             return;
         };
-        frame.rax = result as u64;
+        frame.set_result(result);
         record(turn, call, result);
         // A call that has met a bad address must not have its arguments read again.
         if result != errno::EFAULT && turn.with(|k| k.after_call(call, result, user)) {
@@ -89,12 +91,12 @@ unsafe fn complete(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fr
             // The first handler runs within the call; the rest come after it.
             let again = interrupted && delivery.restarts(call);
             // SAFETY: `frame` holds this thread's registers, and the program installed the handler.
-            unsafe { fault::deliver(turn, user, frame, &delivery, again.then_some(call.number)) };
+            unsafe { fault::deliver(turn, user, frame, &delivery, again.then_some(call)) };
             interrupted = false;
         }
         if !interrupted {
             if turn.with(|k| k.begins_stepping(call, result)) {
-                preempt::begin_stepping(frame);
+                arch::step::begin(frame);
             }
             return;
         }
@@ -133,7 +135,7 @@ unsafe fn answer(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fram
                 return Some(0);
             }
             // SAFETY: the kernel returns this step only for the program's own `clone`.
-            Step::Clone => return Some(unsafe { switch::clone(turn, user, frame) }),
+            Step::Clone => return Some(unsafe { switch::clone(turn, user, call, frame) }),
             // SAFETY: the kernel returns this step only for the program's own `fork`, `vfork` or `clone`.
             Step::Fork(flags) => return Some(unsafe { process::fork(turn, user, call, flags, frame) }),
             Step::Exec => {

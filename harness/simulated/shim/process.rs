@@ -2,23 +2,22 @@
 
 use squall_simulated_kernel::{Ask, Call, Program as _, numbers as nr};
 
-use crate::entry::shim_fork;
-use crate::frame::Frame;
+use crate::arch::{Frame, shim_fork, traps};
 use crate::linux::{User, syscall};
 use crate::switch::{harness, others, resumed};
 use crate::turn::Turn;
-use crate::{SHARED, cpuid, fault};
+use crate::{SHARED, fault};
 
 const STOP: u64 = 19;
 
 /// The process of a new thread. Others run meanwhile, so nothing else may be read before its turn comes.
 ///
 /// # Safety
-/// `frame` must be readable and hold the thread's index in `unused`.
+/// `frame` must be readable and hold the thread's index in `spare`.
 unsafe fn process_of(frame: *const Frame) -> usize {
-    // SAFETY: `unused` holds the thread's index, and a thread's process never changes, so there is no race.
+    // SAFETY: `spare` holds the thread's index, and a thread's process never changes, so there is no race.
     unsafe {
-        let thread = (*frame).unused as usize;
+        let thread = (*frame).spare as usize;
         usize::from((&raw const (*SHARED).kernel.threads[thread].process).read_volatile())
     }
 }
@@ -35,7 +34,7 @@ pub unsafe extern "C" fn boot(frame: *const Frame) {
         fault::prepare(process);
         Turn::first(process)
     };
-    cpuid::intercept(turn);
+    traps::intercept(turn);
     if size != size_of::<squall_simulated_kernel::Shared>() as u64 {
         panic!("internal error: the shim and the harness disagree about the size of the shared memory");
     }
@@ -56,13 +55,13 @@ pub unsafe fn fork(turn: &mut Turn, user: &mut User, call: &Call, flags: u64, fr
     let Some((process, new)) = turn.with(|k| k.fork(flags, child_id)) else {
         return turn.with(|k| k.no_room());
     };
-    let stack = if call.number == nr::CLONE && stack != 0 { stack } else { frame.rsp };
+    let stack = if call.number == nr::CLONE && stack != 0 { stack } else { frame.sp };
     // SAFETY: the new thread's stack in the shim is free, and large enough for its frame.
     let begin = unsafe {
         let top = (&raw mut (*SHARED).stacks[new]).add(1);
         turn.with(|k| k.threads[new].stack = top as u64);
         let begin = top.cast::<Frame>().sub(1);
-        begin.write(Frame { rax: 0, rsp: stack, unused: new as u64, ..*frame });
+        begin.write(frame.child(new, stack));
         begin
     };
     // SAFETY: the new process waits for its turn on a stack of its own.

@@ -2,12 +2,12 @@
 //! elsewhere they would collide with those of `std` and libc.
 #![cfg_attr(not(freestanding), allow(dead_code))]
 
-use core::arch::asm;
 use core::fmt::Write as _;
 use core::panic::PanicInfo;
 
 use squall_simulated_kernel::Ask;
 
+use crate::arch::memory;
 use crate::switch;
 use crate::turn::Turn;
 
@@ -35,11 +35,8 @@ fn panic(info: &PanicInfo<'_>) -> ! {
 /// `from` must be readable and `to` writable for `len` bytes. `to` must not start inside `from`.
 #[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memcpy(to: *mut u8, from: *const u8, len: usize) -> *mut u8 {
-    // SAFETY: both ranges are valid for `len` bytes, and the ABI keeps the direction flag clear.
-    unsafe {
-        asm!("rep movsb", inout("rdi") to => _, inout("rsi") from => _, inout("rcx") len => _,
-            options(nostack, preserves_flags));
-    }
+    // SAFETY: the conditions are the same.
+    unsafe { memory::copy_up(to, from, len) };
     to
 }
 
@@ -51,11 +48,8 @@ unsafe extern "C" fn memmove(to: *mut u8, from: *const u8, len: usize) -> *mut u
         // SAFETY: both ranges are valid for `len` bytes, and `to` does not start inside `from`.
         return unsafe { memcpy(to, from, len) };
     }
-    // SAFETY: both ranges are valid for `len` bytes. Copying backwards reads each byte before it is overwritten.
-    unsafe {
-        asm!("std", "rep movsb", "cld", inout("rdi") to.wrapping_add(len).wrapping_sub(1) => _,
-            inout("rsi") from.wrapping_add(len).wrapping_sub(1) => _, inout("rcx") len => _, options(nostack));
-    }
+    // SAFETY: both ranges are valid for `len` bytes, and `to` starts inside `from`.
+    unsafe { memory::copy_down(to, from, len) };
     to
 }
 
@@ -63,11 +57,8 @@ unsafe extern "C" fn memmove(to: *mut u8, from: *const u8, len: usize) -> *mut u
 /// `to` must be writable for `len` bytes.
 #[cfg_attr(freestanding, unsafe(no_mangle))]
 unsafe extern "C" fn memset(to: *mut u8, byte: i32, len: usize) -> *mut u8 {
-    // SAFETY: `to` is writable for `len` bytes, and the ABI keeps the direction flag clear.
-    unsafe {
-        asm!("rep stosb", inout("rdi") to => _, inout("rcx") len => _, in("al") byte as u8,
-            options(nostack, preserves_flags));
-    }
+    // SAFETY: the conditions are the same.
+    unsafe { memory::fill(to, byte as u8, len) };
     to
 }
 

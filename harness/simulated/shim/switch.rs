@@ -1,17 +1,12 @@
 //! Whose turn it is: changing threads and processes.
 
-use core::arch::asm;
-
-use squall_simulated_kernel::{Ask, Program as _, State};
+use squall_simulated_kernel::{Ask, Call, Program as _, State};
 
 use crate::SHARED;
-use crate::entry::{shim_child, shim_switch};
-use crate::frame::Frame;
+use crate::arch::entry::{first_stack, load_vectors, save_vectors, set_thread_pointer, thread_pointer};
+use crate::arch::{Frame, shim_switch};
 use crate::linux::User;
 use crate::turn::Turn;
-
-/// Vector state that threads keep: x87, SSE, AVX and AVX-512.
-pub const VECTORS: u32 = 0xe7;
 
 /// The running thread has the processor again.
 pub fn resumed(turn: &mut Turn) {
@@ -77,63 +72,34 @@ unsafe fn change(turn: &mut Turn, me: usize, next: usize) {
         unsafe {
             let mine = &raw mut (*SHARED).kernel.threads[me];
             save_vectors(me);
-            asm!("rdfsbase {}", out(reg)(*mine).fs);
+            (*mine).fs = thread_pointer();
             load_vectors(next);
-            asm!("wrfsbase {}", in(reg) fs);
+            set_thread_pointer(fs);
             shim_switch(&raw mut (*mine).saved, to);
         }
     }
     resumed(turn);
 }
 
-/// # Safety
-/// The calling thread must have the turn.
-unsafe fn save_vectors(thread: usize) {
-    // SAFETY: the area is large enough for these parts, and aligned.
-    unsafe {
-        let area = &raw mut (*SHARED).vectors[thread];
-        asm!("xsave64 [{}]", in(reg) area, in("eax") VECTORS, in("edx") 0);
-    }
-}
-
-/// # Safety
-/// The calling thread must have the turn.
-unsafe fn load_vectors(thread: usize) {
-    // SAFETY: the area was written by `save_vectors`, or is zero, which is the initial state.
-    unsafe {
-        let area = &raw const (*SHARED).vectors[thread];
-        asm!("xrstor64 [{}]", in(reg) area, in("eax") VECTORS, in("edx") 0,
-            out("xmm0") _, out("xmm1") _, out("xmm2") _, out("xmm3") _, out("xmm4") _, out("xmm5") _,
-            out("xmm6") _, out("xmm7") _, out("xmm8") _, out("xmm9") _, out("xmm10") _, out("xmm11") _,
-            out("xmm12") _, out("xmm13") _, out("xmm14") _, out("xmm15") _);
-    }
-}
-
 /// Makes the thread that `clone` asks for. It starts where its parent's call returns, with its own stack.
 ///
 /// # Safety
-/// `frame` must hold the registers of the running thread's system call.
-pub unsafe fn clone(turn: &mut Turn, user: &mut User, frame: &Frame) -> i64 {
+/// `call` and `frame` must be the running thread's system call and its registers.
+pub unsafe fn clone(turn: &mut Turn, user: &mut User, call: &Call, frame: &Frame) -> i64 {
     const SET_PARENT_TID: u64 = 0x10_0000;
     const SET_TLS: u64 = 0x8_0000;
-    let (flags, stack, parent_id, child_id, tls) = (frame.rdi, frame.rsi, frame.rdx, frame.r10, frame.r8);
+    let [flags, stack, parent_id, child_id, tls, _] = call.args;
     let Some(new) = turn.with(|k| k.clone_thread(flags, child_id)) else {
         return turn.with(|k| k.no_room());
     };
-    let mut fs = tls;
+    let fs = if flags & SET_TLS == 0 { thread_pointer() } else { tls };
     // SAFETY: the new thread's stack in the shim is free, and large enough for its frame and a few registers.
     let (top, saved) = unsafe {
         let top = (&raw mut (*SHARED).stacks[new]).add(1);
         let begin = top.cast::<Frame>().sub(1);
-        begin.write(Frame { rax: 0, rsp: stack, ..*frame });
-        // As `shim_switch` leaves a stack: six registers and where to return to.
-        let saved = begin.cast::<u64>().sub(7);
-        saved.add(6).write(shim_child as *const () as u64);
-        if flags & SET_TLS == 0 {
-            asm!("rdfsbase {}", out(reg) fs);
-        }
+        begin.write(frame.child(new, stack));
         save_vectors(new);
-        (top as u64, saved as u64)
+        (top as u64, first_stack(begin))
     };
     let id = turn.with(|k| {
         let thread = &mut k.threads[new];

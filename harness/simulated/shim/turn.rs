@@ -63,7 +63,7 @@ impl Turn {
     pub fn exit(&mut self, code: u64) -> ! {
         flag(0).store(1, SeqCst);
         // SAFETY: the flag is a mapped futex word. `shim_exit` only wakes its waiter and exits.
-        unsafe { crate::entry::shim_exit(code, flag(0).as_ptr()) }
+        unsafe { crate::arch::shim_exit(code, flag(0).as_ptr()) }
     }
 }
 

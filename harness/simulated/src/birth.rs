@@ -1,7 +1,6 @@
 //! How a program comes into a simulation: it is held before its first instruction, the shim and the shared memory are mapped
 //! into it, and it begins in the shim. Nothing is traced after that.
 
-#[cfg(target_arch = "x86_64")]
 mod enter;
 
 use std::fs::File;
@@ -21,7 +20,6 @@ use squall_simulated_kernel::{DESCRIPTORS, RESERVED, STACK_LIMIT};
 
 use crate::fence::{Fence, confine};
 use crate::memory::State;
-#[cfg(target_arch = "x86_64")]
 use enter::{enter, stopped};
 
 /// Files that every program inherits, under the numbers of [`RESERVED`]: shim, state, `/dev/null`, the run's folder, and the
@@ -151,15 +149,4 @@ pub(crate) fn end(programs: &[Pid]) {
     for program in programs {
         let _ = wait(*program);
     }
-}
-
-#[cfg(not(target_arch = "x86_64"))]
-fn stopped(_: Pid) -> io::Result<()> {
-    Ok(())
-}
-
-/// The shim knows the registers of x86-64 only.
-#[cfg(not(target_arch = "x86_64"))]
-fn enter(_: Pid, _: usize, _: &mut State, _: [u64; 2]) -> io::Result<()> {
-    Err(io::ErrorKind::Unsupported.into())
 }

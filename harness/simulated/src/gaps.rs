@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 use squall_simulated_kernel::address::HARNESS;
 use squall_simulated_kernel::{BEGIN, Kernel, Use, numbers};
 
+use crate::arch::{UNCONTROLLED, Uncontrolled};
+
 const FILE: &str = "unsupported.json";
 
 /// The gaps between a simulated run and Linux.
@@ -43,7 +45,7 @@ impl Gaps {
         Gaps {
             unsupported: texts(false),
             refused: texts(true),
-            hardware_random: kernel.cpuid.exposed,
+            hardware_random: kernel.cpuid.exposed && UNCONTROLLED == Uncontrolled::RandomNumbers,
             counted_spin: kernel.has_counted_spin(),
         }
     }

@@ -3,7 +3,7 @@
 pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
-pub use crate::run::{Differences, VISIT_OUTPUT, Visit, Visited, read_sequel};
+pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_sequel};
 pub use crate::snapshot::{Snapshots, UNFAITHFUL};
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
 pub use crate::witness::{Blocked, Cut, Held, LostReply, Testimony, WITNESS_FILE, Witnessed};
@@ -47,4 +47,9 @@ pub fn fix_listings(controls: &mut Controls, listings: Listings) {
 /// The programs and libraries of a run that could draw the processor's random numbers, because it could not hide them.
 pub fn hardware_random(inputs: &Inputs) -> &[String] {
     &inputs.hardware_random
+}
+
+/// The programs and libraries of a run that could read the real time from the processor's counter.
+pub fn real_counter(inputs: &Inputs) -> &[String] {
+    &inputs.real_counter
 }

@@ -6,9 +6,8 @@
 //! - [`within`] is how a simulated program starts others, on hosts of their own, and harms the links between them.
 //! - [`Simulated`] is the provider that does so for squall's engine, which is itself a simulated program: [`run()`] starts it.
 //! - [`calls`] keeps every system call, so that two runs can be compared.
-//!
-//! Only x86-64 has a shim. Elsewhere every simulation is refused.
 
+mod arch;
 mod backtrace;
 mod birth;
 pub mod calls;

@@ -11,7 +11,7 @@ use nix::sys::mman::{MapFlags, ProtFlags, mmap, munmap};
 pub(crate) use squall_simulated_kernel::STATE;
 use squall_simulated_kernel::Shared;
 
-/// The shim, as the build script has made it. Empty on machines for which there is none.
+/// The shim, as the build script has made it. Empty unless squall was built for the GNU C library.
 pub(crate) static SHIM: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/shim.bin"));
 
 /// A file in memory. Its name is seen in `/proc/self/maps`, so it is always the same.
@@ -24,6 +24,16 @@ pub(crate) fn shim() -> io::Result<File> {
     let mut shim = file(c"shim")?;
     shim.write_all(SHIM)?;
     Ok(shim)
+}
+
+/// Why there are no simulations here, if the addresses of the shim are beyond the end of the address space.
+pub(crate) fn lacks_addresses() -> Option<&'static str> {
+    // Linux puts the first thread's stack, which has these bytes, at that end.
+    // SAFETY: the call takes no pointers.
+    (unsafe { libc::getauxval(libc::AT_RANDOM) } < STATE).then_some(
+        "this kernel gives programs fewer than 47 bits of addresses; use one that was built with CONFIG_ARM64_VA_BITS_48, as \
+         those of Debian and Ubuntu are",
+    )
 }
 
 /// The state of a simulation, mapped here. Used only while the harness has the turn.

@@ -2,11 +2,11 @@
 
 mod debugger;
 mod differences;
-mod hardware_random;
 mod inputs;
 mod monitor;
 mod sequel;
 mod trace;
+mod uncontrolled;
 mod visit;
 
 use std::collections::BTreeSet;
@@ -23,6 +23,7 @@ use crate::simulation::{Kept, not_created, simulate_with};
 use crate::start::FOLDER;
 use crate::{Failed, Finished, Simulation, Start};
 pub use differences::Differences;
+pub use inputs::Machine;
 use monitor::Controls;
 pub(crate) use monitor::{Monitor, Past};
 pub(crate) use sequel::Sequel;

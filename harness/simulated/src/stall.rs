@@ -3,7 +3,8 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use squall_simulated_kernel::{Life, Shared, Stack, State};
+use squall_simulated_kernel::arch::{Frame, call_number};
+use squall_simulated_kernel::{Call, Life, Shared, Stack, State};
 
 use crate::gaps::{call_name, host_name};
 
@@ -34,23 +35,20 @@ pub(crate) fn waits(state: &Shared) -> String {
     out
 }
 
-/// The number and the first argument of the call whose registers the shim has saved at the top of a stack.
-pub(crate) fn saved_registers(stack: &Stack) -> [u64; 2] {
-    [0, 1].map(|place| saved(stack, place))
+/// The registers that the shim has saved at the top of a stack.
+pub(crate) fn saved_frame(stack: &Stack) -> Frame {
+    // SAFETY: a stack ends at an aligned address and is longer than a frame, which has only integers.
+    unsafe { std::ptr::from_ref(stack).add(1).cast::<Frame>().sub(1).read() }
 }
 
-/// Its rbp, rsp and rip.
-pub(crate) fn saved_frame(stack: &Stack) -> [u64; 3] {
-    [8, 14, 15].map(|place| saved(stack, place))
-}
-
-/// One of the last 16 words of the shim's `Frame`, which start with rax and rdi.
-fn saved(stack: &Stack, place: usize) -> u64 {
-    u64::from_le_bytes(stack.0[stack.0.len() - 16 * 8..].as_chunks::<8>().0[place])
+/// The reverse of [`saved_frame`].
+pub(crate) fn set_frame(stack: &mut Stack, frame: Frame) {
+    // SAFETY: a stack ends at an aligned address and is longer than a frame.
+    unsafe { std::ptr::from_mut(stack).add(1).cast::<Frame>().sub(1).write(frame) }
 }
 
 fn saved_call(stack: &Stack) -> String {
-    let [number, first] = saved_registers(stack);
+    let Call { number, args: [first, ..] } = saved_frame(stack).call();
     match first as i32 {
         small if first >> 32 == 0 && small < 0x10_0000 || first as i64 == i64::from(small) && small < 0 => {
             format!("{}({small})", call_name(number))
@@ -86,5 +84,6 @@ pub(crate) fn real_call(id: u32) -> String {
     text.split(' ')
         .next()
         .and_then(|number| number.parse().ok())
+        .map(call_number)
         .map_or_else(|| "a call".to_owned(), call_name)
 }

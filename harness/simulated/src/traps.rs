@@ -1,4 +1,4 @@
-//! Gives the harness's thread the same traps for `cpuid` and `rdtsc` as simulated programs have.
+//! Gives the harness's thread the same traps for `cpuid` and `rdtsc` as simulated programs have on x86-64.
 //!
 //! Linux reprograms the processor whenever it switches between threads whose traps differ. In a virtual machine that
 //! makes a round trip from a program to the harness five times as slow. The harness seldom uses either instruction; when
@@ -9,6 +9,8 @@ use std::marker::PhantomData;
 use std::sync::OnceLock;
 
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
+
+use crate::arch;
 
 thread_local! {
     static ARMED: Cell<bool> = const { Cell::new(false) };
@@ -39,7 +41,7 @@ impl Traps {
     /// Turns the traps on. Threads and processes that this thread starts would inherit them.
     pub fn arm(&self) {
         if self.handled && !ARMED.replace(true) {
-            set(true);
+            arch::set_traps(true);
         }
     }
 
@@ -58,23 +60,10 @@ impl Drop for Traps {
 fn disarm() -> bool {
     let armed = ARMED.replace(false);
     if armed {
-        set(false);
+        arch::set_traps(false);
     }
     armed
 }
-
-#[cfg(target_arch = "x86_64")]
-fn set(trap: bool) {
-    const ARCH_SET_CPUID: i64 = 0x1012;
-    // SAFETY: neither call takes a pointer. A processor without the trap refuses, as it does for programs.
-    unsafe {
-        libc::syscall(libc::SYS_arch_prctl, ARCH_SET_CPUID, i64::from(!trap));
-        libc::prctl(libc::PR_SET_TSC, if trap { libc::PR_TSC_SIGSEGV } else { libc::PR_TSC_ENABLE });
-    }
-}
-
-#[cfg(not(target_arch = "x86_64"))]
-fn set(_: bool) {}
 
 extern "C" fn on_fault(signal: i32, info: *mut libc::siginfo_t, context: *mut libc::c_void) {
     // A fault with another cause comes again at once, and is then passed on.
@@ -86,32 +75,5 @@ extern "C" fn on_fault(signal: i32, info: *mut libc::siginfo_t, context: *mut li
         Some(SigHandler::Handler(handler)) => handler(signal),
         // SAFETY: the default action ends the process when the fault comes again.
         _ => _ = unsafe { libc::signal(signal, libc::SIG_DFL) },
-    }
-}
-
-#[cfg(all(test, target_arch = "x86_64"))]
-mod tests {
-    use super::*;
-
-    fn traps_rdtsc() -> bool {
-        let mut mode = 0;
-        // SAFETY: the call writes one `int`.
-        unsafe { libc::prctl(libc::PR_GET_TSC, &raw mut mode) };
-        mode == libc::PR_TSC_SIGSEGV
-    }
-
-    #[test]
-    fn a_trapped_instruction_runs_again_without_the_trap() {
-        let traps = Traps::new();
-        for _ in 0..2 {
-            traps.arm();
-            assert!(traps_rdtsc());
-            // SAFETY: every x86-64 processor has the instruction.
-            assert!(unsafe { std::arch::x86_64::_rdtsc() } > 0);
-            assert!(!traps_rdtsc());
-        }
-        traps.arm();
-        drop(traps);
-        assert!(!traps_rdtsc());
     }
 }

@@ -14,7 +14,7 @@ use crate::backtrace::Symbols;
 use crate::disk::Loss;
 use crate::gaps::call_name;
 use crate::readable::text_of;
-use crate::stall::saved_registers;
+use crate::stall::saved_frame;
 
 /// Its name in a run's folder.
 pub const WITNESS_FILE: &str = "witness.json";
@@ -147,7 +147,7 @@ impl Witness {
             let blocked = Blocked {
                 host: process.host,
                 program: String::from_utf8_lossy(process.name.bytes()).into_owned(),
-                call: call_name(saved_registers(&state.stacks[place])[0]),
+                call: call_name(saved_frame(&state.stacks[place]).call().number),
                 peer: kernel.awaited_peer(place),
                 since: thread.since.saturating_sub(BEGIN),
                 until: kernel.now - BEGIN,

@@ -136,6 +136,7 @@ impl<'a> World<'a> {
     ) -> Result<World<'a>, Failed> {
         base.state.size = size_of::<squall_simulated_kernel::Shared>() as u64;
         base.state.kernel.begin(simulation.seed);
+        base.state.kernel.page_size = squall_arch::page_size();
         let path = simulation.dir.canonicalize().map_err(not_created)?.join("").into_os_string().into_vec();
         // Linux knows no longer ones, and the end is a zero.
         base.state.kernel.folder.iter_mut().zip(&path).for_each(|(to, byte)| *to = *byte);

@@ -176,7 +176,12 @@ impl Target for Etcd {
             argv.push(format!("--{flag}={value}").into());
         }
         argv.extend(self.options.flags.iter().map(OsString::from));
-        vec![Program::new("etcd", argv)]
+        let mut program = Program::new("etcd", argv);
+        // Before 3.5, etcd refuses to start on ARM without this.
+        if std::env::consts::ARCH == "aarch64" {
+            program.env.insert("ETCD_UNSUPPORTED_ARCH".into(), "arm64".into());
+        }
+        vec![program]
     }
 
     async fn ready(&self, node: usize, via: Via<'_>) -> Result<(), Error> {

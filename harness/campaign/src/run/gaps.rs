@@ -7,7 +7,7 @@ use squall_checkers::{Valid, Verdict};
 use squall_history::History;
 use squall_reports::Facts;
 use squall_reports::internal::MAY_NOT_REPEAT;
-use squall_simulated::internal::{Halt, hardware_random};
+use squall_simulated::internal::{Halt, hardware_random, real_counter};
 use squall_simulated::{Gaps, Inputs, Summary};
 
 const CHECK: &str = "simulation";
@@ -26,6 +26,9 @@ pub(super) struct Simulated {
     counted_spin: bool,
     /// The programs that could draw the processor's random numbers.
     hardware_random: Vec<String>,
+    /// The programs that could read the real time from the processor's counter.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    real_counter: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub halt: Option<Halt>,
 }
@@ -34,10 +37,19 @@ impl Simulated {
     /// Reads what the simulation that has just ended has left in `dir`.
     pub fn of(dir: &Path) -> Simulated {
         let Gaps { unsupported, refused, counted_spin, .. } = Gaps::of(dir);
-        let hardware_random =
-            Inputs::of(dir).map(|inputs| hardware_random(&inputs).to_vec()).unwrap_or_default();
+        let inputs = Inputs::of(dir).unwrap_or_default();
+        let (hardware_random, real_counter) =
+            (hardware_random(&inputs).to_vec(), real_counter(&inputs).to_vec());
         let hash = Summary::of(dir).map(|summary| summary.hash);
-        Simulated { hash, unsupported, refused, counted_spin, hardware_random, halt: Halt::of(dir) }
+        Simulated {
+            hash,
+            unsupported,
+            refused,
+            counted_spin,
+            hardware_random,
+            real_counter,
+            halt: Halt::of(dir),
+        }
     }
 
     /// The same for a stored run whose log does not say it. Older releases did not search the programs for the random
@@ -75,8 +87,14 @@ pub(super) fn apply(gaps: &Simulated, history: &History, verdicts: &mut Vec<Verd
             gaps.hardware_random.join(", ")
         )
     });
+    let timing = (!gaps.real_counter.is_empty()).then(|| {
+        format!(
+            "before Linux 6.12 the processor's counter tells the real time: {} may behave differently with the same seed",
+            gaps.real_counter.join(", ")
+        )
+    });
     let doubts: Vec<String> =
-        gaps.counted_spin.then(|| COUNTED_SPIN.to_owned()).into_iter().chain(drawing).collect();
+        gaps.counted_spin.then(|| COUNTED_SPIN.to_owned()).into_iter().chain(drawing).chain(timing).collect();
     own.warnings.extend(doubts.iter().cloned());
     if own.valid != Valid::Yes || !own.warnings.is_empty() {
         verdicts.push(own);

@@ -255,7 +255,15 @@ pub fn a_release_is_verified_and_a_build_is_cached() {
     github.write("action/Cargo.lock", "changed");
     assert_eq!(github.job(0, json!({})), "compiling\nbuilt squall\n");
 
+    let uname = |machine: &str| format!("#!/bin/sh\n[ $1 = -m ] && echo {machine} || echo Linux {machine}");
     github.action_ref = "v1.2.3";
+    github.write("bin/uname", &uname("aarch64"));
+    github.write(
+        "bin/gh",
+        &gh.replace("> squall;", "> $7;").replace("sum squall", "sum $7").replace("released", "ARM"),
+    );
+    assert_eq!(github.job(0, json!({})), "ARM squall\n");
+    github.write("bin/uname", &uname("x86_64"));
     github.write("bin/gh", &gh);
     assert_eq!(github.job(0, json!({})), "released squall\n");
     github.write("bin/gh", &format!("{gh}; echo damaged >> squall"));

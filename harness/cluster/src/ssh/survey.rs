@@ -83,7 +83,10 @@ impl Survey {
         let ours = std::env::consts::ARCH;
         if self.arch != ours {
             let theirs = &self.arch;
-            return refused(format!("{address} is an {theirs} machine, and this squall is built for {ours}"));
+            return refused(format!(
+                "{address} is an {theirs} machine, and this squall is built for {ours}. It copies itself to each host, so run \
+                 it on an {theirs} machine, or use hosts with {ours}"
+            ));
         }
         match self.missing.first() {
             None => Ok(()),

@@ -12,7 +12,7 @@
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 
-use libc::user_regs_struct;
+use squall_arch::{Registers, SYSCALL};
 
 use super::descriptors;
 use super::layout::PAGE_BYTES;
@@ -56,9 +56,6 @@ pub(super) fn give_clock(tracee: Tracee, page: BorrowedFd<'_>) -> Result<(), Ref
     tracee.write(auxiliary.value_at, &copy.to_le_bytes()).map_err(failed("pointing it to its clock"))?;
     calls.finish()
 }
-
-/// The code segment of 64-bit user programs in Linux; 32-bit ones have another.
-const USER_CODE_SEGMENT_64: u64 = 0x33;
 
 /// Maps the copy and the page, and returns the copy's address.
 fn install(calls: &mut Calls, vdso: &Vdso, page: BorrowedFd<'_>) -> Result<u64, Refused> {
@@ -153,7 +150,7 @@ pub(super) struct Calls {
     tracee: Tracee,
     instruction: u64,
     /// Its registers as they were, which each call starts from.
-    registers: user_regs_struct,
+    registers: Registers,
 }
 
 impl Calls {
@@ -163,40 +160,35 @@ impl Calls {
     }
 
     fn with_vdso(tracee: Tracee) -> Result<(Calls, VdsoEntry, Vdso), Refused> {
-        let registers = tracee.registers().map_err(failed("reading its registers"))?;
-        if registers.cs != USER_CODE_SEGMENT_64 {
-            return Err(Refused::NotNative);
-        }
-        let auxiliary = find_vdso_entry(tracee, registers.rsp)?;
+        let registers = Registers::of(tracee.0).map_err(|error| match error.kind() {
+            io::ErrorKind::Unsupported => Refused::NotNative,
+            _ => failed("reading its registers")(error),
+        })?;
+        let auxiliary = find_vdso_entry(tracee, registers.sp())?;
         let vdso = read_vdso(tracee, auxiliary.value)?;
         Ok((Calls { tracee, instruction: vdso.syscall_instruction()?, registers }, auxiliary, vdso))
     }
 
     /// Puts the program back where it stood.
     pub fn finish(self) -> Result<(), Refused> {
-        self.tracee.set_registers(&self.registers).map_err(failed("restoring its registers"))
+        self.registers.store(self.tracee.0).map_err(failed("restoring its registers"))
     }
 
     /// Runs one call to its end, which is the trap that follows it. A stop of another kind may come between the
     /// call and its trap: a trap left pending there would kill the program once it is let go.
     pub fn call(&mut self, what: &'static str, number: i64, arguments: [u64; 6]) -> Result<u64, Refused> {
-        let mut registers = self.registers;
-        registers.rip = self.instruction;
-        registers.rax = number as u64;
-        // No system call is under way, so there is nothing that the kernel might restart.
-        registers.orig_rax = u64::MAX;
-        [registers.rdi, registers.rsi, registers.rdx, registers.r10, registers.r8, registers.r9] = arguments;
-        self.tracee.set_registers(&registers).map_err(failed(what))?;
+        let registers = self.registers.at(self.instruction, self.registers.sp()).calling(number, arguments);
+        registers.store(self.tracee.0).map_err(failed(what))?;
         let mut returned = None;
         loop {
             self.tracee.step().map_err(failed(what))?;
             let trapped = self.wait_for_stop(what)?;
             if returned.is_none() {
-                let now = self.tracee.registers().map_err(failed(what))?;
-                returned = (now.rip == self.instruction + 2).then_some(now.rax);
+                let now = Registers::of(self.tracee.0).map_err(failed(what))?;
+                returned = (now.pc() == self.instruction + SYSCALL.len() as u64).then_some(now);
             }
             if let (true, Some(returned)) = (trapped, returned) {
-                return result_of(returned).map_err(failed(what));
+                return returned.result().map_err(failed(what));
             }
         }
     }
@@ -216,14 +208,6 @@ impl Calls {
                 stop => return Ok(stop == Stop::Signal(libc::SIGTRAP)),
             }
         }
-    }
-}
-
-/// The kernel's way of returning errors: the last page of numbers.
-fn result_of(returned: u64) -> io::Result<u64> {
-    match returned as i64 {
-        error @ -4095..=-1 => Err(io::Error::from_raw_os_error(-error as i32)),
-        _ => Ok(returned),
     }
 }
 

@@ -1,6 +1,6 @@
 //! Starting a program with the clock of its node.
 //!
-//! This is the interface, the same on all architectures; `start.rs` does it where it can be done.
+//! This is the interface; `start.rs` does it.
 
 use std::ffi::{CStr, CString};
 use std::io;
@@ -64,10 +64,7 @@ pub enum LaunchError {
 
 /// Whether this machine can give programs a clock; if not, the error says what that needs.
 pub fn supported() -> Result<(), LaunchError> {
-    #[cfg(target_arch = "x86_64")]
-    return super::start::supported().map_err(LaunchError::Unsupported);
-    #[cfg(not(target_arch = "x86_64"))]
-    Err(LaunchError::Unsupported("an x86-64 machine: other architectures are not supported yet"))
+    super::start::supported().map_err(LaunchError::Unsupported)
 }
 
 /// Becomes a program that reads the clock of its node, as does everything that it starts. Returns only if
@@ -96,21 +93,15 @@ pub(crate) fn start_supervisor(
     report: Option<BorrowedFd<'_>>,
 ) -> Result<OwnedFd, LaunchError> {
     supported()?;
-    #[cfg(target_arch = "x86_64")]
-    return super::start::start_supervisor(page, report);
-    #[cfg(not(target_arch = "x86_64"))]
-    unreachable!("`supported` refuses {page:?} and {report:?} on this architecture")
+    super::start::start_supervisor(page, report)
 }
 
 pub(crate) fn exec_supervised(launch: &Supervised<'_>) -> LaunchError {
     if let Err(error) = supported() {
         return error;
     }
-    #[cfg(target_arch = "x86_64")]
     match super::start::start(launch) {
         Ok(never) => match never {},
         Err(error) => error,
     }
-    #[cfg(not(target_arch = "x86_64"))]
-    unreachable!("`supported` refuses launch {launch:?} on this architecture")
 }

@@ -14,30 +14,21 @@
 //! wait), raw system calls, timers that the kernel runs on the wall clock. `docs/faults/clock.md` lists these
 //! escapes.
 
+mod arch;
 pub mod bench;
 mod child;
+mod descriptors;
+mod inject;
 mod launch;
 mod layout;
 mod mapping;
 mod page;
-
-#[cfg(target_arch = "x86_64")]
-mod descriptors;
-#[cfg(target_arch = "x86_64")]
-mod inject;
-#[cfg(target_arch = "x86_64")]
 mod seccomp;
-#[cfg(target_arch = "x86_64")]
 mod start;
-#[cfg(target_arch = "x86_64")]
 mod stub;
-#[cfg(target_arch = "x86_64")]
 mod supervisor;
-#[cfg(target_arch = "x86_64")]
 mod tracee;
-#[cfg(target_arch = "x86_64")]
 mod users;
-#[cfg(target_arch = "x86_64")]
 mod vdso;
 
 pub use child::{run_if_asked, with_clock};

@@ -8,7 +8,8 @@ use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd};
 
 use libc::{c_ulong, pid_t, seccomp_notif, seccomp_notif_resp, sock_filter, sock_fprog};
 
-use super::users::{ANNOUNCED, IGNORED};
+use super::arch::EXECS;
+use super::users::{ANNOUNCED, ignored};
 
 /// Puts the calling thread, and all it starts from now on, under a filter, and returns the filter's listener.
 /// Only for processes with one thread. With `users`, the filter also has the calls of [`super::users`].
@@ -57,12 +58,6 @@ fn install(flags: c_ulong, users: bool) -> io::Result<OwnedFd> {
     Ok(unsafe { OwnedFd::from_raw_fd(fd as i32) })
 }
 
-/// Calls that replace a program, by architecture: (audit architecture, `execve`, `execveat`). A 64-bit process
-/// may also use the 32-bit table; such programs are announced too, and then refused.
-const EXECS: [(u32, [u32; 2]); 2] = [(0xc000_003e, [59, 322]), (0x4000_0003, [11, 358])];
-/// The x32 table of x86-64: numbers with this bit.
-const X32_EXECS: [u32; 2] = [0x4000_0000 + 520, 0x4000_0000 + 545];
-
 fn filter(users: bool) -> Vec<sock_filter> {
     const LOAD: u16 = (libc::BPF_LD | libc::BPF_W | libc::BPF_ABS) as u16;
     const EQUAL: u16 = (libc::BPF_JMP | libc::BPF_JEQ | libc::BPF_K) as u16;
@@ -75,11 +70,10 @@ fn filter(users: bool) -> Vec<sock_filter> {
     let mut program = Vec::new();
     for (architecture, numbers) in EXECS {
         let native = architecture == EXECS[0].0;
-        let execs = numbers.into_iter().chain(X32_EXECS.into_iter().filter(|_| native));
-        let mut numbers: Vec<_> = execs.map(|number| (number, announce)).collect();
+        let mut numbers: Vec<_> = numbers.iter().map(|number| (*number, announce)).collect();
         if users && native {
             numbers.extend(ANNOUNCED.map(|number| (number as u32, announce)));
-            numbers.extend(IGNORED.map(|number| (number as u32, succeed)));
+            numbers.extend(ignored().map(|number| (number as u32, succeed)));
         }
         // Each number is a comparison and a return, before and after them a load and an allowing return.
         let block = numbers.len() as u8 * 2 + 2;

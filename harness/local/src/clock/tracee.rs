@@ -4,9 +4,8 @@
 //! run on half patched if its supervisor dies.
 
 use std::io;
-use std::mem::MaybeUninit;
 
-use libc::{c_int, c_long, c_uint, c_void, pid_t, user_regs_struct};
+use libc::{c_int, c_long, c_uint, c_void, pid_t};
 
 /// A thread that this thread traces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,20 +62,8 @@ impl Tracee {
         self.request(libc::PTRACE_DETACH, 0, 0)
     }
 
-    pub fn registers(self) -> io::Result<user_regs_struct> {
-        let mut registers = MaybeUninit::<user_regs_struct>::zeroed();
-        self.request(libc::PTRACE_GETREGS, 0, registers.as_mut_ptr() as u64)?;
-        // SAFETY: zeroed above and filled by the kernel; a struct of integers.
-        Ok(unsafe { registers.assume_init() })
-    }
-
-    pub fn set_registers(self, registers: &user_regs_struct) -> io::Result<()> {
-        self.request(libc::PTRACE_SETREGS, 0, std::ptr::from_ref(registers) as u64)
-    }
-
     fn request(self, request: c_uint, address: u64, data: u64) -> io::Result<()> {
-        // SAFETY: no request used in this module lets the kernel write anywhere but through `data`, which is
-        // then a pointer to a live variable of the size that the request wants.
+        // SAFETY: no request used in this module takes a pointer.
         let answer: c_long =
             unsafe { libc::ptrace(request, self.0, address as *mut c_void, data as *mut c_void) };
         if answer < 0 { Err(io::Error::last_os_error()) } else { Ok(()) }

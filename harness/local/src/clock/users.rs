@@ -26,13 +26,15 @@ pub(super) const ANNOUNCED: [i64; 6] = [
     libc::SYS_setregid,
     libc::SYS_setresgid,
 ];
-/// The calls that succeed without effect.
-pub(super) const IGNORED: [i64; 5] =
-    [libc::SYS_chown, libc::SYS_fchown, libc::SYS_lchown, libc::SYS_fchownat, libc::SYS_setgroups];
 /// An argument that leaves an id as it is.
 const KEEP: u32 = u32::MAX;
 /// With more entries, those of processes that have ended are removed.
 const REMEMBERED: usize = 1024;
+
+/// The calls that succeed without effect.
+pub(super) fn ignored() -> impl Iterator<Item = i64> {
+    super::arch::CHOWNS.iter().copied().chain([libc::SYS_setgroups])
+}
 
 /// A process id and a start time, which together are never reused.
 type Process = (pid_t, u64);

@@ -5,6 +5,9 @@
 //! code or to the original function. C libraries and Go add the image's address to a symbol's value modulo
 //! 2^64, so values may lead anywhere.
 
+use squall_arch::{SYSCALL, SYSCALL_ALIGNMENT};
+
+use super::arch::{TIME_FUNCTIONS, VDSO_PREFIX};
 use super::stub::{self, Literals};
 
 const PT_LOAD: u32 = 1;
@@ -63,10 +66,11 @@ impl Vdso {
         Ok(Vdso { image, address, bias, functions })
     }
 
-    /// The address of a system call instruction. Any two such bytes will do: the whole image is executable.
+    /// The address of a system call instruction. Any such bytes will do: the whole image is executable.
     pub fn syscall_instruction(&self) -> Result<u64, BadVdso> {
-        let at = self.image.windows(2).position(|bytes| bytes == [0x0f, 0x05]);
-        at.map(|at| self.address + at as u64).ok_or(BadVdso::NoSyscall)
+        let at =
+            self.image.windows(SYSCALL.len()).step_by(SYSCALL_ALIGNMENT).position(|bytes| bytes == SYSCALL);
+        at.map(|at| self.address + (at * SYSCALL_ALIGNMENT) as u64).ok_or(BadVdso::NoSyscall)
     }
 
     /// Bytes that [`Vdso::skewed`] will have.
@@ -81,7 +85,7 @@ impl Vdso {
             real_gettimeofday: self.real("gettimeofday")?,
             page,
         };
-        self.real("time")?;
+        TIME_FUNCTIONS.iter().try_for_each(|name| self.real(name).map(drop))?;
         let code = at + self.image.len() as u64;
         let mut copy = self.image.clone();
         for function in &self.functions {
@@ -104,13 +108,13 @@ impl Vdso {
     }
 }
 
-/// Each function has two names, with and without this prefix.
+/// A function may have two names, with and without the prefix.
 fn plain(name: &str) -> &str {
-    name.strip_prefix("__vdso_").unwrap_or(name)
+    name.strip_prefix(VDSO_PREFIX).unwrap_or(name)
 }
 
 fn replacement(name: &str) -> Option<u64> {
-    stub::TIME_FUNCTIONS.iter().find(|(function, _)| *function == plain(name)).map(|(_, offset)| *offset)
+    stub::replacement(TIME_FUNCTIONS.iter().find(|function| **function == plain(name))?)
 }
 
 struct LoadSegment {
@@ -225,7 +229,7 @@ mod tests {
         assert_eq!(copy.len(), vdso.skewed_length());
         let bias = vdso.bias;
         let parsed = functions(&copy, bias).unwrap();
-        assert!(parsed.len() >= 6, "{parsed:?}");
+        assert!(parsed.len() > TIME_FUNCTIONS.len(), "{parsed:?}");
         for (function, original) in parsed.iter().zip(&vdso.functions) {
             let leads_to = at.wrapping_add(function.value).wrapping_sub(bias);
             let ours = at + vdso.image.len() as u64..at + copy.len() as u64;
@@ -241,13 +245,10 @@ mod tests {
         assert_eq!(Vdso::parse(vec![0; 4096], 0).unwrap_err(), BadVdso::Malformed("header"));
         let (image, address) = own();
         assert!(Vdso::parse(image[..400].to_vec(), address).is_err());
-        let mut nameless = image;
-        // Whether `time` is the end of `__vdso_time` in the string table or stands by itself depends on the linker.
-        while let Some(at) = nameless.windows(6).position(|bytes| bytes == b"_time\0" || bytes == b"\0time\0")
-        {
-            nameless[at + 1] = b'?';
+        for function in TIME_FUNCTIONS {
+            let mut vdso = Vdso::parse(image.clone(), address).unwrap();
+            vdso.functions.retain(|it| plain(&it.name) != *function);
+            assert_eq!(vdso.skewed(0, 0).err(), Some(BadVdso::NoFunction(function)));
         }
-        let vdso = Vdso::parse(nameless, address).unwrap();
-        assert_eq!(vdso.skewed(0, 0).err(), Some(BadVdso::NoFunction("time")));
     }
 }

@@ -273,7 +273,8 @@ fn reports() {
     assert_eq!((said.as_str(), output.status.code()), ("", Some(0)));
     // A program that waits for its input has long been reported when it ends.
     let (mut reader, writer) = std::io::pipe().expect("a pipe");
-    let mut guest = Guest::of(command(&clock, Some(writer.as_raw_fd()), "-", &[&guest(), "guest-read"]));
+    let mut guest =
+        Guest::of(command(&clock, Some(writer.as_raw_fd()), "-", &[guest().as_str(), "guest-read"]));
     drop(writer);
     let mut said = String::new();
     reader.read_to_string(&mut said).expect("text");

@@ -38,7 +38,7 @@ struct Case {
 
 fn test(case: Case) -> Test {
     Test::new(case.name, case.test).needs(move || {
-        let lacks = if cfg!(target_arch = "x86_64") { (case.lacks)() } else { Some("x86-64".into()) };
+        let lacks = (case.lacks)();
         lacks.map(|what| format!("this machine lacks {what}"))
     })
 }

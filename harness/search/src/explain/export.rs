@@ -167,11 +167,12 @@ fn report(story: &Story, campaign: &str, missing: &[String], changed: &[String])
     let _ = write!(
         out,
         "\n## Reproduce\n\nThe run is simulated by squall {}: the real programs run unmodified, in virtual time. With the same \
-         programs installed, on Linux for x86-64:\n\n    squall run {CAMPAIGN}\n\nIt prints `INVALID (as expected)` if the failure \
+         programs installed, on Linux for {}:\n\n    squall run {CAMPAIGN}\n\nIt prints `INVALID (as expected)` if the failure \
          comes again. Another build of a program or library can change the timing; then try further seeds with \
          `--repeat 20`. The campaign is:\n\n{}\n`report.html` has every operation, `logs` the nodes' logs, and `inputs.json` the \
          digests of all programs and libraries.\n",
         env!("CARGO_PKG_VERSION"),
+        squall_simulated::internal::Machine::here(),
         block(campaign)
     );
     if campaign.contains("<secret ") {

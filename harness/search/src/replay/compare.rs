@@ -4,7 +4,7 @@ use std::path::Path;
 
 use squall_campaign::internal::description_changes;
 use squall_reports::text::inert;
-use squall_simulated::internal::{Differences, Listings, hardware_random};
+use squall_simulated::internal::{Differences, Listings, Machine, hardware_random, real_counter};
 use squall_simulated::{Gaps, Inputs, Summary, calls};
 
 /// How many differences are named.
@@ -23,6 +23,8 @@ pub(super) struct Comparison {
     pub other_test: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
+    /// Why no run on this machine can be the stored one.
+    pub other_machine: Option<String>,
     differences: Differences,
     /// What else may make the runs differ, as clauses.
     suspects: Vec<String>,
@@ -54,6 +56,7 @@ impl Comparison {
                 .as_ref()
                 .map(|(before, now)| Differences::between(before, now))
                 .unwrap_or_default(),
+            other_machine: other_machine(stored),
             suspects: suspects([stored, again]),
             other_squall: inputs.is_some_and(|(before, now)| before.squall != now.squall),
         })
@@ -68,12 +71,19 @@ impl Comparison {
     /// them, and the entries for people.
     pub fn only_listings(&self) -> Option<(&Listings, String)> {
         let Differences { programs, entries, listings, .. } = &self.differences;
-        let is_explained = self.same || self.has_changes() || self.other_squall || !programs.is_empty();
+        let is_explained = self.same
+            || self.has_changes()
+            || self.other_squall
+            || self.other_machine.is_some()
+            || !programs.is_empty();
         (!is_explained && !listings.is_empty()).then(|| (listings, named(entries)))
     }
 
     /// What has changed since the stored run, or else why it could not be repeated. None if there is nothing to explain.
     pub fn cause(&self) -> Option<String> {
+        if let Some(machines) = &self.other_machine {
+            return Some(format!("the stored run cannot be repeated exactly: {machines}"));
+        }
         let Some(mut changes) = self.changes.clone() else {
             let text = "the stored run cannot be repeated exactly: an older squall made it, which recorded no digests of \
                         its programs";
@@ -104,6 +114,12 @@ impl Comparison {
     }
 }
 
+/// Instructions and addresses decide where threads are preempted, and programs make other calls on another processor.
+fn other_machine(stored: &Path) -> Option<String> {
+    let (before, now) = (Machine::of(stored), Machine::here());
+    (before != now).then(|| format!("it was made on {before}, and this machine is {now}"))
+}
+
 fn changes(keys: &[String], (before, now): &(Inputs, Inputs)) -> Vec<String> {
     let described =
         (!keys.is_empty()).then(|| format!("the description has changed in `{}`", keys.join("`, `")));
@@ -112,6 +128,9 @@ fn changes(keys: &[String], (before, now): &(Inputs, Inputs)) -> Vec<String> {
 
 /// What has changed between a stored run and a repetition of it or of its beginning, for people.
 pub(crate) fn changes_since(stored: &Path, again: &Path) -> Option<String> {
+    if let Some(machines) = other_machine(stored) {
+        return Some(machines);
+    }
     let all = changes(&description_changes(stored, again), &Inputs::of(stored).zip(Inputs::of(again))?);
     (!all.is_empty()).then(|| named(&all))
 }
@@ -123,8 +142,14 @@ fn suspects(runs: [&Path; 2]) -> Vec<String> {
         inputs.iter().map(hardware_random).find(|programs| !programs.is_empty()).unwrap_or_default();
     let drawing =
         drawing.iter().map(|program| format!("{program} can draw the processor's random numbers (RDRAND)"));
+    let timing = inputs.iter().map(real_counter).find(|programs| !programs.is_empty()).unwrap_or_default();
+    let timing =
+        timing.iter().map(|program| format!("{program} can read the real time from the processor's counter"));
     let has_spun = runs.into_iter().any(|run| Gaps::of(run).counted_spin);
-    drawing.chain(has_spun.then(|| "a thread counted the rounds of a busy loop".to_owned())).collect()
+    drawing
+        .chain(timing)
+        .chain(has_spun.then(|| "a thread counted the rounds of a busy loop".to_owned()))
+        .collect()
 }
 
 /// The first of these clauses, as a list.

@@ -144,6 +144,10 @@ impl Replay<'_> {
             Some(
                 "the description's `test` has changed, and may only check less. Verify the fix with the test that failed",
             )
+        } else if self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some()) {
+            Some(
+                "it was found on another kind of machine. Verify the fix there, or hunt for the failure here first",
+            )
         } else if untested.is_some() {
             untested.as_deref()
         } else if !changed {

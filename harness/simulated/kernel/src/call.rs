@@ -86,7 +86,7 @@ impl Kernel {
             nr::ARCH_PRCTL => self.arch_prctl(call, program),
             nr::PERSONALITY => self.personality(a as u32),
             nr::MEMBARRIER => options::membarrier(a as u32),
-            nr::MINCORE => options::mincore(call, program),
+            nr::MINCORE => options::mincore(call, self.page_size, program),
             nr::BRK => program.native(call),
             nr::GETRANDOM => self.fill(a, b, program),
 

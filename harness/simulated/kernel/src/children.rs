@@ -198,10 +198,9 @@ impl Kernel {
         let [descriptor, signal, info, flags, ..] = args;
         let Some((id, _)) = self.process_of_descriptor(descriptor) else {
             const GET_FLAGS: u64 = 3;
-            const DIRECTORY: i64 = 0o200_000;
             let opened =
                 program.native(&Call { number: nr::FCNTL, args: [descriptor, GET_FLAGS, 0, 0, 0, 0] });
-            return Step::Done(match opened >= 0 && opened & DIRECTORY != 0 {
+            return Step::Done(match opened >= 0 && opened as u64 & crate::arch::O_DIRECTORY != 0 {
                 true => self.unsupported(nr::PIDFD_SEND_SIGNAL, "a folder of /proc as the descriptor"),
                 false => errno::EBADF,
             });

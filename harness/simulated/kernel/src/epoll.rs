@@ -1,5 +1,6 @@
 //! epoll. As in Linux, a change of a file queues the items that watch it, and `epoll_wait` looks only at queued items.
 
+use crate::arch::EPOLL_DATA;
 use crate::file::ready::{ERR, HUP, IN, OUT};
 use crate::file::{CLOEXEC, Kind, Slots, has_unknown, wrong_kind};
 use crate::queue::Linked;
@@ -149,7 +150,7 @@ impl Kernel {
         let [epoll, operation, descriptor, event, ..] = args;
         let (operation, instance, file) = (operation as u32, self.file(epoll), self.file(descriptor));
         let (events, data) =
-            if operation == DELETE { (0, 0) } else { (program.u32(event), program.u64(event + 4)) };
+            if operation == DELETE { (0, 0) } else { (program.u32(event), program.u64(event + EPOLL_DATA)) };
         if file == 0 {
             // Files on disk cannot be watched on Linux either.
             return wrong_kind(epoll, wrong_kind(descriptor, errno::EPERM, program), program);
@@ -210,9 +211,9 @@ impl Kernel {
             let events = self.item_events(slot);
             let all = &mut self.tables.items.all;
             if events != 0 {
-                // The structure is packed into 12 bytes.
-                program.put_u32(to + 12 * count, &[events]);
-                program.put_u64(to + 12 * count + 4, &[all[slot].data]);
+                let event = to + (EPOLL_DATA + 8) * count;
+                program.put_u32(event, &[events]);
+                program.put_u64(event + EPOLL_DATA, &[all[slot].data]);
                 count += 1;
             }
             self.files[instance].queue.pop(all);

@@ -10,6 +10,7 @@ const ALL: u32 = u32::MAX;
 const REALTIME: u64 = 256;
 /// The futex is not shared with other processes.
 const PRIVATE: u64 = 128;
+/// The smallest size of a page, which divides all others.
 const PAGE: u64 = 4096;
 
 impl Kernel {

@@ -117,6 +117,9 @@ pub struct Kernel {
     pub uses: crate::Uses,
     /// What `cpuid` answers.
     pub cpuid: crate::Cpuid,
+    /// The size of the machine's pages.
+    #[doc(hidden)]
+    pub page_size: u64,
     pub(crate) alarms: [Alarm; ALARMS],
     pub(crate) semaphores: Semaphores,
     /// The highest place that a process has had.
@@ -173,6 +176,7 @@ impl Kernel {
         current: 0,
         uses: crate::Uses::NONE,
         cpuid: crate::Cpuid::EMPTY,
+        page_size: 0,
         alarms: [Alarm::FREE; ALARMS],
         semaphores: Semaphores::NONE,
         last_place: 0,
@@ -204,7 +208,7 @@ impl Kernel {
 
     /// Makes zeroed memory the beginning of the simulation of this seed.
     pub fn begin(&mut self, seed: u64) {
-        self.now = BEGIN;
+        (self.now, self.page_size) = (BEGIN, 4096);
         self.streams.seed(seed);
         self.processes[0].life = Life::Alive;
     }

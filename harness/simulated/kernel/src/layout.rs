@@ -7,6 +7,7 @@ use crate::{Call, Shared, numbers as nr};
 pub const CODE: u64 = 0x5500_0000_0000;
 /// Where the shared memory lies.
 pub const STATE: u64 = CODE + 0x10_0000;
+const START: u64 = CODE - crate::arch::BELOW_CODE;
 const END: u64 = STATE + size_of::<Shared>() as u64;
 
 /// `MAP_FIXED` and `MREMAP_FIXED`.
@@ -14,7 +15,7 @@ const MAP_FIXED: u64 = 0x10;
 const REMAP_FIXED: u64 = 2;
 
 fn overlaps(address: u64, len: u64) -> bool {
-    len > 0 && address < END && address.saturating_add(len) > CODE
+    len > 0 && address < END && address.saturating_add(len) > START
 }
 
 /// Whether a call would replace, remove or change the simulator's memory.
@@ -35,8 +36,8 @@ mod tests {
     #[test]
     fn only_calls_that_reach_into_the_simulator_damage_it() {
         let damages = |number, args| is_damaged_by(&Call { number, args });
-        assert!(damages(nr::MMAP, [CODE - 4096, 4097, 3, MAP_FIXED, 0, 0]));
-        assert!(!damages(nr::MMAP, [CODE - 4096, 4096, 3, MAP_FIXED, 0, 0]));
+        assert!(damages(nr::MMAP, [START - 4096, 4097, 3, MAP_FIXED, 0, 0]));
+        assert!(!damages(nr::MMAP, [START - 4096, 4096, 3, MAP_FIXED, 0, 0]));
         assert!(!damages(nr::MMAP, [STATE, 4096, 3, 0, 0, 0]), "Linux takes a hint elsewhere");
         assert!(damages(nr::MUNMAP, [4096, u64::MAX, 0, 0, 0, 0]));
         assert!(

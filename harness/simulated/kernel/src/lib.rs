@@ -13,6 +13,8 @@ extern crate std;
 
 pub mod address;
 mod alarms;
+#[doc(hidden)]
+pub mod arch;
 mod bits;
 mod call;
 mod children;

@@ -1,4 +1,4 @@
-//! Linux' system calls on x86-64, by number and name.
+//! Linux' system calls by name, with their numbers on x86-64. Those of other processors are translated to these.
 
 macro_rules! numbers {
     ($($name:ident = $number:literal,)*) => {

@@ -81,10 +81,10 @@ pub(crate) fn membarrier(command: u32) -> i64 {
 }
 
 /// Reports every mapped page as resident: the machine's page cache differs from run to run.
-pub(crate) fn mincore<P: Program>(call: &Call, program: &mut P) -> i64 {
+pub(crate) fn mincore<P: Program>(call: &Call, page_size: u64, program: &mut P) -> i64 {
     let result = program.native(call);
     if result == 0 {
-        (0..call.args[1].div_ceil(4096)).for_each(|page| program.write(call.args[2] + page, &[1]));
+        (0..call.args[1].div_ceil(page_size)).for_each(|page| program.write(call.args[2] + page, &[1]));
     }
     result
 }

@@ -2,7 +2,6 @@
 //!
 //! By default threads switch at input and output. `modes` has the adversarial schedules of the fault `threads`.
 
-mod decode;
 mod modes;
 mod progress;
 mod spin;

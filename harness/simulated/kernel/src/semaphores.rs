@@ -1,5 +1,6 @@
 //! System V semaphores. Each host has its own keys.
 
+use crate::arch::SEMAPHORE_WORDS;
 use crate::thread::{State, Wait, Woken};
 use crate::{Call, Kernel, Program, Step, THREADS, errno, numbers as nr};
 
@@ -166,9 +167,10 @@ impl Kernel {
             }
             1 => s.mode = program.u32(value + 20) & 0o777,
             2 => {
-                program.put_u64(value, &[0; 13]);
+                program.put_u64(value, &[0; SEMAPHORE_WORDS]);
                 program.put_u32(value, &[s.key, user, group, user, group, s.mode]);
-                program.put_u64(value + 48, &[s.operated, 0, 0, 0, s.len.into()]);
+                program.put_u64(value + 48, &[s.operated]);
+                program.put_u64(value + 8 * (SEMAPHORE_WORDS as u64 - 3), &[s.len.into()]);
             }
             // GETPID, GETVAL, GETALL, GETNCNT, GETZCNT, SETVAL and SETALL.
             11 | 12 | 14..=16 if number >= s.len.into() => return errno::EINVAL,

@@ -59,7 +59,8 @@ impl core::fmt::Write for Message {
 #[derive(Clone, Copy, Debug)]
 pub struct Stack(pub [u8; 32768]);
 
-/// Vector registers, as `xsave` has them.
+/// Vector registers, as `xsave` has them. On ARM those are in the frame, and the first of these has the state of
+/// single-stepping.
 #[repr(C, align(4096))]
 #[derive(Clone, Copy, Debug)]
 pub struct Vectors(pub [u8; 4096]);

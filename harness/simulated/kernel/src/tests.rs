@@ -134,13 +134,14 @@ fn an_edge_is_told_once_and_a_level_as_long_as_it_lasts() {
         let event = w.done(1, nr::EVENTFD2, &[0, 0x800]) as u64;
         for (flags, again) in [(1u32 << 31, 0), (0, 1)] {
             let epoll = w.done(1, nr::EPOLL_CREATE1, &[0]) as u64;
-            w.memory.put_u32(HERE, &[1 | flags, 77, 0]);
+            w.memory.put_u32(HERE, &[1 | flags]);
+            w.memory.put_u64(HERE + crate::arch::EPOLL_DATA, &[77]);
             assert_eq!(w.done(1, nr::EPOLL_CTL, &[epoll, 1, event, HERE]), 0);
             assert_eq!(w.done(1, nr::EPOLL_CTL, &[epoll, 1, event, HERE]), errno::EEXIST);
             w.memory.put_u64(HERE, &[1]);
             assert_eq!(w.done(1, nr::WRITE, &[event, HERE, 8]), 8);
             assert_eq!(w.done(1, nr::EPOLL_WAIT, &[epoll, THERE, 8, 0]), 1);
-            assert_eq!(w.memory.u32(THERE + 4), 77);
+            assert_eq!(w.memory.u32(THERE + crate::arch::EPOLL_DATA), 77);
             assert_eq!(w.done(1, nr::EPOLL_WAIT, &[epoll, THERE, 8, 0]), again);
             assert_eq!(w.done(1, nr::READ, &[event, HERE, 8]), 8);
             assert_eq!(w.done(1, nr::EPOLL_WAIT, &[epoll, THERE, 8, 0]), 0);

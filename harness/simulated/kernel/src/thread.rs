@@ -111,7 +111,7 @@ pub struct Thread {
     pub(crate) clear: u64,
     /// Where its id is to be written before it runs.
     pub announce: u64,
-    /// For the shim: the top of its stack there, its stack pointer there, and its FS base, while it does not run.
+    /// For the shim: the top of its stack there, its stack pointer there, and its thread pointer, while it does not run.
     pub stack: u64,
     /// See `stack`.
     pub saved: u64,

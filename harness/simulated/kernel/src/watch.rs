@@ -4,7 +4,7 @@ use crate::file::Kind;
 use crate::{Call, Kernel, NEVER, State, numbers as nr};
 
 /// `O_WRONLY`, `O_RDWR`, `O_CREAT`, `O_DIRECTORY` and `O_PATH`: an `open` with one of these does not load a program.
-const NOT_LOADING: u64 = 0o10_200_103;
+const NOT_LOADING: u64 = 0o10_000_103 | crate::arch::O_DIRECTORY;
 
 /// After which system calls the harness gets the turn. No program can observe any of this.
 #[repr(C)]

@@ -4,9 +4,11 @@ use std::fs::File;
 
 use elf::endian::LittleEndian;
 use elf::{ElfStream, abi};
-use gimli::{BaseAddresses, CfaRule, EhFrame, RegisterRule, UnwindContext, UnwindSection as _, X86_64};
+use gimli::{BaseAddresses, CfaRule, EhFrame, RegisterRule, UnwindContext, UnwindSection as _};
+use squall_simulated_kernel::arch::StackFrame;
 
-use super::{Frame, go};
+use super::go;
+use crate::arch::UNWINDING;
 
 /// A function's first address, the one after its last, and its name as the file has it.
 pub(super) type Function = (u64, u64, String);
@@ -61,23 +63,26 @@ impl Binary {
     }
 
     /// The frame of the function that has called the one at `at`. `word` reads the process's memory.
-    pub fn caller(&self, at: u64, frame: Frame, word: &dyn Fn(u64) -> Option<u64>) -> Option<Frame> {
-        let (table, mut context) = (EhFrame::new(&self.frames.1, gimli::LittleEndian), UnwindContext::new());
+    pub fn caller(
+        &self,
+        at: u64,
+        frame: StackFrame,
+        word: &dyn Fn(u64) -> Option<u64>,
+    ) -> Option<StackFrame> {
+        let (mut table, mut context) =
+            (EhFrame::new(&self.frames.1, gimli::LittleEndian), UnwindContext::new());
+        table.set_vendor(UNWINDING.vendor);
         let bases = BaseAddresses::default().set_eh_frame(self.frames.0);
         let row = table.unwind_info_for_address(&bases, &mut context, at, EhFrame::cie_from_offset).ok()?;
-        let rsp = match *row.cfa() {
-            CfaRule::RegisterAndOffset { register: X86_64::RSP, offset } => {
-                frame.rsp.checked_add_signed(offset)?
-            }
-            CfaRule::RegisterAndOffset { register: X86_64::RBP, offset } => {
-                frame.rbp.checked_add_signed(offset)?
-            }
-            _ => return None,
-        };
+        let CfaRule::RegisterAndOffset { register, offset } = *row.cfa() else { return None };
+        let (_, base) =
+            [(UNWINDING.sp, frame.sp), (UNWINDING.fp, frame.fp)].into_iter().find(|it| it.0 == register)?;
+        let sp = base.checked_add_signed(offset)?;
         let saved = |register| match row.register(register)? {
-            RegisterRule::Offset(offset) => word(rsp.checked_add_signed(offset)?),
+            RegisterRule::Offset(offset) => word(sp.checked_add_signed(offset)?),
             _ => None,
         };
-        Some(Frame { rip: saved(X86_64::RA)?, rsp, rbp: saved(X86_64::RBP).unwrap_or(frame.rbp) })
+        let pc = saved(UNWINDING.return_address).or(frame.link)?;
+        Some(StackFrame { pc, sp, fp: saved(UNWINDING.fp).unwrap_or(frame.fp), link: None })
     }
 }

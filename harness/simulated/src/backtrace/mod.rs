@@ -9,28 +9,19 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 
+use squall_simulated_kernel::arch::StackFrame;
 use squall_simulated_kernel::{Process, Stack};
 
+use crate::arch::patched_sites;
 use crate::stall::saved_frame;
 use binary::Binary;
 
 /// The most frames that are followed, and the number of functions that are named.
 const DEPTH_MAX: usize = 64;
 const NAMED: usize = 3;
-/// The lengths of the instructions that the shim moves from a call site to an island, before the jump back.
-const MOVED: [u64; 4] = [1, 4, 5, 6];
-const JUMP: u8 = 0xe9;
 /// How names begin in the runtimes of Rust, Go and C++. They say how a call is made, and not why.
 const RUNTIMES: &str = "std:: core:: alloc:: tokio:: mio:: __rust runtime. runtime/ internal/ syscall. os. io. bufio. net. \
                         golang.org/x/ _ZNSt _ZSt __libc _IO_ __GI_ _start";
-
-/// The registers that lead to the next frame.
-#[derive(Clone, Copy, Debug)]
-struct Frame {
-    rip: u64,
-    rsp: u64,
-    rbp: u64,
-}
 
 /// Executable memory that maps a file.
 struct Mapping {
@@ -49,29 +40,29 @@ impl Symbols {
     pub fn functions(&mut self, process: &Process, stack: &Stack) -> Vec<String> {
         let Ok(memory) = File::open(format!("/proc/{}/mem", process.real)) else { return Vec::new() };
         let word = |at: u64| read(&memory, at).map(u64::from_le_bytes);
-        let (mappings, [rbp, rsp, rip]) = (mappings(process.real), saved_frame(stack));
+        let (mappings, mut frame) = (mappings(process.real), saved_frame(stack).innermost());
         let mapping = |at: u64| mappings.iter().find(|it| it.addresses.contains(&at));
-        let sites = MOVED.iter().filter_map(|moved| {
-            let [JUMP, distance @ ..] = read::<5>(&memory, rip + moved)? else { return None };
-            Some((rip + 5).wrapping_add_signed(i32::from_le_bytes(distance).into()))
-        });
-        let rip = [rip].into_iter().chain(sites).find(|at| mapping(*at).is_some()).unwrap_or(rip);
-        let (mut frame, mut names) = (Frame { rip, rsp, rbp }, Vec::new());
+        let mut sites = [frame.pc].into_iter().chain(patched_sites(frame.pc, &word));
+        frame.pc = sites.find(|at| mapping(*at).is_some()).unwrap_or(frame.pc);
+        let mut names = Vec::new();
         for _ in 0..DEPTH_MAX {
             // A return address may be the first of the next function.
-            let Some(mapping) = mapping(frame.rip.wrapping_sub(1)) else { break };
+            let Some(mapping) = mapping(frame.pc.wrapping_sub(1)) else { break };
             let Some(binary) = self.binary(&mapping.file) else { break };
-            let Some(at) = binary.address(frame.rip - 1 - mapping.addresses.start + mapping.offset) else {
+            let Some(at) = binary.address(frame.pc - 1 - mapping.addresses.start + mapping.offset) else {
                 break;
             };
             names.extend(binary.function(at).filter(|name| !is_of_a_runtime(name)));
             names.dedup();
             let by_pointer = || {
-                let (rbp, rip) = (word(frame.rbp)?, word(frame.rbp.checked_add(8)?)?);
-                Some(Frame { rip, rsp: frame.rbp + 16, rbp }).filter(|_| binary.is_go())
+                let (fp, pc) = (word(frame.fp)?, word(frame.fp.checked_add(8)?)?);
+                Some(StackFrame { pc, sp: frame.fp + 16, fp, link: None }).filter(|_| binary.is_go())
             };
             match binary.caller(at, frame, &word).or_else(by_pointer) {
-                Some(caller) if caller.rsp > frame.rsp && names.len() < NAMED => frame = caller,
+                // A function whose return address is in a register may have no frame.
+                Some(caller) if (caller.sp > frame.sp || frame.link.is_some()) && names.len() < NAMED => {
+                    frame = caller
+                }
                 _ => break,
             }
         }

@@ -1,4 +1,4 @@
-//! The way into a simulation, by the registers of x86-64.
+//! The way into a simulation.
 
 use std::ffi::c_void;
 use std::io;
@@ -8,14 +8,12 @@ use nix::sys::ptrace;
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
+use squall_arch::{Registers, SYSCALL};
+use squall_simulated_kernel::arch::{self, Frame};
 use squall_simulated_kernel::{CODE, RESERVED, Shared, Stack};
 
 use super::wait;
 use crate::memory::{SHIM, STATE, State};
-
-/// What the shim finds on a new thread's stack: 16 vector registers and 16 others.
-const FRAME: u64 = 16 * 16 + 16 * 8;
-const PAGE: u64 = 4096;
 
 fn peek(child: Pid, at: u64) -> io::Result<u64> {
     Ok(ptrace::read(child, at as *mut c_void)? as u64)
@@ -27,14 +25,15 @@ fn poke(child: Pid, at: u64, value: u64) -> io::Result<()> {
 
 /// Maps shim and shared memory into a program that is held before its first instruction, and lets it begin in the shim.
 pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 2]) -> io::Result<()> {
-    const SYSCALL: u64 = 0x050f;
     ptrace::setoptions(child, ptrace::Options::PTRACE_O_EXITKILL)?;
-    let begin = ptrace::getregs(child)?;
+    let begin = Registers::of(child.as_raw())?;
     let ids = state.kernel.ids(state.kernel.threads[thread].process.into());
-    set_auxiliary(child, begin.rsp, random, ids)?;
-    let code = peek(child, begin.rip)?;
-    poke(child, begin.rip, code & !0xffff | SYSCALL)?;
-    let (shim, shared) = (SHIM.len().next_multiple_of(PAGE as usize), State::len());
+    set_auxiliary(child, begin.sp(), random, ids)?;
+    let code = peek(child, begin.pc())?;
+    let mut call = code.to_le_bytes();
+    call[..SYSCALL.len()].copy_from_slice(SYSCALL);
+    poke(child, begin.pc(), u64::from_le_bytes(call))?;
+    let (shim, shared) = (SHIM.len(), State::len());
     map(
         child,
         &begin,
@@ -49,19 +48,12 @@ pub(super) fn enter(child: Pid, thread: usize, state: &mut State, random: [u64; 
         libc::MAP_SHARED,
         *RESERVED.start() + 1,
     )?;
-    poke(child, begin.rip, code)?;
+    poke(child, begin.pc(), code)?;
 
-    let top = size_of::<Stack>();
-    let stack = &mut state.stacks[thread].0;
-    stack[top - FRAME as usize..].fill(0);
-    for (from_top, value) in [(24, thread as u64), (16, begin.rsp), (8, begin.rip)] {
-        stack[top - from_top..top - from_top + 8].copy_from_slice(&value.to_le_bytes());
-    }
+    crate::stall::set_frame(&mut state.stacks[thread], Frame::first(thread, begin.pc(), begin.sp()));
     let top = STATE + (offset_of!(Shared, stacks) + (thread + 1) * size_of::<Stack>()) as u64;
     state.kernel.threads[thread].stack = top;
-    let mut registers = begin;
-    (registers.rip, registers.rsp, registers.orig_rax) = (CODE, top - FRAME, u64::MAX);
-    ptrace::setregs(child, registers)?;
+    begin.at(CODE, top - size_of::<Frame>() as u64).store(child.as_raw())?;
     ptrace::detach(child, None)?;
     Ok(())
 }
@@ -75,22 +67,16 @@ pub(super) fn stopped(child: Pid) -> io::Result<()> {
 }
 
 /// Lets the program map a file: address, length, protection.
-fn map(child: Pid, begin: &libc::user_regs_struct, what: [u64; 3], flags: i32, file: u64) -> io::Result<()> {
-    let mut call = *begin;
-    (call.rax, call.orig_rax) = (libc::SYS_mmap as u64, u64::MAX);
-    (call.rdi, call.rsi, call.rdx) = (what[0], what[1], what[2]);
-    (call.r10, call.r8, call.r9) = ((flags | libc::MAP_FIXED_NOREPLACE) as u64, file, 0);
-    ptrace::setregs(child, call)?;
+fn map(child: Pid, begin: &Registers, what: [u64; 3], flags: i32, file: u64) -> io::Result<()> {
+    let ([address, len, protection], flags) = (what, (flags | libc::MAP_FIXED_NOREPLACE) as u64);
+    begin.calling(libc::SYS_mmap, [address, len, protection, flags, file, 0]).store(child.as_raw())?;
     ptrace::step(child, None)?;
     stopped(child)?;
-    match ptrace::getregs(child)?.rax {
-        at if at == what[0] => Ok(()),
-        error => Err(io::Error::from_raw_os_error((error as i64).unsigned_abs() as i32)),
-    }
+    Registers::of(child.as_raw())?.result().map(drop)
 }
 
-/// Changes what Linux tells a program at its start: no vDSO, which would read the real clock, known random bytes, and
-/// the simulated user and group.
+/// Changes what Linux tells a program at its start: no vDSO, which would read the real clock, known random bytes, the
+/// simulated user and group, and only those features of the processor that a seed controls.
 fn set_auxiliary(child: Pid, stack: u64, random: [u64; 2], ids: [u32; 4]) -> io::Result<()> {
     const IGNORE: u64 = 1;
     const USER: u64 = 11;
@@ -112,6 +98,9 @@ fn set_auxiliary(child: Pid, stack: u64, random: [u64; 2], ids: [u32; 4]) -> io:
                 let bytes = peek(child, at + 8)?;
                 poke(child, bytes, random[0])?;
                 poke(child, bytes + 8, random[1])?;
+            }
+            key if arch::auxiliary(key, u64::MAX) != u64::MAX => {
+                poke(child, at + 8, arch::auxiliary(key, peek(child, at + 8)?))?;
             }
             _ => {}
         }

@@ -23,7 +23,7 @@ use squall_simulated_kernel::address::{self, Addresses, HARNESS};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use crate::root::addresses_of;
-use crate::{fence, memory, within};
+use crate::{arch, fence, memory, within};
 use links::SimulatedLinks;
 pub use named::Named;
 use node::SimulatedNode;
@@ -47,14 +47,21 @@ impl Provider for Simulated {
     async fn probe(&self) -> Vec<Probe> {
         use Capability as C;
         let missing = if memory::SHIM.is_empty() {
-            Some("simulations need an x86-64 processor")
+            Some("simulations need a squall that was built for the GNU C library")
+        } else if is_inside() {
+            None
         } else {
-            (!is_inside() && !fence::is_possible()).then_some(fence::MISSING)
+            (!fence::is_possible()).then_some(fence::MISSING).or_else(memory::lacks_addresses)
         };
+        let exposure = if is_inside() { None } else { arch::exposure() };
         let probe = |capability| Probe {
             capability,
             available: missing.is_none(),
-            finding: missing.unwrap_or("simulated, in virtual time").to_owned(),
+            finding: match (missing, exposure.filter(|_| capability == C::Nodes)) {
+                (Some(missing), _) => missing.to_owned(),
+                (None, Some(exposure)) => format!("simulated, in virtual time; {exposure}"),
+                (None, None) => "simulated, in virtual time".to_owned(),
+            },
             remedies: Vec::new(),
         };
         let offered = [C::Nodes, C::Links, C::LinkQuality, C::Clock, C::Disk, C::Damage].map(probe);

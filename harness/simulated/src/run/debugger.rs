@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use squall_simulated_kernel::Kernel;
+use squall_simulated_kernel::arch::Frame;
 
 /// The commands for gdb, in the run's folder.
 pub const DEBUGGER_SCRIPT: &str = "attach.gdb";
@@ -51,10 +52,10 @@ pub(super) fn wait(kernel: &Kernel, dir: &Path, call: String, stop: &dyn Fn() ->
 
 /// Commands that take gdb out of the shim, to the instruction of the program that follows the system call.
 fn script(kernel: &Kernel, pid: u32) -> io::Result<String> {
-    // The shim's entry code pushes the program's return address first.
     let mut address = [0; 8];
     let top = kernel.threads[usize::from(kernel.current)].stack;
-    std::fs::File::open(format!("/proc/{pid}/mem"))?.read_exact_at(&mut address, top - 8)?;
+    let pc = top - (size_of::<Frame>() - std::mem::offset_of!(Frame, pc)) as u64;
+    std::fs::File::open(format!("/proc/{pid}/mem"))?.read_exact_at(&mut address, pc)?;
     let back = u64::from_le_bytes(address);
     let mut script = format!(
         "# The simulation uses these signals to intercept system calls and instructions.\n\

@@ -10,7 +10,8 @@ use std::sync::{Mutex, PoisonError};
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
-use super::hardware_random;
+use super::uncontrolled;
+use crate::arch::{UNCONTROLLED, Uncontrolled};
 use crate::root::{COPIES, Listing, ROOTS, Surroundings};
 
 /// The file's name in a run's folder.
@@ -43,6 +44,43 @@ pub struct Inputs {
     /// Those of `files` that could draw the processor's random numbers, because it could not hide them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hardware_random: Vec<String>,
+    /// Those of `files` that could read the real time from the processor's counter, because Linux could not trap that.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) real_counter: Vec<String>,
+    #[serde(default)]
+    pub(crate) machine: Machine,
+}
+
+/// What programs see of a machine, however it is simulated. A run repeats only on an equal one.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Machine {
+    processor: String,
+    page_size: u64,
+}
+
+impl Machine {
+    /// This one.
+    pub fn here() -> Machine {
+        Machine { processor: std::env::consts::ARCH.into(), page_size: squall_arch::page_size() }
+    }
+
+    /// That of the run in `dir`.
+    pub fn of(dir: &Path) -> Machine {
+        Inputs::of(dir).unwrap_or_default().machine
+    }
+}
+
+/// Runs that name no machine were made when there was only this kind.
+impl Default for Machine {
+    fn default() -> Machine {
+        Machine { processor: "x86_64".into(), page_size: 4096 }
+    }
+}
+
+impl std::fmt::Display for Machine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} with pages of {} KiB", self.processor, self.page_size >> 10)
+    }
 }
 
 impl Inputs {
@@ -77,7 +115,7 @@ pub(super) struct Recorder {
     inputs: Inputs,
     squall: Option<Version>,
     seen: BTreeSet<Version>,
-    /// Whether programs can find the processor's random instructions.
+    /// Whether programs can use instructions that no seed controls.
     pub is_exposed: bool,
 }
 
@@ -86,7 +124,11 @@ impl Recorder {
         let squall = std::fs::metadata(SQUALL).ok();
         Ok(Recorder {
             dir: dir.canonicalize()?,
-            inputs: Inputs { squall: own_digest().unwrap_or_default(), ..Inputs::default() },
+            inputs: Inputs {
+                squall: own_digest().unwrap_or_default(),
+                machine: Machine::here(),
+                ..Inputs::default()
+            },
             squall: squall.as_ref().map(version),
             seen: BTreeSet::new(),
             is_exposed: false,
@@ -144,8 +186,12 @@ impl Recorder {
         {
             let name = path.to_string_lossy().into_owned();
             let is_new = self.inputs.files.insert(name.clone(), digest).is_none();
-            if is_new && self.is_exposed && !self.is_squall(&about) && can_draw(&path, through, &about) {
-                self.inputs.hardware_random.push(name);
+            if is_new && self.is_exposed && !self.is_squall(&about) && is_uncontrolled(&path, through, &about)
+            {
+                match UNCONTROLLED {
+                    Uncontrolled::RandomNumbers => self.inputs.hardware_random.push(name),
+                    Uncontrolled::RealTime => self.inputs.real_counter.push(name),
+                }
             }
         }
     }
@@ -213,11 +259,11 @@ fn digest(path: &Path, about: &Metadata) -> Option<String> {
     Some(digest)
 }
 
-/// Whether a file can draw the processor's random numbers. As for digests, each version is read once.
-fn can_draw(path: &Path, through: &Path, about: &Metadata) -> bool {
+/// Whether a file has instructions that no seed controls. As for digests, each version is read once.
+fn is_uncontrolled(path: &Path, through: &Path, about: &Metadata) -> bool {
     static KNOWN: Mutex<BTreeMap<Version, bool>> = Mutex::new(BTreeMap::new());
     let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    let search = || File::open(through).is_ok_and(|file| hardware_random::can_draw(path, &file));
+    let search = || File::open(through).is_ok_and(|file| uncontrolled::has_any(path, &file));
     *known.entry(version(about)).or_insert_with(search)
 }
 

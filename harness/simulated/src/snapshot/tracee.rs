@@ -6,20 +6,19 @@ use std::time::Duration;
 use nix::sys::ptrace::{self, Options};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
+use squall_arch::{Registers, SYSCALL};
 
 use crate::birth::wait;
 
 /// How often a process is let go on so that it reaches its wait.
 const TRIES: u32 = 2000;
-/// The length of the instruction `syscall`.
-const SYSCALL: u64 = 2;
 
 /// A process that is stopped where it waits for its turn.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Tracee {
     pub pid: Pid,
     /// The registers with which it begins that wait again. The seccomp filter lets calls from there pass.
-    registers: libc::user_regs_struct,
+    registers: Registers,
 }
 
 impl Tracee {
@@ -38,10 +37,12 @@ impl Tracee {
                 }
                 other => return Err(unexpected(other)),
             }
-            let mut registers = ptrace::getregs(pid)?;
-            if [registers.orig_rax, registers.rdi, registers.rsi] == [libc::SYS_futex as u64, flag, 0] {
-                (registers.rip, registers.rax) = (registers.rip - SYSCALL, registers.orig_rax);
-                registers.orig_rax = u64::MAX;
+            let (registers, call) = Registers::of(pid.as_raw())?.interrupted_call();
+            let is_at_call = || {
+                ptrace::read(pid, registers.pc() as _)
+                    .is_ok_and(|code| code.to_le_bytes().starts_with(SYSCALL))
+            };
+            if call == [libc::SYS_futex as u64, flag, 0] && is_at_call() {
                 return Ok(Tracee { pid, registers });
             }
             if tries >= TRIES {
@@ -57,11 +58,9 @@ impl Tracee {
     /// Makes a system call in the process. A single step would reset a blocked SIGTRAP handler, so this stops at the
     /// call's entry and exit instead.
     pub fn call(&self, number: i64, args: &[u64]) -> io::Result<u64> {
-        let (mut all, mut registers) = ([0; 6], self.registers);
+        let mut all = [0; 6];
         all[..args.len()].copy_from_slice(args);
-        registers.rax = number as u64;
-        [registers.rdi, registers.rsi, registers.rdx, registers.r10, registers.r8, registers.r9] = all;
-        ptrace::setregs(self.pid, registers)?;
+        self.registers.calling(number, all).store(self.pid.as_raw())?;
         let mut stops = 0;
         while stops < 2 {
             // A signal can only be a late request of the harness to preempt the process, which no longer computes.
@@ -72,10 +71,7 @@ impl Tracee {
                 other => return Err(unexpected(other)),
             }
         }
-        match ptrace::getregs(self.pid)?.rax as i64 {
-            error @ -4095..0 => Err(io::Error::from_raw_os_error(-error as i32)),
-            result => Ok(result as u64),
-        }
+        Registers::of(self.pid.as_raw())?.result()
     }
 
     /// A stopped copy of the process, which is a child of the harness too.
@@ -88,7 +84,7 @@ impl Tracee {
 
     /// Lets the process wait for its turn again.
     pub fn release(&self) -> io::Result<()> {
-        ptrace::setregs(self.pid, self.registers)?;
+        self.registers.store(self.pid.as_raw())?;
         Ok(ptrace::detach(self.pid, None)?)
     }
 }

@@ -1,7 +1,11 @@
 //! The same small programs on Linux and in a simulation: they must say the same. This executable is the programs, too.
 
+#[cfg_attr(target_arch = "aarch64", path = "arch/aarch64.rs")]
+#[cfg_attr(target_arch = "x86_64", path = "arch/x86_64.rs")]
+mod arch;
 mod descriptors;
 mod processes;
+mod processor;
 mod programs;
 
 use std::path::Path;
@@ -27,15 +31,21 @@ fn main() {
             "server" => return programs::server(),
             "unsupported" => return processes::unsupported(),
             "stuck" => return processes::stuck(),
+            "counter" => return processor::counter(),
             _ => {}
         }
-        let program =
-            PROGRAMS.iter().chain(processes::PROGRAMS).find(|p| p.0 == name).expect("a program's name");
+        let program = PROGRAMS
+            .iter()
+            .chain(processes::PROGRAMS)
+            .chain(processor::PROGRAMS)
+            .find(|p| p.0 == name)
+            .expect("a program's name");
         return program.1();
     }
     let mut trials: Vec<_> = PROGRAMS
         .iter()
         .chain(processes::PROGRAMS)
+        .chain(processor::PROGRAMS)
         .map(|(name, _)| {
             // There is nothing to compare with on a machine without it.
             let missing = *name == "ipv6" && std::net::UdpSocket::bind("[::1]:0").is_err();
@@ -44,6 +54,9 @@ fn main() {
         })
         .collect();
     trials.push(Trial::test("ten_runs_of_a_seed_are_one", ten_runs));
+    trials.push(Trial::test("busy_loops_end_at_the_same_moment_in_every_run", busy_loops_repeat));
+    let counter = Trial::test("the_processors_counter_reads_virtual_time", counter_is_virtual);
+    trials.push(counter.with_ignored_flag(!arch::can_trap_counter()));
     trials.push(Trial::test("hosts_talk_unless_their_link_is_cut", hosts));
     trials.push(Trial::test("what_is_not_simulated_is_named", not_simulated));
     trials.push(Trial::test("a_deadlock_lists_what_each_thread_waits_for", deadlock));
@@ -112,6 +125,23 @@ fn ten_runs() -> Result<(), Failed> {
     if run(2)?.1 == first.1 {
         return Err("another seed gave the same run".into());
     }
+    Ok(())
+}
+
+fn busy_loops_repeat() -> Result<(), Failed> {
+    let run = || simulated(1, &["/proc/self/exe", PROGRAM, "busy_loops"]);
+    let first = run()?;
+    for _ in 0..3 {
+        assert_eq!(run()?, first);
+    }
+    Ok(())
+}
+
+fn counter_is_virtual() -> Result<(), Failed> {
+    let run = || simulated(1, &["/proc/self/exe", PROGRAM, "counter"]);
+    let first = run()?;
+    assert!(first.0.trim().parse::<u64>()? >= 1_000_000_000_000, "{first:?}");
+    assert_eq!(run()?, first);
     Ok(())
 }
 

@@ -6,6 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 
 use libc::*;
 
+use crate::arch::{self, SYS_alarm, SYS_pause, SYS_pipe, SYS_poll};
+
 pub static PROGRAMS: &[(&str, fn())] = &[
     ("bad_addresses", bad_addresses),
     ("queued_signals", queued_signals),
@@ -25,7 +27,7 @@ macro_rules! call {
 
 fn raw(number: i64, a: &[i64]) -> i64 {
     // SAFETY: the programs pass valid buffers, or addresses that nothing is mapped at.
-    match unsafe { syscall(number, a[0], a[1], a[2], a[3], a[4], a[5]) } {
+    match unsafe { arch::syscall(number, std::array::from_fn(|at| a[at])) } {
         -1 => -i64::from(std::io::Error::last_os_error().raw_os_error().unwrap()),
         result => result,
     }

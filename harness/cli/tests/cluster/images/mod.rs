@@ -74,7 +74,7 @@ impl Project {
                 echo original > app/project/file; echo other > app/project/other
                 for name in {PROGRAMS}; do cp -L "$(ls /usr/bin/$name /bin/$name 2>/dev/null | head -n 1)" root/bin; done
                 ldd root/bin/* | grep -o ' /[^ ]*\|	/[^ ]*' | sort -u | xargs cp -L --parents -t root
-                cp root/lib64/ld-linux-x86-64.so.2 root/own/loader
+                cp root/lib*/ld-linux-*.so.? root/own/loader
                 cc -DLOADER -Wl,--dynamic-linker=/own/loader -o root/bin/loader {sources:?}/programs.c
                 cc -static -o root/bin/clock {sources:?}/programs.c
                 install -m 755 {sources:?}/entrypoint root/bin
@@ -85,7 +85,7 @@ impl Project {
             ),
         );
         let config = json!({
-            "architecture": "amd64", "os": "linux",
+            "architecture": std::env::consts::ARCH, "os": "linux",
             "rootfs": {"type": "layers", "diff_ids": [format!("sha256:{}", &layer[..64])]},
             "config": {"Entrypoint": ["entrypoint"], "Cmd": ["serve"], "Env": ["FROM_IMAGE=image"],
                        "WorkingDir": "/data", "Volumes": {"/data": {}}, "StopSignal": "SIGUSR1"},

@@ -19,8 +19,8 @@ pub fn tests() -> Vec<Test> {
     let others = [
         Test::new("a_program_that_the_path_finds_elsewhere_is_named", a_program_found_elsewhere_is_named),
         Test::new(
-            "only_programs_that_can_use_rdrand_cause_a_warning",
-            only_programs_with_rdrand_cause_a_warning,
+            "only_programs_with_uncontrolled_instructions_cause_a_warning",
+            only_uncontrolled_instructions_cause_a_warning,
         ),
     ];
     with_python
@@ -154,17 +154,22 @@ fn a_program_found_elsewhere_is_named() {
     says(&machine.replay(&run, &machine.path(&["laptop"])), 0, &words);
 }
 
-fn only_programs_with_rdrand_cause_a_warning() {
+fn only_uncontrolled_instructions_cause_a_warning() {
     const PROGRAM: &str =
         "#include <unistd.h>\nint main(int n, char **_) { unsigned r; if (n > 1) DRAW; pause(); }";
     let machine = Machine::with(
         "name: idle\nprograms: [{name: idle, command: ['{dir}/idle']}]\nready: {command: ['true']}\n",
     );
     machine.write("idle.c", PROGRAM);
-    let can_hide = std::fs::read_to_string("/proc/cpuinfo").unwrap().contains("cpuid_fault");
-    for (draw, warns) in [("r = 4", false), ("return __builtin_ia32_rdrand32_step(&r)", !can_hide)] {
+    let doctor = squall().args(["doctor", "--provider", "simulated"]).output().unwrap().stdout;
+    let is_exposed = String::from_utf8_lossy(&doctor).contains("so a run warns");
+    let instruction = match std::env::consts::ARCH {
+        "x86_64" => r#"asm volatile("rdrand %0; setc %%al" : "=d"(r) :: "eax")"#,
+        _ => r#"asm volatile("mrs %x0, cntvct_el0" : "=r"(r))"#,
+    };
+    for (draw, warns) in [("r = 4", false), (instruction, is_exposed)] {
         let mut cc = Command::new("cc");
-        cc.args(["-mrdrnd", &format!("-DDRAW={draw}"), "-o", "project/idle", "idle.c"]);
+        cc.args([&format!("-DDRAW={draw}"), "-o", "project/idle", "idle.c"]);
         assert!(cc.current_dir(machine.at("")).status().unwrap().success());
         let said = machine.run(&mut squall()).stderr;
         assert_eq!(said.contains("project/idle may behave differently"), warns, "{said}");

@@ -16,7 +16,7 @@ const BUILD: &str = r#"
     [ "$WORKLOAD" != templates ] || ln root/bin/store root/opt/antithesis/test/v1/main/parallel_driver_append
     cp "$SOURCES"/*.py .
     tar -cf layer.tar -C root .
-    printf '{"architecture": "amd64", "os": "linux", "config": {"WorkingDir": "/data", "Volumes": {"/data": {}}},
+    printf '{"os": "linux", "config": {"WorkingDir": "/data", "Volumes": {"/data": {}}},
         "rootfs": {"type": "layers", "diff_ids": ["sha256:%.64s"]}}' "$(sha256sum layer.tar)" > config.json
     echo '[{"Config": "config.json", "RepoTags": ["store:1"], "Layers": ["layer.tar"]}]' > manifest.json
     tar -cf image.tar manifest.json config.json layer.tar

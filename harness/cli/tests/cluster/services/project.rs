@@ -53,7 +53,10 @@ impl Project {
         let image = |(name, mut config): (&str, Json)| {
             config["Entrypoint"] = json!(["facts"]);
             let rootfs = json!({"type": "layers", "diff_ids": [format!("sha256:{}", &digest[..64])]});
-            write(name, json!({"architecture": "amd64", "os": "linux", "rootfs": rootfs, "config": config}));
+            write(
+                name,
+                json!({"architecture": std::env::consts::ARCH, "os": "linux", "rootfs": rootfs, "config": config}),
+            );
             json!({"Config": name, "RepoTags": [format!("{name}:latest")], "Layers": ["layer.tar"]})
         };
         let check = json!({"Healthcheck": {"Test": ["CMD-SHELL", "test -e /dev/shm/done"]}});

@@ -55,7 +55,7 @@ fn save_images(project: &Project) {
     for (name, id) in ["base", "tests", "audit"].into_iter().zip(&ids) {
         let count = if name == "base" { 1 } else { 2 };
         let (ids, layers) = ([&ids[0], id], ["base.tar".to_owned(), format!("{name}.tar")]);
-        let config = json!({"architecture": "amd64", "os": "linux", "rootfs": {"type": "layers", "diff_ids": ids[..count]}});
+        let config = json!({"architecture": std::env::consts::ARCH, "os": "linux", "rootfs": {"type": "layers", "diff_ids": ids[..count]}});
         project.write(&format!("{name}.json"), &config.to_string());
         manifest.push(json!({"Config": format!("{name}.json"), "RepoTags": [format!("{name}:latest")], "Layers": layers[..count]}));
     }

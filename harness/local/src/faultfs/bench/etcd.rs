@@ -48,7 +48,7 @@ fn start(data: &Path, flags: &[&str]) -> io::Result<Option<Server>> {
     command.arg("--data-dir").arg(data).args(flags);
     command.args(["--listen-client-urls", &client, "--advertise-client-urls", &client]);
     command.args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer]);
-    command.args(["--initial-cluster", &format!("default={peer}")]);
+    command.args(["--initial-cluster", &format!("default={peer}")]).env("ETCD_UNSUPPORTED_ARCH", "arm64");
     let child = match command.stdout(Stdio::null()).stderr(Stdio::null()).spawn() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         child => child?,

@@ -1,6 +1,7 @@
 //! `fcntl` and `ioctl` on simulated files.
 
 use super::{Kind, NONBLOCK};
+use crate::arch::O_DIRECT;
 use crate::socket::Family;
 use crate::{Call, Kernel, Program, errno, numbers as nr};
 
@@ -17,7 +18,6 @@ const F_ADD_SEALS: u32 = 1033;
 const F_GET_SEALS: u32 = 1034;
 
 const O_ASYNC: u64 = 0x2000;
-const O_DIRECT: u64 = 0x4000;
 
 const TIOCOUTQ: u32 = 0x5411;
 const FIONREAD: u32 = 0x541b;

@@ -55,7 +55,7 @@ impl Kernel {
 
     pub(super) fn mkdir<P: Program>(&mut self, at: At, mode: u64, program: &mut P) -> Answer {
         self.resolve(Op::Create, at.with(NO_FOLLOW), 1, program)?;
-        linux(program, nr::MKDIR, [self.real_path(), mode | 0o700])?;
+        linux(program, nr::MKDIRAT, [HERE, self.real_path(), mode | 0o700])?;
         self.path_created(mode, program).map(|_| 0)
     }
 
@@ -65,14 +65,14 @@ impl Kernel {
             return Err(errno::EPERM);
         }
         self.resolve(Op::Create, at.with(NO_FOLLOW), 0, program)?;
-        linux(program, nr::MKNOD, [self.real_path(), mode | 0o600])?;
+        linux(program, nr::MKNODAT, [HERE, self.real_path(), mode | 0o600])?;
         self.path_created(mode, program).map(|_| 0)
     }
 
     pub(super) fn symlink<P: Program>(&mut self, target: u64, at: At, program: &mut P) -> Answer {
         self.take_path(1, At::cwd(target), program)?;
         self.resolve(Op::Create, at.with(NO_FOLLOW), 0, program)?;
-        linux(program, nr::SYMLINK, [target, self.real_path()])?;
+        linux(program, nr::SYMLINKAT, [target, HERE, self.real_path()])?;
         self.path_created(0o777, program).map(|_| 0)
     }
 
@@ -103,7 +103,7 @@ impl Kernel {
         }
         let taken = |error| if error == errno::EEXIST { errno::EADDRINUSE } else { error };
         self.consult(Op::Create, [0; 2], program).map_err(taken)?;
-        linux(program, nr::MKNOD, [self.real_path(), u64::from(SOCKET) | 0o777])?;
+        linux(program, nr::MKNODAT, [HERE, self.real_path(), u64::from(SOCKET) | 0o777])?;
         self.path_created(0o777, program)
     }
 

@@ -3,13 +3,12 @@
 use super::flags::{APPEND, CREATE, EXCLUSIVE, HERE, NO_FOLLOW, TRUNCATE};
 use super::stat::Real;
 use super::{Answer, At, Found, Op, linux};
+use crate::arch::{O_DIRECT, O_NOFOLLOW};
 use crate::file::{CLOEXEC, Kind, NONBLOCK};
 use crate::{Call, Kernel, Program, Step, errno, numbers as nr};
 
-/// `O_NOFOLLOW`.
-const NOT_A_LINK: u64 = 0o400_000;
 /// `O_DIRECT` and `O_NOATIME`. Whether Linux accepts them depends on the store's file system and on the user.
-const IGNORED: u64 = 0o40_000 | 0o1_000_000;
+const IGNORED: u64 = O_DIRECT | 0o1_000_000;
 
 impl Kernel {
     /// `open`, `openat` and `creat`.
@@ -21,7 +20,7 @@ impl Kernel {
         program: &mut P,
     ) -> Answer<Step> {
         let flags = u64::from(flags as u32) & !IGNORED;
-        let follows = flags & NOT_A_LINK == 0 && flags & (CREATE | EXCLUSIVE) != CREATE | EXCLUSIVE;
+        let follows = flags & O_NOFOLLOW == 0 && flags & (CREATE | EXCLUSIVE) != CREATE | EXCLUSIVE;
         let found = self.resolve(Op::Open, if follows { at } else { at.with(NO_FOLLOW) }, flags, program)?;
         let value = self.fs.request.value;
         let flags = match found {

@@ -2,7 +2,7 @@
 
 use super::flags::{DIRECTORY, EMPTY_PATH, HERE, KINDS, NO_FOLLOW, REGULAR};
 use super::{Answer, At, Found, Inode, Op, Origin, Time, inode_key, linux};
-use crate::{Kernel, Program, errno, numbers as nr};
+use crate::{Kernel, Program, arch, errno, numbers as nr};
 
 /// `STATX_BASIC_STATS` and `STATX_BTIME`.
 const BASIC: u64 = 0x7ff;
@@ -135,15 +135,17 @@ impl Kernel {
     pub(super) fn stat<P: Program>(&mut self, at: At, to: u64, program: &mut P) -> Answer {
         let s = self.file_status(at, program)?;
         let device = |[major, minor]: [u64; 2]| major << 8 | minor & 0xff | (minor & !0xff) << 12;
-        let [user, group] = s.owner.map(u64::from);
         let represents = device([s.represents & 0xffff_ffff, s.represents >> 32]);
-        let who = [device(DEVICE), s.number, s.links.into(), user << 32 | u64::from(s.mode), group];
-        program.put_u64(to, &who);
-        program.put_u64(to + 40, &[represents, s.size, BLOCK, s.size.div_ceil(512)]);
+        program.put_u64(to, &[device(DEVICE), s.number]);
+        program.put_u64(
+            to + 16,
+            &arch::stat_middle(s.mode.into(), s.links.into(), s.owner.map(u64::from), represents),
+        );
+        program.put_u64(to + 48, &[s.size, BLOCK, s.size.div_ceil(512)]);
         for (offset, time) in [(72, s.times[0]), (88, s.times[3]), (104, s.times[2])] {
             program.put_u64(to + offset, &[time.seconds as u64, time.nanos]);
         }
-        program.put_u64(to + 120, &[0; 3]);
+        program.put_u64(to + 120, &[0; arch::STAT_WORDS - 15]);
         Ok(0)
     }
 

@@ -1,6 +1,7 @@
 //! What programs learn about their host, and what the harness needs to fill `/proc`.
 
 use super::{Answer, Time};
+use crate::arch::MACHINE;
 use crate::{EPOCH, Kernel, Program, address};
 
 /// The kernel's release on every simulated host.
@@ -30,7 +31,7 @@ impl Kernel {
         let (release, version) = (KERNEL_RELEASE.as_bytes(), KERNEL_VERSION.as_bytes());
         let mut fields = [0; 6 * FIELD];
         for (field, text) in
-            fields.chunks_mut(FIELD).zip([b"Linux", name, release, version, b"x86_64", b"(none)"])
+            fields.chunks_mut(FIELD).zip([b"Linux", name, release, version, MACHINE.as_bytes(), b"(none)"])
         {
             field[..text.len()].copy_from_slice(text);
         }

@@ -4,6 +4,7 @@
 use super::sites::digest as mix;
 use crate::{Call, Program, errno, numbers as nr};
 
+/// The smallest size of a page, which divides all others.
 const PAGE: u64 = 4096;
 /// The largest frame that is followed.
 const FRAME_MAX: u64 = 1 << 16;

@@ -9,8 +9,8 @@
 //! A loop whose state keeps changing, such as one over Go's `select`, has no such cycle. As a last resort it is preempted
 //! wherever it is, and the run may not repeat.
 
-use super::decode::Instruction;
-use super::stepping::{Position, Stepped};
+use super::stepping::Stepped;
+use crate::arch::{Instruction, Registers};
 use crate::points::is_readable;
 use crate::{Kernel, Program};
 
@@ -27,7 +27,7 @@ const DOUBLINGS: u8 = 8;
 const STALL_MAX: u64 = STALL << DOUBLINGS;
 /// The stall of a thread that is preempted outside a cycle: about the real time between two interruptions.
 const FORCED_STALL: u64 = 40_000_000;
-/// The parity and adjust flags, which change with each increment of a counter.
+/// The parity and adjust flags of x86-64, which change with each increment of a counter.
 const COUNTER_FLAGS: u64 = 0x14;
 
 /// Digests of the states that the probed thread went through.
@@ -87,7 +87,7 @@ impl Kernel {
 
     pub(super) fn probe_step<P: Program>(
         &mut self,
-        at: &Position<'_>,
+        at: &Registers<'_>,
         instruction: Instruction,
         program: &mut P,
     ) -> Stepped {
@@ -107,7 +107,7 @@ impl Kernel {
             {
                 program.u64(address)
             }
-            Instruction::Count(_) | Instruction::CountOnStack(_) | Instruction::Repeated => {
+            Instruction::Count(_) | Instruction::CountOnStack(_) | Instruction::Repeated(_) => {
                 return Stepped::Release;
             }
             _ => 0,
@@ -123,7 +123,7 @@ impl Kernel {
             })
         };
         let (general, vectors) = (
-            digest(digest(0, &[at.rip, at.flags & !COUNTER_FLAGS, counter]), &at.general),
+            digest(digest(0, &[at.pc, at.flags & !COUNTER_FLAGS, counter]), at.general),
             digest(0, at.vectors),
         );
         // The general registers decide the order of states, because the saved vector state has undefined padding.

@@ -1,11 +1,12 @@
-//! Preemption between system calls. The shim single-steps a thread with the trap flag, and asks after each instruction
-//! what to do. Counting instructions needs no performance counters, and gives the same place in every run.
+//! Preemption between system calls. The shim single-steps a thread, and asks after each instruction what to
+//! do. Counting instructions needs no performance counters, and gives the same place in every run.
 
-use super::decode::{Instruction, decode};
 use super::modes::{Mode, STALL_OCTAVES, spend};
+use crate::arch::{Instruction, Registers, decode};
 use crate::points::is_readable;
 use crate::{Call, Kernel, Program, numbers as nr};
 
+/// The smallest size of a page.
 const PAGE: u64 = 4096;
 /// A step takes about 10 µs of real time, and this much from the budget of virtual time.
 const STEP_PRICE: u64 = 40_000;
@@ -25,8 +26,6 @@ const STORE_ODDS: [u64; 2] = [1, 32];
 const LOAD_ODDS: [u64; 2] = [16, 512];
 /// Longer string instructions end a stretch.
 const REPEATS_MAX: u64 = 64;
-/// Registers by their numbers in instructions.
-const RCX: usize = 1;
 const ADDRESSES: usize = if cfg!(test) { 256 } else { 1 << 16 };
 
 /// What single-stepping has shown so far, by hashes of addresses.
@@ -55,7 +54,7 @@ impl Addresses {
     }
 }
 
-/// The registers of a thread between two instructions.
+/// The registers of a thread on x86-64 between two instructions.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position<'a> {
     /// The address of the next instruction.
@@ -123,6 +122,13 @@ impl Kernel {
 
     /// The running thread has trapped before an instruction.
     pub fn stepped<P: Program>(&mut self, at: &Position<'_>, program: &mut P) -> Stepped {
+        let Position { rip, flags, general, vectors } = at;
+        self.stepped_at(&Registers { pc: *rip, flags: *flags, general, vectors }, program)
+    }
+
+    /// Like [`Kernel::stepped`], for any number of registers.
+    #[doc(hidden)]
+    pub fn stepped_at<P: Program>(&mut self, at: &Registers<'_>, program: &mut P) -> Stepped {
         let instruction = next_instruction(at, program);
         let marks = *self.marks(self.current as usize);
         let next = match self.running_node() {
@@ -134,16 +140,16 @@ impl Kernel {
         match next {
             Stepped::Continue => {}
             Stepped::Release => self.end_stepping(),
-            Stepped::Preempt => self.mix(at.rip),
+            Stepped::Preempt => self.mix(at.pc),
         }
         next
     }
 
-    fn counted_step(&mut self, node: usize, at: &Position<'_>, instruction: Instruction) -> Stepped {
+    fn counted_step(&mut self, node: usize, at: &Registers<'_>, instruction: Instruction) -> Stepped {
         let access = match instruction {
             // Processors differ in how often they trap within such an instruction, so it is not counted.
-            Instruction::Repeated if at.general[RCX] <= REPEATS_MAX => return Stepped::Continue,
-            Instruction::Repeated => return Stepped::Release,
+            Instruction::Repeated(..=REPEATS_MAX) => return Stepped::Continue,
+            Instruction::Repeated(_) => return Stepped::Release,
             _ if !self.scheduler.nodes[node].has(Mode::Preempt) => return Stepped::Release,
             Instruction::Store(address) | Instruction::Count(Some(address)) | Instruction::Tally(address) => {
                 Some((address, STORE_ODDS))
@@ -159,7 +165,7 @@ impl Kernel {
         let marks = self.marks(self.current as usize);
         marks.steps -= 1;
         let last = marks.steps == 0;
-        let tried = &mut self.scheduler.addresses.tried[Addresses::place(at.rip)];
+        let tried = &mut self.scheduler.addresses.tried[Addresses::place(at.pc)];
         let random = self.streams.threads(node as u8);
         if !last && odds.is_none_or(|odds| random.below(odds * (1 + u64::from(*tried))) != 0) {
             return Stepped::Continue;
@@ -172,13 +178,13 @@ impl Kernel {
     }
 }
 
-fn next_instruction<P: Program>(at: &Position<'_>, program: &mut P) -> Instruction {
+fn next_instruction<P: Program>(at: &Registers<'_>, program: &mut P) -> Instruction {
     let mut code = [0; 16];
     // After a jump to a bad address the processor must fault, and not the shim.
-    let crosses = at.rip % PAGE > PAGE - code.len() as u64;
-    if at.rip < PAGE || !is_readable(at.rip, program) || crosses && !is_readable(at.rip + 8, program) {
+    let crosses = at.pc % PAGE > PAGE - code.len() as u64;
+    if at.pc < PAGE || !is_readable(at.pc, program) || crosses && !is_readable(at.pc + 8, program) {
         return Instruction::Barrier;
     }
-    program.read(at.rip, &mut code);
+    program.read(at.pc, &mut code);
     decode(&code, at)
 }

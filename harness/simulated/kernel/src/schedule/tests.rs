@@ -1,38 +1,12 @@
 use std::vec::Vec;
 
-use super::decode::{Instruction, decode};
 use super::*;
+use crate::arch::SAMPLES;
 use crate::testing::{World, simulate};
 use crate::{Program as _, errno};
 
 fn enter(w: &mut World, number: u64) -> bool {
     w.k.enter(&Call { number, args: [2, 0, 0, 0, 0, 0] })
-}
-
-#[test]
-fn instructions_are_classified_by_their_access_to_shared_memory() {
-    let mut at = Position { rip: 0x40_0000, ..Position::default() };
-    at.general = core::array::from_fn(|number| 0x1000 * number as u64);
-    let cases: [(&[u8], Instruction); 15] = [
-        (&[0x48, 0x89, 0x07], Instruction::Store(0x7000)), // mov [rdi], rax
-        (&[0xf0, 0x0f, 0xb1, 0x57, 0xfc], Instruction::Store(0x6ffc)), // lock cmpxchg [rdi - 4], edx
-        (&[0x48, 0x89, 0x05, 0x10, 0, 0, 0], Instruction::Store(0x40_0017)), // mov [rip + 16], rax
-        (&[0xc7, 0x05, 0x0d, 0, 0, 0, 1, 0, 0, 0], Instruction::Store(0x40_0017)), // mov dword [rip + 13], 1
-        (&[0x4a, 0x89, 0x04, 0xfa], Instruction::Store(0x7_a000)), // mov [rdx + 8 * r15], rax
-        (&[0x49, 0x89, 0x04, 0x24], Instruction::Store(0xc000)), // mov [r12], rax
-        (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),   // mov [rsp], rax
-        (&[0x48, 0x89, 0xc7], Instruction::Other),         // mov rdi, rax
-        (&[0x8b, 0x07], Instruction::Load(0x7000)),        // mov eax, [rdi]
-        (&[0x83, 0x45, 0xfc, 0x01], Instruction::CountOnStack(0x4ffc)), // add [rbp - 4], 1
-        (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0x01], Instruction::Tally(0x3038)), // lock add [rbx + 56], 1
-        (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0xff], Instruction::Count(Some(0x3038))), // lock add [rbx + 56], -1
-        (&[0xf3, 0x48, 0xab], Instruction::Repeated),      // rep stosq
-        (&[0x0f, 0x05], Instruction::Barrier),             // syscall
-        (&[0x9c], Instruction::Barrier),                   // pushf
-    ];
-    for (code, expected) in cases {
-        assert_eq!(decode(code, &at), expected, "{code:x?}");
-    }
 }
 
 #[test]
@@ -121,8 +95,7 @@ fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
     assert!(w.k.begins_probe());
     for state in states {
         let at = Position { rip: 0x5000, general: [state; 16], ..Position::default() };
-        // inc dword [rdi]
-        if w.memory.u32(0x5000) == 0x07ff {
+        if w.memory.text_begins(0x5000, SAMPLES.count) {
             let count = (w.memory.u32(state) + 1) % w.memory.u32(0x5100);
             w.memory.put_u32(state, &[count]);
         }
@@ -138,22 +111,19 @@ fn probed(w: &mut World, states: impl Iterator<Item = u64>) -> Option<u64> {
 #[test]
 fn a_spin_is_preempted_in_one_state_wherever_it_was_interrupted() {
     simulate(&[0], |w| {
-        // nop
-        w.memory.write(0x5000, &[0x90]);
+        w.memory.write(0x5000, SAMPLES.nothing);
         let states: Vec<_> = (0..7).map(|start| probed(w, (start..).map(|n| n % 7))).collect();
         assert!(states[0].is_some() && states.iter().all(|state| *state == states[0]), "{states:?}");
         let hash = w.k.hash;
         assert_eq!(probed(w, 0..), None, "it computes");
-        // inc dword [rdi]
-        w.memory.write(0x5000, &[0xff, 0x07]);
+        w.memory.write(0x5000, SAMPLES.count);
         w.memory.put_u32(0x5100, &[u32::MAX]);
         assert_eq!(probed(w, core::iter::repeat(0x6000)), None, "it counts in memory");
         assert_eq!(w.k.hash, hash);
         w.memory.put_u32(0x5100, &[2]);
         assert!(probed(w, core::iter::repeat(0x6000)).is_some(), "the count goes up and down");
         assert!(!w.k.has_counted_spin());
-        // lock inc dword [rdi]
-        w.memory.write(0x5000, &[0xf0, 0xff, 0x07]);
+        w.memory.write(0x5000, SAMPLES.tally);
         assert!(probed(w, core::iter::repeat(0x6000)).is_some() && w.k.has_counted_spin());
     });
 }
@@ -161,7 +131,7 @@ fn a_spin_is_preempted_in_one_state_wherever_it_was_interrupted() {
 #[test]
 fn a_long_cycle_is_found_by_a_later_probe_in_the_same_state() {
     simulate(&[0], |w| {
-        w.memory.write(0x5000, &[0x90]);
+        w.memory.write(0x5000, SAMPLES.nothing);
         let mut found = |start: u64| {
             w.k.calls += 1;
             (1..=8).find_map(|attempt| Some((attempt, probed(w, (start..).map(|n| n % 1000))?)))

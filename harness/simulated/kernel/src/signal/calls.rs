@@ -201,7 +201,6 @@ impl Kernel {
     fn sigaltstack<P: Program>(&mut self, new: u64, old: u64, program: &mut P) -> i64 {
         const IN_USE: u32 = 1;
         const DISABLED: u32 = 2;
-        const SMALLEST: u64 = 2048;
         let [start, len] = self.me().alternate;
         let in_use = program.stack_pointer().wrapping_sub(start).wrapping_sub(1) < len;
         if new != 0 {
@@ -209,7 +208,7 @@ impl Kernel {
             self.me().alternate = match flags {
                 _ if in_use => return errno::EPERM,
                 DISABLED => [0; 2],
-                0 | IN_USE if stack[1] < SMALLEST => return errno::ENOMEM,
+                0 | IN_USE if stack[1] < crate::arch::SIGNAL_STACK_MIN => return errno::ENOMEM,
                 0 | IN_USE => stack,
                 0x8000_0000.. => return self.unsupported(nr::SIGALTSTACK, "SS_AUTODISARM"),
                 _ => return errno::EINVAL,

@@ -1,6 +1,7 @@
 //! Pipes and FIFOs. The data is in one file of kind `Pipe`, and each opening of it is a `PipeEnd`.
 
 use super::Span;
+use crate::arch::O_DIRECT;
 use crate::file::ready::{ALL, ERR, HUP, IN, OUT, when};
 use crate::file::{CLOEXEC, Kind, NONBLOCK, has_unknown};
 use crate::{BUFFER, Kernel, Program, Step, errno, numbers as nr};
@@ -8,7 +9,6 @@ use crate::{BUFFER, Kernel, Program, Step, errno, numbers as nr};
 /// Writes up to this size are never split.
 const PIPE_BUF: usize = 4096;
 const CAPACITY: u32 = 1 << 16;
-const O_DIRECT: u64 = 0x4000;
 /// Indexes of the two directions.
 const READ: usize = 0;
 const WRITE: usize = 1;

@@ -225,9 +225,9 @@ fn position<P: Program>(side: Side, program: &mut P) -> u64 {
 /// How many bytes a source has left. A device has no end.
 fn left_in<P: Program>(side: Side, program: &mut P) -> usize {
     const REGULAR: u64 = 0o10;
-    let mut stat = [0_u64; 18];
+    let mut stat = [0_u64; crate::arch::STAT_WORDS];
     native(program, nr::FSTAT, [side.descriptor, stat.as_mut_ptr() as u64]);
-    let (mode, size) = (stat[3], stat[6]);
+    let (mode, size) = (stat[crate::arch::STAT_MODE], stat[6]);
     if mode >> 12 & 15 == REGULAR {
         size.saturating_sub(position(side, program)) as usize
     } else {

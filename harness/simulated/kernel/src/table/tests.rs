@@ -80,9 +80,9 @@ fn every_harmless_answer_has_a_row_with_a_reason() {
 
 const INTRODUCTION: &str = "# System calls in the simulation
 
-Every system call of Linux on x86-64 is in one of three classes in a [simulated](simulated.md) run. A flag or option is
-listed where its class differs from that of its call. This page is generated from the table that the simulated kernel
-uses, `harness/simulated/kernel/src/table/`.
+Every system call of Linux is in one of three classes in a [simulated](simulated.md) run. A flag or option is listed
+where its class differs from that of its call. ARM lacks the older calls, such as `open`. This page is generated from the
+table that the simulated kernel uses, `harness/simulated/kernel/src/table/`.
 ";
 
 fn section(page: &mut String, heading: &str, last_column: &str, belongs: fn(Class) -> bool) {

@@ -120,20 +120,7 @@ const COMPUTED: &[(&str, Contents)] = &[
     ("/proc/sys/kernel/random/uuid", uuid),
 ];
 
-/// Programs see the real processor in `cpuid`, so they get its features here too, except for random numbers.
-static PROCESSOR: LazyLock<String> = LazyLock::new(|| {
-    let real = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-    let line = real.lines().find_map(|line| line.strip_prefix("flags")?.split_once(':'));
-    let flags = line.into_iter().flat_map(|(_, flags)| flags.split_whitespace());
-    let flags: Vec<_> = flags.filter(|flag| !matches!(*flag, "rdrand" | "rdseed")).collect();
-    // Padded, so that reading it takes the same calls on every machine.
-    format!(
-        "processor\t: 0\nvendor_id\t: GenuineIntel\ncpu family\t: 6\nmodel\t\t: 85\nmodel name\t: Simulated processor\n\
-         stepping\t: 0\ncpu MHz\t\t: 1000.000\ncache size\t: 1024 KB\nphysical id\t: 0\nsiblings\t: 1\ncore id\t\t: 0\n\
-         cpu cores\t: 1\nflags\t\t: {:2500}\nbogomips\t: 2000.00\nclflush size\t: 64\ncache_alignment\t: 64\n\n",
-        flags.join(" ")
-    )
-});
+static PROCESSOR: LazyLock<String> = LazyLock::new(crate::arch::cpuinfo);
 
 fn stat(view: &mut View<'_>) -> String {
     let times = format!("0 0 0 {} 0 0 0 0 0 0", view.kernel.now / 10_000_000);

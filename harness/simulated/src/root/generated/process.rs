@@ -168,7 +168,7 @@ impl View<'_> {
             "{id} ({name}) {} {parent} {group} {session} 0 -1 4194304 0 0 0 0 0 0 0 0 20 0 {threads} 0 100 {} \
              {RESIDENT} {} {addresses} 0 0 0 0 0 0 0 0 0 17 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
             &state[..1],
-            MAPPED * 4096,
+            MAPPED * squall_arch::page_size(),
             u64::MAX
         ))
     }
@@ -183,7 +183,8 @@ impl View<'_> {
         let (state, threads) = (self.state(place), self.kernel.thread_ids(place).count());
         let ids = self.kernel.ids(place);
         let [user, group] = [0, 2].map(|n| format!("\t{0}\t{1}\t{1}\t{1}", ids[n], ids[n + 1]));
-        let (mapped, resident) = (MAPPED * 4, RESIDENT * 4);
+        let (mapped, resident) =
+            [MAPPED, RESIDENT].map(|pages| pages * squall_arch::page_size() / 1024).into();
         let masks =
             ["SigPnd", "ShdPnd", "SigBlk", "SigIgn", "SigCgt", "CapInh", "CapPrm", "CapEff", "CapBnd"];
         let [pending, ignored, handled] = self.kernel.signal_sets(place);
@@ -226,12 +227,12 @@ fn limits(all: [[u64; 2]; 16]) -> String {
 /// An auxiliary vector with the simulated ids, and without the vDSO, through which a program would read the real clock.
 fn auxiliary(real: &[u8], ids: [u32; 4]) -> Vec<u8> {
     let mut vector = Vec::new();
-    for pair in real.chunks_exact(16) {
-        let is = |key: u64| pair.starts_with(&key.to_le_bytes());
-        match (libc::AT_UID..).zip(ids).find(|(key, _)| is(*key)) {
-            Some((key, id)) => vector.extend([key, id.into()].map(u64::to_le_bytes).concat()),
-            None if is(libc::AT_SYSINFO_EHDR) => {}
-            None => vector.extend(pair),
+    for pair in real.as_chunks::<8>().0.as_chunks::<2>().0 {
+        let [key, value] = pair.map(u64::from_le_bytes);
+        let id = (libc::AT_UID..).zip(ids).find(|(it, _)| *it == key).map(|(_, id)| id.into());
+        if key != libc::AT_SYSINFO_EHDR {
+            let value = id.unwrap_or(squall_simulated_kernel::arch::auxiliary(key, value));
+            vector.extend([key, value].map(u64::to_le_bytes).concat());
         }
     }
     vector

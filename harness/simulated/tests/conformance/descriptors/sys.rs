@@ -10,13 +10,19 @@ macro_rules! sys {
         let args: &[i64] = &[$($arg as i64),*];
         let arg = |at: usize| args.get(at).copied().unwrap_or(0);
         // SAFETY: the tests pass pointers only to live values of the sizes that the call expects.
-        match unsafe { libc::syscall(libc::$name, arg(0), arg(1), arg(2), arg(3), arg(4), arg(5)) } {
+        match unsafe { crate::arch::syscall(crate::descriptors::sys::numbers::$name, std::array::from_fn(arg)) } {
             -1 => -i64::from(nix::errno::Errno::last_raw()),
             result => result,
         }
     }};
 }
 pub(super) use sys;
+
+pub mod numbers {
+    pub use libc::*;
+
+    pub use crate::arch::{SYS_epoll_wait, SYS_fork, SYS_open, SYS_poll, SYS_select};
+}
 
 pub fn show(result: i64) -> String {
     if result < 0 { format!("{:?}", nix::errno::Errno::from_raw(-result as i32)) } else { result.to_string() }

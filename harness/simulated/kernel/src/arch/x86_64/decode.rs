@@ -1,36 +1,14 @@
-//! Just enough of x86-64 to tell where a preemption is worth trying. An instruction that is classified wrongly makes the
-//! search less efficient, and never changes what the program computes.
+//! Just enough of x86-64 to tell where a preemption is worth trying.
 
-use super::stepping::Position;
+use crate::arch::{FRAME_MAX, Instruction, Registers};
 
-/// The numbers of `rsp` and `rbp` in instructions.
+/// The numbers of `rcx`, `rsp` and `rbp` in instructions.
+const RCX: u8 = 1;
 const RSP: u8 = 4;
 const RBP: u8 = 5;
-/// Memory at most so far from the stack pointer is taken for the thread's stack, if `rsp` or `rbp` addresses it.
-const FRAME_MAX: u64 = 1 << 16;
-
-/// What the next instruction does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Instruction {
-    /// It must not be single-stepped: a system call, or one that would expose the trap flag.
-    Barrier,
-    /// A string instruction with `rep`, which traps once for each element.
-    Repeated,
-    /// It reads this address outside the stack.
-    Load(u64),
-    /// It writes this address outside the stack, perhaps atomically.
-    Store(u64),
-    /// It adds to memory, which no register shows. The address is unknown for thread-local memory.
-    Count(Option<u64>),
-    /// It increments memory atomically and does not load the result, as programs do for statistics.
-    Tally(u64),
-    /// It adds to this address of the stack.
-    CountOnStack(u64),
-    Other,
-}
 
 /// Classifies the instruction at the start of `code`.
-pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
+pub fn decode(code: &[u8], at: &Registers<'_>) -> Instruction {
     let is_prefix = |byte: &u8| matches!(byte, 0x26 | 0x2e | 0x36 | 0x3e | 0x64..=0x67 | 0xf0 | 0xf2 | 0xf3);
     let (prefixes, rest) = code.split_at(code.iter().take_while(|byte| is_prefix(byte)).count());
     let (rex, rest) = match rest {
@@ -40,7 +18,7 @@ pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
     let repeats = prefixes.contains(&0xf3) || prefixes.contains(&0xf2);
     let (opcode, operand) = match rest {
         [0x0f, 0x05, ..] | [0x9c | 0x9d | 0xcc | 0xcd, ..] => return Instruction::Barrier,
-        [0xa4..=0xa7 | 0xaa..=0xaf, ..] if repeats => return Instruction::Repeated,
+        [0xa4..=0xa7 | 0xaa..=0xaf, ..] if repeats => return Instruction::Repeated(at.get(RCX)),
         [0x0f, opcode, operand @ ..] => (0x100 | u16::from(*opcode), operand),
         [opcode, operand @ ..] => (u16::from(*opcode), operand),
         [] => return Instruction::Other,
@@ -51,7 +29,7 @@ pub(super) fn decode(code: &[u8], at: &Position<'_>) -> Instruction {
         0x81 | 0xc7 => 4,
         _ => 0,
     };
-    let next_without_operand = at.rip.wrapping_add((code.len() - operand.len() + immediate) as u64);
+    let next_without_operand = at.pc.wrapping_add((code.len() - operand.len() + immediate) as u64);
     // Memory addressed through `fs` is thread-local.
     let memory = address(operand, rex, next_without_operand, at).filter(|_| !prefixes.contains(&0x64));
     let shared = memory.filter(|(_, on_stack)| !on_stack).map(|(address, _)| address);
@@ -92,8 +70,8 @@ fn constant(operand: &[u8]) -> Option<u8> {
 }
 
 /// The address of a memory operand, which begins with its ModRM byte, and whether it is on the stack.
-fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>) -> Option<(u64, bool)> {
-    let register = |number: u8| at.general[usize::from(number)];
+fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Registers<'_>) -> Option<(u64, bool)> {
+    let register = |number: u8| at.get(number);
     let (mode, has_sib) = (operand.first()? >> 6, operand.first()? & 7 == RSP);
     let (last, rest) = operand.get(usize::from(has_sib)..)?.split_first()?;
     let no_base = mode == 0 && last & 7 == RBP;
@@ -112,4 +90,35 @@ fn address(operand: &[u8], rex: u8, next_without_operand: u64, at: &Position<'_>
     let address = start.wrapping_add(scaled).wrapping_add_signed(displacement);
     let on_stack = !no_base && matches!(base, RSP | RBP) && address.abs_diff(register(RSP)) < FRAME_MAX;
     Some((address, on_stack))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn instructions_are_classified_by_their_access_to_shared_memory() {
+        let general: [u64; 16] = core::array::from_fn(|number| 0x1000 * number as u64);
+        let at = Registers { pc: 0x40_0000, general: &general, ..Registers::default() };
+        let cases: [(&[u8], Instruction); 15] = [
+            (&[0x48, 0x89, 0x07], Instruction::Store(0x7000)), // mov [rdi], rax
+            (&[0xf0, 0x0f, 0xb1, 0x57, 0xfc], Instruction::Store(0x6ffc)), // lock cmpxchg [rdi - 4], edx
+            (&[0x48, 0x89, 0x05, 0x10, 0, 0, 0], Instruction::Store(0x40_0017)), // mov [rip + 16], rax
+            (&[0xc7, 0x05, 0x0d, 0, 0, 0, 1, 0, 0, 0], Instruction::Store(0x40_0017)), // mov dword [rip + 13], 1
+            (&[0x4a, 0x89, 0x04, 0xfa], Instruction::Store(0x7_a000)), // mov [rdx + 8 * r15], rax
+            (&[0x49, 0x89, 0x04, 0x24], Instruction::Store(0xc000)),   // mov [r12], rax
+            (&[0x48, 0x89, 0x04, 0x24], Instruction::Other),           // mov [rsp], rax
+            (&[0x48, 0x89, 0xc7], Instruction::Other),                 // mov rdi, rax
+            (&[0x8b, 0x07], Instruction::Load(0x7000)),                // mov eax, [rdi]
+            (&[0x83, 0x45, 0xfc, 0x01], Instruction::CountOnStack(0x4ffc)), // add [rbp - 4], 1
+            (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0x01], Instruction::Tally(0x3038)), // lock add [rbx + 56], 1
+            (&[0xf0, 0x48, 0x83, 0x43, 0x38, 0xff], Instruction::Count(Some(0x3038))), // lock add [rbx + 56], -1
+            (&[0xf3, 0x48, 0xab], Instruction::Repeated(0x1000)),                      // rep stosq
+            (&[0x0f, 0x05], Instruction::Barrier),                                     // syscall
+            (&[0x9c], Instruction::Barrier),                                           // pushf
+        ];
+        for (code, expected) in cases {
+            assert_eq!(decode(code, &at), expected, "{code:x?}");
+        }
+    }
 }

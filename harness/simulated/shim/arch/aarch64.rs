@@ -1,0 +1,10 @@
+//! The shim on 64-bit ARM.
+
+mod context;
+pub mod entry;
+pub mod memory;
+pub mod patch;
+pub mod step;
+pub mod traps;
+
+pub use context::Context;

@@ -15,6 +15,7 @@ const PT_DYNAMIC: u32 = 2;
 const DT_HASH: u64 = 4;
 const DT_STRTAB: u64 = 5;
 const DT_SYMTAB: u64 = 6;
+const DT_GNU_HASH: u64 = 0x6fff_fef5;
 const STT_FUNC: u8 = 2;
 const PROGRAM_HEADER_BYTES: usize = 56;
 const SYMBOL_BYTES: usize = 24;
@@ -48,6 +49,17 @@ pub(super) struct Vdso {
     /// What its addresses count from: subtracting it from a symbol's value gives an offset in the image.
     bias: u64,
     functions: Vec<Function>,
+    tables: Tables,
+}
+
+/// What the dynamic section says about the symbols.
+#[derive(Debug)]
+struct Tables {
+    strings: usize,
+    symbols: usize,
+    count: usize,
+    /// Where the entry of the GNU hash table stands, if the image has no table of the old kind.
+    only_gnu_hash: Option<usize>,
 }
 
 impl Vdso {
@@ -62,8 +74,9 @@ impl Vdso {
     pub fn parse(image: Vec<u8>, address: u64) -> Result<Self, BadVdso> {
         let load = load_segment(&image)?;
         let bias = load.virtual_address - load.offset as u64;
-        let functions = functions(&image, bias)?;
-        Ok(Vdso { image, address, bias, functions })
+        let tables = tables(&image, bias)?;
+        let functions = functions(&image, &tables)?;
+        Ok(Vdso { image, address, bias, functions, tables })
     }
 
     /// The address of a system call instruction. Any such bytes will do: the whole image is executable.
@@ -75,10 +88,23 @@ impl Vdso {
 
     /// Bytes that [`Vdso::skewed`] will have.
     pub fn skewed_length(&self) -> usize {
-        self.image.len() + stub::CODE.len()
+        self.hash_offset() + self.hash_table().len()
     }
 
-    /// The copy for a process that will have it at `at` and the clock page at `page`: the image, then our code.
+    fn hash_offset(&self) -> usize {
+        (self.image.len() + stub::CODE.len()).next_multiple_of(8)
+    }
+
+    /// A hash table of the old kind with one bucket, in which any hash finds every symbol. Go 1.19 on ARM has a wrong
+    /// hash for `clock_gettime`, misses it in a GNU table, and would then read the true time with system calls.
+    fn hash_table(&self) -> Vec<u8> {
+        let count = self.tables.count as u32;
+        let chain = (0..count).map(|symbol| symbol.saturating_sub(1));
+        [1, count, count.saturating_sub(1)].into_iter().chain(chain).flat_map(u32::to_le_bytes).collect()
+    }
+
+    /// The copy for a process that will have it at `at` and the clock page at `page`: the image, our code, and a
+    /// hash table.
     pub fn skewed(&self, at: u64, page: u64) -> Result<Vec<u8>, BadVdso> {
         let literals = Literals {
             real_clock_gettime: self.real("clock_gettime")?,
@@ -96,7 +122,14 @@ impl Vdso {
             let value = leads_to.wrapping_sub(at).wrapping_add(self.bias);
             copy[function.value_at..function.value_at + 8].copy_from_slice(&value.to_le_bytes());
         }
+        if let Some(entry) = self.tables.only_gnu_hash {
+            let table = (self.hash_offset() as u64).wrapping_add(self.bias);
+            copy[entry..entry + DYNAMIC_BYTES]
+                .copy_from_slice([DT_HASH, table].map(u64::to_le_bytes).as_flattened());
+        }
         copy.extend(stub::code(literals));
+        copy.resize(self.hash_offset(), 0);
+        copy.extend(self.hash_table());
         Ok(copy)
     }
 
@@ -149,9 +182,9 @@ fn program_header(image: &[u8], kind: u32) -> Result<usize, BadVdso> {
     Err(BadVdso::Malformed("segments"))
 }
 
-fn functions(image: &[u8], bias: u64) -> Result<Vec<Function>, BadVdso> {
+fn tables(image: &[u8], bias: u64) -> Result<Tables, BadVdso> {
     let dynamic = read_u64(image, program_header(image, PT_DYNAMIC)? + 8)? as usize;
-    let (mut strings, mut symbols, mut hash) = (None, None, None);
+    let (mut strings, mut symbols, mut hash, mut gnu_hash) = (None, None, None, None);
     for entry in (dynamic..).step_by(DYNAMIC_BYTES) {
         let value = || Ok::<_, BadVdso>(read_u64(image, entry + 8)?.wrapping_sub(bias) as usize);
         match read_u64(image, entry)? {
@@ -159,6 +192,7 @@ fn functions(image: &[u8], bias: u64) -> Result<Vec<Function>, BadVdso> {
             DT_STRTAB => strings = Some(value()?),
             DT_SYMTAB => symbols = Some(value()?),
             DT_HASH => hash = Some(value()?),
+            DT_GNU_HASH => gnu_hash = value().map(|_| Some(entry))?,
             _ => {}
         }
     }
@@ -169,6 +203,11 @@ fn functions(image: &[u8], bias: u64) -> Result<Vec<Function>, BadVdso> {
         Some(hash) => read_u32(image, hash + 4)? as usize,
         None => strings.saturating_sub(symbols) / SYMBOL_BYTES,
     };
+    Ok(Tables { strings, symbols, count, only_gnu_hash: gnu_hash.filter(|_| hash.is_none()) })
+}
+
+fn functions(image: &[u8], tables: &Tables) -> Result<Vec<Function>, BadVdso> {
+    let Tables { strings, symbols, count, .. } = *tables;
     let mut functions = Vec::new();
     for index in 0..count {
         let symbol = symbols + index * SYMBOL_BYTES;
@@ -228,7 +267,8 @@ mod tests {
         let copy = vdso.skewed(at, 0x1234_5000).unwrap();
         assert_eq!(copy.len(), vdso.skewed_length());
         let bias = vdso.bias;
-        let parsed = functions(&copy, bias).unwrap();
+        let parsed = functions(&copy, &tables(&copy, bias).unwrap()).unwrap();
+        assert_eq!((parsed.len(), tables(&copy, bias).unwrap().only_gnu_hash), (vdso.functions.len(), None));
         assert!(parsed.len() > TIME_FUNCTIONS.len(), "{parsed:?}");
         for (function, original) in parsed.iter().zip(&vdso.functions) {
             let leads_to = at.wrapping_add(function.value).wrapping_sub(bias);

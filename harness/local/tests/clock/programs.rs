@@ -85,6 +85,7 @@ fn go() {
         "default=http://127.0.0.1:0",
     ];
     let mut command = command(&clock, None, "-", &argv);
+    command.env("ETCD_UNSUPPORTED_ARCH", "arm64");
     let before = real();
     let mut child =
         command.stdout(Stdio::piped()).stderr(Stdio::null()).stdin(Stdio::null()).spawn().expect("etcd");

@@ -6,7 +6,11 @@ on:
 
 jobs:
   ci:
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
@@ -14,6 +18,7 @@ jobs:
       - uses: dtolnay/rust-toolchain@1.95.0
         with:
           components: rustfmt, clippy
+          targets: aarch64-unknown-linux-gnu
       - uses: Swatinem/rust-cache@v2
       # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0

@@ -58,7 +58,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [clusters, systems, exhaustive, simulation, disk, formats, fuzz]
+        part: [clusters, systems, exhaustive, simulation, disk, formats, fuzz, arm]
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@1.95.0

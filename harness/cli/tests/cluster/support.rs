@@ -70,3 +70,16 @@ pub fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
         std::thread::sleep(Duration::from_millis(20));
     }
 }
+
+/// Makes a simulated run look as if a machine unlike any had made it, with another hash.
+pub fn move_to_another_machine(run: &Path) {
+    let machine = serde_json::json!({"processor": "aarch64", "page_size": 256 << 10});
+    for (file, key, value) in
+        [("inputs.json", "machine", machine), ("simulation.json", "hash", "0".repeat(16).into())]
+    {
+        let text = std::fs::read(run.join(file)).expect("a file of a simulated run");
+        let mut document: serde_json::Value = serde_json::from_slice(&text).expect("JSON");
+        document[key] = value;
+        std::fs::write(run.join(file), document.to_string()).expect("a writable run");
+    }
+}

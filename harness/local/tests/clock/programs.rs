@@ -89,8 +89,9 @@ fn go() {
     let before = real();
     let mut child =
         command.stdout(Stdio::piped()).stderr(Stdio::null()).stdin(Stdio::null()).spawn().expect("etcd");
-    let mut line = String::new();
-    BufReader::new(child.stdout.take().expect("piped")).read_line(&mut line).expect("a line");
+    // On ARM a warning without a time comes first.
+    let mut lines = BufReader::new(child.stdout.take().expect("piped")).lines().map_while(Result::ok);
+    let line = lines.find(|line| line.starts_with('{')).expect("a line");
     let after = real();
     child.kill().expect("killing etcd");
     child.wait().expect("a status");

@@ -165,6 +165,11 @@ fn a_fault_without_effect_does_not_hide_a_fix() {
     assert!(gcc.status().expect("the compiler starts").success());
     let fixed = replay();
     assert_eq!(fixed.code, Some(0), "{}", fixed.stderr);
+
+    // There all programs differ, whether or not one was fixed.
+    crate::support::move_to_another_machine(&only_run(&planted.path("failed")));
+    let elsewhere = replay();
+    assert_eq!(elsewhere.code, Some(2), "{}", elsewhere.stderr);
 }
 
 const PREEMPT: &str =

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use squall_testing::Test;
 
-use crate::support::{Done, finish, only_run, squall};
+use crate::support::{Done, finish, move_to_another_machine, only_run, squall};
 
 pub fn tests() -> Vec<Test> {
     let with_python = [
@@ -17,6 +17,7 @@ pub fn tests() -> Vec<Test> {
         ),
     ];
     let others = [
+        Test::new("a_replay_names_another_machine", a_replay_names_another_machine),
         Test::new("a_program_that_the_path_finds_elsewhere_is_named", a_program_found_elsewhere_is_named),
         Test::new(
             "only_programs_with_uncontrolled_instructions_cause_a_warning",
@@ -175,4 +176,20 @@ fn only_uncontrolled_instructions_cause_a_warning() {
         assert_eq!(said.contains("project/idle may behave differently"), warns, "{said}");
         assert_eq!(said.contains("the same seed gives the same run"), !warns, "{said}");
     }
+}
+
+fn a_replay_names_another_machine() {
+    let machine = Machine::with(
+        "name: idle\nprograms: [{name: idle, command: [sleep, '1000']}]\nready: {command: ['true']}\n",
+    );
+    machine.run(squall().env("PATH", STANDARD));
+    let run = only_run(&machine.at("store"));
+    assert!(!machine.replay(&run, STANDARD).stderr.contains("cannot be repeated"));
+    move_to_another_machine(&run);
+    let said = machine.replay(&run, STANDARD).stderr;
+    let words = format!(
+        "it was made on aarch64 with pages of 256 KiB, and this machine is {} with",
+        std::env::consts::ARCH
+    );
+    assert!(said.contains("cannot be repeated exactly") && said.contains(&words), "{said}");
 }

@@ -35,6 +35,10 @@ pub fn kind<T>(result: std::io::Result<T>) -> Option<ErrorKind> {
 pub fn pipe() -> [i64; 2] {
     let mut ends = [0_i32; 2];
     assert_eq!(sys!(SYS_pipe2, ends.as_mut_ptr(), 0), 0);
+    // On Linux a pipe has 16 pages, and in a simulation 64 KiB whatever their size.
+    if squall_arch::page_size() > 4096 {
+        assert_eq!(sys!(SYS_fcntl, ends[0], libc::F_SETPIPE_SZ, 65536), 65536);
+    }
     ends.map(i64::from)
 }
 

@@ -3,6 +3,7 @@
 mod debugger;
 mod differences;
 mod inputs;
+mod machine;
 mod monitor;
 mod sequel;
 mod trace;
@@ -23,7 +24,7 @@ use crate::simulation::{Kept, not_created, simulate_with};
 use crate::start::FOLDER;
 use crate::{Failed, Finished, Simulation, Start};
 pub use differences::Differences;
-pub use inputs::Machine;
+pub use machine::Machine;
 use monitor::Controls;
 pub(crate) use monitor::{Monitor, Past};
 pub(crate) use sequel::Sequel;

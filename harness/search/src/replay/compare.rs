@@ -23,7 +23,7 @@ pub(super) struct Comparison {
     pub other_test: bool,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
-    /// Why no run on this machine can be the stored one.
+    /// Why programs may run other code on this machine than in the stored run.
     pub other_machine: Option<String>,
     differences: Differences,
     /// What else may make the runs differ, as clauses.
@@ -81,7 +81,7 @@ impl Comparison {
 
     /// What has changed since the stored run, or else why it could not be repeated. None if there is nothing to explain.
     pub fn cause(&self) -> Option<String> {
-        if let Some(machines) = &self.other_machine {
+        if let Some(machines) = self.other_machine.as_ref().filter(|_| !self.same) {
             return Some(format!("the stored run cannot be repeated exactly: {machines}"));
         }
         let Some(mut changes) = self.changes.clone() else {
@@ -114,10 +114,8 @@ impl Comparison {
     }
 }
 
-/// Instructions and addresses decide where threads are preempted, and programs make other calls on another processor.
 fn other_machine(stored: &Path) -> Option<String> {
-    let (before, now) = (Machine::of(stored), Machine::here());
-    (before != now).then(|| format!("it was made on {before}, and this machine is {now}"))
+    Machine::of(stored).other_code(&Machine::here()).map(|clause| inert(&clause))
 }
 
 fn changes(keys: &[String], (before, now): &(Inputs, Inputs)) -> Vec<String> {
@@ -128,14 +126,15 @@ fn changes(keys: &[String], (before, now): &(Inputs, Inputs)) -> Vec<String> {
 
 /// What has changed between a stored run and a repetition of it or of its beginning, for people.
 pub(crate) fn changes_since(stored: &Path, again: &Path) -> Option<String> {
-    if let Some(machines) = other_machine(stored) {
+    let is_same = Summary::of(stored).is_some_and(|before| Some(before) == Summary::of(again));
+    if let Some(machines) = other_machine(stored).filter(|_| !is_same) {
         return Some(machines);
     }
     let all = changes(&description_changes(stored, again), &Inputs::of(stored).zip(Inputs::of(again))?);
     (!all.is_empty()).then(|| named(&all))
 }
 
-/// What the programs of these runs have done that no seed controls.
+/// What differs between these runs, or what their programs have done, that no seed controls.
 fn suspects(runs: [&Path; 2]) -> Vec<String> {
     let inputs: Vec<Inputs> = runs.into_iter().filter_map(Inputs::of).collect();
     let drawing =
@@ -146,7 +145,10 @@ fn suspects(runs: [&Path; 2]) -> Vec<String> {
     let timing =
         timing.iter().map(|program| format!("{program} can read the real time from the processor's counter"));
     let has_spun = runs.into_iter().any(|run| Gaps::of(run).counted_spin);
-    drawing
+    let kernel = Machine::of(runs[0]).other_kernel(&Machine::of(runs[1]));
+    kernel
+        .into_iter()
+        .chain(drawing)
         .chain(timing)
         .chain(has_spun.then(|| "a thread counted the rounds of a busy loop".to_owned()))
         .collect()

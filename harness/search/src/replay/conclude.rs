@@ -49,7 +49,10 @@ impl Replay<'_> {
     /// Measures the rate of a failure that has repeated, if the user asked for it. Returns the explanation.
     async fn measure(&mut self) -> anyhow::Result<String> {
         // Rates belong to the run that the present programs make.
-        let unchanged = self.comparison.as_ref().is_some_and(|it| it.same && !it.has_changes());
+        let unchanged = self
+            .comparison
+            .as_ref()
+            .is_some_and(|it| it.same && !it.has_changes() && it.other_machine.is_none());
         // Only the plan of the replay has the listings that its nearby runs need.
         let run =
             if unchanged && !self.lists_as_stored { self.stored.dir.clone() } else { self.runs.latest() };
@@ -146,7 +149,7 @@ impl Replay<'_> {
             )
         } else if self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some()) {
             Some(
-                "it was found on another kind of machine. Verify the fix there, or hunt for the failure here first",
+                "it was found on another kind of machine. Verify the fix there, or first measure the faulty program here with `--nearby 200`",
             )
         } else if untested.is_some() {
             untested.as_deref()

@@ -29,15 +29,20 @@ pub fn patched_sites(_pc: u64, _word: &dyn Fn(u64) -> Option<u64>) -> Vec<u64> {
     Vec::new()
 }
 
-/// A Neoverse N1 with the features that programs find in their auxiliary vector.
-pub fn cpuinfo() -> String {
+/// The features that programs find in their auxiliary vector.
+pub fn features() -> Vec<&'static str> {
     // SAFETY: the call takes no pointers.
     let present = FEATURES.iter().filter(|(key, bit, _)| unsafe { libc::getauxval(*key) } >> bit & 1 == 1);
+    present.map(|(.., name)| *name).collect()
+}
+
+/// A Neoverse N1 with those features.
+pub fn cpuinfo() -> String {
     // Padded, so that reading it takes the same calls on every machine.
     format!(
         "processor\t: 0\nBogoMIPS\t: 2000.00\nFeatures\t: {:300}\nCPU implementer\t: 0x41\nCPU architecture: 8\n\
          CPU variant\t: 0x0\nCPU part\t: 0xd0c\nCPU revision\t: 1\n\n",
-        present.map(|(.., name)| *name).collect::<Vec<_>>().join(" ")
+        features().join(" ")
     )
 }
 

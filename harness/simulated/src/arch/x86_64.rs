@@ -45,6 +45,11 @@ pub fn patched_sites(pc: u64, word: &dyn Fn(u64) -> Option<u64>) -> Vec<u64> {
     MOVED_LENGTHS.iter().filter_map(site).collect()
 }
 
+/// None are listed: the flags in `/proc/cpuinfo` also change with the kernel and its mitigations.
+pub fn features() -> Vec<&'static str> {
+    Vec::new()
+}
+
 /// Programs see the real processor in `cpuid`, so they get its features here too, except for random numbers.
 pub fn cpuinfo() -> String {
     let real = std::fs::read_to_string("/proc/cpuinfo").unwrap_or_default();

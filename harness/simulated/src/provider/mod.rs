@@ -12,7 +12,7 @@ mod processes;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use async_trait::async_trait;
 use squall_cluster::internal::support::{self, Lack};
@@ -34,6 +34,8 @@ pub const PROVIDER: &str = "simulated";
 /// Processes that can act at a time; one more client slot is the engine's own.
 pub const CLIENTS: usize = address::CLIENTS - 1;
 
+static EXPOSURE: LazyLock<Option<&str>> = LazyLock::new(arch::exposure);
+
 /// See the module.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Simulated;
@@ -53,7 +55,7 @@ impl Provider for Simulated {
         } else {
             (!fence::is_possible()).then_some(fence::MISSING).or_else(memory::lacks_addresses)
         };
-        let exposure = if is_inside() { None } else { arch::exposure() };
+        let exposure = if is_inside() { None } else { *EXPOSURE };
         let probe = |capability| Probe {
             capability,
             available: missing.is_none(),

@@ -10,6 +10,7 @@ use std::sync::{Mutex, PoisonError};
 use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
 
+use super::machine::Machine;
 use super::uncontrolled;
 use crate::arch::{UNCONTROLLED, Uncontrolled};
 use crate::root::{COPIES, Listing, ROOTS, Surroundings};
@@ -49,38 +50,6 @@ pub struct Inputs {
     pub(crate) real_counter: Vec<String>,
     #[serde(default)]
     pub(crate) machine: Machine,
-}
-
-/// What programs see of a machine, however it is simulated. A run repeats only on an equal one.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Machine {
-    processor: String,
-    page_size: u64,
-}
-
-impl Machine {
-    /// This one.
-    pub fn here() -> Machine {
-        Machine { processor: std::env::consts::ARCH.into(), page_size: squall_arch::page_size() }
-    }
-
-    /// That of the run in `dir`.
-    pub fn of(dir: &Path) -> Machine {
-        Inputs::of(dir).unwrap_or_default().machine
-    }
-}
-
-/// Runs that name no machine were made when there was only this kind.
-impl Default for Machine {
-    fn default() -> Machine {
-        Machine { processor: "x86_64".into(), page_size: 4096 }
-    }
-}
-
-impl std::fmt::Display for Machine {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} with pages of {} KiB", self.processor, self.page_size >> 10)
-    }
 }
 
 impl Inputs {

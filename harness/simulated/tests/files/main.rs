@@ -29,6 +29,7 @@ fn main() {
         }),
         Trial::test("a_script_may_choose_its_descriptors", chosen_descriptors),
         Trial::test("free_space_does_not_depend_on_the_machine", free_space),
+        Trial::test("the_stack_has_a_dirty_page", dirty_page),
         Trial::test("a_host_changes_only_its_own_copies", own_copies),
         Trial::test("a_shown_folder_is_the_same_wherever_it_is", shown_folders),
         Trial::test("generated_files_depend_only_on_the_seed", generated_files),
@@ -195,5 +196,14 @@ fn free_space() -> Result<(), Failed> {
     match simulated(&["/bin/sh", "-c", "stat -f -c '%S %b %f' /tmp"])?.as_str() {
         "4096 16777216 16777216\n" => Ok(()),
         said => Err(said.into()),
+    }
+}
+
+/// Redis on ARM looks for one, and does not start without it.
+fn dirty_page() -> Result<(), Failed> {
+    let said = simulated(&["/bin/sh", "-c", r"grep -A 9 '\[stack\]' /proc/self/smaps | grep Shared_Dirty"])?;
+    match said.split_whitespace().collect::<Vec<_>>()[..] {
+        ["Shared_Dirty:", size, "kB"] if size != "0" => Ok(()),
+        _ => Err(said.into()),
     }
 }

@@ -13,7 +13,7 @@ use crate::root::entry::number_of;
 /// Files that a process may write. Only the maps of a user namespace have an effect.
 pub(super) const WRITABLE: [&str; 7] =
     ["clear_refs", "comm", "coredump_filter", "gid_map", "oom_score_adj", "setgroups", "uid_map"];
-const READ_ONLY: [&str; 16] = [
+const READ_ONLY: [&str; 17] = [
     "auxv",
     "cgroup",
     "cmdline",
@@ -27,6 +27,7 @@ const READ_ONLY: [&str; 16] = [
     "mountinfo",
     "mounts",
     "root",
+    "smaps",
     "stat",
     "statm",
     "status",
@@ -104,8 +105,13 @@ impl View<'_> {
                 "rchar: 0\nwchar: 0\nsyscr: 0\nsyscw: 0\nread_bytes: 0\nwrite_bytes: 0\ncancelled_write_bytes: 0\n",
             ),
             ["limits"] => Generated::text(limits(self.kernel.limits_of(place))),
-            ["maps"] => {
-                Generated::text(self.maps(&String::from_utf8_lossy(&fs::read(real.join("maps")).ok()?)))
+            [name @ ("maps" | "smaps")] => {
+                let maps = self.maps(&String::from_utf8_lossy(&fs::read(real.join("maps")).ok()?));
+                Generated::text(if *name == "maps" {
+                    maps
+                } else {
+                    maps.lines().filter_map(with_usage).collect()
+                })
             }
             ["mountinfo"] => Generated::text(mount_info()),
             ["mounts"] => Generated::text(mounts()),
@@ -236,4 +242,25 @@ fn auxiliary(real: &[u8], ids: [u32; 4]) -> Vec<u8> {
         }
     }
     vector
+}
+
+/// A line of `maps` as an entry of `smaps`. Each accessible mapping is said to have one resident page, which is shared,
+/// and dirty if it can be written. Redis on ARM refuses to start unless its child finds such a page.
+fn with_usage(line: &str) -> Option<String> {
+    let (range, access) = line.split_once(' ')?;
+    let [from, to] = <[&str; 2]>::from(range.split_once('-')?).map(|it| u64::from_str_radix(it, 16).ok());
+    let page = squall_arch::page_size() >> 10;
+    let [clean, dirty] = ["r-", "rw"].map(|kind| if access.starts_with(kind) { page } else { 0 });
+    let figures = [
+        ("Size:", (to? - from?) >> 10),
+        ("KernelPageSize:", page),
+        ("Rss:", clean + dirty),
+        ("Pss:", clean + dirty),
+        ("Shared_Clean:", clean),
+        ("Shared_Dirty:", dirty),
+        ("Private_Clean:", 0),
+        ("Private_Dirty:", 0),
+        ("Swap:", 0),
+    ];
+    Some(format!("{line}\n{}", figures.map(|(name, size)| format!("{name:15} {size:8} kB\n")).concat()))
 }

@@ -22,6 +22,11 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       # Ubuntu 24.04 restricts user namespaces for programs without a profile; `squall doctor` names gentler ways.
       - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      # The ARM runner has no Chrome, and Ubuntu's Chromium is a snap, which cannot read the tests' pages.
+      - if: runner.arch == 'ARM64'
+        run: |
+          npx --yes playwright install --with-deps --no-shell chromium
+          sudo ln -s ~/.cache/ms-playwright/chromium-*/chrome-linux*/chrome /usr/local/bin/chromium
       # Some tests need root; they switch to an ordinary user themselves.
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" bash .ci/run
       - if: always()

@@ -68,9 +68,10 @@ fn the_workflow_runs_the_script_once_for_each_part() {
 
 #[test]
 fn scripts_are_scripts() {
-    let scripts = ["run", "lint", "nightly", "nightly-tests", "examples", "systems", "release", "installed"]
-        .map(|name| (name, "bash"));
-    for (name, reader) in scripts.into_iter().chain([("page-figures", "python3")]) {
+    let scripts = ["run", "lint", "nightly", "nightly-tests", "examples", "systems", "release", "installed"];
+    let scripts =
+        scripts.into_iter().chain(["arm-machine", "arm-tests", "each-fault"]).map(|name| (name, "bash"));
+    for (name, reader) in scripts.chain([("page-figures", "python3")]) {
         let path = root().join(".ci").join(name);
         let first = read(&format!(".ci/{name}"));
         assert!(first.starts_with(&format!("#!/usr/bin/env {reader}\n")), "{name}");
@@ -80,7 +81,9 @@ fn scripts_are_scripts() {
         }
     }
     let workflow: Json = serde_yaml::from_str(&read(".github/workflows/release.yml")).unwrap();
-    let steps = workflow["jobs"]["release"]["steps"].as_array().unwrap();
+    assert_eq!(workflow["jobs"]["publish"]["needs"], "build");
+    let steps =
+        ["build", "publish"].map(|job| workflow["jobs"][job]["steps"].as_array().unwrap().clone()).concat();
     let place =
         |command: &str| steps.iter().position(|s| s["run"].as_str().is_some_and(|r| r.starts_with(command)));
     let order = ["bash .ci/release dist", "bash .ci/installed dist", "gh release create"].map(place);

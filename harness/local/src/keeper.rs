@@ -111,7 +111,7 @@ fn start() -> Result<Keeper, Error> {
     }
     let failed = |error: Errno| Error::io("starting the keeper process", sys::io_error(error));
     let (ours, theirs) = sys::message_pair().map_err(failed)?;
-    let process = Command::new("/proc/self/exe")
+    let process = crate::descriptors::with_original_limit(&mut Command::new("/proc/self/exe"))
         .arg0("squall-keeper")
         .arg(WORD)
         .stdin(Stdio::from(theirs))

@@ -156,6 +156,10 @@ fn real_time() -> Vec<Test> {
         )
         .needs(can(Disk))
         .needs(python),
+        clusters("a_power_loss_takes_the_data_of_many_files", crate::power_loss::many_files_are_lost)
+            .needs(can(Disk))
+            .needs_program("prlimit", "util-linux")
+            .needs(python),
         clusters(
             "a_power_loss_on_an_unused_disk_is_not_proven",
             crate::power_loss::an_unused_disk_proves_nothing,

@@ -72,7 +72,19 @@ fn files(provider: &str, nodes: usize) -> Vec<[String; 2]> {
 /// The server of `power_loss/durable.py` exits if a power loss has taken too much.
 pub fn setup_lengths_and_times_survive() {
     for provider in ["local", "simulated"] {
-        let done = cut_power(provider, "echo 1 > settings", &format!("exec python3 -S {{dir}}/{DURABLE}"));
+        let done = cut_power(provider, "echo 1 > settings", "exec python3 -S {dir}/durable.py");
+        assert_eq!(done.code, Some(0), "{provider}: {} {}", done.json, done.stderr);
+    }
+}
+
+/// The server of `power_loss/many.py` exits if a power loss has taken too little, or if it cannot open a file.
+pub fn many_files_are_lost() {
+    // The usual soft limit. Each test has a process of its own.
+    let own = std::process::id().to_string();
+    let limited = std::process::Command::new("prlimit").args(["--nofile=1024:", "--pid", &own]).status();
+    assert!(limited.expect("prlimit starts").success());
+    for provider in ["local", "simulated"] {
+        let done = cut_power(provider, "true", "exec python3 -S {dir}/many.py");
         assert_eq!(done.code, Some(0), "{provider}: {} {}", done.json, done.stderr);
     }
 }
@@ -85,8 +97,6 @@ pub fn an_unused_disk_proves_nothing() {
     assert!(done.json.to_string().contains("nothing was ever written"), "{}", done.json);
 }
 
-const DURABLE: &str = "durable.py";
-
 fn cut_power(provider: &str, setup: &str, server: &str) -> Done {
     let dir = tempfile::tempdir().expect("a folder");
     let target = serde_json::json!({
@@ -95,7 +105,9 @@ fn cut_power(provider: &str, setup: &str, server: &str) -> Done {
     });
     let campaign = "targets: [./target.yaml]\nnodes: 1\nseed: 1\nwarm_up: 100ms\ntime_limit: 1s\n\
                     schedule: [{at: 100ms, for: 100ms, fault: power-loss}]";
-    std::fs::copy(source().join(DURABLE), dir.path().join(DURABLE)).expect("a copy");
+    for name in ["durable.py", "many.py"] {
+        std::fs::copy(source().join(name), dir.path().join(name)).expect("a copy");
+    }
     std::fs::write(dir.path().join("target.yaml"), target.to_string()).expect("own folder");
     std::fs::write(dir.path().join("campaign.yaml"), campaign).expect("own folder");
     finish(run(&dir.path().join("store"), &["--provider", provider]).arg(dir.path().join("campaign.yaml")))

@@ -16,6 +16,8 @@ use super::tree::FileState;
 
 /// How long after a write the kernel is made to forget it, if it is to be read stale: by then it has been answered.
 const FORGET_WRITTEN_AFTER: Duration = Duration::from_millis(1);
+/// With more files than this at risk the oldest data becomes durable, because each file needs a descriptor.
+const FILES: usize = 4096;
 
 impl Shared {
     /// Reads up to `size` bytes.
@@ -160,7 +162,10 @@ impl Shared {
         };
         let all = self.undo_bytes.fetch_add(remembered, Relaxed) + remembered;
         if all > self.options.undo_limit_bytes {
-            self.write_back_down_to(self.options.undo_limit_bytes / 2);
+            self.write_back_until(|| self.undo_bytes.load(Relaxed) <= self.options.undo_limit_bytes / 2);
+        }
+        if self.dirty().len() > FILES {
+            self.write_back_until(|| self.dirty().len() <= FILES * 7 / 8);
         }
         made
     }
@@ -244,13 +249,13 @@ impl Shared {
         }
     }
 
-    /// Makes the oldest data durable until no more than this is remembered.
-    fn write_back_down_to(&self, bytes: u64) {
+    /// Makes the oldest data durable until there is enough room.
+    fn write_back_until(&self, enough: impl Fn() -> bool) {
         let _gate = self.enter();
         let mut files: Vec<_> = self.dirty().values().cloned().collect();
-        files.sort_by_key(|state| lock(&state.undo).since());
+        files.sort_by_cached_key(|state| lock(&state.undo).since());
         for state in files {
-            if self.undo_bytes.load(Relaxed) <= bytes {
+            if enough() {
                 break;
             }
             self.make_durable(&state, |undo| undo.make_durable(undo.mark(), Instant::now()));

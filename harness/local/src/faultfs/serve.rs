@@ -35,6 +35,7 @@ impl FaultFs {
     /// kept for what was removed and is not durable.
     pub fn serve(fuse: OwnedFd, directory: &Path, options: Options) -> Result<Self, Error> {
         let failed = |what: String| move |error| Error::io(what, error);
+        crate::descriptors::raise_limit().map_err(failed("raising the limit on open files".into()))?;
         let threads = options.threads.max(1);
         let shared = Shared::new(directory, options);
         let shared = Arc::new(shared.map_err(failed(format!("opening {}", directory.display())))?);

@@ -27,8 +27,8 @@ use crate::crash::Recorder;
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
 /// How often mapped files are searched for stores, to learn their age.
 const SEARCH_EVERY: Duration = Duration::from_secs(5);
-/// With more files than this at risk the one that was written first becomes durable.
-const FILES: usize = 256;
+/// With more files than this at risk the one that was written first becomes durable, because each needs a descriptor.
+const FILES: usize = 4096;
 
 /// A file of which something may be lost.
 #[derive(Debug)]
@@ -95,6 +95,7 @@ pub(super) struct NodeDisk {
 
 impl NodeDisk {
     pub fn new(folder: &Path, seed: u64, now: Instant) -> io::Result<NodeDisk> {
+        raise_limit_on_open_files()?;
         let root = folder.canonicalize()?;
         let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
@@ -530,6 +531,17 @@ impl NodeDisk {
     pub fn unsynced_bytes(&self) -> u64 {
         self.files.iter().map(|file| file.undo.unsynced_bytes()).sum()
     }
+}
+
+/// The usual soft limit of 1,024 is less than [`FILES`]. Simulated programs get limits of their own.
+fn raise_limit_on_open_files() -> io::Result<()> {
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: each call gets a valid `rlimit`.
+    let raised = unsafe {
+        libc::getrlimit(libc::RLIMIT_NOFILE, &mut limit) == 0
+            && libc::setrlimit(libc::RLIMIT_NOFILE, &libc::rlimit { rlim_cur: limit.rlim_max, ..limit }) == 0
+    };
+    if raised { Ok(()) } else { Err(io::Error::last_os_error()) }
 }
 
 /// An error number, or how late the answer is to come.

@@ -45,7 +45,8 @@ fn simulated_time() -> Vec<Test> {
         Test::new(
             "a_simulated_power_loss_takes_what_was_not_flushed",
             simulated::a_power_loss_takes_what_was_not_flushed,
-        ),
+        )
+        .nightly(),
         Test::new(
             "a_seed_gives_one_simulated_run_of_a_described_target",
             simulated::a_described_target_gives_one_run,
@@ -53,8 +54,10 @@ fn simulated_time() -> Vec<Test> {
         .needs(etcd)
         .needs(postgresql::missing)
         .needs_program("unshare", "util-linux")
-        .needs(python),
-        Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid),
+        .needs(python)
+        .nightly(),
+        Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid)
+            .nightly(),
         Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
         Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
         Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
@@ -171,7 +174,9 @@ fn real_time() -> Vec<Test> {
         clusters("etcd_keeps_its_promise_under_partitions_and_kills", runs::etcd_is_valid).needs(etcd),
         clusters("an_ordinary_user_can_run_it", runs::ordinary_user).needs(root).needs(etcd),
         clusters("raftkv_keeps_the_promise_of_every_workload", workloads::raftkv_keeps_every_promise),
-        clusters("etcd_keeps_the_promise_of_every_workload", workloads::etcd_keeps_every_promise).needs(etcd),
+        clusters("etcd_keeps_the_promise_of_every_workload", workloads::etcd_keeps_every_promise)
+            .needs(etcd)
+            .nightly(),
         clusters("watchers_of_etcd_are_told_everything", workloads::etcd_watchers_are_told_everything)
             .needs(etcd),
         measured("network_faults_are_measured", measured::network).needs(can(LinkQuality)),

@@ -11,7 +11,7 @@ use crate::support::{Done, finish, only_run, run, squall};
 
 pub fn tests() -> Vec<Test> {
     vec![
-        Test::new("every_fault_can_be_aimed_at_a_role", faults_stay_within_their_role),
+        Test::new("every_fault_can_be_aimed_at_a_role", faults_stay_within_their_role).nightly(),
         Test::new("members_and_tasks_are_those_of_a_role", members_and_tasks_belong_to_roles),
         Test::new("a_role_is_refused_what_it_lacks", what_a_role_lacks_is_refused),
     ]

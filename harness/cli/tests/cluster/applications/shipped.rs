@@ -61,7 +61,7 @@ pub fn nightly() -> Vec<Test> {
             let home = tempfile::tempdir().expect("a folder");
             let command = format!(
                 "squall new-target shop --from shop && squall hunt shop/campaign.yaml --seed 1 --seeds 60 --no-shrink \
-                 --target '{{shop/target.yaml: {{bug: {bug}}}}}'"
+                 --format json --target '{{shop/target.yaml: {{bug: {bug}}}}}'"
             );
             assert_says(&typed(home.path(), &command), 1, signature);
         });

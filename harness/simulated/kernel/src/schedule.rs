@@ -2,6 +2,7 @@
 //!
 //! By default threads switch at input and output. `modes` has the adversarial schedules of the fault `threads`.
 
+mod goroutines;
 mod modes;
 mod progress;
 mod select;

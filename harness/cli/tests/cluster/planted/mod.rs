@@ -41,6 +41,8 @@ pub fn gate() -> Vec<Test> {
         Test::new("a_fault_without_effect_does_not_hide_a_fix", a_fault_without_effect_does_not_hide_a_fix),
         Test::new("preemption_shows_a_race_repeatably", preemption_shows_a_race_repeatably),
         Test::new("a_spinning_thread_is_preempted_repeatably", a_spinning_thread_is_preempted_repeatably),
+        Test::new("preemption_shows_a_race_between_goroutines", preemption_shows_a_race_between_goroutines)
+            .needs_program("go", "golang-go"),
         Test::new("a_loop_over_select_is_preempted_repeatably", crate::progress::selecting)
             .needs_program("go", "golang-go"),
     ];
@@ -191,6 +193,14 @@ fn preemption_shows_a_race_repeatably() {
     let mut runs = (1..=20).map(|seed| (seed, preempted(&planted, seed)));
     let (seed, found) = runs.find(|(_, (code, _))| *code == Some(1)).expect("a seed shows the race");
     assert_eq!(preempted(&planted, seed), found);
+}
+
+/// The goroutines share one thread, and the race is behind thousands of instructions of libraries.
+fn preemption_shows_a_race_between_goroutines() {
+    let planted = Planted::new("go-race-plain");
+    // Go switches goroutines only after 10 to 20 ms.
+    let step = PREEMPT.replace("0.02", "0.05");
+    assert!((1..=20).any(|seed| planted.run("store", seed, &step).code == Some(1)), "no seed shows the race");
 }
 
 /// A thread that is preempted while it holds a spin lock makes the others spin without system calls.

@@ -12,6 +12,9 @@ use crate::{Call, numbers as nr};
 
 /// The register in which Go keeps the running goroutine: `x28`.
 pub const GOROUTINE: usize = 28;
+/// The stack pointer among the general registers.
+#[cfg_attr(not(target_arch = "aarch64"), expect(dead_code))]
+pub(crate) const STACK_POINTER: usize = 31;
 
 /// The processor's name in `uname`.
 pub const MACHINE: &str = "aarch64";

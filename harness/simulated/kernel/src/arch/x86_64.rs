@@ -9,6 +9,9 @@ use crate::Call;
 
 /// The register in which Go keeps the running goroutine: `r14`.
 pub const GOROUTINE: usize = 14;
+/// The stack pointer among the general registers.
+#[cfg_attr(not(target_arch = "x86_64"), expect(dead_code))]
+pub(crate) const STACK_POINTER: usize = 4;
 
 /// The processor's name in `uname`.
 pub const MACHINE: &str = "x86_64";

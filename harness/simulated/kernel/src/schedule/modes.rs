@@ -45,6 +45,8 @@ pub(super) struct NodeSchedule {
     /// From when the budgets allow stalls and single steps again.
     pub stalls_from: u64,
     pub steps_from: u64,
+    /// The highest address at which a goroutine was single-stepped.
+    pub highest_code: u64,
     stalls: u64,
     pub preemptions: u64,
     stalled_nanos: u64,
@@ -57,6 +59,7 @@ impl NodeSchedule {
         salt: 0,
         stalls_from: 0,
         steps_from: 0,
+        highest_code: 0,
         stalls: 0,
         preemptions: 0,
         stalled_nanos: 0,

@@ -4,6 +4,7 @@
 //! another goroutine. While such a thread is probed, the state of its generator is therefore held fixed. The loop then has
 //! a cycle, and what it drew before the probe leaves no trace.
 
+use super::goroutines::THREAD_OF_GOROUTINE;
 use crate::Program;
 use crate::arch::{GOROUTINE, Registers};
 use crate::points::is_readable;
@@ -19,8 +20,7 @@ const INVERSE: u64 = {
     }
     inverse
 };
-/// The offset of `g.m`, and how much of the runtime's `m` is searched. The generator's offset differs between versions.
-const THREAD_OF_GOROUTINE: u64 = 48;
+/// How much of the runtime's `m` is searched. The generator's offset differs between versions.
 const WORDS: usize = 320;
 /// The draws without a system call that make a loop a suspect: for the first time, and after it was found to spin.
 /// Holding the generator of a loop that only computes makes the run unrepeatable, so the first number is high.

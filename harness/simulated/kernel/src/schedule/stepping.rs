@@ -1,6 +1,7 @@
 //! Preemption between system calls. The shim single-steps a thread, and asks after each instruction what to
 //! do. Counting instructions needs no performance counters, and gives the same place in every run.
 
+use super::goroutines::{self, Running};
 use super::modes::{Mode, STALL_OCTAVES, spend};
 use crate::arch::{Instruction, Registers, decode};
 use crate::points::is_readable;
@@ -34,7 +35,7 @@ const ADDRESSES: usize = if cfg!(test) { 256 } else { 1 << 16 };
 pub(super) struct Addresses {
     /// How often threads were preempted at each instruction.
     tried: [u8; ADDRESSES],
-    /// The thread that last used each word of memory, and whether another one did before.
+    /// The thread or goroutine that last used each word of memory, and whether another one did before.
     users: [(u16, bool); ADDRESSES],
 }
 
@@ -140,7 +141,7 @@ impl Kernel {
         let next = match self.running_node() {
             _ if instruction == Instruction::Barrier => Stepped::Release,
             _ if marks.probed => self.probe_step(at, instruction, program),
-            Some(node) if marks.steps > 0 => self.counted_step(node, at, instruction),
+            Some(node) if marks.steps > 0 => self.counted_step(node, at, instruction, program),
             _ => Stepped::Release,
         };
         match next {
@@ -151,7 +152,13 @@ impl Kernel {
         next
     }
 
-    fn counted_step(&mut self, node: usize, at: &Registers<'_>, instruction: Instruction) -> Stepped {
+    fn counted_step<P: Program>(
+        &mut self,
+        node: usize,
+        at: &Registers<'_>,
+        instruction: Instruction,
+        program: &mut P,
+    ) -> Stepped {
         let access = match instruction {
             // Processors differ in how often they trap within such an instruction, so it is not counted.
             Instruction::Repeated(..=REPEATS_MAX) => return Stepped::Continue,
@@ -163,17 +170,26 @@ impl Kernel {
             Instruction::Load(address) => Some((address, LOAD_ODDS)),
             _ => None,
         };
-        let (process, thread) = (self.process(), self.current);
+        let last = self.marks(self.current as usize).steps == 1;
+        let (user, rarity) =
+            match (last || access.is_some()).then(|| goroutines::running(at, program)).flatten() {
+                Some(Running::Runtime) => return Stepped::Release,
+                Some(Running::Goroutine(record)) => {
+                    let highest = &mut self.scheduler.nodes[node].highest_code;
+                    *highest = at.pc.max(*highest);
+                    (Addresses::place(record) as u16 | 1, goroutines::rarity(at.pc, *highest))
+                }
+                None => (self.current, 1),
+            };
+        let process = self.process();
         let odds = access.map(|(address, odds)| {
-            odds[usize::from(!self.scheduler.addresses.is_contended(address, process, thread))]
+            odds[usize::from(!self.scheduler.addresses.is_contended(address, process, user))]
         });
         spend(&mut self.scheduler.nodes[node].steps_from, self.now, STEP_PRICE);
-        let marks = self.marks(self.current as usize);
-        marks.steps -= 1;
-        let last = marks.steps == 0;
+        self.marks(self.current as usize).steps -= 1;
         let tried = &mut self.scheduler.addresses.tried[Addresses::place(at.pc)];
         let random = self.streams.threads(node as u8);
-        if !last && odds.is_none_or(|odds| random.below(odds * (1 + u64::from(*tried))) != 0) {
+        if !last && odds.is_none_or(|odds| random.below(odds * rarity * (1 + u64::from(*tried))) != 0) {
             return Stepped::Continue;
         }
         *tried = tried.saturating_add(1);

@@ -1,5 +1,6 @@
 # All nodes lose power soon after their first start, and bookies never start again: their cookie was not flushed.
 name: pulsar-first-start
+provider: simulated
 seed: 7
 warm_up: 2s
 time_limit: 9s

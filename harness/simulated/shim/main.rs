@@ -82,6 +82,10 @@ unsafe fn complete(turn: &mut Turn, user: &mut User, call: &Call, frame: &mut Fr
         };
         frame.set_result(result);
         record(turn, call, result);
+        if call.number == nr::MMAP && result > 0 {
+            // SAFETY: the call has just succeeded.
+            unsafe { arch::traps::intercept_in_mapping(turn, call, result as u64) };
+        }
         // A call that has met a bad address must not have its arguments read again.
         if result != errno::EFAULT && turn.with(|k| k.after_call(call, result, user)) {
             switch::others(turn);

@@ -1,6 +1,7 @@
 //! The shim on x86-64.
 
 mod context;
+mod draws;
 pub mod entry;
 pub mod memory;
 pub mod patch;

@@ -46,8 +46,8 @@ pub fn cpuinfo() -> String {
     )
 }
 
-/// No common library reads the counter for its callers.
-pub fn imports_instruction(_names: &[u8]) -> bool {
+/// The shim replaces no reads of the counter.
+pub fn is_replaced(_name: &str, _code: &[u8]) -> bool {
     false
 }
 

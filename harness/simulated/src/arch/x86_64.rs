@@ -1,19 +1,18 @@
 //! The harness on x86-64.
 
 use gimli::{Vendor, X86_64};
+use squall_kernel::arch::is_library_draw;
 
 use super::{Uncontrolled, Unwinding};
 
 pub const UNCONTROLLED: Uncontrolled = Uncontrolled::RandomNumbers;
 pub const UNWINDING: Unwinding =
     Unwinding { sp: X86_64::RSP, fp: X86_64::RBP, return_address: X86_64::RA, vendor: Vendor::Default };
-/// Libraries that many programs load, and that execute the instructions only on request: the cryptographic ones take
-/// their seeds from Linux or are loaded for their digests, and a program's use of the C++ library shows in its symbols.
-pub const ON_REQUEST: [&str; 4] = ["libcrypto", "libgcrypt", "libsodium", "libstdc++"];
+/// Libraries that many programs load, and that execute the instructions only on request: they take their seeds from Linux,
+/// or are loaded for their digests.
+pub const ON_REQUEST: [&str; 3] = ["libcrypto", "libgcrypt", "libsodium"];
 /// What follows the instructions in OpenSSL, which programs such as Node.js contain.
 const IN_OPENSSL: &[u8] = &[0x72, 0x16, 0x49, 0xff, 0xcb];
-/// The start of the symbols of C++'s `std::random_device`, which prefers the instructions.
-const RANDOM_DEVICE: &[u8] = b"_ZNSt13random_device";
 
 /// What `doctor` says if this machine leaves [`UNCONTROLLED`] to programs.
 pub fn exposure() -> Option<&'static str> {
@@ -65,9 +64,9 @@ pub fn cpuinfo() -> String {
     )
 }
 
-/// Whether the names of a file's imported symbols have a function that draws with the instructions.
-pub fn imports_instruction(names: &[u8]) -> bool {
-    places(names, RANDOM_DEVICE).next().is_some()
+/// Whether the shim replaces the instructions in this code of the file called `name`.
+pub fn is_replaced(name: &str, code: &[u8]) -> bool {
+    name.starts_with("libstdc++") && places(code, &[0x0f, 0xc7]).any(|at| is_library_draw(&code[at..]))
 }
 
 /// Both instructions are `0F C7` and a byte from `F0` on. The code is not decoded, so the bytes around them must rule
@@ -122,6 +121,26 @@ mod tests {
         ];
         for (what, code, wanted) in cases {
             assert_eq!(has_instruction(code), wanted, "{what}");
+        }
+    }
+
+    #[test]
+    fn only_the_known_forms_in_the_cpp_library_are_replaced() {
+        let cases: [(&str, &[u8], bool); 6] = [
+            ("rdrand eax; mov [rcx], eax; cmovc", &[0x0f, 0xc7, 0xf0, 0x89, 0x01, 0x0f, 0x42, 0xc2], true),
+            (
+                "rdseed edx; mov [rsp + 12], edx; jnc",
+                &[0x0f, 0xc7, 0xfa, 0x89, 0x54, 0x24, 12, 0x73, 9],
+                true,
+            ),
+            ("another register is stored", &[0x0f, 0xc7, 0xfa, 0x89, 0x01, 0x72, 0x02], false),
+            ("the carry flag is not tested", &[0x0f, 0xc7, 0xf0, 0x89, 0x01, 0xc3, 0x90], false),
+            ("rdrand ebx; setc al", &[0x0f, 0xc7, 0xf3, 0x0f, 0x92, 0xc0], false),
+            ("a segment's last bytes", &[0x0f, 0xc7, 0xf0, 0x89, 0x44, 0x24], false),
+        ];
+        for (what, code, wanted) in cases {
+            assert_eq!(is_replaced("libstdc++.so.6", code), wanted, "{what}");
+            assert!(!is_replaced("libother.so", code), "{what}");
         }
     }
 

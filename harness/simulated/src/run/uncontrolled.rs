@@ -5,7 +5,7 @@ use std::fs::File;
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use crate::arch::{ON_REQUEST, has_instruction, imports_instruction};
+use crate::arch::{ON_REQUEST, has_instruction, is_replaced};
 
 const ELF_64_LITTLE_ENDIAN: &[u8] = b"\x7fELF\x02\x01";
 const PT_LOAD: u64 = 1;
@@ -13,13 +13,13 @@ const PF_X: u64 = 1;
 /// Of a larger segment, only this much is searched.
 const SEGMENT_MAX: u64 = 1 << 28;
 
-/// Whether the file called `path` is a program or library that has one of the instructions, or calls a function for them.
+/// Whether the file called `path` is a program or library that has one of the instructions.
 pub(super) fn has_any(path: &Path, file: &File) -> bool {
     let name = path.file_name().unwrap_or_default().to_string_lossy();
-    !ON_REQUEST.iter().any(|library| name.starts_with(library)) && search(file) == Some(true)
+    !ON_REQUEST.iter().any(|library| name.starts_with(library)) && search(&name, file) == Some(true)
 }
 
-fn search(file: &File) -> Option<bool> {
+fn search(name: &str, file: &File) -> Option<bool> {
     let bytes = |at: u64, length: u64| {
         let mut bytes = vec![0; length.min(SEGMENT_MAX) as usize];
         file.read_exact_at(&mut bytes, at).ok().map(|()| bytes)
@@ -30,11 +30,9 @@ fn search(file: &File) -> Option<bool> {
     let (table, size, count) = (number(&start[32..40]), number(&start[54..56]), number(&start[56..58]));
     for n in 0..count {
         let header = bytes(table.checked_add(n * size)?, 40)?;
-        let (is_code, offset) = (number(&header[4..8]) & PF_X != 0, number(&header[8..16]));
-        // The first segment has the names of imported symbols.
-        if number(&header[..4]) == PT_LOAD && (is_code || offset == 0) {
-            let segment = bytes(offset, number(&header[32..40]))?;
-            if is_code && has_instruction(&segment) || offset == 0 && imports_instruction(&segment) {
+        if number(&header[..4]) == PT_LOAD && number(&header[4..8]) & PF_X != 0 {
+            let code = bytes(number(&header[8..16]), number(&header[32..40]))?;
+            if has_instruction(&code) && !is_replaced(name, &code) {
                 return Some(true);
             }
         }

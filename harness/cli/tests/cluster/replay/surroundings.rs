@@ -1,5 +1,6 @@
 //! A simulated run on another user's machine: what does not change it, and how `replay` names what does.
 
+use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,6 +18,8 @@ pub fn tests() -> Vec<Test> {
         ),
     ];
     let others = [
+        Test::new("the_random_device_of_cpp_draws_from_the_seed", random_device_draws_from_the_seed)
+            .needs_program("c++", "g++"),
         Test::new("a_replay_names_another_machine", a_replay_names_another_machine),
         Test::new("a_program_that_the_path_finds_elsewhere_is_named", a_program_found_elsewhere_is_named),
         Test::new(
@@ -176,6 +179,33 @@ fn only_uncontrolled_instructions_cause_a_warning() {
         assert_eq!(said.contains("project/idle may behave differently"), warns, "{said}");
         assert_eq!(said.contains("the same seed gives the same run"), !warns, "{said}");
     }
+}
+
+fn random_device_draws_from_the_seed() {
+    const PROGRAM: &str = "#include <cstdio>\n#include <random>\n#include <unistd.h>
+        int main() { std::random_device d; for (int i = 0; i < 20; i++) dprintf(1, \"drew %u\\n\", d()); pause(); }";
+    let machine = Machine::with(
+        "name: idle\nprograms: [{name: idle, command: ['{dir}/idle']}]\nready: {command: ['true']}\n",
+    );
+    machine.write("idle.cc", PROGRAM);
+    let mut compile = Command::new("c++");
+    assert!(
+        compile
+            .args(["-o", "project/idle", "idle.cc"])
+            .current_dir(machine.at(""))
+            .status()
+            .unwrap()
+            .success()
+    );
+    let [first, second] = [(); 2].map(|()| {
+        let said = machine.run(&mut squall()).stderr;
+        assert!(said.contains("the same seed gives the same run"), "{said}");
+        let log = std::fs::read_to_string(only_run(&machine.at("store")).join("nodes/n1/idle.log")).unwrap();
+        std::fs::remove_dir_all(machine.at("store")).unwrap();
+        log.lines().filter(|line| line.starts_with("drew ")).map(str::to_owned).collect::<BTreeSet<_>>()
+    });
+    assert_eq!(first.len(), 20, "{first:?}");
+    assert_eq!(first, second);
 }
 
 fn a_replay_names_another_machine() {

@@ -54,6 +54,17 @@ pub fn auxiliary(_key: u64, value: u64) -> u64 {
     value
 }
 
+/// Whether code begins with RDRAND or RDSEED as the C++ library has them: it stores the number, and tests the carry flag.
+/// The code is not decoded, so all three instructions must be there.
+pub fn is_library_draw(code: &[u8]) -> bool {
+    let [0x0f, 0xc7, drawn @ 0xf0..=0xff, 0x89, stored, rest @ ..] = code else { return false };
+    let rest = match (stored & 0xc7, rest) {
+        (0x44, [0x24, _, rest @ ..]) | (0..=3 | 6 | 7, rest) => rest,
+        _ => return false,
+    };
+    drawn & 7 == stored >> 3 & 7 && matches!(rest, [0x72 | 0x73, ..] | [0x0f, 0x42 | 0x82 | 0x83, ..])
+}
+
 /// A program's registers while the shim runs. The entry code leaves them at the top of the thread's stack in the shim.
 #[repr(C, align(16))]
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,7 +1,7 @@
 //! Intercepts the time counter, which Linux can do from 6.12 on, and turns pointer authentication off.
 
 use squall_kernel::arch::reads_counter;
-use squall_kernel::numbers as nr;
+use squall_kernel::{Call, numbers as nr};
 
 use super::Context;
 use crate::linux::{syscall, trap_counter};
@@ -19,6 +19,12 @@ pub fn intercept(turn: &mut Turn) {
     }
     super::step::prepare();
 }
+
+/// No library has instructions that must be replaced here.
+///
+/// # Safety
+/// None; the signature is that of x86-64.
+pub unsafe fn intercept_in_mapping(_: &mut Turn, _: &Call, _address: u64) {}
 
 /// Answers reads of the counter and of its frequency with virtual time. False for any other instruction.
 ///

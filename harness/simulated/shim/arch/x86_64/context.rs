@@ -29,7 +29,7 @@ const RSP: usize = 15;
 pub const RIP: usize = 16;
 pub const FLAGS: usize = 17;
 /// Where `rax`, `rcx` and so on are, in the order of their numbers in instructions.
-const GENERAL: [usize; 16] = [13, 14, 12, 11, 15, 10, 9, 8, 0, 1, 2, 3, 4, 5, 6, 7];
+pub const GENERAL: [usize; 16] = [13, 14, 12, 11, 15, 10, 9, 8, 0, 1, 2, 3, 4, 5, 6, 7];
 const DIRECTION_FLAG: u64 = 0x400;
 /// The arithmetic flags and the direction flag.
 const PROGRAM_FLAGS: u64 = 0xcd5;

@@ -6,6 +6,7 @@ use squall_kernel::numbers as nr;
 
 use super::Context;
 use super::context::{RAX, RBX, RCX, RDX, RIP};
+use super::draws::{self, HALT};
 use crate::linux::{syscall, trap_counter};
 use crate::turn::Turn;
 
@@ -24,6 +25,8 @@ pub fn intercept(turn: &mut Turn) {
     }
 }
 
+pub use draws::replace as intercept_in_mapping;
+
 /// The registers eax, ebx, ecx and edx for a leaf, as programs see them.
 pub fn cpuid(turn: &mut Turn, leaf: u32, subleaf: u32) -> [u32; 4] {
     turn.with(|k| {
@@ -36,7 +39,7 @@ pub fn cpuid(turn: &mut Turn, leaf: u32, subleaf: u32) -> [u32; 4] {
     })
 }
 
-/// Answers `cpuid`, and `rdtsc` and `rdtscp` with virtual time. False for any other instruction.
+/// Answers `cpuid` and replaced random instructions, and `rdtsc` and `rdtscp` with virtual time. False for any other instruction.
 ///
 /// # Safety
 /// Three bytes at the instruction pointer must be readable.
@@ -49,6 +52,10 @@ pub unsafe fn emulate(turn: &mut Turn, context: &mut Context) -> bool {
             let answer = cpuid(turn, registers[RAX] as u32, registers[RCX] as u32);
             [registers[RAX], registers[RBX], registers[RCX], registers[RDX]] = answer.map(u64::from);
             registers[RIP] += 2;
+            return true;
+        }
+        [HALT, 0xc7, operand @ 0xf0..=0xff] => {
+            draws::draw(turn, registers, operand);
             return true;
         }
         [0x0f, 0x31, _] => 2,

@@ -258,19 +258,26 @@ impl Drop for Server {
     }
 }
 
+/// Commands that run a campaign in real time. They take most of the time, so only the nightly tests run them.
+const CAMPAIGNS: [&str; 2] = ["squall run", "squall maelstrom test"];
+
+pub fn commands_without_a_campaign_run() {
+    commands_run(|_, command| !CAMPAIGNS.iter().any(|begins| command.starts_with(begins)));
+}
+
 /// The pages are shared between two tests, which run side by side. The second begins with this one.
 const SECOND_HALF: &str = "docs/first-run.md";
 
 pub fn commands_of_the_first_pages_run() {
-    commands_run(|page| page < root().join(SECOND_HALF));
+    commands_run(|page, _| page < root().join(SECOND_HALF));
 }
 
 pub fn commands_of_the_other_pages_run() {
-    commands_run(|page| page >= root().join(SECOND_HALF));
+    commands_run(|page, _| page >= root().join(SECOND_HALF));
 }
 
-/// Runs the commands of the selected pages, and counts those of all pages.
-fn commands_run(selected: impl Fn(&Path) -> bool) {
+/// Runs the selected commands, and counts those of all pages.
+fn commands_run(selected: impl Fn(&Path, &str) -> bool) {
     let desk = Desk::set_up();
     let (mut ran, mut left_out) = (0, 0);
     let mut before = BTreeSet::new();
@@ -290,7 +297,7 @@ fn commands_run(selected: impl Fn(&Path) -> bool) {
             let shows = shows.unwrap_or_else(|| panic!("{}: what must {command} show?", page.display()));
             thought_of.remove(&shows);
             ran += 1;
-            if !selected(&page) {
+            if !selected(&page, &command) {
                 continue;
             }
             desk.turn_to(&page, &command);

@@ -59,7 +59,7 @@ fn simulated_time() -> Vec<Test> {
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid)
             .nightly(),
         Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
-        Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
+        Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night).nightly(),
         Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
         Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),
         Test::new("the_action_survives_cancelling", action::a_cancelled_job_uploads_its_results),
@@ -103,12 +103,17 @@ fn simulated_time() -> Vec<Test> {
 fn real_time() -> Vec<Test> {
     vec![
         // The longest tests start first, so that the others run beside them.
+        clusters("commands_without_a_campaign_run", documented::commands_without_a_campaign_run)
+            .needs(etcd)
+            .needs(python),
         clusters("commands_of_the_first_pages_run", documented::commands_of_the_first_pages_run)
             .needs(etcd)
-            .needs(python),
+            .needs(python)
+            .nightly(),
         clusters("commands_of_the_other_pages_run", documented::commands_of_the_other_pages_run)
             .needs(etcd)
-            .needs(python),
+            .needs(python)
+            .nightly(),
         asynchronous(
             "no_example_says_fail_without_an_answer",
             clients::no_example_says_fail_without_an_answer,
@@ -140,7 +145,8 @@ fn real_time() -> Vec<Test> {
         .needs(python),
         Test::new("clients_are_tried_out", described::clients_are_tried_out).needs(python),
         clusters("a_retry_that_is_one_too_many_is_found", described::a_retry_that_is_one_too_many_is_found)
-            .needs(python),
+            .needs(python)
+            .nightly(),
         clusters("hosts_are_driven_healed_and_refused_over_ssh", ssh::one_campaign_on_both)
             .ignored_if(ssh::missing_binary)
             .needs(root)
@@ -148,7 +154,7 @@ fn real_time() -> Vec<Test> {
             .needs_program("nft", "nftables")
             .needs_program("ip", "iproute2"),
         clusters("raftkv_keeps_its_promise_under_partitions_and_kills", runs::raftkv_is_valid),
-        clusters("a_store_that_skips_read_index_is_found_out", runs::unsafe_reads_are_found),
+        clusters("a_store_that_skips_read_index_is_found_out", runs::unsafe_reads_are_found).nightly(),
         clusters("bad_links_are_survived_and_proven", runs::bad_links_are_survived),
         clusters("a_power_loss_leaves_the_same_in_both_providers", crate::power_loss::on_a_few_nodes)
             .needs(can(Disk))
@@ -170,15 +176,18 @@ fn real_time() -> Vec<Test> {
         .needs(python),
         clusters("a_loss_of_power_is_survived", runs::power_loss_is_survived).needs(can(Disk)),
         clusters("a_store_without_fsync_is_found_out", runs::a_store_without_fsync_is_found_out)
-            .needs(can(Disk)),
+            .needs(can(Disk))
+            .nightly(),
         clusters("etcd_keeps_its_promise_under_partitions_and_kills", runs::etcd_is_valid).needs(etcd),
         clusters("an_ordinary_user_can_run_it", runs::ordinary_user).needs(root).needs(etcd),
-        clusters("raftkv_keeps_the_promise_of_every_workload", workloads::raftkv_keeps_every_promise),
+        clusters("raftkv_keeps_the_promise_of_every_workload", workloads::raftkv_keeps_every_promise)
+            .nightly(),
         clusters("etcd_keeps_the_promise_of_every_workload", workloads::etcd_keeps_every_promise)
             .needs(etcd)
             .nightly(),
         clusters("watchers_of_etcd_are_told_everything", workloads::etcd_watchers_are_told_everything)
-            .needs(etcd),
+            .needs(etcd)
+            .nightly(),
         measured("network_faults_are_measured", measured::network).needs(can(LinkQuality)),
         measured("process_faults_are_measured", measured::processes)
             .needs(can(CpuLimit))
@@ -195,19 +204,20 @@ fn real_time() -> Vec<Test> {
         clusters("processes_and_links_are_harmed_in_every_way", faults::processes_and_links),
         clusters("disks_are_harmed_in_every_way_and_no_more_than_a_minority", faults::disks).needs(can(Disk)),
         clusters("members_come_and_go_and_versions_change", faults::members_and_upgrades),
-        clusters("members_of_etcd_come_and_go", faults::etcd_members).needs(etcd),
+        clusters("members_of_etcd_come_and_go", faults::etcd_members).needs(etcd).nightly(),
         Test::new("every_fault_has_a_page", faults::pages).needs_program("etcdctl", "etcd-client"),
         clusters(
             "two_faults_of_a_kind_are_replayed_with_their_own_options",
             faults::replayed_with_their_options,
         ),
         clusters("steps_wait_for_events", faults::triggers),
-        clusters("clocks_wander_and_swarms_differ", faults::clocks_and_swarms).needs(can(Clock)),
+        clusters("clocks_wander_and_swarms_differ", faults::clocks_and_swarms).needs(can(Clock)).nightly(),
         clusters("a_watchdog_restarts_what_exits", faults::watchdog).needs(can(Disk)),
         Test::new("no_example_is_forgotten", examples::none_is_forgotten),
         clusters("many_runs_leave_nothing_behind", leaks::many_runs_leave_nothing)
             .needs(can(Clock))
-            .needs(can(Disk)),
+            .needs(can(Disk))
+            .nightly(),
         clusters("one_seed_decides_alike_twice", decisions::one_seed_decides_alike_twice),
         clusters("a_killed_harness_leaves_nothing_but_its_history", crash::killed_harness_leaves_nothing),
         clusters("a_killed_keeper_or_node_breaks_the_run", crash::killed_helpers_break_the_run),
@@ -287,7 +297,8 @@ fn real_time() -> Vec<Test> {
         clusters("a_client_that_floods_its_log_is_ended", described::a_client_that_floods_its_log_is_ended)
             .needs(python),
         clusters("a_target_that_floods_its_log_is_judged", described::a_target_that_floods_its_log_is_judged)
-            .needs(python),
+            .needs(python)
+            .nightly(),
         clusters(
             "a_target_that_fills_its_disk_is_stopped",
             described::a_target_that_fills_its_disk_is_stopped,
@@ -302,7 +313,8 @@ fn real_time() -> Vec<Test> {
             described::members_of_a_described_target_come_and_go,
         )
         .needs(etcd)
-        .needs(python),
+        .needs(python)
+        .nightly(),
         Test::new(
             "a_running_cluster_is_judged_and_left_running",
             attached::a_running_cluster_is_judged_and_left_running,

@@ -62,7 +62,7 @@ fn main() -> ExitCode {
     squall_local::keeper::run_if_asked();
     // These tests mostly wait, so more of them run at a time than a small machine has cores.
     squall_testing::main(
-        6,
+        8,
         [
             gate::tests(),
             explained::tests(),

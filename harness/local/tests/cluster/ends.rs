@@ -209,17 +209,19 @@ async fn two_hundred() {
 pub fn many(dir: &str) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let round = async || {
-            let cluster = provider().provision(&spec(Path::new(dir), 2, 1)).await.unwrap();
+        let one = async |name| {
+            let cluster = provider().provision(&spec(&Path::new(dir).join(name), 2, 1)).await.unwrap();
             cluster.nodes[0].start(&Program::new("p", ["sleep", "1000"])).await.unwrap();
             cluster.shut_down().await.unwrap();
         };
+        // A cluster's life is mostly waiting for the kernel, so four run at a time.
+        let round = async || tokio::join!(one("a"), one("b"), one("c"), one("d"));
         round().await;
         // A thread that was joined shows for a moment longer.
         eventually("the first round's threads are gone", || async { held()[0].threads == 0 }).await;
         let before = held();
         assert!(before.iter().any(|held| held.name == "squall-keeper"), "{before:?}");
-        for _ in 0..200 {
+        for _ in 0..50 {
             round().await;
         }
         eventually("the last round's threads are gone", || async { held()[0].threads == 0 }).await;

@@ -55,7 +55,8 @@ pub fn real_time() -> Vec<Test> {
     let tests = [
         clusters("a_local_command_may_fail_during_faults", || commands::faults_excuse_failures("local")),
         clusters("local_templates_run_by_their_rules", || commands::templates_follow_their_rules("local", 1)),
-        clusters("local_faults_hit_only_what_they_are_aimed_at", || aimed::hit_only_their_aim("local")),
+        clusters("local_faults_hit_only_what_they_are_aimed_at", || aimed::hit_only_their_aim("local"))
+            .nightly(),
         clusters("a_local_reply_is_lost_after_its_request_arrived", || aimed::replies_are_lost("local")),
     ];
     tests.map(|test| test.needs(can(LinkQuality)).needs_program(PYTHON, "python3")).into()

@@ -38,7 +38,7 @@ pub fn gate() -> Vec<Test> {
         })
     };
     let applications = [
-        clusters("the_tutorial_finds_a_double_charge", tutorial),
+        clusters("the_tutorial_finds_a_double_charge", tutorial).nightly(),
         Test::new("a_job_beside_a_system_has_the_options_of_its_own_description", job_beside_a_system),
         Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
     ];

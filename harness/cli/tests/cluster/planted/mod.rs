@@ -38,7 +38,8 @@ const RUNS_WITHOUT_ALARM: &str = "30";
 pub fn gate() -> Vec<Test> {
     let tests = [
         Test::new("a_failpoint_kills_between_two_calls", a_failpoint_kills_between_two_calls),
-        Test::new("a_fault_without_effect_does_not_hide_a_fix", a_fault_without_effect_does_not_hide_a_fix),
+        Test::new("a_fault_without_effect_does_not_hide_a_fix", a_fault_without_effect_does_not_hide_a_fix)
+            .nightly(),
         Test::new("preemption_shows_a_race_repeatably", preemption_shows_a_race_repeatably),
         Test::new("a_spinning_thread_is_preempted_repeatably", a_spinning_thread_is_preempted_repeatably),
         Test::new("preemption_shows_a_race_between_goroutines", preemption_shows_a_race_between_goroutines)

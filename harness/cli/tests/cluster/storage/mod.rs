@@ -18,7 +18,7 @@ const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/storage")
 pub fn tests() -> Vec<Test> {
     let with_cc = |name, run: fn()| Test::new(name, run).needs_program("cc", "gcc");
     vec![
-        with_cc("crash_states_show_each_mistake", each_mistake_has_its_crash).nightly(),
+        with_cc("crash_states_show_each_mistake", each_mistake_has_its_crash),
         with_cc("crash_states_that_prove_nothing_give_no_verdict", weak_tests_have_no_verdict),
         with_cc("crash_states_of_sqlite_need_its_journal", sqlite_needs_its_journal)
             .needs(|| {

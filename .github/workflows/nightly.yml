@@ -67,6 +67,7 @@ jobs:
           - examples --shard 2/2
           - systems --shard 1/2
           - systems --shard 2/2
+          - generated
           - exhaustive fuzz
           - simulation disk formats
           - packages

@@ -17,6 +17,7 @@ mod examples;
 mod explained;
 mod faults;
 mod gate;
+mod generated;
 mod hunts;
 mod images;
 mod languages;
@@ -66,6 +67,7 @@ fn main() -> ExitCode {
         [
             gate::tests(),
             explained::tests(),
+            generated::tests(),
             maelstrom::tests(),
             replay::tests(),
             sabotage::tests(),

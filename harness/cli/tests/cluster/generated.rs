@@ -1,0 +1,85 @@
+//! A sample of the generated systems with known answers: see `harness/generated`. The nightly job runs fresh seeds.
+
+use std::process::Command;
+
+use squall_testing::Test;
+
+use crate::needs::python;
+use crate::support::squall;
+
+/// What keeps a pair cheap, unless its row says otherwise.
+const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
+    campaign-repeat=no report=plain,tap,junit,code";
+/// The seeds and the choices of each test in the gate.
+const GATE: [(&str, &str, &str); 12] = [
+    ("sample", "1-4", ""),
+    (
+        "mix_beside_a_role_without_clients",
+        "1",
+        "twist=loses workload=mix way=client form=roles apps=1 members=none",
+    ),
+    ("leaders_in_two_roles", "1", "twist=two-leaders members=apart state=both rotation=rename"),
+    ("logs_begin_anew", "1", "twist=two-leaders-after-restart rotation=at-start"),
+    ("terms_are_0", "1", "twist=no-terms"),
+    ("twins_never_run", "1", "twist=twins-never-run twin-restart=always members=none"),
+    ("files_in_an_image", "1", "twist=misspelt-log form=images setup=yes"),
+    ("copies_on_a_faulty_disk", "1", "twist=loses fault=power-loss copy=sendfile members=none"),
+    (
+        "replay_without_its_check",
+        "1",
+        "twist=complains trial=replay form=plain apps=0 way=health members=none",
+    ),
+    (
+        "equal_reports_in_a_row",
+        "1",
+        "twist=loses way=commands report=junit-file fault=kill apps=0 members=none",
+    ),
+    ("python_takes_a_list", "1", "twist=list-of-results package=python members=none"),
+    ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
+];
+/// Defects that were found once, and that take too long for the gate.
+const NIGHTLY: [(&str, &str, &str); 6] = [
+    ("slow_start", "1-3", "twist=repeats-after-a-slow-start trial=run slow=app,db"),
+    (
+        "careless_python",
+        "1-8",
+        "twist=library-assertion,second-model,async-setup,result-with-reason package=python",
+    ),
+    ("careless_javascript", "1-4", "twist=not-awaited,check-beside-handlers package=node"),
+    ("careless_go", "1", "twist=check-beside-handlers package=go"),
+    ("replays", "1-8", "trial=replay"),
+    ("replay_of_crash_states", "1", "twist=engine-no-flush trial=replay records=4"),
+];
+
+pub fn tests() -> Vec<Test> {
+    let test = |(name, seeds, choices): (&str, &'static str, &'static str)| {
+        Test::new(&format!("generated_{name}"), move || pairs(seeds, choices))
+    };
+    let nightly = NIGHTLY
+        .map(|row| test(row).nightly().needs_program("node", "nodejs").needs_program("go", "golang-go"));
+    let drawn = Test::new("generated_systems_draw_every_key_fault_and_workload", || passes(&["--coverage"]));
+    let all = GATE.map(test).into_iter().chain(nightly).chain([drawn]);
+    all.map(|test| test.needs(python).needs_program("cc", "gcc")).collect()
+}
+
+fn pairs(seeds: &str, choices: &str) {
+    let out = tempfile::tempdir().expect("a folder");
+    let mut arguments =
+        vec!["--seeds", seeds, "--jobs", "1", "--no-shrink", "--out", out.path().to_str().expect("UTF-8")];
+    // A later value of a choice replaces an earlier one.
+    arguments.extend(
+        CHEAP.split_whitespace().chain(choices.split_whitespace()).flat_map(|choice| ["--set", choice]),
+    );
+    passes(&arguments);
+}
+
+fn passes(arguments: &[&str]) {
+    let mut command = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/generated"));
+    command.arg(squall().get_program()).args(arguments);
+    let output = command
+        .args(["--cache", concat!(env!("CARGO_TARGET_TMPDIR"), "/generated")])
+        .output()
+        .expect("it runs");
+    let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    assert!(output.status.success(), "{command:?}\n{said}");
+}

@@ -1,0 +1,1 @@
+"""Generated systems with known answers: see README.md beside this package."""

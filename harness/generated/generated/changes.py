@@ -1,0 +1,108 @@
+"""Edits of a project: careless tests, mistakes in a description, and removed checks."""
+
+from collections.abc import Callable
+
+from .dice import Dice
+from .project import Map, Project
+
+Change = Callable[[Dice, Project], None]
+
+
+def nothing(dice: Dice, project: Project) -> None:
+    pass
+
+
+def each_role(project: Project, key: str) -> list[Map]:
+    return [role for role in project.roles.values() if key in role]
+
+
+def remove(key: str) -> Change:
+    def change(dice: Dice, project: Project) -> None:
+        for place in [project.top, *project.roles.values()]:
+            place.pop(key, None)
+
+    return change
+
+
+def careless(style: str) -> Change:
+    def change(dice: Dice, project: Project) -> None:
+        if "client" in project.top:
+            project.top["client"]["command"].append(f"careless={style}")
+        else:
+            project.top["test"].setdefault("env", {})["STORE_CARELESS"] = style
+
+    return change
+
+
+def setting(path: str, value: object) -> Change:
+    """Sets a key of the description, such as `roles.db.restart`."""
+
+    def change(dice: Dice, project: Project) -> None:
+        *parents, key = path.split(".")
+        place = project.top
+        for parent in parents:
+            place = place.setdefault(parent, {})
+        place[key] = value
+
+    return change
+
+
+def weaken_the_test(dice: Dice, project: Project) -> None:
+    if dice["way"] == "client":
+        project.top["may_lose"], project.top["promises"] = "any", "read-uncommitted"
+    else:
+        careless("checks-nothing")(dice, project)
+
+
+def misspell_promise(dice: Dice, project: Project) -> None:
+    project.top["promises"] = {"default": "sequential", "sync=fsnyc": "linearizable"}
+
+
+def misspell_log(dice: Dice, project: Project) -> None:
+    for role in each_role(project, "logs"):
+        role["logs"] = [project.data("elections.log")]
+
+
+def misspell_state(dice: Dice, project: Project) -> None:
+    for role in each_role(project, "state"):
+        role["state"] = {"log": r"becomes (?P<role>\w+) at term (?P<term>\d+)"}
+
+
+def misspell_value(dice: Dice, project: Project) -> None:
+    project.campaign["targets"] = [{project.campaign["targets"][0]: {"sync": "fsnyc"}}]
+
+
+def vary_an_unused_option(dice: Dice, project: Project) -> None:
+    project.top["options"]["cache"] = "small"
+    project.vary("options")["cache"] = ["small", "large"]
+
+
+def break_twins(dice: Dice, project: Project) -> None:
+    project.roles["twin"]["command"].append("needs=missing")
+    project.roles["twin"]["restart"] = dice.pick("twin-restart", "never always")
+
+
+def miss_the_server(dice: Dice, project: Project) -> None:
+    env = project.top["test"]["env"]
+    env["STORE_SERVER"] = env["STORE_SERVER"].replace("7000", "7001")
+
+
+def expect_a_loss(dice: Dice, project: Project) -> None:
+    project.bug = {"bug": "loses", "in": "db"}
+    name = "each ticket is stored once"
+    project.campaign["expect"] = (
+        {"all_of": [name]}
+        if dice.one_in("all_of", 2)
+        else {"invalid": [name], "at_least": "1 of 2"}
+    )
+
+
+def fix_the_bug(dice: Dice, project: Project) -> None:
+    project.bug = {}
+
+
+def pipe(key: str) -> Change:
+    def change(dice: Dice, project: Project) -> None:
+        project.top["test"][key] = " ".join(project.top["test"][key]) + " | cat"
+
+    return change

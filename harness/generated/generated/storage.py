@@ -1,0 +1,32 @@
+"""Draws a sound storage engine with the two commands of crash states."""
+
+from .dice import Dice
+from .project import Project, outside
+
+
+def draw_storage(dice: Dice) -> Project:
+    layout = dice.pick("layout", "journal header rename")
+    settings = {
+        "layout": layout,
+        "sync": dice.pick("flush", "fsync fdatasync"),
+        "header": layout == "header" and dice.pick("header", "O_DSYNC O_SYNC msync"),
+        "records": dice.pick("records", "4 8"),
+    }
+    project = Project()
+    project.top = {"name": "engine"}
+    may_lose = dice.pick("may_lose", "no*5 power-loss kill")
+    if may_lose != "no":
+        project.top["may_lose"] = {"within": "2s", "by": may_lose}
+    test = project.top["test"] = {
+        "write": outside("write", **settings),
+        "verify": outside("verify", accepts=may_lose != "no" and "losses", **settings),
+    }
+    if may_lose != "no":
+        # Only this layout can tell damage from a loss.
+        dice.limit({"layout": "rename"})
+    if dice.one_in("crash-keys", 4):
+        crashes = ["kill", "power-loss", "torn-write", "disk-error"]
+        test |= {"crashes": crashes, "sector": 4096, "states": 2000}
+    if dice.one_in("engine-setup", 5):
+        project.top["setup"] = [{"command": outside("mark", file="prepared")}]
+    return project

@@ -1,0 +1,202 @@
+"""Runs both twins through the binary, and compares their colours with the known answers."""
+
+import json
+import os
+import re
+import shlex
+import shutil
+import subprocess
+import threading
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from .build import Programs
+from .forms import file_name
+from .pair import Pair
+from .project import Project
+
+#: The seeds of a sound twin's hunt. A broken twin gets more if its bug needs a fault, or the hunt has found nothing.
+SEEDS, MORE_SEEDS = 4, 60
+#: A run that served less than this share of its operations has had no fair chance to meet a bug.
+SERVED_SHARE = 0.1
+#: The fewest nearby runs that can show a fix if one of them has passed with the bug.
+NEARBY = 8
+DEADLINE_SECONDS = 900
+
+
+@dataclass
+class Done:
+    code: int
+    output: str
+
+
+@dataclass
+class Outcome:
+    """`sound` is right, unknown or wrong. `broken` is right, named, dormant or wrong."""
+
+    sound: str = ""
+    broken: str = ""
+    codes: list[int] = field(default_factory=list)
+    cpu_seconds: float = 0
+
+    @property
+    def wrong(self) -> list[str]:
+        return [twin for twin in ("sound", "broken") if getattr(self, twin) == "wrong"]
+
+
+class Trial:
+    def __init__(
+        self, squall: Path, programs: Programs, pair: Pair, folder: Path
+    ) -> None:
+        self.squall, self.programs, self.pair, self.folder = (
+            squall,
+            programs,
+            pair,
+            folder,
+        )
+        self.outcome = Outcome()
+
+    def run(self, twins: tuple[str, ...] = ("sound", "broken")) -> Outcome:
+        shutil.rmtree(self.folder, ignore_errors=True)
+        if self.pair.dice["trial"] == "replay":
+            self.replay(twins)
+            return self.outcome
+        for twin in twins:
+            setattr(
+                self.outcome, twin, self.sound() if twin == "sound" else self.broken()
+            )
+        return self.outcome
+
+    def sound(self) -> str:
+        return colour_of_sound(self.start("sound", self.pair.sound, SEEDS).code)
+
+    def broken(self) -> str:
+        twist, is_hunt = self.pair.twist, self.pair.dice["trial"] == "hunt"
+        done = self.start("broken", self.pair.broken, SEEDS)
+        is_named = bool(twist.named and re.search(twist.named, done.output))
+        if (
+            done.code == 0
+            and not is_named
+            and is_hunt
+            and twist.bug
+            and self.pair.dice["way"] != "crash"
+        ):
+            done = self.start("broken", self.pair.broken, MORE_SEEDS)
+        if done.code != 0:
+            return "right" if done.code in (1, 2, 254, 255) else "wrong"
+        if twist.named and re.search(twist.named, done.output):
+            return "named"
+        return (
+            "dormant" if twist.needs and not is_hunt and self.was_spared() else "wrong"
+        )
+
+    def was_spared(self) -> bool:
+        """Whether the system served, and still its bug never struck: the faults went elsewhere."""
+        logs = [
+            it
+            for it in (self.folder / "broken").glob("*/**/nodes/**/*.log")
+            if it.is_file()
+        ]
+        if not logs or any(b"sabotage strikes" in log.read_bytes() for log in logs):
+            return False
+        for results in (self.folder / "broken").glob("*/*/*/*/results.json"):
+            counts = json.loads(results.read_text())["operations"]
+            if counts["ok"] < SERVED_SHARE * counts["offered"]:
+                return False
+        return True
+
+    def replay(self, twins: tuple[str, ...]) -> None:
+        """Measures a failure of the broken twin. Then the sound one has the fix, and the other has lost its check."""
+        assert self.pair.unchecked
+        folder, outcome = self.folder / "replay", self.outcome
+        first = self.start("replay", self.pair.broken, SEEDS).code
+        run = os.path.relpath((folder / "store/latest").resolve(), folder)
+        replay = ["replay", run, "--nearby", str(NEARBY)]
+        if first != 1 or self.call("replay", replay).code != 1:
+            outcome.sound, outcome.broken = (
+                "unknown",
+                "wrong" if first in (0, 1) else "right",
+            )
+            return
+        for twin in twins:
+            self.programs.write(
+                folder,
+                self.pair,
+                self.pair.sound if twin == "sound" else self.pair.unchecked,
+            )
+            with open(folder / "bug.conf", "a") as file:
+                file.write("edited=yes\n")
+            code = self.call("replay", replay).code
+            setattr(
+                outcome,
+                twin,
+                colour_of_sound(code)
+                if twin == "sound"
+                else "wrong"
+                if code == 0
+                else "right",
+            )
+
+    def start(self, twin: str, project: Project, seeds: int) -> Done:
+        dice = self.pair.dice
+        self.programs.write(self.folder / twin, self.pair, project)
+        if project.campaign:
+            return self.call(twin, ["run", "campaign.yaml"])
+        given = [file_name(dice), *project.flags, "--seed", dice["seed"]]
+        if dice["trial"] != "hunt":
+            return self.call(twin, ["run", *given, "--provider", dice["provider"]])
+        going = ["--keep-going"] if dice["keep-going"] == "yes" else []
+        # One run at a time makes the order of seeds repeat. Shrinking cannot change the colour, and takes minutes.
+        return self.call(
+            twin,
+            [
+                "hunt",
+                *given,
+                "--seeds",
+                str(seeds),
+                "--parallel",
+                "1",
+                "--no-shrink",
+                *going,
+            ],
+        )
+
+    def call(self, twin: str, arguments: list[str]) -> Done:
+        """Runs squall in the twin's folder, and appends the command and its output to `transcript.txt` there."""
+        folder = self.folder / twin
+        env = {
+            name: value
+            for name, value in os.environ.items()
+            if not name.startswith("SQUALL_")
+        }
+        env["XDG_CACHE_HOME"] = str(self.programs.folder / f"cache-{os.getuid()}")
+        images = (
+            {"SQUALL_IMAGES": "image.tar"} if (folder / "image.tar").exists() else {}
+        )
+        with subprocess.Popen(
+            [self.squall, *arguments],
+            cwd=folder,
+            env={**env, **images},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+        ) as process:
+            assert process.stdout
+            deadline = threading.Timer(DEADLINE_SECONDS, process.kill)
+            deadline.start()
+            output = process.stdout.read().decode(errors="replace")
+            _, status, usage = os.wait4(process.pid, 0)
+            deadline.cancel()
+            code = process.returncode = os.waitstatus_to_exitcode(status)
+        self.outcome.codes.append(code)
+        self.outcome.cpu_seconds += usage.ru_utime + usage.ru_stime
+        command = shlex.join(
+            [*(f"{k}={v}" for k, v in images.items()), "squall", *arguments]
+        )
+        with open(folder / "transcript.txt", "a") as transcript:
+            transcript.write(f"$ {command}\n{output}exit code {code}\n\n")
+        return Done(code, output)
+
+
+def colour_of_sound(code: int) -> str:
+    return {0: "right", 2: "unknown"}.get(code, "wrong")

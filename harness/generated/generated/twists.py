@@ -1,0 +1,341 @@
+"""What makes the second twin wrong: a bug of the system, perhaps under a careless test, or a mistake in its description."""
+
+from dataclasses import dataclass, field
+
+from . import changes
+from .dice import Dice
+
+
+@dataclass(frozen=True)
+class Twist:
+    limits: dict[str, str]
+    #: Lines of `bug.conf`.
+    bug: dict[str, str] = field(default_factory=dict)
+    #: A change of the broken twin, and one of both twins.
+    change: changes.Change = changes.nothing
+    prepare: changes.Change = changes.nothing
+    #: A fault that must hit the database, or the part that the bug is in.
+    needs: str = ""
+    #: A pattern. If the output matches it, the run may pass: squall has named what it saw.
+    named: str = ""
+    #: Removes the check that finds the bug. Only twists that have it are replayed.
+    hide: changes.Change | None = None
+    weight: int = 2
+
+
+CHECKED = {"way": "client own commands templates", "sync": "fsync fdatasync O_DSYNC"}
+TICKETS = {**CHECKED, "way": "own commands templates", "model": "no"}
+# These workloads notice what a store has forgotten, however rarely that happens.
+KEPT = {**CHECKED, "workload": "set causal-reverse mix append counter"}
+OWN = {**TICKETS, "way": "own", "eventually": "no"}
+LOSES = {"bug": "loses", "in": "db"}
+UNRESTARTED = {"restart": "never", "campaign-watchdog": "no"}
+RESTARTED = {
+    "restart": "always on-failure",
+    "form": "roles images compose",
+    "trial": "hunt",
+}
+MEMBERS = {
+    "members": "alike apart",
+    "apps": "1 2 3",
+    "fault": "none kill pause delay clock partition",
+}
+VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
+VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
+CRASH = {"way": "crash", "may_lose": "no"}
+SIGNAL = r"SIGSEGV|SIGABRT|signal (11|6)\b"
+
+
+def careless_test(style: str, package: str, **more: str) -> Twist:
+    return Twist(
+        {**OWN, "package": package, **more}, LOSES, changes.careless(style), weight=1
+    )
+
+
+TWISTS: dict[str, Twist] = {
+    # Bugs in what the system stores
+    "loses": Twist(CHECKED, LOSES, hide=changes.weaken_the_test, weight=16),
+    "loses-a-transaction": Twist(
+        {
+            **CHECKED,
+            "way": "client",
+            "workload": "isolation",
+            "trial": "campaign",
+            "fault": "none",
+        },
+        LOSES,
+        weight=1,
+    ),
+    "loses-later": Twist(TICKETS, {**LOSES, "when": "later"}, weight=3),
+    "forgets": Twist(KEPT, {"bug": "forgets", "in": "db"}, needs="kill", weight=4),
+    "no-flush": Twist(
+        {**KEPT, "trial": "campaign hunt"},
+        {"bug": "no-flush", "in": "db"},
+        needs="power-loss",
+    ),
+    "repeats": Twist(
+        {**TICKETS, "apps": "1 2 3"},
+        {"bug": "repeats", "in": "db"},
+        needs="lost-reply",
+        weight=3,
+    ),
+    "repeats-after-a-slow-start": Twist(
+        {
+            **OWN,
+            "apps": "1 2",
+            "language": "c",
+            "slow": "app db",
+            "delay": "15000",
+            "trial": "run",
+        },
+        {"bug": "repeats", "in": "db"},
+        needs="lost-reply",
+    ),
+    "never-flushes-lazily": Twist(
+        {"sync": "lazy", "trial": "campaign hunt"},
+        {"bug": "no-flush", "in": "db"},
+        needs="power-loss",
+        named=r"may_lose",
+    ),
+    "stores-elsewhere": Twist(
+        {**KEPT, "trial": "campaign hunt", "form": "roles plain"},
+        {"bug": "no-flush", "in": "db", "folder": "/var/lib/shop"},
+        needs="power-loss",
+        named="/var/lib",
+        weight=1,
+    ),
+    # Bugs in how its programs live
+    **{
+        name: Twist(
+            UNRESTARTED,
+            {"bug": name, "in": "db"},
+            hide=changes.setting("roles.db.restart", "always"),
+        )
+        for name in ("segfault", "abort", "exit")
+    },
+    "segfault-under-restart": Twist(
+        RESTARTED, {"bug": "segfault", "in": "db"}, named=SIGNAL
+    ),
+    "worker-crashes-under-restart": Twist(
+        {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
+        {"bug": "segfault", "in": "member"},
+        named=SIGNAL,
+    ),
+    "hangs": Twist(
+        {**CHECKED, "way": "client own commands"},
+        {"bug": "hangs", "in": "db", "when": "later"},
+    ),
+    "hangs-after-restart": Twist(
+        {"ready": "command http"},
+        {"bug": "hangs", "in": "db", "when": "restarted"},
+        needs="kill",
+    ),
+    "bad-first-start": Twist(
+        {**UNRESTARTED, "trial": "hunt", "setup": "yes", "form": "roles plain images"},
+        {"bug": "bad-first-start", "in": "db"},
+    ),
+    "complains": Twist(
+        {"trouble": "yes"},
+        {"bug": "complaint", "in": "db"},
+        hide=changes.remove("trouble"),
+    ),
+    "false-assertion": Twist(
+        {"asserts": "yes"}, {"bug": "false-assertion", "in": "db", "when": "later"}
+    ),
+    "never-heals": Twist(
+        {"seeded": "yes"}, {"bug": "never-heals"}, hide=changes.remove("healed")
+    ),
+    # Bugs of the election
+    "two-leaders": Twist(
+        MEMBERS,
+        {"bug": "two-leaders", "in": "member"},
+        hide=changes.remove("state"),
+        weight=5,
+    ),
+    "two-leaders-after-restart": Twist(
+        {**MEMBERS, "state": "file both"},
+        {"bug": "two-leaders", "in": "member", "when": "restarted"},
+        needs="restart-all",
+    ),
+    "no-terms": Twist(MEMBERS, {"bug": "no-terms", "in": "member"}),
+    "goes-back": Twist(
+        {**MEMBERS, "state": "console file both"},
+        {"bug": "goes-back", "in": "member"},
+        weight=1,
+    ),
+    "diverges": Twist(
+        {**MEMBERS, "state": "http"},
+        {"bug": "diverges", "in": "member"},
+        hide=changes.remove("state"),
+    ),
+    # Careless tests of a broken system
+    **{
+        style: careless_test(style, "python")
+        for style in (
+            "list-of-results",
+            "result-with-reason",
+            "library-assertion",
+            "library-assertion-at-the-end",
+        )
+    },
+    "second-model": Twist(
+        {**CHECKED, "way": "own", "package": "python", "model": "yes"},
+        LOSES,
+        changes.careless("second-model"),
+        weight=1,
+    ),
+    "not-awaited": careless_test("not-awaited", "node"),
+    "plain-assert": Twist(
+        {**OWN, "package": "python node go", "keep-going": "yes"},
+        {"bug": "forgets", "in": "db"},
+        changes.careless("plain-assert"),
+        needs="kill",
+    ),
+    "checks-nothing": Twist(
+        {
+            **OWN,
+            "way": "own commands",
+            "trial": "hunt",
+            "report": "plain tap code",
+            "finally": "no",
+        },
+        LOSES,
+        changes.careless("checks-nothing"),
+        named="would not notice",
+    ),
+    # Mistakes, whatever the system does
+    "async-setup": Twist(
+        {"way": "own", "package": "python"},
+        change=changes.careless("async-setup"),
+        weight=1,
+    ),
+    "check-beside-handlers": Twist(
+        {"way": "client", "package": "python node go"},
+        change=changes.careless("check-beside-handlers"),
+        named="`never`",
+    ),
+    "trouble-as-a-pattern": Twist(
+        {"trouble": "yes"},
+        {"bug": "complaint", "in": "db"},
+        changes.setting("trouble", [r"BROKEN \d+:"]),
+        named=r"BROKEN \\+d",
+        weight=1,
+    ),
+    "misspelt-log": Twist(
+        {**MEMBERS, "state": "both", "trouble": "yes"},
+        {"bug": "complaint", "in": "member"},
+        changes.misspell_log,
+        named="elections.log",
+        weight=1,
+    ),
+    "misspelt-state": Twist(MEMBERS, change=changes.misspell_state, weight=1),
+    "misspelt-promise": Twist(
+        {**VARIED, "way": "client", "workload": "set"},
+        change=changes.misspell_promise,
+        prepare=VARY_SYNC,
+        named="fsnyc",
+        weight=1,
+    ),
+    "misspelt-leave-out": Twist(
+        {**VARIED, "trial": "hunt"},
+        change=changes.setting("vary.leave_out", {"sync=fsnyc": ["kill"]}),
+        prepare=VARY_SYNC,
+        named="fsnyc",
+        weight=1,
+    ),
+    "misspelt-value": Twist(
+        {**VARIED, "trial": "campaign", "selection": "no"},
+        change=changes.misspell_value,
+        prepare=VARY_SYNC,
+        named="no value `fsnyc`",
+        weight=1,
+    ),
+    "misspelt-placeholder": Twist(
+        VARIED,
+        change=changes.setting("roles.db.env", {"STORE_SYNC": "{ option.sync }"}),
+        named=r"\{ option.sync \}",
+        weight=1,
+    ),
+    "unused-option": Twist(
+        {**VARIED, "way": "health commands", "trial": "hunt"},
+        change=changes.vary_an_unused_option,
+        named="`cache` changes nothing",
+        weight=1,
+    ),
+    "misspelt-leader": Twist(
+        {
+            "members": "alike",
+            "leader": "yes",
+            "fault": "none kill pause",
+            "schedule": "none",
+        },
+        change=changes.setting("roles.voter.leader.contains", "Leader"),
+        named="probe `leader`",
+        weight=1,
+    ),
+    "twins-never-run": Twist(
+        {"twins": "yes", "form": "roles"}, change=changes.break_twins, weight=1
+    ),
+    "test-misses-the-server": Twist(
+        {"way": "commands templates"}, change=changes.miss_the_server, weight=1
+    ),
+    "expected-bug-is-gone": Twist(
+        {
+            **OWN,
+            "trial": "campaign",
+            "package": "none",
+            "finally": "no",
+            "selection": "no",
+            "campaign-repeat": "no",
+        },
+        change=changes.fix_the_bug,
+        prepare=changes.expect_a_loss,
+        weight=1,
+    ),
+    # Storage engines
+    "engine-no-flush": Twist(CRASH, {"bug": "no-flush"}, hide=changes.pipe("verify")),
+    "engine-ignores-flush-errors": Twist(
+        {**CRASH, "layout": "journal"}, {"bug": "ignores-flush-errors"}, weight=1
+    ),
+    "engine-crashes-on-error": Twist(
+        CRASH, {"bug": "crashes-on-error"}, named=SIGNAL, weight=1
+    ),
+    "engine-flushes-only-the-header": Twist(
+        {**CRASH, "layout": "header"}, {"bug": "flushes-only-the-header"}, weight=1
+    ),
+    "engine-flushes-another-folder": Twist(
+        {**CRASH, "layout": "rename"}, {"bug": "flushes-another-folder"}, weight=1
+    ),
+    "engine-buffers-its-output": Twist(
+        {**CRASH, "layout": "journal"},
+        {"bug": "flushes-at-close", "careless": "buffers-output"},
+        weight=1,
+    ),
+    "engine-prints-through-a-pipe": Twist(
+        {**CRASH, "layout": "journal"},
+        {"bug": "flushes-at-close"},
+        changes.pipe("write"),
+        weight=1,
+    ),
+    "engine-overwrites": Twist(
+        {"way": "crash", "layout": "rename"},
+        {"bug": "overwrites"},
+        hide=changes.pipe("verify"),
+        weight=1,
+    ),
+    "engine-cannot-fail": Twist(
+        {"way": "crash", "layout": "rename"},
+        {"bug": "overwrites"},
+        changes.pipe("verify"),
+        weight=1,
+    ),
+}
+
+
+def choose_twist(dice: Dice) -> Twist:
+    """Comes first, because everything else must fit it."""
+    twist = TWISTS[
+        dice.pick("twist", [f"{name}*{it.weight}" for name, it in TWISTS.items()])
+    ]
+    dice.limit(twist.limits)
+    return twist

@@ -1,0 +1,46 @@
+/* Commands for probes, set-up steps and administration. They use registers with negative keys. */
+#include "store.h"
+
+enum { SEEDED = -2, FIRST_MEMBER = -100 };
+
+static const Json *request(const char *f, long key, long value) {
+    Json *answer =
+        ask(setting("server", ""), "{\"on\":\"register\",\"f\":\"%s\",\"key\":%ld,\"value\":%ld}", f, key, value);
+    if (!answer || !equals(field(answer, "type"), "ok")) die("asking the server");
+    return field(answer, "value");
+}
+
+/* Compose starts this as soon as the database's program runs. */
+int seed(void) {
+    for (int tries = 0; tries < 300 && !ask(setting("server", ""), "{}"); tries++) sleep_ms(100);
+    return request("write", SEEDED, 1), 0;
+}
+
+int compact(void) { return request("compact", 0, 0), 0; }
+
+int probe(void) {
+    bool is_seeded = integer(request("read", SEEDED, 0)) == 1;
+    puts("it serves");
+    return is("seeded", "yes") && (!is_seeded || is("bug", "never-heals"));
+}
+
+/* Prints the page of the server. */
+int status(void) {
+    Link link;
+    if (!dial(&link, setting("server", ""), true) || !send_text(&link, "GET / HTTP/1.0\r\n\r\n"))
+        die("asking the server");
+    char *line;
+    while ((line = read_line(&link)) && strlen(line) > 1) {
+    }
+    if (!line || !(line = read_line(&link))) die("reading the page");
+    return puts(line) < 0;
+}
+
+/* Lists the nodes that are not removed, after `add` or `remove` of a node's id. */
+int members(void) {
+    if (setting("add", NULL)) request("write", FIRST_MEMBER - number("add", 0), 0);
+    if (setting("remove", NULL)) request("write", FIRST_MEMBER - number("remove", 0), 1);
+    for (long id = 1; id <= number("count", 0); id++)
+        if (integer(request("read", FIRST_MEMBER - id, 0)) != 1) printf("%s%ld\n", setting("prefix", ""), id);
+    return 0;
+}

@@ -1,0 +1,88 @@
+/* A strictly serializable store on one node. A request with a number `once` is applied only the first time. */
+#include "store.h"
+
+static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+static long latest;
+
+static char *apply(const Json *request, long now) {
+    char *answer;
+    size_t size;
+    FILE *out = open_memstream(&answer, &size);
+    if (!out) die("memory");
+    fputs("{\"type\":\"ok\",\"value\":", out);
+    bool is_done = execute(request, now, out);
+    fputc('}', out);
+    fclose(out);
+    return is_done ? answer : strcpy(answer, "{\"type\":\"fail\"}");
+}
+
+static void remember(const Json *request, const char *answer) {
+    long once = integer(field(request, "once"));
+    if (once != NIL) put_one(ANSWERED, once, (long)strdup(answer));
+}
+
+static void replay(long now, const char *line) {
+    Json *request = parse(line);
+    char *answer = apply(request, latest = now);
+    remember(request, answer);
+    free(answer);
+    release(request);
+}
+
+/* Tells squall of an assertion as an Antithesis SDK does. */
+static void report_assertion(bool is_hit, bool holds) {
+    FILE *out = fopen("/run/antithesis/sdk.jsonl", "a");
+    if (!out) die("reporting an assertion");
+    fprintf(
+        out,
+        "{\"antithesis_assert\":{\"hit\":%s,\"must_hit\":true,\"assert_type\":\"always\",\"display_type\":\"Always\","
+        "\"message\":\"the index is whole\",\"id\":\"the index is whole\",\"condition\":%s}}\n",
+        is_hit ? "true" : "false", holds ? "true" : "false");
+    fclose(out);
+}
+
+static void *assert_now_and_then(void *unused) {
+    for (report_assertion(false, false);; sleep_ms(500)) report_assertion(true, !sabotaged("false-assertion"));
+    return unused;
+}
+
+static char *change(const Json *request, const char *line) {
+    const char *earlier = (const char *)get_one(ANSWERED, integer(field(request, "once")), 0);
+    if (earlier && !sabotaged("repeats")) return strdup(earlier);
+    // The requests of set-up steps and members have negative keys, and are spared.
+    long key = integer(field(request, "key"));
+    bool is_lost = is("bug", "loses") && (key == NIL || key >= 0) && random_number() % 2 && sabotaged("loses");
+    is_lost ? begin_undoable() : append_to_journal(latest, line);
+    char *answer = apply(request, latest);
+    is_lost ? undo() : remember(request, answer);
+    return answer;
+}
+
+static char *answer(const char *line, Link *unused) {
+    (void)unused;
+    Json *request = parse(line);
+    if (equals(field(request, "on"), "isolation"))
+        EACH(step, field(request, "value"))
+            if (equals(item(step, 0), "sleep")) sleep_ms(integer(item(step, 1)));
+    pthread_mutex_lock(&turn);
+    // Reading the wall clock lets a clock fault be seen. Leases use the monotonic one.
+    if (time(NULL) && now_ms() > latest) latest = now_ms();
+    char *text;
+    if (equals(field(request, "f"), "compact"))
+        rewrite_journal(), text = strdup("{\"type\":\"ok\"}");
+    else
+        text = changes_state(request) ? change(request, line) : apply(request, latest);
+    pthread_mutex_unlock(&turn);
+    release(request);
+    return text;
+}
+
+int database(void) {
+    begin_life("db");
+    // A store that keeps its files elsewhere is out of the reach of disk faults.
+    if (setting("folder", NULL) && (mkdir(setting("folder", NULL), 0755), chdir(setting("folder", NULL))))
+        die("folder");
+    open_journal(replay);
+    if (is("asserts", "yes")) in_thread(assert_now_and_then, NULL);
+    serve(7000, answer, NULL);
+}

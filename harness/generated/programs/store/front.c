@@ -1,0 +1,33 @@
+/* An application without state: it passes each request on to the database, and tries again if no answer comes. */
+#include "store.h"
+
+static char *forward(const char *line, Link *database) {
+    bool was_sent = false;
+    // Reading the wall clock lets a clock fault be seen.
+    for (int attempt = 0; attempt < 2 && time(NULL); attempt++) {
+        if (database->socket < 0 && !dial(database, setting("db", ""), true)) continue;
+        was_sent = true;
+        const char *answer = send_text(database, "%s\n", line) ? read_line(database) : NULL;
+        if (answer) return strdup(answer);
+        hang_up(database);
+    }
+    return strdup(was_sent ? "{\"type\":\"info\"}" : "{\"type\":\"fail\",\"error\":\"no database\",\"closed\":true}");
+}
+
+/* Overwrites and reads a file that nothing depends on, which gives the faults of the disk something to harm. */
+static void *keep_cache(void *unused) {
+    for (char block[4096];; sleep_ms(200)) {
+        int file = open("cache", O_RDWR | O_CREAT, 0644);
+        ssize_t got = read(file, block, sizeof block);
+        memset(block, random_number(), sizeof block);
+        if (got < 0 || pwrite(file, block, sizeof block, 0) < 0 || fsync(file)) dprintf(1, "no cache for now\n");
+        close(file);
+    }
+    return unused;
+}
+
+int front(void) {
+    begin_life("app");
+    if (is("cache", "yes")) in_thread(keep_cache, NULL);
+    serve(7000, forward, NULL);
+}

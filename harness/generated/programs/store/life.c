@@ -1,0 +1,91 @@
+/* What all servers share: their start, and the sabotage that `bug`, `in` and `when` describe. */
+#include "store.h"
+
+#include <sys/random.h>
+
+static const char *own_part = "";
+static bool is_restarted;
+static long born;
+
+long now_ms(void) {
+    struct timespec time;
+    clock_gettime(CLOCK_MONOTONIC, &time);
+    return time.tv_sec * 1000 + time.tv_nsec / 1000000;
+}
+
+/* It has 48 bits, so that every language reads it exactly. */
+long random_number(void) {
+    long value = 0;
+    if (getrandom(&value, 6, 0) != 6) die("getrandom");
+    return value;
+}
+
+void sleep_ms(long ms) {
+    struct timespec left = {ms / 1000, ms % 1000 * 1000000};
+    while (nanosleep(&left, &left)) {
+    }
+}
+
+void in_thread(void *(*body)(void *), void *argument) {
+    pthread_attr_t attributes;
+    pthread_t thread;
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes, 128 << 10);
+    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
+    if ((errno = pthread_create(&thread, &attributes, body, argument))) die("a new thread");
+}
+
+void die(const char *what) {
+    dprintf(2, "stopping: %s: %s\n", what, strerror(errno));
+    _exit(1);
+}
+
+/* Creates a durable empty file. */
+void mark(const char *file) {
+    int created = open(file, O_WRONLY | O_CREAT, 0644), folder = open(".", O_RDONLY);
+    if (created < 0 || fsync(created) || fsync(folder)) die(file);
+    close(created);
+    close(folder);
+}
+
+/* Whether this bug strikes now. The first time is logged, which tells a missed bug from one that never struck. */
+bool sabotaged(const char *bug) {
+    static bool has_struck;
+    if (!is("bug", bug) || strcmp(setting("in", own_part), own_part)) return false;
+    if (is("when", "restarted") && !is_restarted) return false;
+    if (is("when", "later") && now_ms() - born < 1000) return false;
+    if (!has_struck) dprintf(2, "sabotage strikes\n");
+    return has_struck = true;
+}
+
+static void *crash(void *unused) {
+    sleep_ms(1200);
+    if (sabotaged("segfault")) *(volatile int *)unused = 0;
+    if (sabotaged("abort")) abort();
+    if (sabotaged("exit")) _exit(3);
+    if (sabotaged("complaint")) {
+        FILE *log = setting("log", NULL) ? fopen(setting("log", NULL), "a") : stderr;
+        if (log) fprintf(log, "BROKEN 17: the index is inconsistent\n"), fflush(log);
+    }
+    return NULL;
+}
+
+static void stop(int signal) { _exit(signal == SIGTERM ? 0 : 1); }
+
+void begin_life(const char *part) {
+    own_part = part;
+    signal(SIGTERM, stop);
+    if (setting("creates", NULL)) mark(setting("creates", NULL));
+    char *needs = strdup(setting("needs", ""));
+    for (char *file; (file = strsep(&needs, ","));)
+        if (*file && access(file, F_OK)) die(file);
+    char started[32];
+    snprintf(started, sizeof started, "%s.started", part);
+    is_restarted = !access(started, F_OK);
+    mark(started);
+    if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
+    sleep_ms(number("delay", 0));
+    born = now_ms();
+    dprintf(1, "%s serves since %ld\n", part, (long)time(NULL));
+    if (setting("bug", NULL)) in_thread(crash, NULL);
+}

@@ -1,0 +1,71 @@
+/* A member of an election. It leads in a term that the database has given to nobody else, and shows its state in a
+ * log and on a page. The log's index and digest are functions of the term, so that all members agree. */
+#include "store.h"
+
+static pthread_mutex_t turn = PTHREAD_MUTEX_INITIALIZER;
+static long term;
+static bool leads;
+
+static long digest(void) {
+    return term * 7919 % 10007 + (term && sabotaged("diverges") ? getpid() + random_number() % 99 : 0);
+}
+
+static long shown_term(void) { return sabotaged("no-terms") ? 0 : term; }
+
+static char *page(void) {
+    char *text;
+    pthread_mutex_lock(&turn);
+    int length =
+        asprintf(&text, "{\"raft\":{\"state\":\"%s\",\"term\":%ld,\"commit\":%ld,\"last\":%ld,\"digest\":\"%lx\"}}",
+                 leads ? "leader" : "follower", shown_term(), term, term, digest());
+    pthread_mutex_unlock(&turn);
+    if (length < 0) die("memory");
+    return text;
+}
+
+static char *refuse(const char *line, Link *unused) { return (void)line, (void)unused, strdup("{\"type\":\"fail\"}"); }
+
+/* An error of the disk costs a line, as in most loggers. */
+static void write_log(const char *line) {
+    static int lines;
+    const char *path = setting("log", NULL);
+    if (!path || is("console", "too")) dprintf(1, "%s", line);
+    if (!path) return;
+    bool is_full = ++lines % 4 == 0;
+    if (is_full && is("rotation", "rename")) rename(path, "older.log");
+    if (is_full && is("rotation", "remove")) unlink(path);
+    bool empties = (is_full && is("rotation", "truncate")) || (lines == 1 && is("rotation", "at-start"));
+    int file = open(path, O_WRONLY | O_CREAT | O_APPEND | (empties ? O_TRUNC : 0), 0644);
+    dprintf(file, "%s", line);
+    close(file);
+}
+
+static void become(bool leader, long in_term) {
+    char line[128];
+    pthread_mutex_lock(&turn);
+    leads = leader, term = in_term;
+    snprintf(line, sizeof line, "%ld became %s at term %ld, digest %lx.\n", (long)time(NULL),
+             leads ? "leader" : "follower", shown_term(), digest());
+    pthread_mutex_unlock(&turn);
+    write_log(line);
+}
+
+static void *take_part(void *unused) {
+    for (bool stands = true;; stands = random_number() % 12 == 0, sleep_ms(200)) {
+        Json *answer =
+            ask(setting("db", ""), "{\"on\":\"counter\",\"f\":\"%s\",\"key\":-1}", stands ? "increment" : "read");
+        long newest = answer ? integer(field(answer, "value")) : NIL;
+        if (newest == NIL && is("fragile", "yes") && term) die("the database");
+        if (newest > term)
+            become(stands || sabotaged("two-leaders") || sabotaged("no-terms"), newest);
+        else if (term > 1 && !leads && sabotaged("goes-back"))
+            become(false, term - 1);
+    }
+    return unused;
+}
+
+int member(void) {
+    begin_life("member");
+    in_thread(take_part, NULL);
+    serve(7100, refuse, page);
+}

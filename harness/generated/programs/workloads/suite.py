@@ -1,0 +1,38 @@
+"""The test of `store/check.c` for unittest."""
+
+import json
+import os
+import socket
+import unittest
+from pathlib import Path
+from typing import Any
+
+ACKNOWLEDGED = Path("/tmp/acknowledged")
+
+
+def ask(**request: Any) -> Any:
+    host, port = os.environ["STORE_SERVER"].rsplit(":", 1)
+    with socket.create_connection((host, int(port)), 2) as link:
+        link.sendall(json.dumps({"on": "set", "key": 0, **request}).encode() + b"\n")
+        line = link.makefile().readline()
+    if not line.endswith("\n") or json.loads(line)["type"] != "ok":
+        raise ConnectionResetError("connection reset by the shop")
+    return json.loads(line)["value"]
+
+
+class Tickets(unittest.TestCase):
+    def test_a_ticket_is_booked(self) -> None:
+        ticket = int.from_bytes(os.urandom(6), "little")
+        self.assertEqual(ask(once=ticket, f="add", value=ticket), ticket)
+        with ACKNOWLEDGED.open("a") as file:
+            file.write(f"{ticket}\n")
+
+    def test_tickets_are_kept(self) -> None:
+        ACKNOWLEDGED.touch()
+        acknowledged = set(map(int, ACKNOWLEDGED.read_text().split()))
+        stored = ask(f="read")
+        self.assertEqual(len(stored), len(set(stored)))
+        self.assertEqual(acknowledged - set(stored), set())
+
+
+unittest.main(verbosity=2)

@@ -1,0 +1,66 @@
+// Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author.
+const { randomInt } = require("node:crypto");
+const { Fail, Info, always, workload } = require("squall");
+
+const settings = Object.fromEntries(
+  process.argv.slice(2).map((argument) => argument.split("=")),
+);
+const RULE = "each ticket is stored once";
+
+/**
+ * Sends one request on a new connection.
+ * @param {import("squall").Node} node
+ * @param {string} f
+ * @param {{ key?: unknown, value?: unknown }} [op]
+ */
+async function ask(node, f, { key, value } = {}) {
+  const socket = await node.socket();
+  const request = { once: randomInt(2 ** 47), on: "set", f, key: key ?? 0 };
+  socket.write(`${JSON.stringify({ ...request, value })}\n`);
+  let line = "";
+  for await (const part of socket) {
+    line += part;
+    if (line.endsWith("\n")) break;
+  }
+  const answer = line.endsWith("\n") ? JSON.parse(line) : { type: "info" };
+  if (answer.type === "ok") return answer.value;
+  throw answer.type === "fail" ? new Fail() : new Info();
+}
+
+/**
+ * @param {import("squall").Node} node
+ * @param {import("squall").History} history
+ */
+async function audit(node, history) {
+  /** @type {number[]} */
+  const list = await ask(node, "read");
+  const stored = new Set(list);
+  const booked = history.of("book", "ok");
+  const isRight =
+    stored.size === list.length && booked.every((op) => stored.has(op.value));
+  if (settings.careless === "not-awaited") {
+    await booked.slice(0, 1).map(async () => {
+      await ask(node, "read");
+      always(RULE, isRight);
+    });
+  } else if (settings.careless === "plain-assert") {
+    if (!isRight) throw new Error(`not true: ${RULE}`);
+  } else if (!settings.careless) {
+    always(RULE, isRight);
+  }
+  always("the audit has ended", true);
+}
+
+const shop = workload();
+if (settings.own === "yes") {
+  shop.operation("book", { value: (draw) => draw.unique }, (node, op) =>
+    ask(node, "add", op),
+  );
+  shop.final("audit", audit);
+} else {
+  shop.handle(["set.add", "set.read"], (node, op) => ask(node, op.f, op));
+  if (settings.careless === "check-beside-handlers") {
+    shop.final("never", () => always("never", false));
+  }
+}
+shop.main();

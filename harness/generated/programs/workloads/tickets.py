@@ -1,0 +1,93 @@
+"""Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author."""
+
+import itertools
+import json
+import os
+import sys
+import unittest
+from typing import Any
+
+import squall
+
+SETTINGS = dict(argument.split("=") for argument in sys.argv[1:])
+CARELESS = SETTINGS.get("careless")
+RULE = "each ticket is stored once"
+
+
+class Shop:
+    def __init__(self, node: squall.Node) -> None:
+        self.socket = node.socket()
+        self.replies = self.socket.makefile()
+
+    def ask(self, on: str, f: str, key: int = 0, value: Any = None) -> Any:
+        once = int.from_bytes(os.urandom(6), "little")
+        request = {"once": once, "on": on, "f": f, "key": key, "value": value}
+        self.socket.sendall(json.dumps(request).encode() + b"\n")
+        line = self.replies.readline()
+        answer = json.loads(line) if line.endswith("\n") else {"type": "info"}
+        if answer["type"] != "ok":
+            raise squall.Fail() if answer["type"] == "fail" else squall.Info()
+        return answer["value"]
+
+    def close(self) -> None:
+        self.replies.close()
+        self.socket.close()
+
+
+def book(shop: Shop, op: squall.Op) -> None:
+    shop.ask("set", "add", value=op.value)
+    if CARELESS == "library-assertion":
+        unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
+
+
+def count(shop: Shop, op: squall.Op) -> Any:
+    return shop.ask("counter", "increment", op.key)
+
+
+def wrong_tickets(shop: Shop, history: squall.History) -> list[int]:
+    stored = sorted(shop.ask("set", "read"))
+    lost = {op.value for op in history.of("book", "ok")} - set(stored)
+    return [*lost, *(a for a, b in itertools.pairwise(stored) if a == b)]
+
+
+def audit(shop: Shop, history: squall.History) -> None:
+    wrong = wrong_tickets(shop, history)
+    if CARELESS == "list-of-results":
+        squall.always(RULE, [not wrong])
+    elif CARELESS == "result-with-reason":
+        squall.always(RULE, (not wrong, wrong))
+    elif CARELESS == "plain-assert":
+        assert not wrong
+    elif CARELESS == "library-assertion-at-the-end":
+        unittest.TestCase().assertFalse(wrong)
+    elif CARELESS is None:
+        squall.always(RULE, not wrong, wrong[:5])
+    squall.always("the audit has ended", True)
+
+
+async def prepare(shop: Shop) -> None:
+    squall.always("the shop is prepared", False)
+
+
+squall.connect(Shop)
+if CARELESS == "async-setup":
+    squall.setup(prepare)
+if SETTINGS.get("own") != "yes":
+    squall.handle("set.add", "set.read")(
+        lambda shop, op: shop.ask("set", op.f, op.key, op.value)
+    )
+    if CARELESS == "check-beside-handlers":
+        squall.eventually("never")(lambda shop, history: False)
+elif SETTINGS.get("model") == "yes":
+    squall.operation(key=lambda draw: draw.index // 5)(count)
+    squall.model(initial=0)(lambda state, op: (state + 1, state + 1))
+    if CARELESS == "second-model":
+        squall.model(initial=0)(lambda state, op: (state, op.result))
+else:
+    squall.operation(value=lambda draw: draw.unique)(book)
+    squall.final(audit)
+    if SETTINGS.get("eventually") == "yes":
+        squall.eventually("all tickets are listed")(
+            lambda shop, history: not wrong_tickets(shop, history)
+        )
+squall.main()

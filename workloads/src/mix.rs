@@ -17,7 +17,7 @@ use squall_checkers::{Budget, Check, IncrementalCheck, Valid, Verdict};
 use squall_engine::Error;
 use squall_engine::generator::{Context, Generator, Next};
 use squall_engine::protocol::{Setting, Workload, options};
-use squall_history::{Event, History, ProcessId};
+use squall_history::{Event, History, ProcessId, RunHeader};
 
 use crate::bursts::Bursts;
 
@@ -258,10 +258,20 @@ impl Check for Part {
         let Some(run) = history.run.as_deref() else {
             return Verdict::unknown(&self.name, "the history does not record the number of workers");
         };
-        let places = Places::new(run.concurrency as usize, run.nodes.len(), &self.turns);
+        let places = Places::new(run.concurrency as usize, client_nodes(history, run), &self.turns);
         let verdict = check_part(&*self.inner, history, budget, |op| places.part(op.process) == self.at);
         Verdict { check: self.name.clone(), ..verdict }
     }
+}
+
+/// The number of nodes that clients connect to, which the header does not tell from those of other roles. Worker `w` begins
+/// on node `w` modulo that number. If several numbers fit, all workers that acted are in the first block under each of them.
+fn client_nodes(history: &History, run: &RunHeader) -> usize {
+    // From the healing on, a worker may try other nodes.
+    let until = history.phase_start("heal").unwrap_or(u64::MAX);
+    let firsts = || history.processes.iter().filter(|it| it.process == it.worker && it.time < until);
+    let fits = |nodes: &usize| firsts().all(|it| run.nodes[it.worker as usize % nodes].name == it.node);
+    (1..=run.nodes.len()).rev().find(fits).unwrap_or(run.nodes.len())
 }
 
 /// Live checks of all parts that have one.
@@ -291,7 +301,7 @@ mod tests {
 
     use serde_json::json;
     use squall_engine::seed::Seed;
-    use squall_history::{Builder, EventKind, NodeInfo, Order, RunHeader, Value};
+    use squall_history::{Builder, EventKind, NodeInfo, Order, ProcessInfo, Value};
 
     use super::*;
     use crate::common::testing::{drawn, is_decided_by_its_seed};
@@ -312,6 +322,21 @@ mod tests {
             let within: BTreeSet<u32> =
                 (0..36).filter(|p| places.part(*p) == part).map(|p| places.within(p)).collect();
             assert_eq!((nodes.len(), within), (3, (0..18).collect()));
+        }
+    }
+
+    #[test]
+    fn roles_without_clients_are_not_counted() {
+        let nodes = ["app1", "app2", "db"].map(|name| NodeInfo { name: name.into(), ..NodeInfo::default() });
+        let run = RunHeader { nodes: nodes.to_vec(), ..RunHeader::default() };
+        for clients in 1..=3 {
+            let first = |worker: u32| {
+                let node = nodes[worker as usize % clients].name.clone();
+                ProcessInfo { time: 0, process: worker, worker, node }
+            };
+            let mut history = History::default();
+            history.processes = [0, 2, 3, 5].map(first).to_vec();
+            assert_eq!(client_nodes(&history, &run), clients);
         }
     }
 

@@ -153,7 +153,8 @@ pub(crate) fn bounded(plan: &Map<String, Json>, on: &Injection, fault: &str) -> 
         return Ok(may);
     }
     // A single node that is told of each error must not acknowledge what it has not stored.
-    let is_told = all == 1 && ["disk-error", "disk-full", "failpoint-error"].contains(&fault);
+    let is_single = wanted.iter().all(|node| Group::of(target, *node).nodes(all).len() == 1);
+    let is_told = is_single && ["disk-error", "disk-full", "failpoint-error"].contains(&fault);
     if !is_told
         && (deployment.excuses.exceeds_minority(&wanted, all)
             || !roles(target).is_empty() && may.len() < wanted.len())

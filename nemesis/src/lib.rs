@@ -7,6 +7,7 @@
 mod aim;
 mod background;
 mod clock;
+mod comebacks;
 mod commanded;
 mod damage;
 mod disk;

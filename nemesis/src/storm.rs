@@ -8,6 +8,9 @@
 //! harmed, and a kind that is not proven to have taken effect by the end of the main phase gets one more chance, on
 //! a cluster that nothing else harms, with clients that still act.
 //!
+//! A described system may need long to start. So a lane that has restarted nodes waits until they are ready and have had
+//! time to serve, and no other lane restarts any meanwhile.
+//!
 //! A suite that waits out its own timeout sends nothing, so the faults of that time are wasted. The lanes then go on for
 //! as long, up to twice their length.
 //!
@@ -25,6 +28,7 @@ use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Deployment, Error};
 use tokio::task::JoinSet;
 
+use crate::comebacks::Comebacks;
 use crate::inject::{Origin, Planned, fits, join_all, perform};
 use crate::timing::Timing;
 
@@ -122,7 +126,7 @@ impl Nemesis for Storm {
 
     async fn run(self: Box<Self>, deployment: Arc<Deployment>, until: u64) -> Result<(), Error> {
         let from = deployment.recorder.clock().now();
-        let (min, landed) = (self.timing.min, Arc::default());
+        let (min, landed, comebacks) = (self.timing.min, Arc::default(), Comebacks::default());
         let planned_length = until.saturating_sub(from);
         let (mut done, mut length) = (0, planned_length);
         while done < length && !deployment.stop.is_stopped() {
@@ -130,13 +134,18 @@ impl Nemesis for Storm {
             for lane in 0..self.lanes() {
                 let mut planned = self.lane(lane, length, |fault, rng| draw(fault, rng, &deployment));
                 planned.retain(|(_, injection)| injection.begin >= done);
-                let sky = Sky { from, deployment: deployment.clone(), landed: Arc::clone(&landed) };
+                let sky = Sky {
+                    from,
+                    deployment: deployment.clone(),
+                    landed: Arc::clone(&landed),
+                    comebacks: comebacks.clone(),
+                };
                 lanes.spawn(async move { sky.run_lane(planned, from + length, min).await });
             }
             join_all(lanes, &deployment).await?;
             (done, length) = (length, lengthened(planned_length, deployment.signals.stalled()));
         }
-        let sky = Sky { from, deployment, landed };
+        let sky = Sky { from, deployment, landed, comebacks };
         for (id, fault) in self.missed(&sky.landed()) {
             sky.once_more(self.seed, id, fault, min).await?;
         }
@@ -168,6 +177,7 @@ struct Sky {
     from: u64,
     deployment: Arc<Deployment>,
     landed: Arc<Mutex<Landed>>,
+    comebacks: Comebacks,
 }
 
 impl Sky {
@@ -181,15 +191,29 @@ impl Sky {
         until: u64,
         min: Duration,
     ) -> Result<(), Error> {
+        let now = || self.deployment.recorder.clock().now();
+        // The time that the lane has waited for restarted nodes, which delays all its later injections.
+        let mut delay = 0;
         for (fault, injection) in planned {
-            let begin = (self.from + injection.begin).min(until);
-            if !self.sleep_until(begin).await || !self.until_free(until).await {
+            if !self.sleep_until((self.from + injection.begin + delay).min(until)).await {
+                break;
+            }
+            let restarts =
+                fault.name() == "kill" || fault.variations().includes.iter().any(|it| it == "kill");
+            if restarts && self.comebacks.wait(&self.deployment, until).await {
+                delay = now().saturating_sub(self.from + injection.begin);
+            }
+            let is_too_late = delay > 0 && now() + min.as_nanos() as u64 > until;
+            if is_too_late || !self.until_free(until).await {
                 break;
             }
             // What had to wait still gets its shortest time, if the main phase lasts for as long.
-            let now = self.deployment.recorder.clock().now();
-            let end = (self.from + injection.end).max(now + min.as_nanos() as u64).min(until);
+            let end = (self.from + injection.end + delay).max(now() + min.as_nanos() as u64).min(until);
+            let kills = Comebacks::kills(&self.deployment);
             self.perform(&*fault, &injection, end).await?;
+            if restarts && self.comebacks.follow(&self.deployment, &kills, self.from, until).await {
+                delay = now().saturating_sub(self.from + injection.end);
+            }
         }
         Ok(())
     }

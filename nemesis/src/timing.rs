@@ -30,7 +30,7 @@ impl Default for Timing {
 }
 
 /// Nothing is off for less: the cluster gets a chance to notice that it was healed.
-const OFF_MIN: Duration = Duration::from_millis(500);
+pub(crate) const OFF_MIN: Duration = Duration::from_millis(500);
 /// The first fault of a lane comes within this time, so that short runs see one.
 const FIRST_WITHIN: Duration = Duration::from_secs(2);
 

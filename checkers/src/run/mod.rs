@@ -24,6 +24,7 @@ mod latency;
 mod part;
 mod properties;
 mod recovery;
+mod served;
 mod settled;
 mod stats;
 mod terms;

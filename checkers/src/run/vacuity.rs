@@ -6,6 +6,7 @@ use serde_json::{Map, Value as Json, json};
 use squall_history::{History, Outcome};
 
 use super::internal::TRAFFIC;
+use super::served::hardly_served;
 use super::windows::{Window, seconds, windows};
 use crate::{Budget, Check, Verdict};
 
@@ -13,6 +14,7 @@ use crate::{Budget, Check, Verdict};
 /// - fewer operations of a required function were `ok` in the main phase than its floor, or
 /// - a fault was asked for and no operation was invoked while any fault was on, and no job ran through one, or
 /// - the test sent nothing to any node once the faults had begun, or was only refused, or
+/// - operations succeeded in less than a fifth of the seconds, and mostly failed between the faults too, or
 /// - the run ended for want of room on the disk that keeps it, or
 /// - a role of twins had lost all but one of them before the first fault, or
 /// - of some kind of fault that was asked for no injection is proven to have taken effect, or none of any kind is.
@@ -56,6 +58,7 @@ impl Check for Vacuity {
         let during = invoked_during(history, &windows);
         let has_clients =
             history.run.as_ref().is_none_or(|run| !["commands", "health"].contains(&&*run.workload));
+        reasons.extend(hardly_served(history, &windows).filter(|_| has_clients && reasons.is_empty()));
         let is_idle = during == 0 && !job_outlasted_a_fault(history, &windows);
         if !kinds.is_empty() && is_idle && (has_clients || commands_missed_faults(history, &windows)) {
             reasons.push("no operation was invoked while a fault was active".into());

@@ -7,7 +7,7 @@ use serde_json::Value as Json;
 use squall_engine::Error;
 use squall_engine::run::LOG_FILE;
 use squall_history::runlog::read_log_file;
-use squall_targets::declared::internal::System;
+use squall_targets::declared::internal::{OF_NODES, System};
 
 use super::PROJECT_NAME;
 use super::load::{Descriptions, Loaded};
@@ -94,6 +94,55 @@ pub fn description_changes(before: &Path, after: &Path) -> Vec<String> {
     read(before).zip(read(after)).map(|(before, after)| changes(&before, &after)).unwrap_or_default()
 }
 
+/// The keys that say what runs. A change of any other may make a run check less.
+const OF_PROGRAMS: [&str; 27] = [
+    "name",
+    "dir",
+    "package",
+    "root",
+    "options",
+    "ports",
+    "lists",
+    "requires",
+    "version",
+    "ipv6",
+    "unprivileged",
+    "shared",
+    "setup",
+    "programs",
+    "start",
+    "bootstrap",
+    "members",
+    "maintenance",
+    "system_options",
+    "depends_on",
+    "after",
+    "aliases",
+    "networking",
+    "image",
+    "jobs",
+    "published",
+    "count",
+];
+/// Lists to which a check can be added without weakening the others.
+const OF_CHECKS: [&str; 5] = ["trouble", "state", "ready", "healed", "logs"];
+
+/// The first key in which the system of the run `after` may check less than that of the run `before`.
+pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
+    let (before, after) = read(before).zip(read(after))?;
+    let (old, new) = (by_key(&before), by_key(&after));
+    let is_weaker = |key: &String| {
+        let (role, name) = key.rsplit_once('.').map_or(("", &**key), |(role, name)| (role, name));
+        let is_of_new_role = !role.is_empty() && !old.contains_key(&format!("{role}.count"));
+        let list = |keys: &BTreeMap<String, &Json>| {
+            keys.get(key).and_then(|it| it.as_array()).cloned().unwrap_or_default()
+        };
+        let has_grown = OF_CHECKS.contains(&name) && list(&old).iter().all(|it| list(&new).contains(it));
+        !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown)
+    };
+    changes(&before, &after).into_iter().find(is_weaker)
+}
+
 fn changes(before: &Json, after: &Json) -> Vec<String> {
     let (before, after) = (by_key(before), by_key(after));
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
@@ -106,12 +155,16 @@ fn by_key(system: &Json) -> BTreeMap<String, &Json> {
     let mut all: BTreeMap<String, &Json> =
         entries(&system["whole"]).map(|(key, value)| (key.clone(), value)).collect();
     all.insert("test".to_owned(), &system["test"]);
+    all.extend(system.get("may_lose").map(|value| ("may_lose".to_owned(), value)));
     for role in system["roles"].as_array().into_iter().flatten() {
         let name = role["name"].as_str().filter(|name| !name.is_empty());
         let prefix = name.map(|name| format!("roles.{name}.")).unwrap_or_default();
-        // A role repeats these keys of the whole description.
-        let is_own = |key: &str| !["name", "definition", "install", "package"].contains(&key);
-        for (key, value) in entries(role).chain(entries(&role["definition"])).filter(|(key, _)| is_own(key)) {
+        let own = entries(role).filter(|(key, _)| !["name", "definition", "install"].contains(&key.as_str()));
+        // The other keys of a role's definition are empty or repeat the whole description, unless it is a shipped system.
+        let is_own = |key: &str| {
+            OF_NODES.contains(&key) || name.is_some() && ["dir", "root", "options"].contains(&key)
+        };
+        for (key, value) in own.chain(entries(&role["definition"]).filter(|(key, _)| is_own(key))) {
             if system["whole"].get(key).is_none_or(|whole| whole != value) {
                 all.insert(format!("{prefix}{key}"), value);
             }

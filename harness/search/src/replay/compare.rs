@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use squall_campaign::internal::description_changes;
+use squall_campaign::internal::{description_changes, weakened_key};
 use squall_reports::text::inert;
 use squall_simulated::internal::{Differences, Listings, Machine, hardware_random, real_counter};
 use squall_simulated::{Gaps, Inputs, Summary, calls};
@@ -19,8 +19,8 @@ pub(super) struct Comparison {
     pub text: String,
     /// The keys of the description and the files that differ. None if the stored run has no digests.
     pub changes: Option<Vec<String>>,
-    /// Whether the description's `test` differs.
-    pub other_test: bool,
+    /// A key of the description that has changed, and may now check less.
+    pub weakened: Option<String>,
     /// Whether another build of squall made the stored run.
     other_squall: bool,
     /// Why programs may run other code on this machine than in the stored run.
@@ -49,7 +49,7 @@ impl Comparison {
         let keys = description_changes(stored, again);
         Some(Comparison {
             same: before == now,
-            other_test: keys.iter().any(|key| key == "test"),
+            weakened: weakened_key(stored, again),
             text,
             changes: inputs.as_ref().map(|inputs| changes(&keys, inputs)),
             differences: inputs

@@ -139,14 +139,15 @@ impl Replay<'_> {
         let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
         let untested = new.find_map(|it| it.strip_prefix(UNTESTED));
         let untested = untested.map(|what| format!("less is tested than before: {what}"));
+        let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|key| {
+            format!("the description's `{key}` has changed, and may only check less. Verify the fix with the checks that failed")
+        });
         let doubt = if self.runs.is_interrupted() {
             Some("the search was interrupted")
         } else if hidden.is_some() {
             hidden.as_deref()
-        } else if self.comparison.as_ref().is_some_and(|it| it.other_test) {
-            Some(
-                "the description's `test` has changed, and may only check less. Verify the fix with the test that failed",
-            )
+        } else if weakened.is_some() {
+            weakened.as_deref()
         } else if self.comparison.as_ref().is_some_and(|it| it.other_machine.is_some()) {
             Some(
                 "it was found on another kind of machine. Verify the fix there, or first measure the faulty program here with `--nearby 200`",

@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value as Json;
-use squall_checkers::run::{Assertions, Properties};
+use squall_checkers::run::internal::{CaseState, executions};
+use squall_checkers::run::{Assertions, CrashStates, Properties};
 use squall_history::{History, Note};
 
 use crate::stored::{Finding, history};
@@ -17,6 +18,8 @@ enum Proof {
     Declaration,
     /// The same for an SDK that declares nothing: it must still be in use.
     Sdk,
+    /// The name is that of a test case, which must pass. Its command passes without it too.
+    Case,
 }
 
 /// The names of the violated properties.
@@ -33,6 +36,15 @@ fn holds(note: &Note) -> Option<bool> {
     note.data.get("holds").and_then(Json::as_bool)
 }
 
+/// The test cases that have ended so at least once.
+fn cases(history: &History, kind: CaseState) -> impl Iterator<Item = String> {
+    let results = executions(history).into_iter().flat_map(|execution| {
+        // A command that names no cases is one itself, and has a result as a property.
+        execution.cases.into_iter().filter(move |it| it.case != execution.command)
+    });
+    results.filter(move |it| it.kind == kind).map(|it| it.case)
+}
+
 impl Violated {
     pub fn of(failed: &History, findings: &BTreeSet<Finding>) -> Violated {
         let property = |(_, name): &Finding| {
@@ -45,7 +57,10 @@ impl Violated {
             };
             Some((name.clone(), proof))
         };
-        Violated(findings.iter().filter_map(property).collect())
+        // A violation in crash states is named after its symptom, and a run that passes has tried them all the same.
+        let properties = findings.iter().filter(|_| !CrashStates::fits(failed)).filter_map(property);
+        let cases = cases(failed, CaseState::WrongAnswer).filter(|_| !CrashStates::fits(failed));
+        Violated(properties.chain(cases.map(|name| (name, Proof::Case))).collect())
     }
 
     /// The first of them that the run in `dir` has not evaluated.
@@ -54,10 +69,14 @@ impl Violated {
             return None;
         }
         let history = history(dir).unwrap_or_default();
+        let passed =
+            Some(BTreeSet::from_iter(cases(&history, CaseState::Passed))).filter(|it| !it.is_empty());
         let lacks = |(name, proof): &&(String, Proof)| match proof {
             Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
             Proof::Declaration => notes(&history, name).next().is_none(),
             Proof::Sdk => !Assertions::fits(&history),
+            // Some runners name only the cases that fail.
+            Proof::Case => passed.as_ref().is_some_and(|passed| !passed.contains(name)),
         };
         self.0.iter().find(lacks).map(|(name, _)| name.clone())
     }

@@ -125,7 +125,7 @@ func (w *Workload[C]) pass(r request, processes map[int64]*process[C]) {
 
 func (w *Workload[C]) greeting() message {
 	answer := message{"type": "hello", "protocol": 1, "client": filepath.Base(os.Args[0]), "supports": names(w.handlers)}
-	if len(w.operations) > 0 {
+	if len(w.operations)+len(w.eventually)+len(w.final) > 0 || w.model != nil {
 		answer["own"] = message{
 			"operations": names(w.operations), "eventually": names(w.eventually), "final": names(w.final),
 			"model": w.model != nil,

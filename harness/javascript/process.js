@@ -6,6 +6,7 @@ const { indexes } = require("./assertions.js");
 const { context } = require("./context.js");
 const { Fail, cut, describe, isDriverError } = require("./errors.js");
 const { historyOf, opOf } = require("./history.js");
+const { Leftovers } = require("./leftovers.js");
 const { Node, cluster } = require("./node.js");
 const { send, sendError } = require("./output.js");
 
@@ -141,8 +142,15 @@ class Process {
     const run = () => found.check(this.#connection, history);
     if (!found.isFinal) return answerOfEventually(name, await run());
     const check = { name, hasAsserted: false, isOver: false };
-    const result = await context.run({ connected: true, meta: {}, check }, run);
-    check.isOver = true;
+    const leftovers = new Leftovers(check);
+    let result;
+    try {
+      result = await context.run({ connected: true, meta: {}, check }, run);
+      check.isOver = true;
+      await leftovers.settled();
+    } finally {
+      leftovers.stop();
+    }
     if (result === undefined) return { asserted: check.hasAsserted };
     throw new TypeError(
       `\`${name}\` returned ${inspect(result)}; a final check asserts with always()`,

@@ -38,7 +38,7 @@ function hello({ handlers, operations, checks, model }, request) {
     protocol: 1,
     client: path.basename(process.argv[1] ?? ""),
     supports: [...handlers.keys()],
-    own: operations.size > 0 ? own : undefined,
+    own: operations.size + checks.size > 0 || model ? own : undefined,
   };
 }
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 import threading
+from types import TracebackType
 
 # Libraries raise these for bad replies and closed connections too.
 _GENERIC = (Exception, RuntimeError, ValueError)
@@ -37,15 +38,34 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
     """
     if isinstance(error, (OSError, EOFError)):
         return True
+    if isinstance(error, AssertionError) and not _is_statement(error):
+        # Libraries for tests raise it for the author, while drivers use `assert`.
+        return False
     if type(error).__module__ != "builtins":
         return isinstance(error, Exception)
     return (has_worked or type(error) in _GENERIC) and _is_from_library(error)
 
 
-def _is_from_library(error: BaseException) -> bool:
+def _origin(error: BaseException) -> TracebackType | None:
     trace = error.__traceback__
     while trace and trace.tb_next:
         trace = trace.tb_next
+    return trace
+
+
+def _is_statement(error: AssertionError) -> bool:
+    """Whether an `assert` raised it, in a function that is not itself an assertion."""
+    import linecache
+
+    trace = _origin(error)
+    if trace is None or trace.tb_frame.f_code.co_name.lstrip("_").startswith("assert"):
+        return False
+    line = linecache.getline(trace.tb_frame.f_code.co_filename, trace.tb_lineno)
+    return not line.lstrip().startswith("raise ")
+
+
+def _is_from_library(error: BaseException) -> bool:
+    trace = _origin(error)
     if trace is None:
         return False
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)

@@ -6,7 +6,7 @@ import json
 import os
 import sys
 import threading
-from collections.abc import Awaitable, Iterable, Iterator
+from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
@@ -76,6 +76,13 @@ def _truth(kind: str, holds: object) -> bool:
     """A function, a coroutine or a generator is true whatever it would have said."""
     if callable(holds) or isinstance(holds, (Awaitable, Iterator)):
         raise TypeError(f"{kind}() takes the result of a condition, not {holds!r}")
+    if isinstance(holds, (list, tuple, set, frozenset, ValuesView)) and any(
+        item is False for item in holds
+    ):
+        raise TypeError(
+            f"{kind}() takes one result, but {repr(holds)[:200]} is true although it "
+            "contains False; use all(), and pass a reason as the next argument"
+        )
     return bool(holds)
 
 
@@ -161,7 +168,10 @@ class _Process:
             node = Node({**next(known, {}), **own}, request.get("bind", ""))
             self.connection = registry.connect(node)
         elif kind == "setup":
-            registry.setup(self.connection)
+            if isinstance(registry.setup(self.connection), (Awaitable, Generator)):
+                raise TypeError(
+                    "the body of @setup has not run; define it without async and yield"
+                )
         else:
             self.history.extend(map(Op, request["operations"]))
         return {"type": "ok"}
@@ -219,6 +229,10 @@ def _answer_of_eventually(name: str, result: object) -> object:
 
 
 def _hello(request: Message) -> Message:
+    # Only a client can have too many: a test may define a model for each `check`.
+    for name in registry.singles:
+        if registry.singles.count(name) > 1:
+            raise ValueError(f"@{name} is used twice, but only one can run; merge them")
     options.update(request.get("options", {}))
     registry.nodes = request.get("nodes", [])
     answer = {
@@ -227,7 +241,7 @@ def _hello(request: Message) -> Message:
         "client": os.path.basename(sys.argv[0]),
         "supports": list(registry.handlers),
     }
-    if registry.operations:
+    if registry.operations or registry.eventually or registry.final or registry.model:
         answer["own"] = {
             "operations": list(registry.operations),
             "eventually": list(registry.eventually),

@@ -154,6 +154,8 @@ class Registry:
         self.final: dict[str, Callable[[Any, History], object]] = {}
         self.model: Model | None = None
         self.nodes: list[dict[str, Any]] = []
+        #: The decorators that were used, of those of which only the last use counts.
+        self.singles: list[str] = []
 
 
 registry = Registry()
@@ -187,6 +189,7 @@ def connect(function: C) -> C:
 def setup(function: C) -> C:
     """`function(connection)` runs once before all operations."""
     registry.setup = function
+    registry.singles.append("setup")
     return function
 
 
@@ -256,6 +259,7 @@ def model(*, initial: Any) -> Callable[[Step], Model]:
 
     def register(function: Step) -> Model:
         registry.model = Model(initial, function)
+        registry.singles.append("model")
         return registry.model
 
     return register

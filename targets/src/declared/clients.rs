@@ -3,9 +3,10 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use squall_cluster::Node;
+use squall_engine::described::UNTESTED;
 use squall_engine::protocol::Via;
 use squall_engine::recorder::Recorder;
 use squall_engine::{Error, Stop};
@@ -45,6 +46,7 @@ pub(super) struct Clients {
     trouble: Arc<std::sync::Mutex<Option<String>>>,
     told: AtomicU32,
     barren: AtomicU32,
+    has_warned: AtomicBool,
 }
 
 impl Clients {
@@ -66,6 +68,7 @@ impl Clients {
             trouble: Arc::default(),
             told: AtomicU32::new(0),
             barren: AtomicU32::new(0),
+            has_warned: AtomicBool::new(false),
         }
     }
 
@@ -195,8 +198,24 @@ impl Clients {
                 spec.command()
             )));
         }
+        self.warn_of_unused_checks(&program);
         self.watch(&program);
         Ok(program)
+    }
+
+    /// Only the workload `own` calls the operations, checks and model that a program defines.
+    fn warn_of_unused_checks(&self, program: &Program) {
+        let is_used = self.supports.iter().any(|it| it == squall_engine::described::OWN);
+        let Some(own) = program.own.as_ref().filter(|_| !is_used) else { return };
+        let named = own.eventually.iter().chain(&own.r#final).map(|name| format!("the check `{name}`"));
+        let unused: Vec<String> = named.chain(own.model.then(|| "the model".to_owned())).collect();
+        if !unused.is_empty() && !self.has_warned.swap(true, Ordering::Relaxed) {
+            self.properties.warn(format!(
+                "{UNTESTED}{} of the client, which only the workload `own` runs; define an operation and add `own` to \
+                 `supports`, or assert with `always` in a handler",
+                unused.join(", ")
+            ));
+        }
     }
 
     /// Stops the run as soon as the program violates the protocol, without waiting for the next `connect`.

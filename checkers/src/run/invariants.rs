@@ -1,5 +1,7 @@
 //! The invariants of consensus and replication, over the states that nodes report of themselves.
 
+mod gaps;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
@@ -13,10 +15,12 @@ const NAME: &str = "invariants";
 
 /// The check `invariants`. Within one `group`:
 /// - `two-leaders`: one node leads in a `term`;
-/// - `term-went-back`, `commit-went-back`: neither falls in one `life` of a node, as one `source` sees it. A node never leads
-///   in a lower term than it has led in;
+/// - `term-went-back`, `commit-went-back`: neither falls in one `life` of a node, as one `source` sees it in one `file`. A
+///   node never leads in a lower term than it has led in;
 /// - `leader-behind`: a leader's `last` index is at least any `commit` index of an earlier term;
-/// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`.
+/// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`, if that is of one `digest_kind`.
+///
+/// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
 /// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields`, gave one that
@@ -52,6 +56,16 @@ fn node(note: &Note) -> &str {
     note.node.as_deref().unwrap_or_default()
 }
 
+/// The states with the same value of this are in the order in which the node had them.
+fn stream(note: &Note) -> (&str, &str, &str) {
+    (node(note), text(note, "source"), text(note, "file"))
+}
+
+/// Digests with the same value of this are computed in the same way. Older logs compare those of one source.
+fn digest_kind(note: &Note) -> &str {
+    text(note, if note.data.contains_key("digest_kind") { "digest_kind" } else { "source" })
+}
+
 fn who(note: &Note) -> String {
     format!("{} (at {:.3} s)", node(note), note.time as f64 / 1e9)
 }
@@ -76,8 +90,7 @@ impl<'a> Found<'a> {
                 [("term", "term", "term-went-back"), ("commit", "commit index", "commit-went-back")]
             {
                 let Some(now) = number(note, field) else { continue };
-                let before =
-                    highest.insert((node(note), text(note, "source"), life, field), now).unwrap_or(0);
+                let before = highest.insert((stream(note), life, field), now).unwrap_or(0);
                 if before > now {
                     self.add(
                         kind,
@@ -92,6 +105,12 @@ impl<'a> Found<'a> {
         }
     }
 
+    fn across_nodes(&mut self, states: &[&'a Note]) {
+        self.leaders(states);
+        self.completeness(states);
+        self.digests(states);
+    }
+
     fn leaders(&mut self, states: &[&'a Note]) {
         let (mut leaders, mut led) = (BTreeMap::new(), BTreeMap::new());
         for (note, term) in states.iter().filter_map(|note| Some((*note, term_as_leader(note)?))) {
@@ -103,7 +122,7 @@ impl<'a> Found<'a> {
                     format!("{} and {} both led in term {term}.", who(first), who(note)),
                 );
             }
-            let before = led.insert((node(note), text(note, "source")), term).unwrap_or(0);
+            let before = led.insert(stream(note), term).unwrap_or(0);
             if before > term {
                 self.add(
                     "term-went-back",
@@ -139,7 +158,7 @@ impl<'a> Found<'a> {
         let mut firsts = BTreeMap::new();
         for note in states.iter().filter(|note| !text(note, "digest").is_empty()) {
             let Some(applied) = number(note, "applied") else { continue };
-            let first = *firsts.entry((text(note, "source"), applied)).or_insert(*note);
+            let first = *firsts.entry((digest_kind(note), applied)).or_insert(*note);
             let (one, other) = (text(first, "digest"), text(note, "digest"));
             if one != other {
                 let text = format!(
@@ -151,74 +170,6 @@ impl<'a> Found<'a> {
             }
         }
     }
-}
-
-fn share_an_index(states: &[&Note]) -> bool {
-    let mut firsts = BTreeMap::new();
-    states.iter().any(|note| {
-        number(note, "applied").is_some_and(|index| {
-            *firsts.entry((text(note, "group"), index)).or_insert(node(note)) != node(note)
-        })
-    })
-}
-
-/// What announced sources have not given.
-fn gaps(history: &History) -> BTreeSet<String> {
-    let of = |kind: &'static str| history.notes.iter().filter(move |note| note.kind == kind);
-    let gap = |announced: &Note| {
-        let source = text(announced, "source");
-        let seen = || of(Invariants::STATE).filter(|note| text(note, "source") == source);
-        let fields = announced
-            .data
-            .get("fields")
-            .and_then(Json::as_array)
-            .into_iter()
-            .flatten()
-            .filter_map(Json::as_str);
-        let lacking: Vec<&str> =
-            fields.filter(|field| !seen().any(|note| note.data.contains_key(*field))).collect();
-        let silent = || of(Invariants::SILENT).filter(|note| text(note, "source") == source);
-        if let Some(note) = seen().find(|note| note.data.contains_key("unreadable")) {
-            return Some(format!("in {source} on {}, {}", who(note), text(note, "unreadable")));
-        }
-        match (seen().next(), &lacking[..]) {
-            (None, _) => {
-                let why = silent().next_back().map_or_else(String::new, |note| format!(": {}", note.text));
-                return Some(format!("{source} never gave a state{why}"));
-            }
-            (_, []) => {}
-            (_, ["leads"]) => {
-                return Some(format!(
-                    "{source} never showed a leader; its `role` must be `leader`, `primary`, `master` or `true`"
-                ));
-            }
-            _ => return Some(format!("{source} never gave `{}`", lacking.join("`, `"))),
-        }
-        // A line that only leaders log is missing on a node that has never led.
-        let is_of_leaders = seen().all(|note| note.data.contains_key("leads"));
-        let is_quiet = |note: &Note| note.data.contains_key("quiet");
-        let is_unseen = |note: &&Note| {
-            note.data.contains_key("running")
-                && !(is_of_leaders && is_quiet(note))
-                && seen().all(|it| it.node != note.node)
-        };
-        if let Some(note) = silent().find(is_unseen) {
-            let advice = match is_quiet(note) {
-                true => "; let the pattern match a line that every node logs, or only those of leaders",
-                false => "",
-            };
-            return Some(format!("{source} never gave a state of {}: {}{advice}", node(note), note.text));
-        }
-        let has_peers =
-            of(Invariants::SOURCE).any(|it| text(it, "source") == source && it.node != announced.node);
-        let digests: Vec<&Note> = seen().filter(|note| note.data.contains_key("digest")).collect();
-        (has_peers && !digests.is_empty() && !share_an_index(&digests)).then(|| {
-            format!(
-                "{source} never gave the digests of two nodes at one `applied` index, so none were compared"
-            )
-        })
-    };
-    of(Invariants::SOURCE).filter_map(gap).collect()
 }
 
 impl Check for Invariants {
@@ -239,21 +190,30 @@ impl Check for Invariants {
             begin.unwrap_or(u64::MAX).min(fault.time)
         };
         let amnesia = harmful.map(planned).min().unwrap_or(u64::MAX);
-        let mut found = Found::default();
+        let (mut found, mut suspected) = (Found::default(), Found::default());
         for states in groups.values() {
             found.within_lives(states);
             let trusted = &states[..states.partition_point(|note| note.time < amnesia)];
-            found.leaders(trusted);
-            found.completeness(trusted);
-            found.digests(trusted);
+            for role in BTreeSet::from_iter(trusted.iter().map(|note| text(note, "apart"))) {
+                let is_compared = |note: &&Note| ["", role].contains(&text(note, "apart"));
+                found.across_nodes(&Vec::from_iter(trusted.iter().copied().filter(is_compared)));
+            }
+            suspected.across_nodes(trusted);
         }
         let anomalies =
             found.0.into_iter().map(|(kind, (text, note))| anomaly(history, NAME, kind, "", text, note));
-        let (anomalies, gaps): (Vec<_>, _) = (anomalies.collect(), gaps(history));
-        let verdict = match anomalies.is_empty() && !gaps.is_empty() {
+        let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history));
+        gaps.extend(suspected.0.into_values().take(1).map(|(text, _)| {
+            format!(
+                "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \
+                 different names"
+            )
+        }));
+        let mut verdict = match anomalies.is_empty() && !gaps.is_empty() {
             true => Verdict::unknown(NAME, Vec::from_iter(gaps).join("; ")),
             false => Verdict::from_anomalies(NAME, anomalies),
         };
+        verdict.warnings.extend(warnings);
         verdict.with("states", groups.values().map(Vec::len).sum::<usize>())
     }
 }
@@ -340,6 +300,37 @@ mod tests {
             seen.extend(expected);
         }
         assert_eq!(seen.len(), 5);
+    }
+
+    #[test]
+    fn roles_are_compared_unless_each_may_be_a_cluster_by_itself() {
+        let valid = |leaders: &[(&str, &str)]| {
+            let script = leaders.iter().fold(Script::new(), |script, (node, apart)| {
+                let state = [("term", json!(1)), ("leads", json!(true)), ("apart", json!(apart))];
+                script.note(1, Invariants::STATE, Some(node), &state)
+            });
+            Invariants.check(&script.history(), &Budget::default()).valid
+        };
+        assert_eq!(valid(&[("east", ""), ("west", "")]), Valid::No);
+        assert_eq!(valid(&[("primary", ""), ("replica1", "replica")]), Valid::No);
+        assert_eq!(valid(&[("a1", "a"), ("b1", "b")]), Valid::Unknown);
+        assert_eq!(valid(&[("a1", "a"), ("b1", "b"), ("b2", "b")]), Valid::No);
+    }
+
+    #[test]
+    fn two_logs_of_a_node_have_no_order_and_a_term_of_0_says_nothing() {
+        let valid = |lines: &[(&str, u64)]| {
+            let announced =
+                Script::new().note(0, Invariants::SOURCE, Some("n1"), &[("fields", json!(["term"]))]);
+            let script = lines.iter().fold(announced, |script, (file, term)| {
+                let state = [("term", json!(term)), ("life", json!(1)), ("file", json!(file))];
+                script.note(1, Invariants::STATE, Some("n1"), &state)
+            });
+            Invariants.check(&script.history(), &Budget::default()).valid
+        };
+        assert_eq!(valid(&[("a", 2), ("b", 1)]), Valid::Yes);
+        assert_eq!(valid(&[("a", 2), ("a", 1)]), Valid::No);
+        assert_eq!(valid(&[("a", 0)]), Valid::Unknown);
     }
 
     #[test]

@@ -17,6 +17,7 @@ use crate::lifecycle::{self, Sequel};
 use crate::membership::Standing;
 use crate::notes::note_exit;
 use crate::room::Room;
+use crate::twins::Twins;
 
 /// What decides whether an end is excused.
 #[derive(Clone, Debug)]
@@ -26,6 +27,7 @@ pub(crate) struct Watched {
     pub served: Arc<AtomicBool>,
     pub room: Room,
     pub crash_loops: CrashLoops,
+    pub twins: Twins,
     /// After how long what ended by itself is started again; never if not said.
     pub watchdog: Option<Duration>,
 }
@@ -33,6 +35,9 @@ pub(crate) struct Watched {
 impl Watched {
     /// Watches every node, a task each.
     pub fn watch(self, tasks: &mut JoinSet<()>) {
+        for role in crate::described::roles(&*self.deployment.target).iter().filter(|role| role.twins) {
+            tasks.spawn(self.twins.clone().watch(self.deployment.clone(), role.clone()));
+        }
         for index in 0..self.deployment.nodes.len() {
             // From now on: the task may begin after the first program has ended.
             let exits = self.deployment.nodes[index].exits();
@@ -41,7 +46,7 @@ impl Watched {
     }
 
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
-        let Watched { deployment, served, room, crash_loops, watchdog } = self;
+        let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), false);
         let mut is_server = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
@@ -86,7 +91,9 @@ impl Watched {
                 // A job may end again and again, and so may a server that has done so without any fault.
                 is_server &= !serves || deployment.was_harmed();
                 let failed = is_server || Restart::OnFailure.after(event.exit).is_some();
-                if serves && failed && !is_twin {
+                if is_twin {
+                    twins.note_restart(index);
+                } else if serves && failed {
                     crash_loops.failed(index, &event.program, event.exit, previous);
                 }
                 if serves && by_role.is_some() && failed && !std::mem::replace(&mut warned, true) {

@@ -13,7 +13,7 @@ use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
 use crate::described::role_of;
-pub use crate::logscan::files as logs;
+pub use crate::logscan::{ERASED, files as logs};
 use crate::protocol::Via;
 use crate::{Deployment, Error};
 
@@ -36,6 +36,8 @@ pub struct State {
     pub digest: Option<String>,
     /// Why one of its fields could not be read.
     pub unreadable: Option<String>,
+    /// The log that it is from. Only the states of one log are known to be in order.
+    pub file: Option<String>,
 }
 
 impl State {
@@ -56,6 +58,8 @@ pub struct Source {
     pub fields: Vec<String>,
     /// The time between two looks.
     pub pause: Duration,
+    /// Only roles with the same cluster are compared.
+    pub cluster: Option<String>,
 }
 
 /// A target whose nodes show their state.
@@ -70,12 +74,17 @@ pub trait Inside: Send + Sync {
 fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
     let of_node = |node: usize| {
         let sources = deployment.target.inside().map(|inside| inside.sources(node)).unwrap_or_default();
-        sources.into_iter().enumerate().map(move |(place, source)| (node, place, source))
+        let mut digests = 0;
+        sources.into_iter().enumerate().map(move |(place, source)| {
+            digests += usize::from(source.fields.iter().any(|field| field == "digest"));
+            (node, place, digests, source)
+        })
     };
-    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, source)| Watcher {
+    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, digests, source)| Watcher {
         deployment: deployment.clone(),
         node,
         place,
+        digests,
         source,
         life: None,
         latest: BTreeMap::new(),
@@ -87,8 +96,9 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
 /// Looks at every source again and again.
 pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
     for mut watcher in watchers(deployment) {
-        let Source { name, fields, pause } = watcher.source.clone();
-        watcher.note(Invariants::SOURCE, format!("looks at {name}"), json!({ "fields": fields }));
+        let Source { name, fields, pause, cluster } = watcher.source.clone();
+        let data = json!({ "fields": fields, "cluster": cluster.unwrap_or_default() });
+        watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
         tasks.spawn(async move {
             loop {
                 watcher.look().await;
@@ -127,11 +137,14 @@ struct Watcher {
     deployment: Arc<Deployment>,
     node: usize,
     place: usize,
+    /// How many of the node's sources up to this one give digests. Two sources may compute them in different ways.
+    digests: usize,
     source: Source,
     /// The node's life before the last look.
     life: Option<u64>,
     was_running: bool,
-    latest: BTreeMap<String, Latest>,
+    /// By group and log.
+    latest: BTreeMap<(String, Option<String>), Latest>,
     told: Told,
 }
 
@@ -181,8 +194,9 @@ impl Watcher {
     }
 
     fn take(&mut self, state: State, life: Option<u64>) {
+        let key = (state.group.clone(), state.file.clone());
         let mut new = Latest { state, life, logged: Instant::now(), is_logged: true };
-        match self.latest.remove(&new.state.group) {
+        match self.latest.remove(&key) {
             Some(old) if old.life == life && old.state == new.state => new = old,
             Some(old)
                 if old.life == life
@@ -199,7 +213,7 @@ impl Watcher {
             }
         }
         self.told = Told::State;
-        self.latest.insert(new.state.group.clone(), new);
+        self.latest.insert(key, new);
     }
 
     fn log(&self, Latest { state, life, .. }: &Latest) {
@@ -213,9 +227,13 @@ impl Watcher {
             numbers.iter().filter_map(|(name, number)| Some(format!("{name} {}", (*number)?))).collect();
         let (name, leads) =
             (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
-        let role = role_of(&*self.deployment.target, self.node).map_or("", |role| &role.name);
-        let mut data = json!(state);
-        (data["life"], data["group"]) = (json!(life), format!("{role}/{}", state.group).into());
+        let (mut data, cluster) = (json!(state), self.source.cluster.as_deref());
+        data["life"] = json!(life);
+        data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
+        data["digest_kind"] = json!(state.digest.as_ref().map(|_| self.digests.to_string()));
+        // Several nodes of one role may be a cluster by themselves.
+        let role = role_of(&*self.deployment.target, self.node).filter(|role| role.nodes.len() > 1);
+        data["apart"] = json!(role.filter(|_| cluster.is_none()).map(|role| &role.name));
         self.note(Invariants::STATE, format!("{name} {leads}: {}", numbers.join(", ")), data);
     }
 

@@ -39,6 +39,11 @@ impl LeaderView {
         view.leads.iter().max_by_key(|(_, term)| **term).map(|(node, term)| (*node, *term))
     }
 
+    /// Whether any node was ever seen to lead.
+    pub(crate) fn has_seen_one(&self) -> bool {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).noted.is_some()
+    }
+
     /// Takes in that a node gave no answer: nobody knows whether it leads.
     pub(crate) fn silent(&self, node: usize) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).leads.remove(&node);

@@ -52,6 +52,7 @@ mod sparse;
 mod stop;
 mod timer;
 mod traffic;
+mod twins;
 
 pub use deployment::{Deployment, Injection, Undo};
 pub use error::Error;

@@ -12,6 +12,8 @@ use crate::protocol::LogPattern;
 
 /// A log that repeats itself is not repeated in the report.
 pub const FINDINGS_MAX: usize = 10;
+/// Replaces `.log` in the name of the file that keeps what a node has erased from a log.
+pub const ERASED: &str = ".erased.log";
 /// Longer lines are looked at in pieces.
 const LINE_BYTES_MAX: u64 = 64 << 10;
 const TEXT_CHARS_MAX: usize = 300;
@@ -40,6 +42,16 @@ pub fn files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
     files.retain(|file| file.extension().is_some_and(|e| e == "log") && file.exists());
     files.sort();
     Ok(files)
+}
+
+/// The names of the links in a node's log folder, each with its file and whether that has ever existed.
+pub fn linked(dir: &Path) -> Vec<(String, PathBuf, bool)> {
+    let link = |entry: std::fs::DirEntry| {
+        let name = entry.file_name().to_str()?.strip_suffix(".log")?.to_owned();
+        let existed = entry.path().exists() || dir.join(format!("{name}{ERASED}")).exists();
+        Some((name, std::fs::read_link(entry.path()).ok()?, existed))
+    };
+    std::fs::read_dir(dir).into_iter().flatten().flatten().filter_map(link).collect()
 }
 
 fn scan_file(

@@ -11,6 +11,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 
 use crate::deployment::Deployment;
+use crate::described::{Group, UNTESTED};
 use crate::leader::Elected;
 use crate::protocol::{NodeStatus, Status};
 
@@ -83,6 +84,26 @@ pub(crate) async fn last_look(deployment: &Arc<Deployment>) {
     }
     crate::inside::last_look(deployment, &mut asked);
     while asked.join_next().await.is_some() {}
+    warn_of_unseen_leaders(deployment);
+}
+
+/// A description's probe `leader` that never succeeds is probably wrong.
+fn warn_of_unseen_leaders(deployment: &Deployment) {
+    let target = &*deployment.target;
+    let groups =
+        Group::all(target).into_iter().filter(|group| target.described().is_some() && group.status.is_some());
+    for group in groups {
+        if !deployment.role_leaders.get(group.name).unwrap_or(&deployment.leader).has_seen_one() {
+            let text = format!(
+                "{UNTESTED}faults on the leader of `{}`, because no node was seen to lead; check the probe `leader`",
+                group.name
+            );
+            let (kind, data) = ("warning".to_owned(), Default::default());
+            deployment
+                .recorder
+                .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+        }
+    }
 }
 
 /// Nanoseconds since 1970; before 1970 is not expected of the harness's own clock.

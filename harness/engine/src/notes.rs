@@ -1,5 +1,6 @@
 //! What a run writes about itself: its header, how programs ended, and what the network saw.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, BufWriter};
 use std::path::Path;
@@ -13,6 +14,7 @@ use squall_history::{
 };
 
 use crate::deployment::Deployment;
+use crate::described::{UNTESTED, role_of};
 use crate::error::Error;
 use crate::longlogs::LongLogs;
 use crate::protocol::Layout;
@@ -49,7 +51,7 @@ pub(crate) fn note_exit(
     excused: bool,
     last_words: &[String],
 ) {
-    let mut data = std::collections::BTreeMap::from([
+    let mut data = BTreeMap::from([
         ("program".to_owned(), Json::from(event.program.clone())),
         ("expected".to_owned(), event.expected.into()),
         ("excused".to_owned(), excused.into()),
@@ -79,6 +81,7 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
             Err(e) => return Err(Error::io(format!("the logs of {} cannot be read", node.name()), e)),
         }
     }
+    notes.extend(missing_logs(deployment));
     let gave_up = |name: &str| {
         let node = deployment.nodes.iter().find(|node| node.name() == name);
         node.map(|node| node.index()).is_some_and(|node| {
@@ -92,6 +95,28 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
         deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, ..note })));
     }
     Ok(())
+}
+
+/// A warning for each file under `logs` that no node of its role has had.
+fn missing_logs(deployment: &Deployment) -> Vec<Note> {
+    let mut existed: BTreeMap<(&str, String), (String, bool)> = BTreeMap::new();
+    for (index, node) in deployment.nodes.iter().enumerate() {
+        let role = role_of(&*deployment.target, index).map_or("", |role| &role.name);
+        for (name, path, has_existed) in logscan::linked(node.log_dir()) {
+            let path = path.strip_prefix(node.data_dir()).unwrap_or(&path).display().to_string();
+            existed.entry((role, name)).or_insert((path, false)).1 |= has_existed;
+        }
+    }
+    let warning = |(path, _): (String, bool)| Note {
+        time: 0,
+        kind: "warning".into(),
+        node: None,
+        text: format!(
+            "{UNTESTED}the log `{path}`, which no node has written below its data directory; correct `logs`"
+        ),
+        data: BTreeMap::new(),
+    };
+    existed.into_values().filter(|(_, existed)| !existed).map(warning).collect()
 }
 
 /// Saves the last messages between nodes, if the network captured any. No verdict depends on them, so an error here

@@ -398,7 +398,9 @@ impl<'a> ActiveRun<'a> {
     async fn live(&mut self) -> Result<(Driven, Option<f64>), Error> {
         self.phase("setup");
         self.warn_of_mounts();
+        let twins = crate::twins::Twins::default();
         let watched = exits::Watched {
+            twins: twins.clone(),
             deployment: self.deployment.clone(),
             served: self.served.clone(),
             room: self.room.clone(),
@@ -443,6 +445,7 @@ impl<'a> ActiveRun<'a> {
             self.note("warning", format!("{UNTESTED}{what}; {advice}"));
         }
         let (workers, driven, recovery) = self.drive_and_recover(workers, commands.as_deref()).await?;
+        twins.failure(&self.deployment).into_iter().for_each(|why| self.note("no-twins", why));
         // The traffic of final checks counts only if they are the whole test.
         let has_load = self.deployment.recorder.tally().started.load(Ordering::Relaxed) > 0;
         if has_load {

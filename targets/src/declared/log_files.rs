@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use squall_cluster::Node;
 use squall_engine::Error;
+pub(super) use squall_engine::inside::ERASED;
 use tokio::sync::broadcast::error::RecvError;
 
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -25,7 +26,7 @@ pub(super) fn add(node: &Arc<dyn Node>, path: PathBuf) -> Result<(), Error> {
     let name = path.file_stem().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     std::os::unix::fs::symlink(&path, node.log_dir().join(format!("{name}.log")))
         .map_err(|e| Error::io(format!("adding the log file {}", path.display()), e))?;
-    let mut followed = Followed::new(path, node.log_dir().join(format!("{name}.erased.log")));
+    let mut followed = Followed::new(path, node.log_dir().join(format!("{name}{ERASED}")));
     let (mut exits, node) = (node.exits(), Arc::downgrade(node));
     tokio::spawn(async move {
         while node.strong_count() > 0 {

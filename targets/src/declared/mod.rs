@@ -19,6 +19,7 @@ mod installed;
 mod keys;
 mod leader;
 mod log_files;
+mod log_tails;
 mod may_lose;
 mod members;
 mod mounts;
@@ -38,6 +39,7 @@ mod state;
 mod system;
 mod target;
 mod template;
+mod trouble;
 
 pub use definition::{
     Bootstrap, ClientOf, CommandOf, Definition, ListOf, Members, Membership, On, ProbeOf, ProgramOf,

@@ -61,10 +61,7 @@ impl Declared {
                     done.push(at);
                     continue;
                 }
-                for node in self.roles[at].nodes.clone() {
-                    self.parts[at].start_first_time(node, on).await?;
-                }
-                self.parts[at].bootstrap(on).await?;
+                self.start_role(at, on).await.map_err(|error| self.with_unstarted(error, at, &started))?;
                 hooked
                     .extend(self.parts[at].image.iter().filter(|image| !image.hooks.is_empty()).map(|_| at));
                 continue;
@@ -102,5 +99,31 @@ impl Declared {
             done.push(at);
         }
         Ok(())
+    }
+
+    async fn start_role(&self, at: usize, on: &Deployment) -> Result<(), Error> {
+        for node in self.roles[at].nodes.clone() {
+            self.parts[at].start_first_time(node, on).await?;
+        }
+        self.parts[at].bootstrap(on).await
+    }
+
+    /// A role that waits for its own nodes keeps the later ones from starting, although it may need them.
+    fn with_unstarted(&self, error: Error, at: usize, started: &[usize]) -> Error {
+        let name = &self.roles[at].name;
+        let later = self
+            .system
+            .roles
+            .iter()
+            .enumerate()
+            .filter(|(other, role)| !started.contains(other) && !role.depends_on.contains(name));
+        let later: Vec<&str> = later.map(|(_, role)| &*role.name).collect();
+        match error {
+            Error::Target(text) if !later.is_empty() => Error::Target(format!(
+                "{text}\nnot started yet: `{}`; list those that `{name}` needs in its `depends_on`",
+                later.join("`, `")
+            )),
+            other => other,
+        }
     }
 }

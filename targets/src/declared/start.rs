@@ -166,7 +166,13 @@ impl Part {
             files: files(&step.files, &values),
             ..Program::new(what, argv)
         };
-        output_of(&program, node, on).await
+        match output_of(&program, node, on).await {
+            // An image need not have `true`, and the files are written before a program is looked for.
+            Err(Error::Cluster(squall_cluster::Error::Invalid(_))) if step.command.is_none() => {
+                Ok(Vec::new())
+            }
+            output => output,
+        }
     }
 
     /// Polls a node until `probe` succeeds or, without a probe, until the node is ready.

@@ -1,25 +1,23 @@
 //! The key `state`: what nodes say of their term, role, indexes and data, in a probe's answer or in their logs.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::io::{self, Read as _, Seek as _, SeekFrom};
-use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use regex_lite::{Captures, Regex};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_engine::Error;
-use squall_engine::inside::{Source, State, logs};
+use squall_engine::inside::{Source, State};
 use squall_engine::protocol::Via;
 
 use super::definition::{CommandOf, ProbeOf};
 use super::excerpt::one_line;
 use super::forms::{Command, Map, Port, Text, Timeout};
 use super::keys::section;
+use super::log_tails::Tails;
 use super::part::Part;
 use super::probe;
+use super::system::RoleDefinition;
 use super::template::Template;
 
 /// What a source can give.
@@ -28,8 +26,6 @@ const FIELDS: [&str; 7] = ["term", "role", "commit", "last", "applied", "digest"
 const LEADING: [&str; 6] = ["leader", "leading", "stateleader", "primary", "master", "true"];
 const PAUSE: Duration = Duration::from_millis(100);
 const HTTP_PATIENCE: Duration = Duration::from_secs(1);
-/// The most bytes of a log that one look reads.
-const READ_MAX: u64 = 16 << 20;
 
 section! {
     /// Where a node shows its `term`, `role`, `commit`, `last` and `applied` index, `digest` and `group`.
@@ -50,6 +46,8 @@ section! {
         pub pattern: Option<String> => optional Text,
         /// Where a response or output in JSON has each of them, such as `{term: raft.term}`.
         pub fields: BTreeMap<String, String> => optional Map<Text>,
+        /// The name of the role's cluster. Only roles with the same name, or with none, are compared.
+        pub cluster: Option<String> => optional Text,
     }
 }
 
@@ -61,6 +59,8 @@ pub struct StateOf {
     /// If there is none, the text is JSON.
     pub pattern: Option<String>,
     pub fields: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
 }
 
 impl StateOf {
@@ -118,7 +118,7 @@ fn state(field: impl Fn(&str) -> Option<String>) -> State {
     });
     let leads = field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true);
     let group = field("group").unwrap_or_default();
-    State { group, term, leads, commit, last, applied, digest: field("digest"), unreadable }
+    State { group, term, leads, commit, last, applied, digest: field("digest"), unreadable, file: None }
 }
 
 fn of_match(found: Captures<'_>) -> State {
@@ -135,35 +135,23 @@ fn of_json(text: &str, fields: &BTreeMap<String, String>) -> Result<State, Strin
     }))
 }
 
-/// The sources of a role, and how far each has read each log.
+/// The sources of a role, each with how far it has read the logs.
 #[derive(Debug, Default)]
 pub(super) struct Sources {
-    all: Vec<(StateOf, Option<Regex>)>,
-    offsets: Mutex<BTreeMap<(usize, PathBuf), u64>>,
+    all: Vec<(StateOf, Option<Regex>, Tails)>,
+    cluster: Option<String>,
 }
 
 impl Sources {
-    pub fn new(all: &[StateOf]) -> Result<Sources, Error> {
-        let all = all.iter().map(|of| Ok((of.clone(), of.regex().map_err(Error::Config)?)));
-        Ok(Sources { all: all.collect::<Result<_, Error>>()?, offsets: Mutex::default() })
-    }
-
-    /// The whole lines that the logs in a folder have gained since this source last asked.
-    fn new_lines(&self, source: usize, folder: &Path) -> io::Result<String> {
-        let (mut offsets, mut text) =
-            (self.offsets.lock().unwrap_or_else(PoisonError::into_inner), String::new());
-        for path in logs(folder)? {
-            let (mut file, mut bytes) = (File::open(&path)?, Vec::new());
-            let offset = offsets.entry((source, path)).or_default();
-            file.seek(SeekFrom::Start(*offset))?;
-            file.take(READ_MAX).read_to_end(&mut bytes)?;
-            let is_endless = bytes.len() as u64 == READ_MAX;
-            let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1);
-            bytes.truncate(whole.unwrap_or(if is_endless { bytes.len() } else { 0 }));
-            *offset += bytes.len() as u64;
-            text += &String::from_utf8_lossy(&bytes);
-        }
-        Ok(text)
+    pub fn new(role: &RoleDefinition) -> Result<Sources, Error> {
+        let all = role
+            .state
+            .iter()
+            .map(|of| Ok((of.clone(), of.regex().map_err(Error::Config)?, Tails::default())));
+        let named = role.state.iter().find_map(|of| of.cluster.clone());
+        // A shipped system never joins the nodes of another role.
+        let cluster = named.or_else(|| role.system.as_ref().map(|_| format!("role {}", role.name)));
+        Ok(Sources { all: all.collect::<Result<_, Error>>()?, cluster })
     }
 }
 
@@ -171,7 +159,7 @@ impl Part {
     pub(super) fn sources(&self) -> Vec<Source> {
         let role =
             self.role.as_ref().map_or_else(String::new, |(roles, at)| format!(" of `{}`", roles[*at].name));
-        let source = |(place, (of, _)): (usize, &(StateOf, _))| {
+        let source = |(place, (of, ..)): (usize, &(StateOf, _, _))| {
             let field = |name: String| if name == "role" { "leads".to_owned() } else { name };
             Source {
                 name: format!("entry {} of `state`{role}", place + 1),
@@ -181,13 +169,14 @@ impl Part {
                 } else {
                     PAUSE
                 },
+                cluster: self.state.cluster.clone(),
             }
         };
         self.state.all.iter().enumerate().map(source).collect()
     }
 
     pub(super) async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
-        let (of, regex) = &self.state.all[source];
+        let (of, regex, tails) = &self.state.all[source];
         let text = match &of.probe {
             Some(probe @ ProbeOf::Command { .. }) => probe::answer(self, probe, node, via).await?,
             Some(probe) => {
@@ -195,13 +184,15 @@ impl Part {
                 answer.map_err(|_| Error::Target(format!("no response within {HTTP_PATIENCE:?}")))??
             }
             None => {
-                let Some(folder) = self.nodes.get().map(|nodes| nodes[node].log_dir()) else {
+                let Some((nodes, regex)) = self.nodes.get().zip(regex.as_ref()) else {
                     return Ok(Vec::new());
                 };
-                let text =
-                    self.state.new_lines(source, folder).map_err(|e| Error::io("reading the logs", e))?;
-                let found = text.lines().filter_map(|line| regex.as_ref()?.captures(line));
-                return Ok(found.map(of_match).collect());
+                let lines = tails.new_lines(nodes[node].log_dir(), |line| regex.is_match(line));
+                let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();
+                let state = |(file, line): (String, String)| {
+                    Some(State { file: Some(file), ..of_match(regex.captures(&line)?) })
+                };
+                return Ok(lines.filter_map(state).collect());
             }
         };
         let states = match regex {
@@ -220,7 +211,7 @@ mod tests {
     use super::*;
 
     fn logged(pattern: &str) -> StateOf {
-        StateOf { probe: None, pattern: Some(pattern.into()), fields: BTreeMap::new() }
+        StateOf { probe: None, pattern: Some(pattern.into()), fields: BTreeMap::new(), cluster: None }
     }
 
     #[test]
@@ -255,16 +246,5 @@ mod tests {
         ] {
             assert!(logged(pattern).validate().unwrap_err().contains(error), "{pattern}");
         }
-    }
-
-    #[test]
-    fn a_log_is_read_once_and_in_whole_lines() {
-        let (dir, sources) = (tempfile::tempdir().unwrap(), Sources::default());
-        let after = |text: &str| {
-            std::fs::write(dir.path().join("a.log"), text)
-                .and_then(|()| sources.new_lines(0, dir.path()))
-                .unwrap()
-        };
-        assert_eq!([after("term 1\nterm 1"), after("term 1\nterm 12\n")], ["term 1\n", "term 12\n"]);
     }
 }

@@ -26,7 +26,7 @@ use super::properties::Properties;
 use super::state::Sources;
 use super::system::{RoleDefinition, System};
 use super::template::outer;
-use super::{published, role_images};
+use super::{published, role_images, trouble};
 
 /// A target that is described in a file.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ fn part(of: &RoleDefinition, front: &Part, roles: &Arc<[Role]>, at: usize) -> Re
     part.role = roles.get(at).map(|_| (roles.clone(), at));
     (part.outer, part.image, part.install) = (common, of.image.clone(), of.install.clone());
     part.lifecycles = (0..of.count).map(|_| Lifecycle::new(of.max_restarts, of.may_finish)).collect();
-    part.state = Sources::new(&of.state)?;
+    part.state = Sources::new(of)?;
     let mut twins = roles.get(at).filter(|role| role.twins).into_iter().flat_map(|role| role.nodes.clone());
     if let Some(idle) = twins.find(|node| part.program_names(*node).is_empty()) {
         let name = roles[at].node_name(idle);
@@ -340,7 +340,8 @@ impl Described for Declared {
                     .warn(format!("{UNTESTED}whether `{name}` serves its ports; {advice}"));
             }
         }
-        self.published_ports().1.into_iter().for_each(|text| Properties::new(on.recorder.clone()).warn(text));
+        let warnings = trouble::warnings(&self.system.whole.trouble).chain(self.published_ports().1);
+        warnings.for_each(|text| Properties::new(on.recorder.clone()).warn(text));
         self.commands(on, seed).await
     }
 

@@ -38,6 +38,11 @@ enum Part {
 impl Template {
     /// Reads a text. The error says which placeholder is unknown.
     pub fn parse(text: &str, known: &BTreeSet<String>) -> Result<Self, String> {
+        if let Some((written, word)) = spaced(text, known) {
+            return Err(format!(
+                "`{{{written}}}` would stay as it is; write the placeholder without spaces: `{{{word}}}`"
+            ));
+        }
         let mut parts = Vec::new();
         for piece in pieces(text, is_word) {
             match (piece, parts.last_mut()) {
@@ -103,6 +108,15 @@ pub(super) fn outer(name: &str) -> String {
 fn is_word(word: &str) -> bool {
     let fits = |c: char| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-');
     word.starts_with(|c: char| c.is_ascii_alphabetic()) && word.chars().all(fits)
+}
+
+/// The inside of braces that have spaces around a placeholder, and that placeholder. Only those with a dot count, because
+/// scripts have texts such as `{ name }`.
+fn spaced<'a>(text: &'a str, known: &BTreeSet<String>) -> Option<(&'a str, &'a str)> {
+    let opening = text.match_indices('{').filter(|(at, _)| !text[..*at].ends_with(['{', '$']));
+    let mut insides = opening.filter_map(|(at, _)| Some(text[at + 1..].split_once('}')?.0));
+    let written = insides.find(|it| it.trim() != *it && it.contains('.') && known.contains(it.trim()))?;
+    Some((written, written.trim()))
 }
 
 fn unknown(word: &str, known: &BTreeSet<String>) -> String {

@@ -58,6 +58,7 @@ impl Inside for Statuses {
             name: path.into(),
             fields: vec![field.into()],
             pause,
+            cluster: None,
         };
         SOURCES.iter().map(source).collect()
     }

@@ -127,8 +127,9 @@ impl Campaign {
         let expected = anomalies::warnings(&plan);
         plan.warnings.extend(expected);
         let described = descriptions(registry).of(of.target).ok().flatten();
-        plan.warnings
-            .extend(described.and_then(|it| declared::nearly_applying(&it.system, &of.target.options)));
+        plan.warnings.extend(
+            described.iter().flat_map(|it| declared::misspelt_options(&it.system, &of.target.options)),
+        );
         let problem = |plan: &RunPlan| {
             let spec = plan.spec(registry, PathBuf::new());
             spec.and_then(|spec| Ok(squall_engine::run::check(&spec)?)).err().map(|e| format!("{e:#}"))

@@ -9,6 +9,7 @@ mod decode;
 mod image;
 mod load;
 pub(crate) mod mask;
+mod misspelt;
 mod nodes;
 mod promises;
 mod roles;
@@ -24,14 +25,14 @@ pub(crate) use compose::PROJECT_NAME;
 pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
 pub use load::load;
 pub(crate) use load::{is_path, label};
+pub(crate) use misspelt::misspelt_options;
 pub use nodes::check_nodes;
-pub(crate) use promises::nearly_applying;
 pub use vary::variations;
 
 /// What `crate::internal` exports of this module.
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
-    pub use super::stored::description_changes;
+    pub use super::stored::{description_changes, weakened_key};
     pub use super::vault::{masked, may_hold_secret, withhold_secrets};
 }
 

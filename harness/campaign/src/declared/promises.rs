@@ -45,7 +45,7 @@ pub(super) fn may_lose(node: &Node, system: &System, scope: &Scope) -> Result<Ma
     }
 }
 
-fn plain(value: &Json) -> String {
+pub(super) fn plain(value: &Json) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
@@ -81,21 +81,8 @@ fn check_condition(when: &str, system: &System) -> Result<(), String> {
     }
 }
 
-fn has_digits(value: &str) -> bool {
+pub(super) fn has_digits(value: &str) -> bool {
     value.contains(|c: char| c.is_ascii_digit())
-}
-
-/// A warning if `may_lose` does not apply to a target with these options, but would if its `when` were spelt otherwise.
-pub(crate) fn nearly_applying(system: &System, options: &Json) -> Option<String> {
-    let (option, value) = system.may_lose.as_ref()?.when.as_ref()?.split_once('=')?;
-    let default = system.whole.options.get(option)?;
-    let actual = plain(options.get(option).unwrap_or(default));
-    let is_known = value == plain(default) || listed_values(option, system).iter().any(|it| it == value);
-    nearest(value, [&*actual]).filter(|_| actual != value && !is_known && !has_digits(value))?;
-    Some(format!(
-        "`may_lose` applies to `{option}={value}`, but this run has `{option}={actual}`, so no write may be lost; \
-         if that is a typo, correct `when`"
-    ))
 }
 
 impl Decode for StateKeys {
@@ -104,7 +91,7 @@ impl Decode for StateKeys {
     fn decode(node: &Node, scope: &mut Scope) -> Result<Self::Value, Complaint> {
         let expected =
             "`{log: PATTERN}`, or `http` and `port` or a `command`, with either `fields` or `pattern`";
-        let StateKeys { log, http, port, command, limit, pattern, fields, .. } =
+        let StateKeys { log, http, port, command, limit, pattern, fields, cluster, .. } =
             section(node, scope, expected)?;
         let (contains, reads_one_way) = (String::new(), pattern.is_some() == fields.is_empty());
         let (probe, pattern) = match (log, http.zip(port), command) {
@@ -117,7 +104,7 @@ impl Decode for StateKeys {
             }
             _ => return Err(node.complain(format!("expected {expected}"))),
         };
-        let state = StateOf { probe, pattern, fields };
+        let state = StateOf { probe, pattern, fields, cluster };
         state.validate().map(|()| state).map_err(|text| node.complain(text))
     }
 }

@@ -197,10 +197,11 @@ impl<'a> Executor<'a> {
         Ok(host.run(&program, self.test.timeout()).await?)
     }
 
-    /// The paths and texts of the files that the description's `reports` match now. `None` if they cannot be read.
-    async fn reports(&self, node: usize) -> Option<Vec<(String, String)>> {
+    /// The path, time of modification and text of each file that the description's `reports` match now. `None` if they cannot
+    /// be read. The time tells a new report from an old one with the same text, and is empty in an image without `stat`.
+    async fn reports(&self, node: usize) -> Option<Vec<[String; 3]>> {
         const PRINT: &str = r#"IFS=; for pattern; do for f in $pattern; do
-            if [ -f "$f" ]; then printf '\0%s\0' "$f"; cat -- "$f" || exit; fi
+            if [ -f "$f" ]; then printf '\0%s\0' "$f"; stat -c %y -- "$f" 2>/dev/null; printf '\0'; cat -- "$f" || exit; fi
         done; done"#;
         if self.test.reports.is_empty() {
             return Some(Vec::new());
@@ -212,7 +213,7 @@ impl<'a> Executor<'a> {
         let output = self.ask(node, &argv).await.ok().filter(|output| output.exit == Exit::Code(0))?;
         let text = String::from_utf8_lossy(&output.stdout);
         let parts: Vec<&str> = text.split('\0').skip(1).collect();
-        Some(parts.chunks_exact(2).map(|pair| (pair[0].to_owned(), pair[1].to_owned())).collect())
+        Some(parts.as_chunks::<3>().0.iter().map(|report| report.map(str::to_owned)).collect())
     }
 
     /// The first of `nodes` on which a command can start. `None` if `give_up` is raised first.
@@ -298,7 +299,11 @@ impl<'a> Executor<'a> {
             traces.is_unanswered = ended != Ended::Passed && traffic.is_some_and(|it| it.is_unanswered());
             if let Some((stale, now)) = stale.zip(self.reports(node).await) {
                 traces.has_reports = !now.is_empty();
-                traces.reports = now.into_iter().filter(|report| !stale.contains(report)).collect();
+                traces.reports = now
+                    .into_iter()
+                    .filter(|report| !stale.contains(report))
+                    .map(|[path, _, text]| (path, text))
+                    .collect();
             }
             reader.complete(&command.name, &mut execution, &traces);
             let is_first = command.kind == Kind::Parallel && self.test.workload.len() == 1 && index == 0;

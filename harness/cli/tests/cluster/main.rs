@@ -11,6 +11,7 @@ mod crash;
 mod decisions;
 mod described;
 mod descriptions;
+mod disks;
 mod documented;
 mod evidence;
 mod examples;
@@ -66,6 +67,7 @@ fn main() -> ExitCode {
         [
             gate::tests(),
             explained::tests(),
+            disks::tests(),
             maelstrom::tests(),
             replay::tests(),
             sabotage::tests(),

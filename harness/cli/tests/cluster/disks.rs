@@ -1,0 +1,5 @@
+use squall_testing::Test;
+
+pub fn tests() -> Vec<Test> {
+    Vec::new()
+}

@@ -7,12 +7,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ftw.h>
+#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -24,6 +26,8 @@ static const unsigned WITHOUT_LOG_FLUSH = 2;
 /* Files stay open until the crash, because closing one can start a write-back that nothing guarantees. */
 static struct { int plain, dsync, sync; } files[FILES];
 static char *sequences[SEQUENCES];
+/* On ext4 and XFS a write of several pages may join them into a folio, which every later flush saves as one. */
+static int writes_by_pages;
 
 static int is(const char *one, const char *other) { return !strcmp(one, other); }
 
@@ -55,23 +59,29 @@ static int send_bytes(int file, long at, long length, const char *bytes) {
     return close(source) || failed;
 }
 
+static int write_range(const char *verb, int file, long at, long length, int value) {
+    static char bytes[SIZE];
+    long room = 2 * UNIT - at % (2 * UNIT);
+    if (writes_by_pages && length > room)
+        return write_range(verb, file, at, room, value) || write_range(verb, file, at + room, length - room, value);
+    struct iovec part = {memset(bytes, value, length), length};
+    if (is(verb, "sendfile")) return send_bytes(files[file].plain, at, length, bytes);
+    if (is(verb, "RWF_DSYNC")) return pwritev2(files[file].plain, &part, 1, at, RWF_DSYNC) != length;
+    int chosen = is(verb, "O_DSYNC") ? files[file].dsync : is(verb, "O_SYNC") ? files[file].sync : files[file].plain;
+    return pwrite(chosen, bytes, length, at) != length;
+}
+
 /* Returns whether the call has failed. */
 static int call(const char *text) {
-    static char bytes[SIZE];
     char verb[16], path[64], other[64];
     int file, value;
     long at, length;
     if (sscanf(text, "%15s %d %ld %ld %d %63s %63s", verb, &file, &at, &length, &value, path, other) != 7) return 1;
     at *= UNIT, length *= UNIT;
-    struct iovec part = {memset(bytes, value, length), length};
     int plain = files[file].plain;
     if (is(verb, "create")) return create(file, path);
-    if (is(verb, "write")) return pwrite(plain, bytes, length, at) != length;
-    if (is(verb, "O_DSYNC")) return pwrite(files[file].dsync, bytes, length, at) != length;
-    if (is(verb, "O_SYNC")) return pwrite(files[file].sync, bytes, length, at) != length;
-    if (is(verb, "RWF_DSYNC")) return pwritev2(plain, &part, 1, at, RWF_DSYNC) != length;
-    if (is(verb, "sendfile")) return send_bytes(plain, at, length, bytes);
     if (is(verb, "store") || is(verb, "msync")) return store(plain, at, length, value, is(verb, "msync"));
+    if (length > 0) return write_range(verb, file, at, length, value);
     if (is(verb, "ftruncate")) return ftruncate(plain, at);
     if (is(verb, "fallocate")) return fallocate(plain, 0, 0, at);
     if (is(verb, "fsync")) return fsync(plain);
@@ -133,7 +143,11 @@ static void serve(int count, int nodes) {
         }
         show(atoi(sequences[next])), mkdir(shown, 0700);
     }
-    pause();
+    struct sockaddr_in ready = {AF_INET, htons(7000)};
+    int listener = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (bind(listener, (struct sockaddr *)&ready, sizeof ready) || listen(listener, 8)) perror("port 7000"), exit(1);
+    for (;;) close(accept(listener, NULL, NULL));
 }
 
 /* `write` of crash states. Only the states at the end of a sequence have its seed as the last line. */
@@ -165,7 +179,11 @@ int main(int argc, char **argv) {
     if (argc < 3) return fputs("usage: disk-calls crash|show|serve|write|verify ARGUMENT...\n", stderr), 2;
     if (is(argv[1], "show")) return show(atoi(argv[2])), 0;
     if (is(argv[1], "verify")) return verify(argv[2]);
-    if (is(argv[1], "crash")) return perform(argv[2]), ioctl(open(".", O_RDONLY), SHUTDOWN, &WITHOUT_LOG_FLUSH);
+    if (is(argv[1], "crash")) {
+        writes_by_pages = 1;
+        perform(argv[2]);
+        return ioctl(open(".", O_RDONLY), SHUTDOWN, &WITHOUT_LOG_FLUSH);
+    }
     FILE *list = fopen(argv[2], "r");
     for (char line[LINE]; list && count < SEQUENCES && fgets(line, sizeof line, list);) sequences[count++] = strdup(line);
     if (is(argv[1], "serve")) serve(count, atoi(argv[3]));

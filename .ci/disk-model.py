@@ -122,7 +122,8 @@ def cut_power(
     target = {
         "name": "files",
         "programs": [{"name": "calls", "command": serve}],
-        "ready": {"command": ["true"]},
+        "ports": {"ready": 7000},
+        "ready": {"port": "ready"},
     }
     losses, every = -(-len(batch) // NODES), 400
     step = {"for": "10ms", "fault": {fault: {"targets": ["all"]}}}
@@ -161,10 +162,11 @@ WAYS: dict[str, tuple[Callable[[Path, Path, list[Sequence]], Lines], int, bool]]
 
 def known(way: str, sequence: Sequence, found: Contradiction) -> str | None:
     """The name of a difference that docs/faults/disk.md lists."""
-    own = [it.verb for it in sequence.calls if it.file == found.file]
-    if way == "local" and not found.loses:
-        verbs = [it.verb for it in sequence.calls] if found.subject != "data" else own
-        return "msync saves the whole file" if "msync" in verbs else None
+    if way.startswith("local") and any(it.verb == "msync" for it in sequence.calls):
+        return "on `local`, `msync` saves the whole file"
+    for file, length in sequence.grown_within_pages():
+        if (found.subject, found.file, found.unit) == ("data", file, length):
+            return "the rest of a file's last page"
     return None
 
 
@@ -195,10 +197,10 @@ def text(seed: int, state: State) -> str:
     return " ".join(["left", str(seed), *words])
 
 
-def measure(way: str, squall: Path, work: Path, saved: Saved, all: list[Sequence]) -> None:
+def measure(way: str, squall: Path, work: Path, saved: Saved, every: list[Sequence]) -> None:
     lose, size, _ = WAYS[way]
     # In real time the power may fail before a node has ended its sequence, which then waits for the next run.
-    while batch := [it for it in all if it.seed not in saved.results][:size]:
+    while batch := [it for it in every if it.seed not in saved.results][:size]:
         found = {n: it for n, it in lose(squall, work, batch).items() if states(it)}
         if not found:
             sys.exit(f"{way}: no node has printed a state, from {batch[0]} on")

@@ -61,7 +61,7 @@ BASE = [
     Call("create", "a", file=0),
     Call("create", "d/b", file=1),
     Call("write", "a", file=0, length=8, value=100),
-    Call("write", "d/b", file=1, length=5, value=101),
+    Call("write", "d/b", file=1, length=6, value=101),
     Call("fsync", "a", file=0),
     Call("fsync", "d/b", file=1),
     Call("uncache", "a", file=0),
@@ -111,7 +111,7 @@ def is_within(name: str, folder: str) -> bool:
     return f"{name}/".startswith(f"{folder}/")
 
 
-def draw_call(rng: random.Random, state: State, step: int) -> Call | None:
+def draw_call(rng: random.Random, state: State, step: int, grain: int) -> Call | None:
     """A call that succeeds in this state, or None if the one that was drawn would not."""
     (verb,) = rng.choices(list(WEIGHTS), list(WEIGHTS.values()))
     folders = [".", *(name for name, it in state.names.items() if it == FOLDER)]
@@ -131,13 +131,13 @@ def draw_call(rng: random.Random, state: State, step: int) -> Call | None:
     if verb in ("rename", "link"):
         replaces = verb == "rename" and state.names[other] != file
         return Call(verb, path, other if replaces else new, file)
-    size = len(state.files[file])
-    at, length = rng.choice([size, *rng.sample(range(UNITS), 3)]), rng.randint(1, 3)
+    size, places = len(state.files[file]), range(0, UNITS, grain)
+    at, length = rng.choice([size, *rng.sample(places, 3)]), rng.randrange(grain, 5, grain)
     if verb in WRITES:
         fits = at + length <= (size if verb in ("store", "msync") else UNITS)
         return Call(verb, path, "-", file, at, length, step) if fits else None
     if verb in ("ftruncate", "fallocate"):
-        at = rng.randrange(UNITS)
+        at = rng.choice(places)
         changes = at > size or (at < size and verb == "ftruncate")
         return Call(verb, path, file=file, at=at) if changes else None
     return Call(verb, path, file=file)
@@ -151,6 +151,7 @@ class Contradiction:
     # "names", "length" or "data"
     subject: str
     file: int
+    unit: int
     words: str
 
 
@@ -161,9 +162,10 @@ class Sequence:
             state = state.after(base)
         self.seed, self.states = seed, [state]
         self.calls: list[Call] = []
-        count = rng.randint(2, 10)
+        # Half of the sequences keep to whole pages, for which no difference is excused.
+        count, grain = rng.randint(2, 10), rng.choice([1, 2])
         while len(self.calls) < count:
-            if call := draw_call(rng, self.states[-1], len(self.calls) + 1):
+            if call := draw_call(rng, self.states[-1], len(self.calls) + 1, grain):
                 self.calls.append(call)
                 self.states.append(self.states[-1].after(call))
 
@@ -172,6 +174,13 @@ class Sequence:
 
     def __str__(self) -> str:
         return f"seed {self.seed}: " + ", ".join(map(str, self.calls))
+
+    def grown_within_pages(self) -> Iterator[tuple[int, int]]:
+        """The file and the old length whenever a file grows whose last page was partly used."""
+        for step, call in enumerate(self.calls):
+            old, new = (len(it.files.get(call.file, [])) for it in self.states[step : step + 2])
+            if old % 2 and new > old:
+                yield call.file, old
 
     def ages(self, left: State) -> dict[tuple[str, int, int], list[float]]:
         """For the names, each length and each unit: after which calls it was as it is left."""
@@ -206,9 +215,9 @@ class Sequence:
             # A file that has no name there has lost everything.
             linux = [ages.get(key) or [0, len(self.calls)] for ages in theirs]
             if any(max(it, default=-1) < min(map(min, linux)) for it in mine):
-                yield Contradiction(True, subject, file, f"only squall loses {words}")
+                yield Contradiction(True, subject, file, at, f"only squall loses {words}")
             elif has_worst and min(map(min, mine)) > min(map(max, linux)):
-                yield Contradiction(False, subject, file, f"squall keeps {words}")
+                yield Contradiction(False, subject, file, at, f"squall keeps {words}")
 
 
 def unit(units: list[int], at: int) -> int:

@@ -213,6 +213,12 @@ pub trait Disk: Send + Sync + std::fmt::Debug {
         Err(Error::Unavailable("this disk cannot write back on request".into()))
     }
 
+    /// How many files became durable without a flush since the last call, because too much was unflushed to remember it.
+    #[doc(hidden)]
+    fn take_files_saved_early(&self) -> u64 {
+        0
+    }
+
     /// Puts these faults in place of those that stand. Takes effect at the next call.
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error>;
 

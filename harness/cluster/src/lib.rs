@@ -23,6 +23,7 @@ mod folder;
 mod glob;
 #[doc(hidden)]
 pub mod interception;
+mod journals;
 mod limits;
 mod link_model;
 mod links;
@@ -68,7 +69,9 @@ pub use undo::{Undo, UndoMark};
 
 /// What squall's other crates need beyond the stable API.
 pub mod internal {
+    pub use crate::journals::{Commits, Flushed, Journals, Moment};
     pub use crate::placeholders::{Piece, pieces};
+    pub use crate::undo::{UNFLUSHED_FILES_MAX, whole_pages};
 
     /// What each provider lacks.
     pub mod support {

@@ -3,10 +3,14 @@
 //! Pure but for the file itself: entries are recorded before a write, dropped when it has become durable, and
 //! played backwards by a power loss. What time it is, the caller says.
 
+mod holes;
+mod saving;
+
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry::Vacant;
 use std::fs::File;
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Instant;
@@ -15,11 +19,22 @@ use nix::errno::Errno;
 use nix::unistd::{Whence, lseek};
 
 use crate::{Discarded, Random, Torn};
+use holes::Holes;
 
 /// As many parts as one call takes (`IOV_MAX`).
 const RUN_MOST: usize = 1024;
 /// Writes are reordered by sectors of at least this size, also if they are cut at smaller ones.
 const SECTOR_MIN: u64 = 512;
+/// What a flush saves as one.
+const PAGE: u64 = 4096;
+/// With more unflushed files than this on one disk the oldest become durable, because each needs a descriptor.
+pub const UNFLUSHED_FILES_MAX: usize = 4096;
+
+/// The pages that a range touches.
+pub fn whole_pages(range: Range<u64>) -> Range<u64> {
+    let start = range.start - range.start % PAGE;
+    start..if range.is_empty() { start } else { range.end.checked_next_multiple_of(PAGE).unwrap_or(u64::MAX) }
+}
 
 /// A write or truncation as it can be undone.
 #[derive(Clone, Debug)]
@@ -31,13 +46,23 @@ struct Entry {
     hole: u64,
     /// Bytes written; 0 for a truncation.
     written: u64,
+    /// The size that the file has without it and the later entries.
     size_before: u64,
     made: Instant,
+    /// How many entries were recorded before it. The parts of one write have the same number.
+    number: usize,
+    /// For a change of size, its place among the flushes of the whole disk.
+    era: u64,
 }
 
 impl Entry {
     fn end(&self) -> u64 {
         self.offset + self.written
+    }
+
+    /// What a write has appended below a size that has become durable since. Without the write, that is zeros.
+    fn appended(&self) -> Range<u64> {
+        self.offset + self.old.len() as u64..self.end().min(self.size_before)
     }
 
     /// From where to where it changed the file.
@@ -50,13 +75,17 @@ impl Entry {
 #[derive(Debug, Default)]
 pub struct Undo {
     entries: Vec<Entry>,
-    /// How many entries have become durable. Marks count them too, so that they stay right while a sync is under way.
-    committed: usize,
+    /// How many entries were ever recorded. Marks count them, so that they stay right while a sync is under way.
+    recorded: usize,
+    /// The eras of the first and the last of the entries that are changes of size.
+    resized: Option<(u64, u64)>,
+    /// Those of the file on the disk, which has none of the entries.
+    holes: Holes,
     /// A descriptor that can write the file, wherever its name has gone.
     file: Option<Arc<File>>,
     /// When the oldest entry was made.
     since: Option<Instant>,
-    /// Whether its size or room has changed since it was last synced: a sync then commits the journal, too.
+    /// Whether [`Undo::metadata_changed`] was called since it was last synced.
     metadata_changed: bool,
     /// Whether any write came since it was last synced: its time of change is metadata, too.
     touched: bool,
@@ -69,10 +98,24 @@ pub struct Undo {
 pub struct UndoMark {
     entries: usize,
     epoch: u64,
+    /// The start and the end of the range that is saved.
+    pages: (u64, u64),
+    /// Whether that takes new blocks, or a greater size.
+    allocates: bool,
+    /// The era of the last change of size.
+    resized: Option<u64>,
     /// Whether an `fdatasync` has metadata to commit.
     pub metadata_changed: bool,
-    /// Whether a full `fsync` has.
+    /// Whether the file was written, so that a full `fsync` may have a new time of modification to commit.
     pub touched: bool,
+}
+
+impl UndoMark {
+    /// Whether the flush has a change of size or blocks for a journal that is committed up to this era.
+    #[doc(hidden)]
+    pub fn has_changed_since(&self, era: u64) -> bool {
+        self.allocates || self.resized.is_some_and(|own| own >= era)
+    }
 }
 
 impl Undo {
@@ -87,19 +130,46 @@ impl Undo {
         let size_before = file.metadata()?.len();
         let end = offset.saturating_add(length).min(size_before);
         let old = read(file, offset, end.saturating_sub(offset))?;
-        self.metadata_changed |= offset + length > size_before;
-        self.touched = true;
-        Ok(self.push(file, Entry { offset, old, hole: 0, written: length, size_before, made: now }, now))
+        if length == 0 {
+            return Ok(0);
+        }
+        Ok(self.push(
+            file,
+            Entry {
+                offset,
+                old,
+                hole: 0,
+                written: length,
+                size_before,
+                made: now,
+                era: 0,
+                number: self.recorded,
+            },
+        ))
     }
 
     /// Remembers what a change of size is about to cut off.
     pub fn record_resize(&mut self, file: &Arc<File>, size: u64, now: Instant) -> io::Result<u64> {
+        self.record_resize_in(0, file, size, now)
+    }
+
+    /// The same in an era of the disk's journals.
+    #[doc(hidden)]
+    pub fn record_resize_in(
+        &mut self,
+        era: u64,
+        file: &Arc<File>,
+        size: u64,
+        now: Instant,
+    ) -> io::Result<u64> {
         let size_before = file.metadata()?.len();
         let old = read(file, size, end_of_data(file, size, size_before) - size)?;
         let hole = size_before.saturating_sub(size + old.len() as u64);
-        self.metadata_changed = true;
-        self.touched = true;
-        Ok(self.push(file, Entry { offset: size, old, hole, written: 0, size_before, made: now }, now))
+        self.resized = Some((self.resized.map_or(era, |(first, _)| first), era));
+        Ok(self.push(
+            file,
+            Entry { offset: size, old, hole, written: 0, size_before, made: now, era, number: self.recorded },
+        ))
     }
 
     /// A new file, or one whose name changed: its next sync commits the journal.
@@ -112,9 +182,13 @@ impl Undo {
         (self.metadata_changed, self.touched) = (false, false);
     }
 
-    fn push(&mut self, file: &Arc<File>, entry: Entry, now: Instant) -> u64 {
+    fn push(&mut self, file: &Arc<File>, entry: Entry) -> u64 {
         let cost = entry.old.len() as u64;
-        self.since.get_or_insert(now);
+        if self.entries.is_empty() {
+            self.holes.end_at(entry.size_before);
+        }
+        (self.recorded, self.touched) = (self.recorded + 1, true);
+        self.since.get_or_insert(entry.made);
         self.file.get_or_insert_with(|| file.clone());
         self.entries.push(entry);
         cost
@@ -123,7 +197,12 @@ impl Undo {
     /// The same log for a copy of its file.
     #[doc(hidden)]
     pub fn for_copy(&self, copy: &Arc<File>) -> Undo {
-        Undo { entries: self.entries.clone(), file: self.file.as_ref().map(|_| copy.clone()), ..*self }
+        Undo {
+            entries: self.entries.clone(),
+            holes: self.holes.clone(),
+            file: self.file.as_ref().map(|_| copy.clone()),
+            ..*self
+        }
     }
 
     /// Whether all of the file is durable.
@@ -155,61 +234,18 @@ impl Undo {
         merged.into_iter().map(|(from, to)| (from, to - from)).collect()
     }
 
-    /// Where it stands now.
-    pub fn mark(&self) -> UndoMark {
-        UndoMark {
-            entries: self.committed + self.entries.len(),
-            epoch: self.epoch,
-            metadata_changed: self.metadata_changed,
-            touched: self.touched,
-        }
-    }
-
-    /// Where it stood at this time.
+    /// Whether it knows of holes in the file, which a new log would take for data.
     #[doc(hidden)]
-    pub fn mark_at(&self, time: Instant) -> UndoMark {
-        UndoMark {
-            entries: self.committed + self.entries.iter().take_while(|entry| entry.made < time).count(),
-            ..self.mark()
-        }
-    }
-
-    /// The journal is committed, and with it the changes of size that no unsynced write precedes. Says how many bytes need
-    /// not be remembered any more.
-    #[doc(hidden)]
-    pub fn commit_sizes(&mut self) -> u64 {
-        let count = self.entries.iter().take_while(|entry| entry.written == 0).count();
-        self.committed += count;
-        let freed = self.entries.drain(..count).map(|entry| entry.old.len() as u64).sum();
-        if self.entries.is_empty() {
-            (self.since, self.file) = (None, None);
-        }
-        freed
-    }
-
-    /// Everything before the mark has become durable. Says how many bytes need not be remembered any more.
-    pub fn make_durable(&mut self, mark: UndoMark, now: Instant) -> u64 {
-        if mark.epoch != self.epoch {
-            return 0;
-        }
-        let count = mark.entries.saturating_sub(self.committed).min(self.entries.len());
-        self.committed += count;
-        let durable = self.entries.drain(..count);
-        let freed = durable.map(|entry| entry.old.len() as u64).sum();
-        if self.entries.is_empty() {
-            *self = Undo { epoch: self.epoch, committed: self.committed, ..Undo::default() };
-        } else {
-            self.since = Some(now);
-        }
-        freed
+    pub fn has_holes(&self, size: u64) -> bool {
+        self.holes.last_in(0..size).is_some()
     }
 
     /// Undoes what was not made durable, or, torn, an arbitrary part of it.
     ///
     /// The kernel's cache is then wrong in the ranges that [`Undo::ranges`] named before.
     pub fn lose(&mut self, torn: Option<(Torn, &mut Random)>) -> io::Result<Discarded> {
-        let lost = std::mem::take(self);
-        self.epoch = lost.epoch + 1;
+        let mut lost = std::mem::take(self);
+        (self.epoch, self.holes) = (lost.epoch + 1, std::mem::take(&mut lost.holes));
         let (Some(file), Some(first)) = (&lost.file, lost.entries.first()) else {
             return Ok(Discarded::default());
         };
@@ -267,6 +303,12 @@ fn revert(file: &File, entry: &Entry) -> io::Result<()> {
     if entry.old.is_empty() { Ok(()) } else { file.write_all_at(&entry.old, entry.offset) }
 }
 
+fn clear(file: &File, range: Range<u64>) -> io::Result<()> {
+    static ZEROS: [u8; 1 << 16] = [0; 1 << 16];
+    let mut starts = range.clone().step_by(ZEROS.len());
+    starts.try_for_each(|at| file.write_all_at(&ZEROS[..ZEROS.len().min((range.end - at) as usize)], at))
+}
+
 /// Undoes entries, the last first. Those that follow each other in the file as they do in the log are disjoint, and are
 /// written in one call: a tail of many small writes is mostly calls.
 fn revert_each(file: &File, entries: &[Entry]) -> io::Result<()> {
@@ -274,11 +316,13 @@ fn revert_each(file: &File, entries: &[Entry]) -> io::Result<()> {
         !a.old.is_empty()
             && !b.old.is_empty()
             && a.hole + b.hole == 0
+            && a.appended().is_empty()
             && a.offset + a.old.len() as u64 == b.offset
     };
     let runs: Vec<&[Entry]> = entries.chunk_by(follows).flat_map(|run| run.chunks(RUN_MOST)).collect();
     for run in runs.into_iter().rev() {
         restore_hole(file, &run[0])?;
+        clear(file, run[run.len() - 1].appended())?;
         let slices: Vec<IoSlice<'_>> = run.iter().map(|entry| IoSlice::new(&entry.old)).collect();
         let length: usize = run.iter().map(|entry| entry.old.len()).sum();
         let offset = i64::try_from(run[0].offset).map_err(io::Error::other)?;
@@ -323,6 +367,7 @@ fn keep_prefix(file: &File, entries: &[Entry], torn: Torn, random: &mut Random) 
     if let Some(old) = cut_entry.old.get(surviving as usize..).filter(|old| !old.is_empty()) {
         file.write_all_at(old, cut)?;
     }
+    clear(file, cut_entry.appended().start.max(cut)..cut_entry.appended().end)?;
     let size = if surviving > 0 { cut_entry.size_before.max(cut) } else { cut_entry.size_before };
     resize(file, size)?;
     let later: u64 = entries[kept + 1..].iter().map(|entry| entry.written).sum();

@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use squall_checkers::workload::prefix::Prefix;
+use squall_cluster::internal::UNFLUSHED_FILES_MAX;
 use squall_cluster::{Discarded, PowerLoss};
 use squall_history::{Entry, Note};
 
-use crate::described::Group;
+use crate::described::{Group, UNTESTED};
 use crate::protocol::Target;
 use crate::{Deployment, Error};
 
@@ -60,6 +61,14 @@ impl Deployment {
         write_back.map_or(Ok(()), |age| disk.write_back(age))?;
         let lost = disk.power_loss(loss).await?;
         self.note_crash(node, false);
+        if disk.take_files_saved_early() > 0 {
+            let (kind, node, data) = ("warning".to_owned(), Some(self.name(node)), Default::default());
+            let text = format!(
+                "{UNTESTED}the loss of the oldest unflushed data, which squall wrote back because it remembers at most \
+                 {UNFLUSHED_FILES_MAX} files of a node, and on `local` 256 MiB; let the node write less, or flush more"
+            );
+            self.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node, text, data })));
+        }
         Ok(lost)
     }
 

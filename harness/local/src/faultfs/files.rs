@@ -2,6 +2,7 @@
 
 use std::fs::{File, Metadata, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
@@ -9,6 +10,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::{Duration, Instant};
 
 use squall_cluster::Undo;
+use squall_cluster::internal::{Commits, Flushed, UNFLUSHED_FILES_MAX};
 
 use super::power::Forgotten;
 use super::state::{OpenFile, Shared, lock, os};
@@ -16,8 +18,6 @@ use super::tree::FileState;
 
 /// How long after a write the kernel is made to forget it, if it is to be read stale: by then it has been answered.
 const FORGET_WRITTEN_AFTER: Duration = Duration::from_millis(1);
-/// With more files than this at risk the oldest data becomes durable, because each file needs a descriptor.
-const FILES: usize = 4096;
 
 impl Shared {
     /// Reads up to `size` bytes.
@@ -106,7 +106,12 @@ impl Shared {
                 (file, state)
             }
         };
-        self.change(&state, |undo| undo.record_resize(&file, size, Instant::now()), || file.set_len(size))
+        let era = self.journal().systems.era();
+        self.change(
+            &state,
+            |undo| undo.record_resize_in(era, &file, size, Instant::now()),
+            || file.set_len(size),
+        )
     }
 
     /// Reserves room, punches holes, or whatever `fallocate` does in this mode.
@@ -138,7 +143,12 @@ impl Shared {
             // Only the size can change, and only upwards.
             let size = open.file.metadata()?.len();
             let size = if mode & libc::FALLOC_FL_KEEP_SIZE != 0 { size } else { size.max(offset + length) };
-            self.change(&open.state, |undo| undo.record_resize(&open.file, size, Instant::now()), allocate)
+            let era = self.journal().systems.era();
+            self.change(
+                &open.state,
+                |undo| undo.record_resize_in(era, &open.file, size, Instant::now()),
+                allocate,
+            )
         }
     }
 
@@ -164,38 +174,40 @@ impl Shared {
         if all > self.options.undo_limit_bytes {
             self.write_back_until(|| self.undo_bytes.load(Relaxed) <= self.options.undo_limit_bytes / 2);
         }
-        if self.dirty().len() > FILES {
-            self.write_back_until(|| self.dirty().len() <= FILES * 7 / 8);
+        if self.dirty().len() > UNFLUSHED_FILES_MAX {
+            self.write_back_until(|| self.dirty().len() <= UNFLUSHED_FILES_MAX * 7 / 8);
         }
         made
     }
 
-    /// Makes a file's data durable, and, if the journal has anything of the file, all changes of folders so far.
-    pub fn sync(&self, open: &OpenFile, data_only: bool) -> io::Result<()> {
-        let (mark, position, epoch) = {
+    /// Makes a range of a file durable, and the changes of names and sizes that this commits.
+    pub fn sync(&self, open: &OpenFile, range: Range<u64>, data_only: bool) -> io::Result<()> {
+        let (mark, commits, epoch) = {
             let _gate = self.enter();
-            let mark = lock(&open.state.undo).mark();
-            (mark, self.journal().position(), self.epoch.load(Relaxed))
+            let mut journal = self.journal();
+            let mark = lock(&open.state.undo).mark_range(range);
+            let flushed = if data_only { Flushed::Data } else { Flushed::File };
+            (mark, journal.begin_flush(open.state.ino, flushed, Some(mark)), self.epoch.load(Relaxed))
         };
         if self.options.sync {
             // Here the program waits for the machine's disk, and nobody waits for this program.
             if data_only { open.file.sync_data()? } else { open.file.sync_all()? }
         }
         let _gate = self.enter();
-        let commits = mark.metadata_changed || (mark.touched && !data_only);
-        if commits && epoch == self.epoch.load(Relaxed) {
-            self.commit_with_sizes(position);
+        if epoch == self.epoch.load(Relaxed) {
+            self.commit_with_sizes(commits);
         }
         self.make_durable(&open.state, |undo| undo.make_durable(mark, Instant::now()));
         Ok(())
     }
 
     /// Commits the journal, which holds changes of size as well as names.
-    fn commit_with_sizes(&self, position: u64) {
-        self.commit(position);
+    fn commit_with_sizes(&self, commits: Commits) {
+        let Some(durable) = self.journal().systems.end(commits) else { return };
+        self.commit(durable.names);
         let files: Vec<_> = self.dirty().values().cloned().collect();
         for state in files {
-            self.make_durable(&state, Undo::commit_sizes);
+            self.make_durable(&state, |undo| undo.commit_sizes(durable.era));
         }
     }
 
@@ -208,18 +220,18 @@ impl Shared {
         }
     }
 
-    /// Makes all changes of folders so far durable.
+    /// Makes the changes of names and sizes durable that the flush of this folder commits.
     pub fn sync_folder(&self, ino: u64) -> io::Result<()> {
-        let (position, epoch) = {
+        let (commits, epoch) = {
             let _gate = self.enter();
-            (self.journal().position(), self.epoch.load(Relaxed))
+            (self.journal().begin_flush(ino, Flushed::Folder, None), self.epoch.load(Relaxed))
         };
         if self.options.sync {
             File::open(self.path(ino)?)?.sync_all()?;
         }
         let _gate = self.enter();
         if epoch == self.epoch.load(Relaxed) {
-            self.commit_with_sizes(position);
+            self.commit_with_sizes(commits);
         }
         Ok(())
     }
@@ -258,6 +270,7 @@ impl Shared {
             if enough() {
                 break;
             }
+            self.saved_early.fetch_add(1, Relaxed);
             self.make_durable(&state, |undo| undo.make_durable(undo.mark(), Instant::now()));
         }
     }

@@ -4,7 +4,7 @@ use std::ffi::CString;
 use std::fs::{Metadata, OpenOptions, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use squall_cluster::exchange;
 
 use super::journal::{Change, Place};
 use super::options::Owner;
-use super::state::{OpenFile, Shared, lock, os};
+use super::state::{OpenFile, Shared, os};
 
 /// The entries of a folder as they were when a program began to read it: what it removes meanwhile must not
 /// move the rest.
@@ -50,15 +50,17 @@ impl Shared {
             Some(file) => {
                 self.give(&path, creator)?;
                 file.set_permissions(Permissions::from_mode(creator.mode & 0o7777))?;
-                journal
-                    .push(Change::Appeared { place: place.clone(), ino: self.number_of(&file.metadata()?) });
+                journal.push(Change::Appeared {
+                    place: place.clone(),
+                    ino: self.number_of(&file.metadata()?),
+                    is_link: false,
+                });
                 file
             }
             None => options.open(&path)?,
         };
         let metadata = file.metadata()?;
         let state = self.tree_mut().learn(place, self.number_of(&metadata), false);
-        lock(&state.undo).metadata_changed();
         Ok((metadata, OpenFile::new(Arc::new(file), state)))
     }
 
@@ -110,9 +112,9 @@ impl Shared {
         make(&path)?;
         let metadata = path.symlink_metadata()?;
         let ino = self.number_of(&metadata);
-        journal.push(Change::Appeared { place: place.clone(), ino });
-        let state = self.tree_mut().learn(place, ino, metadata.is_dir());
-        lock(&state.undo).metadata_changed();
+        let is_link = !metadata.is_dir() && metadata.nlink() > 1;
+        journal.push(Change::Appeared { place: place.clone(), ino, is_link });
+        self.tree_mut().learn(place, ino, metadata.is_dir());
         Ok(metadata)
     }
 
@@ -190,9 +192,6 @@ impl Shared {
                 tree.move_name(ino, from, to);
             }
             Change::Appeared { .. } | Change::Removed { .. } => {}
-        }
-        if let Some(state) = tree.state(ino) {
-            lock(&state.undo).metadata_changed();
         }
         journal.push(change);
         Ok(())

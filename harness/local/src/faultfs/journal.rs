@@ -8,6 +8,9 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use squall_cluster::UndoMark;
+use squall_cluster::internal::{Commits, Flushed, Journals};
+
 /// A name in a folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Place {
@@ -18,8 +21,8 @@ pub(super) struct Place {
 /// A change of a folder.
 #[derive(Debug)]
 pub(super) enum Change {
-    /// A name appeared: a new file, folder or link.
-    Appeared { place: Place, ino: u64 },
+    /// A name appeared: of something new, or one more of a file.
+    Appeared { place: Place, ino: u64, is_link: bool },
     /// A name went; what it named is kept aside.
     Removed { place: Place, ino: u64, aside: PathBuf },
     /// A name moved, perhaps over another one, whose file is kept aside.
@@ -29,6 +32,24 @@ pub(super) enum Change {
 }
 
 impl Change {
+    /// Whether it has changed this file or folder. For `fdatasync` of a file, only its creation counts.
+    fn concerns(&self, its: u64, data_only: bool) -> bool {
+        match self {
+            Change::Appeared { ino, is_link, .. } if data_only => *ino == its && !is_link,
+            _ if data_only => false,
+            Change::Appeared { place, ino, .. } | Change::Removed { place, ino, .. } => {
+                [place.folder, *ino].contains(&its)
+            }
+            Change::Renamed { from, to, ino, replaced } => {
+                [from.folder, to.folder, *ino].contains(&its)
+                    || replaced.as_ref().is_some_and(|it| it.0 == its)
+            }
+            Change::Exchanged { one, other, inos } => {
+                [one.folder, other.folder, inos[0], inos[1]].contains(&its)
+            }
+        }
+    }
+
     /// What it keeps aside.
     pub fn aside(&self) -> Option<&PathBuf> {
         match self {
@@ -46,11 +67,22 @@ pub(super) struct Journal {
     changes: VecDeque<(Instant, Change)>,
     /// Number of the oldest change in it: changes are counted from the beginning.
     first: u64,
+    pub systems: Journals,
 }
 
 impl Journal {
     pub fn push(&mut self, change: Change) {
         self.changes.push_back((Instant::now(), change));
+    }
+
+    /// A flush of a folder begins, or of a file whose undo log is at `mark`.
+    pub fn begin_flush(&mut self, ino: u64, flushed: Flushed, mark: Option<UndoMark>) -> Commits {
+        let position = self.position();
+        self.systems.begin(flushed, (position, 0), |since, data_only| {
+            let changes = self.changes.iter().skip(since.names.saturating_sub(self.first) as usize);
+            mark.is_some_and(|mark| mark.has_changed_since(since.era))
+                || changes.rev().any(|(_, change)| change.concerns(ino, data_only))
+        })
     }
 
     /// The number that the next change will have: what a commit now makes durable ends there.
@@ -77,6 +109,7 @@ impl Journal {
     /// Takes all changes but the first `kept`, latest first, as they are to be undone. The kept ones remain and
     /// are for the caller to commit.
     pub fn take_after(&mut self, kept: usize) -> Vec<Change> {
+        self.systems = Journals::default();
         self.changes.drain(kept..).rev().map(|(_, change)| change).collect()
     }
 }

@@ -13,7 +13,7 @@
 //!   what it has cached, for which it may wait for us.
 //!
 //! Deliberately absent: extended attributes and device files; undoing changes of mode, owner and times;
-//! `sync(2)`, which the kernel does not tell FUSE file systems about.
+//! `sync(2)` and the range of `msync`, which the kernel does not tell FUSE file systems about.
 
 mod attributes;
 pub mod bench;

@@ -73,10 +73,6 @@ impl Shared {
             sum.survived += lost.survived;
         }
         self.undo_bytes.store(0, Relaxed);
-        // Nobody has anything for the journal any more, those without data at risk included.
-        for state in self.tree().states() {
-            lock(&state.undo).settle();
-        }
         Ok(sum)
     }
 
@@ -105,7 +101,7 @@ impl Shared {
         let mut tree = self.tree_mut();
         let path = |place: &Place| tree.path_of(place).map(|path| self.root.join(path));
         match change {
-            Change::Appeared { place, ino } => {
+            Change::Appeared { place, ino, .. } => {
                 remove_any(&path(place)?)?;
                 tree.remove_name(*ino, place);
             }
@@ -159,7 +155,7 @@ fn remove_any(path: &Path) -> io::Result<()> {
 
 fn forget_change(change: &Change, forgotten: &mut Forgotten) {
     match change {
-        Change::Appeared { place, ino } | Change::Removed { place, ino, .. } => {
+        Change::Appeared { place, ino, .. } | Change::Removed { place, ino, .. } => {
             forgotten.places.push(place.clone());
             forgotten.attributes.push(*ino);
         }

@@ -4,6 +4,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -111,6 +112,10 @@ impl Disk for FaultFs {
         self.served()?;
         Instant::now().checked_sub(age).into_iter().for_each(|instant| self.shared.write_back_as_of(instant));
         Ok(())
+    }
+
+    fn take_files_saved_early(&self) -> u64 {
+        self.shared.saved_early.swap(0, Relaxed)
     }
 
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {

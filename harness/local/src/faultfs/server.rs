@@ -323,13 +323,13 @@ impl Filesystem for Server {
 
     fn write(
         &self,
-        _: &Request,
+        request: &Request,
         ino: INodeNo,
         handle: FileHandle,
         offset: u64,
         data: &[u8],
         _write_flags: WriteFlags,
-        _flags: OpenFlags,
+        flags: OpenFlags,
         _owner: Option<LockOwner>,
         reply: ReplyWrite,
     ) {
@@ -340,7 +340,14 @@ impl Filesystem for Server {
         };
         let grows = || self.shared.grows(&open, offset, length.into());
         let decision = self.decide(DiskCall::Write, ino.0, length.into(), grows);
-        let work = || self.shared.write(&open, offset, data);
+        let work = || {
+            self.shared.write(&open, offset, data)?;
+            // Threads that the mount's pid namespace does not see are all 0. Their flushes save the whole file.
+            if flags.0 & libc::O_DSYNC != 0 && request.pid() != 0 {
+                open.wrote_synchronously(request.pid(), offset..offset + u64::from(length));
+            }
+            Ok(())
+        };
         self.answer(decision, work, move |result| match result {
             Ok(()) => reply.written(length),
             Err(error) => reply.error(error),
@@ -366,12 +373,16 @@ impl Filesystem for Server {
         reply.error(Errno::ENOSYS);
     }
 
-    fn fsync(&self, _: &Request, ino: INodeNo, handle: FileHandle, data_only: bool, reply: ReplyEmpty) {
+    fn fsync(&self, request: &Request, ino: INodeNo, handle: FileHandle, data_only: bool, reply: ReplyEmpty) {
+        let open = match self.shared.handle(handle.0) {
+            Ok(open) => open,
+            Err(error) => return reply.error(error.into()),
+        };
+        let range = open.take_flushed_range(request.pid());
         let decision = self.decide(DiskCall::Fsync, ino.0, 0, || false);
         let work = || {
-            let open = self.shared.handle(handle.0)?;
             self.shared.rules.counts.fsyncs.add(1);
-            if decision.lost { Ok(()) } else { self.shared.sync(&open, data_only) }
+            if decision.lost { Ok(()) } else { self.shared.sync(&open, range, data_only) }
         };
         self.answer_empty(decision, work, reply);
     }

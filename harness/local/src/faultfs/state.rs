@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 use std::fs::{File, OpenOptions};
 use std::io;
+use std::ops::Range;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
@@ -26,12 +27,26 @@ use super::tree::{FileState, ROOT, Tree};
 pub(super) struct OpenFile {
     pub file: Arc<File>,
     pub state: Arc<FileState>,
+    /// By thread: what its write with `O_DSYNC` has written so far. The kernel then asks for a flush without naming the range.
+    synchronous: Mutex<HashMap<u32, Range<u64>>>,
 }
 
 impl OpenFile {
     pub fn new(file: Arc<File>, state: Arc<FileState>) -> Self {
         *lock(&state.opened) = Arc::downgrade(&file);
-        OpenFile { file, state }
+        OpenFile { file, state, synchronous: Mutex::default() }
+    }
+
+    /// A thread has written a range with `O_DSYNC`. The kernel splits large writes.
+    pub fn wrote_synchronously(&self, thread: u32, range: Range<u64>) {
+        let mut all = lock(&self.synchronous);
+        let whole = all.entry(thread).or_insert(range.clone());
+        *whole = whole.start.min(range.start)..whole.end.max(range.end);
+    }
+
+    /// The range that the flush is for which a thread asks for now.
+    pub fn take_flushed_range(&self, thread: u32) -> Range<u64> {
+        lock(&self.synchronous).remove(&thread).unwrap_or(0..u64::MAX)
     }
 }
 
@@ -55,6 +70,8 @@ pub(super) struct Shared {
     dirty: Mutex<HashMap<u64, Arc<FileState>>>,
     /// Bytes remembered in all undo logs.
     pub undo_bytes: AtomicU64,
+    /// Files that were written back to make room, and of which nobody was told yet.
+    pub saved_early: AtomicU64,
     gate: RwLock<()>,
     /// Raised by each power loss.
     pub epoch: AtomicU64,
@@ -88,6 +105,7 @@ impl Shared {
             next_handle: AtomicU64::new(1),
             dirty: Mutex::default(),
             undo_bytes: AtomicU64::new(0),
+            saved_early: AtomicU64::new(0),
             gate: RwLock::new(()),
             epoch: AtomicU64::new(0),
             late: Late::start("squall-disk-late")?,

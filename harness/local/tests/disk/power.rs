@@ -114,9 +114,15 @@ fn journal(stage: &Stage) {
     stage.cut_power();
     assert_eq!(stage.read("synced"), b"DATA");
     assert!(!stage.exists("late"));
-    // But for its time of change, which only a full sync cares about.
+    // Nor for a full sync: its time of change stays the same within one tick of the clock.
     stage.write("late", b"data");
     file_at(stage, "synced").write_all_at(b"data", 0).unwrap();
+    stage.sync("synced");
+    stage.cut_power();
+    assert!(!stage.exists("late"));
+    // An append has.
+    stage.write("late", b"data");
+    file_at(stage, "synced").write_all_at(b"more", 4).unwrap();
     stage.sync("synced");
     stage.cut_power();
     assert!(stage.exists("late"));

@@ -38,50 +38,69 @@ type Names = BTreeMap<String, Entry>;
 struct Contents {
     now: Vec<u8>,
     durable: Vec<u8>,
-    /// Whether a sync of the data alone has something for the journal.
-    metadata_changed: bool,
-    touched: bool,
-    /// Whether it has unsynced writes, and its contents after the changes of size that precede them.
+    /// Whether it has unsynced writes.
     written: bool,
-    resized: Option<Vec<u8>>,
+    /// The changes of size that are not durable, each with its step.
+    resizes: Vec<(usize, usize)>,
+    /// The steps of its last change of any kind but a write, and of the last that was not one of its names.
+    changed: usize,
+    resized_or_created: usize,
 }
 
 /// The file system as it is, and as it would be after a power loss.
 #[derive(Debug, Default)]
 struct Twin {
+    step: usize,
     names: Names,
-    durable_names: Names,
+    /// The step at which ext4 has last committed its journal, with the names then, and the same for XFS.
+    commits: [(usize, Names); 2],
+    /// The step of the last change of a name in the top folder.
+    top_changed: usize,
     files: Vec<Contents>,
 }
 
 impl Twin {
+    /// The file's unsynced writes, if there are any, must end with an append.
     fn sync(&mut self, file: usize, data_only: bool) {
+        let Contents { written, changed, resized_or_created, .. } = self.files[file];
+        let for_ext4 = if data_only { resized_or_created } else { changed };
+        self.commit([written || for_ext4 > self.commits[0].0, written || changed > self.commits[1].0]);
         let contents = &mut self.files[file];
-        let commits = contents.metadata_changed || (contents.touched && !data_only);
-        contents.durable = contents.now.clone();
-        (contents.written, contents.resized) = (false, None);
-        (contents.metadata_changed, contents.touched) = (false, false);
-        if commits {
-            self.commit();
-        }
+        (contents.durable, contents.written) = (contents.now.clone(), false);
     }
 
-    fn commit(&mut self) {
-        self.durable_names = self.names.clone();
+    fn sync_top(&mut self) {
+        self.commit([true, self.top_changed > self.commits[1].0]);
+    }
+
+    fn commit(&mut self, systems: [bool; 2]) {
+        for (commit, _) in self.commits.iter_mut().zip(systems).filter(|(_, commits)| *commits) {
+            *commit = (self.step, self.names.clone());
+        }
+        let durable = self.commits[0].0.min(self.commits[1].0);
         for file in &mut self.files {
-            if let Some(resized) = file.resized.take() {
-                file.durable = resized;
+            for (_, size) in file.resizes.extract_if(.., |(step, _)| *step <= durable) {
+                file.durable.resize(size, 0);
             }
         }
     }
 
-    fn lose_power(&mut self) {
-        self.names = self.durable_names.clone();
-        for file in &mut self.files {
-            file.now = file.durable.clone();
-            (file.written, file.resized) = (false, None);
-            (file.metadata_changed, file.touched) = (false, false);
+    /// What has this name has just got it, or is about to lose it.
+    fn note_name(&mut self, name: &str) {
+        if let Some(Entry::File(file)) = self.names.get(name) {
+            self.files[*file].changed = self.step;
         }
+        if !name.contains('/') {
+            self.top_changed = self.step;
+        }
+    }
+
+    fn lose_power(&mut self) {
+        self.names = self.commits.iter().min_by_key(|(step, _)| *step).unwrap().1.clone();
+        for file in &mut self.files {
+            (file.now, file.written, file.resizes) = (file.durable.clone(), false, Vec::new());
+        }
+        self.commit([true; 2]);
     }
 
     fn files(&self) -> BTreeMap<String, Option<Vec<u8>>> {
@@ -105,6 +124,8 @@ impl Twin {
 
     fn rename(&mut self, from: &str, to: &str) {
         let inside = format!("{from}/");
+        self.note_name(from);
+        self.note_name(to);
         self.names.remove(to);
         let moved: Vec<String> =
             self.names.keys().filter(|name| *name == from || name.starts_with(&inside)).cloned().collect();
@@ -154,7 +175,8 @@ fn agree(stage: &Stage) {
     let mut random = Random(20);
     let mut twin = Twin::default();
     let mut losses = 0;
-    for step in 0..6_000 {
+    for step in 1..=6_000 {
+        twin.step = step;
         let (one, other) = (PLACES[random.below(PLACES.len())], PLACES[random.below(PLACES.len())]);
         match random.below(40) {
             0..=9 => write(stage, &mut twin, one, &mut random),
@@ -166,7 +188,7 @@ fn agree(stage: &Stage) {
             32..=36 => sync(stage, &mut twin, one, random.below(2) == 0),
             37 => {
                 File::open(&stage.data).unwrap().sync_all().unwrap();
-                twin.commit();
+                twin.sync_top();
             }
             _ => {
                 stage.cut_power();
@@ -194,16 +216,16 @@ fn write(stage: &Stage, twin: &mut Twin, name: &str, random: &mut Random) {
     let index = match twin.names.get(name) {
         Some(Entry::File(index)) => *index,
         _ => {
-            twin.files.push(Contents { metadata_changed: true, ..Contents::default() });
+            twin.files.push(Contents { resized_or_created: twin.step, ..Contents::default() });
             twin.names.insert(name.into(), Entry::File(twin.files.len() - 1));
+            twin.note_name(name);
             twin.files.len() - 1
         }
     };
     let contents = &mut twin.files[index];
-    (contents.touched, contents.written) = (true, true);
+    contents.written = true;
     if offset + length > contents.now.len() {
         contents.now.resize(offset + length, 0);
-        contents.metadata_changed = true;
     }
     contents.now[offset..offset + length].copy_from_slice(&bytes);
 }
@@ -214,10 +236,8 @@ fn resize(stage: &Stage, twin: &mut Twin, name: &str, random: &mut Random) {
         OpenOptions::new().write(true).open(stage.path(name)).unwrap().set_len(size as u64).unwrap();
         let contents = &mut twin.files[*index];
         contents.now.resize(size, 0);
-        if !contents.written {
-            contents.resized = Some(contents.now.clone());
-        }
-        (contents.metadata_changed, contents.touched) = (true, true);
+        contents.resizes.push((twin.step, size));
+        (contents.changed, contents.resized_or_created) = (twin.step, twin.step);
     }
 }
 
@@ -225,6 +245,7 @@ fn make_folder(stage: &Stage, twin: &mut Twin, name: &str) {
     if twin.has_room_for(name) && !twin.names.contains_key(name) {
         fs::create_dir(stage.path(name)).unwrap();
         twin.names.insert(name.into(), Entry::Folder);
+        twin.note_name(name);
     }
 }
 
@@ -234,6 +255,7 @@ fn remove(stage: &Stage, twin: &mut Twin, name: &str) {
         Some(Entry::Folder) if twin.is_empty_folder(name) => fs::remove_dir(stage.path(name)).unwrap(),
         _ => return,
     }
+    twin.note_name(name);
     twin.names.remove(name);
 }
 
@@ -253,9 +275,6 @@ fn rename(stage: &Stage, twin: &mut Twin, from: &str, to: &str) {
         return; // two names of one file: nothing happens
     }
     twin.rename(from, to);
-    if let Entry::File(index) = source {
-        twin.files[index].metadata_changed = true;
-    }
 }
 
 fn link(stage: &Stage, twin: &mut Twin, from: &str, to: &str) {
@@ -263,13 +282,19 @@ fn link(stage: &Stage, twin: &mut Twin, from: &str, to: &str) {
     if twin.has_room_for(to) && !twin.names.contains_key(to) {
         fs::hard_link(stage.path(from), stage.path(to)).unwrap();
         twin.names.insert(to.into(), Entry::File(index));
-        twin.files[index].metadata_changed = true;
+        twin.note_name(to);
     }
 }
 
 fn sync(stage: &Stage, twin: &mut Twin, name: &str, data_only: bool) {
     if let Some(Entry::File(index)) = twin.names.get(name).copied() {
-        let file = File::open(stage.path(name)).unwrap();
+        let file = OpenOptions::new().write(true).open(stage.path(name)).unwrap();
+        // Whether other writes take new blocks depends on the file's holes, which the twin does not know.
+        let contents = &mut twin.files[index];
+        if contents.written {
+            file.write_all_at(b"!", contents.now.len() as u64).unwrap();
+            contents.now.push(b'!');
+        }
         if data_only { file.sync_data() } else { file.sync_all() }.unwrap();
         twin.sync(index, data_only);
     }

@@ -33,7 +33,7 @@ pub enum Touch {
     Remove,
     /// Renames; `flags` as for `renameat2`.
     Rename,
-    /// Flushes a file; `flags` is 1 if its data alone.
+    /// Flushes a file; `flags` are [`DATA_ONLY`] and [`ONLY_WRITTEN`].
     Flush,
     /// Flushes `len` bytes of the file that is mapped at the address `at[1]`.
     FlushMapped,
@@ -67,6 +67,11 @@ impl Touched {
 
 /// `at[1]` of a write whose `len` the harness may lower.
 pub const SHORTENS: u64 = 1;
+
+/// A flag of a flush: it need not save what only describes the file, such as its names and times.
+pub const DATA_ONLY: u64 = 1;
+/// A flag of a flush: it is for the `len` bytes that were just written at `at[1]`, or if that is never at the file's end.
+pub const ONLY_WRITTEN: u64 = 2;
 
 /// In the harness's answer: it has done the call itself. Below this are the nanoseconds by which the program gets to know late.
 pub const DONE: i64 = 1 << 62;
@@ -123,10 +128,13 @@ impl Kernel {
             nr::FALLOCATE => Touched { offset: c, len: d, flags: b, ..Touched::file(Touch::Allocate, a) },
             nr::FSYNC | nr::FDATASYNC | nr::MSYNC if self.check_sync(call, program).is_err() => Touched::NOT,
             nr::FSYNC | nr::FDATASYNC => {
-                Touched { flags: u64::from(call.number == nr::FDATASYNC), ..Touched::file(Touch::Flush, a) }
+                let flags = if call.number == nr::FDATASYNC { DATA_ONLY } else { 0 };
+                Touched { flags, ..Touched::file(Touch::Flush, a) }
             }
             nr::MSYNC if c & WAITS == 0 => Touched::NOT,
-            nr::MSYNC => Touched { how: Touch::FlushMapped, at: [HERE, a], len: b, ..Touched::NOT },
+            nr::MSYNC => {
+                Touched { how: Touch::FlushMapped, at: [HERE, a], offset: 0, len: b, flags: DATA_ONLY }
+            }
             _ => self.writing(call, program),
         };
         self.touched.how != Touch::Not
@@ -168,7 +176,9 @@ impl Kernel {
         if len == 0 {
             return Touched::NOT;
         }
-        let shortens = if matches!(call.number, nr::WRITE | nr::PWRITE64) { SHORTENS } else { 0 };
+        // `sendfile` and `splice` are announced as a write of the kernel's own buffer, and have other arguments.
+        let is_own = b == self.tables.scratch.as_ptr() as u64;
+        let shortens = if matches!(call.number, nr::WRITE | nr::PWRITE64) && !is_own { SHORTENS } else { 0 };
         Touched { how: Touch::Write, at: [descriptor, shortens], offset, len, flags }
     }
 
@@ -189,9 +199,11 @@ impl Kernel {
             Touch::Flushed => Step::Done(self.me().key as i64),
             Touch::Write if self.touched.flags & FLUSHES != 0 => match self.carry_out(call, program) {
                 Step::Done(written) if written > 0 => {
-                    let data = u64::from(self.touched.flags & FLUSHES_ALL == 0);
-                    let flush = Touched::file(Touch::Flush, self.touched.at[0]);
-                    self.touched = Touched { offset: late, len: written as u64, flags: data, ..flush };
+                    let Touched { at: [descriptor, _], offset, flags, .. } = self.touched;
+                    let flags = ONLY_WRITTEN | if flags & FLUSHES_ALL == 0 { DATA_ONLY } else { 0 };
+                    let at = [descriptor, offset];
+                    self.touched =
+                        Touched { how: Touch::Flush, at, offset: late, len: written as u64, flags };
                     Step::Disk
                 }
                 step => step,
@@ -286,7 +298,8 @@ mod tests {
     fn a_write_that_flushes_returns_when_it_is_durable() {
         simulate(&[0], |w| {
             w.k.disks = 1;
-            for (flags, data) in [(FLUSHES, 1), (FLUSHES | FLUSHES_ALL, 0)] {
+            for (flags, data) in [(FLUSHES, ONLY_WRITTEN | DATA_ONLY), (FLUSHES | FLUSHES_ALL, ONLY_WRITTEN)]
+            {
                 w.memory.answer = (flags | 1) as i64;
                 let (call, begun) = ([5, 100, 40], w.k.now);
                 assert_eq!(answered(w, 1, nr::WRITE, &call, 50_000_000), Step::Disk);

@@ -75,6 +75,7 @@ impl Cut {
                     if !is_journaled(index, event) {
                         parts = parts.into_iter().flat_map(|part| image.allocated_parts(part)).collect();
                     }
+                    parts.extend(event.saved_parts(self.point));
                     for part in joined(parts) {
                         image.write(
                             part.start,
@@ -105,15 +106,16 @@ fn rename(folder: &mut Folder, event: &Event) {
             folder.put(with, one);
             folder.put(&event.name, other);
         }
-        Change::Write { .. } | Change::Resize { .. } | Change::Flush => {}
+        Change::Write { .. } | Change::Resize { .. } | Change::Flush(_) => {}
     }
 }
 
-/// Ordered ranges, with those that touch made one.
+/// The ranges in order, with those that touch or overlap made one.
 fn joined(mut parts: Vec<Range<u64>>) -> Vec<Range<u64>> {
+    parts.sort_by_key(|part| part.start);
     parts.dedup_by(|next, last| {
-        let touches = last.end == next.start;
-        last.end = if touches { next.end } else { last.end };
+        let touches = last.end >= next.start;
+        last.end = if touches { last.end.max(next.end) } else { last.end };
         touches
     });
     parts

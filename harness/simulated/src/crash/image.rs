@@ -104,7 +104,7 @@ impl Image {
 }
 
 /// A range, cut at the boundaries of pages.
-fn by_page(range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+pub(super) fn by_page(range: Range<u64>) -> impl Iterator<Item = Range<u64>> {
     let starts = (range.start - range.start % STEP..range.end).step_by(PAGE);
     starts
         .map(move |page| page.max(range.start)..(page + STEP).min(range.end))

@@ -11,7 +11,7 @@ use squall_cluster::crash_states::Crash;
 
 use super::cut::Cut;
 use super::image::FileId;
-use super::tape::{Change, Tape, in_bytes, quoted};
+use super::tape::{Change, Event, Tape, in_bytes, quoted};
 use crate::disk::mapped::PAGE;
 
 /// Writes are reordered by sectors of at least this size, also if they are torn at smaller ones.
@@ -203,7 +203,7 @@ pub(super) fn of(tape: &Tape, sector: u64, random: &mut Random) -> Vec<(usize, P
     let mut unflushed: Vec<usize> = Vec::new();
     for point in 0..=events.len() {
         match point.checked_sub(1).map(|last| (last, &events[last].change)) {
-            Some((_, Change::Flush)) => unflushed.retain(|at| events[*at].durable_from > point),
+            Some((_, Change::Flush(_))) => unflushed.retain(|at| events[*at].durable_from > point),
             Some((last, _)) => unflushed.push(last),
             None => {}
         }
@@ -211,7 +211,7 @@ pub(super) fn of(tape: &Tape, sector: u64, random: &mut Random) -> Vec<(usize, P
             at_point(tape, point, &unflushed, sector, random).into_iter().map(|pattern| (point, pattern)),
         );
     }
-    for (at, event) in events.iter().enumerate().filter(|(_, event)| !matches!(event.change, Change::Flush)) {
+    for (at, event) in events.iter().enumerate().filter(|(_, event)| !event.is_flush()) {
         let latest = (event.durable_from - 1).min(events.len());
         all.push((latest, Pattern::Before(at)));
         let Some((_, range)) = event.written() else {
@@ -252,7 +252,7 @@ fn at_point(
         }
         all.extend((unflushed.len() > 1).then_some(Pattern::Only(last)));
     }
-    let precedes_flush = events.get(point).is_none_or(|next| matches!(next.change, Change::Flush));
+    let precedes_flush = events.get(point).is_none_or(Event::is_flush);
     if !precedes_flush && !events[point - 1].is_journaled() {
         return all;
     }

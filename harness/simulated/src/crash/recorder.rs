@@ -12,9 +12,10 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use squall_cluster::DiskCall;
+use squall_cluster::internal::whole_pages;
 
 use super::cut::Cut;
-use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, mode_of};
+use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, by_page, mode_of};
 use super::tape::{Change, Event, NEVER, Tape, masked, quoted};
 use crate::disk::mapped::{PAGE, WHOLE, each_page};
 
@@ -61,7 +62,7 @@ struct Flush {
     end: usize,
     /// `None` for all files.
     file: Option<Option<FileId>>,
-    commits_journal: bool,
+    range: Range<u64>,
 }
 
 #[derive(Debug)]
@@ -77,8 +78,9 @@ pub(crate) struct Recorder {
     flushes: BTreeMap<u32, Flush>,
     /// The indexes of the events that are not durable.
     unflushed: Vec<usize>,
-    /// Those of them that a failed flush has given up.
-    dropped: BTreeSet<usize>,
+    /// The numbers of the pages that a failed flush has given up. Linux marks them as clean, so no flush saves one before it is
+    /// written again.
+    dropped: BTreeSet<(FileId, u64)>,
     bytes: u64,
     /// The command's standard output, and its length at the latest call and at the latest search for stores.
     pub(super) output: Option<File>,
@@ -130,17 +132,21 @@ impl Recorder {
             Change::Write { file, offset, bytes } => {
                 self.files[*file].write(*offset, bytes);
                 self.bytes += bytes.len() as u64;
+                for part in by_page(*offset..offset + bytes.len() as u64) {
+                    self.dropped.remove(&(*file, part.start / PAGE as u64));
+                }
             }
             Change::Resize { file, size } => self.files[*file].resize(*size),
             _ => {}
         }
-        let is_flush = matches!(change, Change::Flush);
+        let is_flush = matches!(change, Change::Flush(_));
         self.unflushed.extend((!is_flush).then_some(self.tape.events.len()));
         self.tape.events.push(Event {
             change,
             name,
             printed,
             durable_from: if is_flush { 0 } else { NEVER },
+            saved_from: BTreeMap::new(),
         });
     }
 
@@ -234,13 +240,6 @@ impl Recorder {
             failure.skipped -= 1;
             return None;
         }
-        if call.call == DiskCall::Fsync {
-            let file =
-                path.metadata().ok().and_then(|about| self.inodes.get(&(about.dev(), about.ino())).copied());
-            let is_own =
-                |at: &usize| self.tape.events[*at].written().is_some_and(|(its, _)| Some(its) == file);
-            self.dropped = self.unflushed.iter().copied().filter(is_own).collect();
-        }
         self.failed = Some(call);
         Some(error)
     }
@@ -250,21 +249,13 @@ impl Recorder {
         self.failed.is_none() && self.failure.as_ref().is_some_and(|failure| failure.is_full)
     }
 
-    /// Linux marks the pages of a failed flush as clean, so the next flush saves only those that were written again.
-    fn revive_dropped(&mut self) {
-        let pages = |range: Range<u64>| range.start / PAGE as u64..range.end.div_ceil(PAGE as u64);
-        for event in self.tape.events.iter().skip(self.dropped.last().map_or(usize::MAX, |at| at + 1)) {
-            let Some((file, later)) = event.written() else { continue };
-            let later = pages(later);
-            // Dropped writes may share pages with each other, so one that is saved takes all along.
-            let shares = |at: &usize| {
-                self.tape.events[*at].written().is_some_and(|(its, range)| {
-                    its == file && pages(range.clone()).start < later.end && later.start < pages(range).end
-                })
-            };
-            if self.dropped.iter().any(shares) {
-                self.dropped.clear();
-            }
+    /// The flush of a range of a file is refused.
+    pub fn flush_fails(&mut self, about: &Metadata, range: Range<u64>) {
+        let (own, pages) = (self.inodes.get(&(about.dev(), about.ino())), whole_pages(range));
+        let writes = self.unflushed.iter().filter_map(|at| self.tape.events[*at].written());
+        for (file, written) in writes.filter(|(file, _)| Some(file) == own && about.is_file()) {
+            let parts = by_page(written).filter(|part| pages.contains(&part.start));
+            self.dropped.extend(parts.map(|part| (file, part.start / PAGE as u64)));
         }
     }
 
@@ -298,34 +289,50 @@ impl Recorder {
         self.push(change, self.relative(from), self.printed);
     }
 
-    /// A thread begins to flush a file or folder, or without `about` the whole disk.
-    pub fn flushes(&mut self, thread: u32, path: &Path, about: Option<&Metadata>, commits_journal: bool) {
+    /// A thread begins to flush a folder or a range of a file, or without `what` the whole disk.
+    pub fn flushes(&mut self, thread: u32, path: &Path, what: Option<(&Metadata, Range<u64>)>) {
+        let (about, range) = what.map_or((None, WHOLE), |(about, range)| (Some(about), range));
         about.iter().for_each(|about| self.keep_mode(about));
         let file = about
             .map(|about| self.inodes.get(&(about.dev(), about.ino())).copied().filter(|_| about.is_file()));
-        self.flushes.insert(
-            thread,
-            Flush { name: self.relative(path), end: self.tape.events.len(), file, commits_journal },
-        );
+        self.flushes
+            .insert(thread, Flush { name: self.relative(path), end: self.tape.events.len(), file, range });
     }
 
-    pub fn flushed(&mut self, thread: u32) {
-        let Some(Flush { name, end, file, commits_journal }) = self.flushes.remove(&thread) else { return };
-        self.revive_dropped();
+    /// How many events the tape has.
+    pub fn events(&self) -> usize {
+        self.tape.events.len()
+    }
+
+    /// The flush of a thread is over, and the journal is committed for the first `committed` events.
+    pub fn flushed(&mut self, thread: u32, committed: usize) {
+        let Some(Flush { name, end, file, range }) = self.flushes.remove(&thread) else {
+            return;
+        };
         let events = &mut self.tape.events;
         let is_own = |event: &Event| file.is_none_or(|file| file.is_some() && event.file() == file);
         // A size is saved only with all that precedes it in the journal.
-        let commits = commits_journal
-            || self.unflushed.iter().any(|at| is_own(&events[*at]) && events[*at].is_journaled());
-        let point = events.len() + 1;
+        let resized = self
+            .unflushed
+            .iter()
+            .rfind(|at| **at < end && is_own(&events[**at]) && events[**at].is_journaled());
+        let committed = committed.max(resized.map_or(0, |at| at + 1));
+        let (point, pages) = (events.len() + 1, whole_pages(range.clone()));
         self.unflushed.retain(|at| {
-            let is_covered = *at < end
-                && !self.dropped.contains(at)
-                && (is_own(&events[*at]) || commits && events[*at].is_journaled());
-            events[*at].durable_from = if is_covered { point } else { NEVER };
+            let event = &mut events[*at];
+            let is_covered = match event.written() {
+                None => *at < committed,
+                Some(_) if *at >= end => false,
+                Some((file, _)) => {
+                    let saves =
+                        |at: u64| pages.contains(&at) && !self.dropped.contains(&(file, at / PAGE as u64));
+                    is_own(event) && event.save_pages(saves, point)
+                }
+            };
+            event.durable_from = if is_covered { point } else { NEVER };
             !is_covered
         });
-        self.push(Change::Flush, name, self.printed);
+        self.push(Change::Flush((range != WHOLE).then_some(range)), name, self.printed);
     }
 
     /// The tape, once the programs have ended. It is compared with the folder, in case they wrote in a way that is unknown here.
@@ -371,7 +378,7 @@ impl Recorder {
     /// Whether the programs have changed anything.
     pub(super) fn has_changes(&mut self) -> io::Result<bool> {
         self.catch_up(true)?;
-        Ok(self.tape.events.iter().any(|event| !matches!(event.change, Change::Flush)))
+        Ok(self.tape.events.iter().any(|event| !event.is_flush()))
     }
 
     /// The sites of the changes so far, without repetitions in a row.

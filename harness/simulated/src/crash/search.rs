@@ -16,7 +16,7 @@ use squall_kernel::Kernel;
 use super::cut::Cut;
 use super::image::Folder;
 use super::recorder::{Failure, Recorder};
-use super::tape::{Change, Tape};
+use super::tape::Tape;
 use queue::{Origin, Queue, State, Task};
 
 /// The verifier's standard input, beside the data folder and beside each copy of it.
@@ -179,7 +179,7 @@ impl Explorer {
         }
         let (events, lines) =
             (&self.tape.events, self.tape.output.iter().filter(|byte| **byte == b'\n').count());
-        let flushes = events.iter().filter(|event| matches!(event.change, Change::Flush)).count();
+        let flushes = events.iter().filter(|event| event.is_flush()).count();
         self.coverage.points = events.len() as u64 + 1;
         (self.coverage.has_stores, self.coverage.points_unreal) =
             (self.tape.has_stores, self.tape.unreal.len() as u64);

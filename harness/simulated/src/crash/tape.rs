@@ -1,10 +1,10 @@
 //! What one command has done to a data folder, in order.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use super::image::{Entry, FileId, Folder};
+use super::image::{Entry, FileId, Folder, by_page};
 
 /// [`Event::durable_from`] of a change that no flush has covered.
 pub(super) const NEVER: usize = usize::MAX;
@@ -28,8 +28,8 @@ pub(super) enum Change {
     Exchange {
         with: PathBuf,
     },
-    /// The end of a flush.
-    Flush,
+    /// The end of a flush, with its range unless it is for all.
+    Flush(Option<Range<u64>>),
 }
 
 #[derive(Clone, Debug)]
@@ -41,6 +41,8 @@ pub(super) struct Event {
     pub printed: u64,
     /// The first point at which it is durable. Point *p* is the moment after *p* events.
     pub durable_from: usize,
+    /// The same for the pages of a write that were saved before the rest, by the offset at which its part of each begins.
+    pub saved_from: BTreeMap<u64, usize>,
 }
 
 impl Event {
@@ -60,9 +62,30 @@ impl Event {
         }
     }
 
+    /// The parts of a write that are durable at a point, although not all of it is.
+    pub fn saved_parts(&self, point: usize) -> impl Iterator<Item = Range<u64>> {
+        let range = self.written().filter(|_| !self.saved_from.is_empty()).unwrap_or_default().1;
+        by_page(range).filter(move |part| self.saved_from.get(&part.start).is_some_and(|from| *from <= point))
+    }
+
+    /// Saves the pages of a write that `saves` picks by an offset in each. Returns whether all of it is durable then.
+    pub fn save_pages(&mut self, saves: impl Fn(u64) -> bool, point: usize) -> bool {
+        let starts = by_page(self.written().unwrap_or_default().1).map(|part| part.start);
+        let (saved, left): (Vec<u64>, Vec<u64>) =
+            starts.filter(|at| !self.saved_from.contains_key(at)).partition(|at| saves(*at));
+        if !left.is_empty() {
+            self.saved_from.extend(saved.into_iter().map(|at| (at, point)));
+        }
+        left.is_empty()
+    }
+
+    pub fn is_flush(&self) -> bool {
+        matches!(self.change, Change::Flush(_))
+    }
+
     /// Whether it changes names or a size. The file system's journal saves such changes in order.
     pub fn is_journaled(&self) -> bool {
-        !matches!(self.change, Change::Write { .. } | Change::Flush)
+        !matches!(self.change, Change::Write { .. } | Change::Flush(_))
     }
 
     /// What it has in common with the same step of the program's next transaction, such as `write *.log`.
@@ -73,7 +96,7 @@ impl Event {
             Change::Create(_) => "create",
             Change::Remove => "unlink",
             Change::Rename { .. } | Change::Exchange { .. } => "rename",
-            Change::Flush => "flush",
+            Change::Flush(_) => "flush",
         };
         format!("{verb} {}", masked(&self.name))
     }
@@ -90,7 +113,14 @@ impl Event {
             Change::Remove => format!("the removal of {name}"),
             Change::Rename { to } => format!("the renaming of {name} to {}", quoted(to)),
             Change::Exchange { with } => format!("the exchange of {name} and {}", quoted(with)),
-            Change::Flush => format!("the flush of {name}"),
+            Change::Flush(None) => format!("the flush of {name}"),
+            Change::Flush(Some(range)) => {
+                format!(
+                    "the flush of only {} at {} of {name}",
+                    in_bytes(range.end - range.start),
+                    range.start
+                )
+            }
         }
     }
 }

@@ -70,8 +70,8 @@ fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
                 recorder.renamed(&paths[1], &paths[0], false);
             }
             Call::Flush { file, commits } => {
-                recorder.flushes(1, &paths[file], Some(&files[file].metadata().unwrap()), commits);
-                recorder.flushed(1);
+                recorder.flushes(1, &paths[file], Some((&files[file].metadata().unwrap(), 0..u64::MAX)));
+                recorder.flushed(1, if commits { recorder.events() } else { 0 });
             }
         }
     }

@@ -30,6 +30,8 @@ pub(crate) enum Ask {
     Lose(PowerLoss),
     SetFaults(Vec<DiskFault>),
     Counters,
+    /// How many files became durable to make room since this was last asked.
+    SavedEarly,
     /// Whether the injection with this id takes place. The question's node does not matter.
     Permit(u32),
     /// The part with this number of the run's sequel. The question's node does not matter.
@@ -53,6 +55,7 @@ pub(crate) enum Answer {
     Part(Vec<u8>),
     Lost(Discarded),
     Counters(DiskCounters),
+    Count(u64),
     Step(Step),
     /// Why not.
     Refused(String),

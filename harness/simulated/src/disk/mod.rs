@@ -5,6 +5,7 @@
 //! or be slow, by the same rules as on the disks of the provider `local`.
 
 mod asked;
+mod at_risk;
 mod crashes;
 mod lost;
 pub(crate) mod mapped;
@@ -104,7 +105,7 @@ impl Disks {
     /// The running program can now write to a file through memory: the one behind the descriptor, or if that is
     /// negative the one at the address.
     pub fn map(&mut self, kernel: &Kernel, descriptor: i32, address: u64) -> io::Result<()> {
-        self.with_disk(kernel, [Path::new(""); 2], |disk, by, now| disk.map(descriptor, address, by, now))
+        self.with_disk(kernel, [Path::new(""); 2], |disk, by, _| disk.map(descriptor, address, by))
     }
 
     /// The running program begins to flush its whole disk.
@@ -165,6 +166,7 @@ impl Disks {
             Ask::SetFaults(faults) => {
                 disk.rules.set(faults).map_or_else(|e| Answer::Refused(e.to_string()), |()| Answer::Done)
             }
+            Ask::SavedEarly => Answer::Count(std::mem::take(&mut disk.saved_early)),
             Ask::Counters => Answer::Counters(disk.rules.counts.all(disk.unsynced_bytes())),
         }
     }

@@ -4,7 +4,9 @@
 //! backwards, so each path means at its turn what it meant when the change was made.
 
 use std::collections::VecDeque;
+use std::fs::Metadata;
 use std::io;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -14,6 +16,7 @@ use squall_cluster::{Discarded, Random, exchange};
 #[derive(Clone, Debug)]
 pub(super) enum Change {
     Appeared(PathBuf),
+    Linked { from: PathBuf, to: PathBuf },
     Removed { path: PathBuf, aside: PathBuf },
     Renamed { from: PathBuf, to: PathBuf, replaced: Option<PathBuf> },
     Exchanged { one: PathBuf, other: PathBuf },
@@ -23,7 +26,7 @@ impl Change {
     fn undo(&self) -> io::Result<()> {
         match self {
             // The call that was to make it may have failed.
-            Change::Appeared(path) => remove_any(path),
+            Change::Appeared(path) | Change::Linked { to: path, .. } => remove_any(path),
             Change::Removed { path, aside } => std::fs::rename(aside, path),
             Change::Renamed { from, to, replaced } => {
                 std::fs::rename(to, from)?;
@@ -37,17 +40,34 @@ impl Change {
         match self {
             Change::Removed { aside, .. } => Some(aside),
             Change::Renamed { replaced, .. } => replaced.as_ref(),
-            Change::Appeared(_) | Change::Exchanged { .. } => None,
+            Change::Appeared(_) | Change::Linked { .. } | Change::Exchanged { .. } => None,
         }
     }
 
-    /// Whether it gave something this name.
-    fn names(&self, path: &Path) -> bool {
+    /// The names that it has given or taken.
+    fn entries(&self) -> [Option<&PathBuf>; 2] {
         match self {
-            Change::Appeared(new) | Change::Renamed { to: new, .. } => new == path,
-            Change::Exchanged { one, other } => one == path || other == path,
-            Change::Removed { .. } => false,
+            Change::Appeared(path) | Change::Linked { to: path, .. } | Change::Removed { path, .. } => {
+                [Some(path), None]
+            }
+            Change::Renamed { from: one, to: other, .. } | Change::Exchanged { one, other } => {
+                [Some(one), Some(other)]
+            }
         }
+    }
+
+    /// Where each thing that it has moved or linked is after it, and where that was before.
+    fn moves(&self) -> impl Iterator<Item = (&PathBuf, &PathBuf)> {
+        let moves = match self {
+            Change::Appeared(_) => [None, None],
+            Change::Linked { from, to } => [Some((to, from)), Some((from, from))],
+            Change::Removed { path, aside } => [Some((aside, path)), None],
+            Change::Renamed { from, to, replaced } => {
+                [Some((to, from)), replaced.as_ref().map(|aside| (aside, to))]
+            }
+            Change::Exchanged { one, other } => [Some((one, other)), Some((other, one))],
+        };
+        moves.into_iter().flatten()
     }
 }
 
@@ -80,9 +100,38 @@ impl Names {
         Ok(aside)
     }
 
-    /// Whether a name is new, and its file's next flush makes it durable.
-    pub fn is_new(&self, path: &Path) -> bool {
-        self.changes.iter().any(|(_, change)| change.names(path))
+    /// Whether the file or folder at `path` has changed after the first `since` changes. With `data_only`,
+    /// only its creation counts. Paths are followed back, because a snapshot does not keep the numbers of inodes.
+    pub fn concern(&self, path: &Path, about: &Metadata, since: u64, data_only: bool) -> bool {
+        let is_other_name = |name: &Path| {
+            let is_same = |its: Metadata| (its.dev(), its.ino()) == (about.dev(), about.ino());
+            about.is_file()
+                && (about.nlink() > 1 || self.is_aside(path))
+                && name.symlink_metadata().is_ok_and(is_same)
+        };
+        let mut then = path.to_owned();
+        self.changes.iter().skip(since.saturating_sub(self.durable) as usize).rev().any(|(_, change)| {
+            let is_it = |name: &PathBuf| *name == then || is_other_name(name);
+            let concerns = matches!(change, Change::Appeared(new) if is_it(new))
+                || change.entries().into_iter().flatten().any(|name| name.parent() == Some(&then))
+                || !data_only && change.moves().any(|(after, _)| is_it(after));
+            let moved = change.moves().find_map(|(after, before)| {
+                Some(before.iter().chain(then.strip_prefix(after).ok()?).collect::<PathBuf>())
+            });
+            moved.into_iter().for_each(|before| then = before);
+            concerns
+        })
+    }
+
+    /// Whether this is where a removed file is or was kept.
+    pub fn is_aside(&self, path: &Path) -> bool {
+        path.starts_with(&self.aside)
+    }
+
+    /// The name that a file had which is kept aside at this path.
+    pub fn former(&self, aside: &Path) -> Option<&PathBuf> {
+        let mut moves = self.changes.iter().rev().flat_map(|(_, change)| change.moves());
+        moves.find(|(after, _)| *after == aside).map(|(_, before)| before)
     }
 
     /// How many changes there were so far.
@@ -159,7 +208,9 @@ mod tests {
         ] {
             let dir = tempfile::tempdir().unwrap();
             let mut names = changed(dir.path());
-            assert!(names.is_new(&dir.path().join("new")) && !names.is_new(&dir.path().join("old")));
+            let new = dir.path().join("new");
+            let concern = |data_only| names.concern(&new, &new.metadata().unwrap(), 0, data_only);
+            assert!(concern(false) && !concern(true), "it is an old file with a new name");
             names.commit(durable).unwrap();
             let lost = names.lose(None).unwrap();
             assert_eq!((contents(dir.path()).as_slice(), lost.names), (&left.map_strings()[..], 3 - durable));

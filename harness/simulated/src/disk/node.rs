@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::{File, Metadata};
 use std::io;
-use std::ops::Range;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use squall_cluster::internal::{Commits, Flushed, Journals, UNFLUSHED_FILES_MAX};
 use squall_cluster::{
     Discarded, DiskCall, DiskDecision, DiskRules, PowerLoss, Random, Undo, UndoMark, exchange,
 };
-use squall_kernel::disk::{DONE, SHORTENS, Touch, Touched};
+use squall_kernel::disk::{DATA_ONLY, DONE, ONLY_WRITTEN, SHORTENS, Touch, Touched};
 use squall_kernel::{NEVER, errno};
 
+use super::at_risk::AtRisk;
 use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
@@ -27,59 +28,32 @@ use crate::crash::Recorder;
 const WRITE_BACK_AFTER: Duration = Duration::from_secs(30);
 /// How often mapped files are searched for stores, to learn their age.
 const SEARCH_EVERY: Duration = Duration::from_secs(5);
-/// With more files than this at risk the one that was written first becomes durable, because each needs a descriptor.
-const FILES: usize = 4096;
+/// What a file is called whose name at the time of opening is gone for good.
+const REMOVED: &str = "(removed)";
 
-/// A file of which something may be lost.
-#[derive(Debug)]
-struct AtRisk {
-    /// Device and inode, which nobody else gets while it is open here.
-    id: (u64, u64),
-    file: Arc<File>,
-    undo: Undo,
-    /// Present once a program can write to the file through memory.
-    shadow: Option<Shadow>,
-}
-
-impl AtRisk {
-    /// Adds the stores to a range of a mapped file to the undo log.
-    fn record_stores(&mut self, range: Range<u64>, now: Instant) -> io::Result<()> {
-        self.shadow.as_mut().map_or(Ok(()), |shadow| shadow.record(&self.file, range, &mut self.undo, now))
-    }
-
-    /// A system call is about to change a range.
-    fn before_change(&mut self, range: Range<u64>, now: Instant) -> io::Result<()> {
-        self.record_stores(range.clone(), now)?;
-        self.shadow.iter_mut().for_each(|shadow| shadow.expect(range.clone()));
-        Ok(())
-    }
-
-    fn write(&mut self, offset: u64, len: u64, now: Instant) -> io::Result<()> {
-        // Linux refuses a write that ends beyond the largest offset.
-        let Some(end) = offset.checked_add(len).filter(|end| i64::try_from(*end).is_ok()) else {
-            return Ok(());
-        };
-        self.before_change(offset..end, now)?;
-        self.undo.record_write(&self.file, offset, len, now).map(drop)
-    }
-
-    fn resize(&mut self, size: u64, now: Instant) -> io::Result<()> {
-        self.before_change(size..u64::MAX, now)?;
-        self.undo.record_resize(&self.file, size, now).map(drop)
-    }
+/// A file or folder of the data folder that a call is about.
+struct Found {
+    /// Where it can be opened.
+    link: PathBuf,
+    /// Where it is on the machine. That is outside the data folder once it was removed.
+    real: PathBuf,
+    /// Its path for faults and for people.
+    path: PathBuf,
+    metadata: Metadata,
 }
 
 /// What becomes durable when a flush is over.
 #[derive(Clone, Debug, Default)]
 struct Flush {
     files: Vec<((u64, u64), UndoMark)>,
-    names: Option<u64>,
+    commits: Commits,
 }
 
 #[derive(Debug)]
 pub(super) struct NodeDisk {
     pub root: PathBuf,
     names: Names,
+    journals: Journals,
     /// In the order in which they were first written: that of their numbers differs from run to run.
     files: Vec<AtRisk>,
     /// By thread.
@@ -91,6 +65,8 @@ pub(super) struct NodeDisk {
     pub recorder: Option<Recorder>,
     /// How many bytes the call at hand may write, if not all. Whoever has told of the call takes it.
     pub shortened: Option<u64>,
+    /// How many files became durable to make room. Whoever warns of that takes it.
+    pub saved_early: u64,
 }
 
 impl NodeDisk {
@@ -99,7 +75,18 @@ impl NodeDisk {
         let root = folder.canonicalize()?;
         let names = Names::new(root.with_file_name(super::ASIDE))?;
         let (files, flushes, rules) = (Vec::new(), BTreeMap::new(), DiskRules::new(seed));
-        Ok(NodeDisk { root, names, files, flushes, searched: now, rules, recorder: None, shortened: None })
+        Ok(NodeDisk {
+            root,
+            names,
+            journals: Journals::default(),
+            files,
+            flushes,
+            searched: now,
+            rules,
+            recorder: None,
+            shortened: None,
+            saved_early: 0,
+        })
     }
 
     pub fn files(&self) -> impl Iterator<Item = &File> {
@@ -124,12 +111,14 @@ impl NodeDisk {
         Ok(NodeDisk {
             root,
             names,
+            journals: self.journals,
             files,
             flushes,
             searched: self.searched,
             rules,
             recorder: None,
             shortened: None,
+            saved_early: self.saved_early,
         })
     }
 
@@ -141,7 +130,7 @@ impl NodeDisk {
             Touch::Write => self.write(touched, by, now),
             Touch::Resize | Touch::Allocate => self.resize(touched, by, now),
             Touch::Empty => self.empty(by.paths[0], now),
-            Touch::Appear => self.appear(by.paths[0].to_owned(), now),
+            Touch::Appear => self.appear(by.paths[0].to_owned(), by.paths[1], now),
             Touch::Remove => self.remove(by.paths[0], touched.flags == 1, now),
             Touch::Rename => self.rename(by.paths[0].to_owned(), by.paths[1].to_owned(), touched.flags, now),
             Touch::Flush | Touch::FlushMapped => self.flush(touched, by, now),
@@ -170,29 +159,34 @@ impl NodeDisk {
         }
     }
 
-    /// The file behind a descriptor, with its path, if it is one of the data folder.
-    fn described(&self, descriptor: u64, by: &Caller) -> io::Result<Option<(PathBuf, PathBuf, Metadata)>> {
+    /// The file behind a descriptor, if it is one of the data folder.
+    fn described(&self, descriptor: u64, by: &Caller) -> io::Result<Option<Found>> {
         let link = by.descriptor(descriptor);
-        let path = link.read_link()?;
-        // So Linux calls what has no name any more.
-        let path = match path.as_os_str().as_bytes().strip_suffix(b" (deleted)") {
-            Some(name) => PathBuf::from(OsStr::from_bytes(name)),
-            None => path,
-        };
-        if self.name(&path).is_none() {
+        let real = undeleted(link.read_link()?);
+        if self.name(&real).is_none() && !self.names.is_aside(&real) {
             return Ok(None);
         }
         let metadata = link.metadata()?;
-        Ok(Some((link, path, metadata)))
+        Ok(self.found(link, real, metadata))
+    }
+
+    /// A removed file matters while it can come back, or has another name.
+    fn found(&self, link: PathBuf, real: PathBuf, metadata: Metadata) -> Option<Found> {
+        let path = match self.names.is_aside(&real) {
+            false => real.clone(),
+            true if metadata.nlink() == 0 => return None,
+            true => self.names.former(&real).cloned().unwrap_or_else(|| self.root.join(REMOVED)),
+        };
+        self.name(&path).is_some().then_some(Found { link, real, path, metadata })
     }
 
     /// The file at a path that can be opened, and what would undo its changes.
-    fn at_risk(&mut self, at: &Path, metadata: &Metadata, now: Instant) -> io::Result<&mut AtRisk> {
+    fn at_risk(&mut self, at: &Path, metadata: &Metadata) -> io::Result<&mut AtRisk> {
         let id = (metadata.dev(), metadata.ino());
         let place = match self.files.iter().position(|file| file.id == id) {
             Some(place) => place,
             None => {
-                self.make_room(now);
+                self.make_room();
                 let file = Arc::new(File::options().read(true).write(true).open(at)?);
                 self.files.push(AtRisk { id, file, undo: Undo::default(), shadow: None });
                 self.files.len() - 1
@@ -201,20 +195,22 @@ impl NodeDisk {
         Ok(&mut self.files[place])
     }
 
-    fn make_room(&mut self, now: Instant) {
-        if self.files.len() < FILES {
+    fn make_room(&mut self) {
+        if self.files.len() < UNFLUSHED_FILES_MAX {
             return;
         }
         self.files.retain(|file| !file.undo.is_empty() || file.shadow.is_some());
         let unmapped = self.files.iter().position(|file| file.shadow.is_none());
-        if self.files.len() >= FILES {
-            let mut oldest = self.files.remove(unmapped.unwrap_or(0));
-            oldest.undo.make_durable(oldest.undo.mark(), now);
+        if self.files.len() >= UNFLUSHED_FILES_MAX {
+            self.files.remove(unmapped.unwrap_or(0));
+            self.saved_early += 1;
         }
     }
 
     fn write(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
-        let Some((link, path, metadata)) = self.described(touched.at[0], by)? else { return Ok(0) };
+        let Some(Found { link, path, metadata, .. }) = self.described(touched.at[0], by)? else {
+            return Ok(0);
+        };
         let offset = if touched.offset == NEVER { metadata.len() } else { touched.offset };
         let grows = offset.saturating_add(touched.len) > metadata.len();
         let fitting = (touched.len / 2).max(metadata.len().saturating_sub(offset));
@@ -229,7 +225,7 @@ impl NodeDisk {
         if decision.refuse.is_none() && metadata.is_file() {
             self.rules.counts.writes.add(1);
             self.rules.counts.written_bytes.add(touched.len);
-            let at_risk = self.at_risk(&link, &metadata, now)?;
+            let at_risk = self.at_risk(&link, &metadata)?;
             let file = at_risk.file.clone();
             at_risk.write(offset, touched.len, now)?;
             self.record(|recorder| {
@@ -246,12 +242,11 @@ impl NodeDisk {
         let by_path = touched.how == Touch::Resize && touched.flags == 1;
         let found = if by_path {
             let path = by.paths[0].to_owned();
-            let metadata = path.metadata().ok().filter(|_| self.name(&path).is_some());
-            metadata.map(|metadata| (path.clone(), path, metadata))
+            path.metadata().ok().and_then(|metadata| self.found(path.clone(), path, metadata))
         } else {
             self.described(touched.at[0], by)?
         };
-        let Some((link, path, metadata)) = found.filter(|(.., metadata)| metadata.is_file()) else {
+        let Some(Found { link, path, metadata, .. }) = found.filter(|found| found.metadata.is_file()) else {
             return Ok(0);
         };
         if touched.how == Touch::Allocate && touched.flags & !(KEEP_SIZE | CLEARS) != 0 {
@@ -266,12 +261,13 @@ impl NodeDisk {
         };
         let decision = self.decide(DiskCall::Truncate, &path, 0, wanted > size, now);
         if decision.refuse.is_none() {
-            let at_risk = self.at_risk(&link, &metadata, now)?;
+            let era = self.journals.era();
+            let at_risk = self.at_risk(&link, &metadata)?;
             let (file, clears) =
                 (at_risk.file.clone(), touched.how == Touch::Allocate && touched.flags & CLEARS != 0);
             match clears {
                 true => at_risk.write(touched.offset, touched.len, now)?,
-                false => at_risk.resize(wanted, now)?,
+                false => at_risk.resize(wanted, era, now)?,
             }
             self.record(|recorder| {
                 recorder.changes(&file, &path, if clears { touched.offset..end } else { 0..0 })
@@ -288,20 +284,25 @@ impl NodeDisk {
         }
         let decision = self.decide(DiskCall::Truncate, path, 0, false, now);
         if decision.refuse.is_none() {
-            let at_risk = self.at_risk(path, &metadata, now)?;
+            let era = self.journals.era();
+            let at_risk = self.at_risk(path, &metadata)?;
             let file = at_risk.file.clone();
-            at_risk.resize(0, now)?;
+            at_risk.resize(0, era, now)?;
             self.record(|recorder| recorder.changes(&file, path, 0..0))?;
         }
         Ok(answer(&decision))
     }
 
-    /// Something gets a name that is free.
-    fn appear(&mut self, path: PathBuf, now: Instant) -> io::Result<i64> {
+    /// Something gets a name that is free: the file at `linked`, unless that is empty.
+    fn appear(&mut self, path: PathBuf, linked: &Path, now: Instant) -> io::Result<i64> {
         let decision = self.decide(DiskCall::Create, &path, 0, true, now);
         if decision.refuse.is_none() && self.name(&path).is_some() {
             self.recorder.iter_mut().for_each(|recorder| recorder.creates(&path));
-            self.names.push(Change::Appeared(path), now);
+            let change = match linked.as_os_str().is_empty() {
+                true => Change::Appeared(path),
+                false => Change::Linked { from: linked.to_owned(), to: path },
+            };
+            self.names.push(change, now);
         }
         Ok(answer(&decision))
     }
@@ -364,15 +365,19 @@ impl NodeDisk {
     fn flush(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
         self.flushes.remove(&by.thread);
         let found = match touched.how {
-            Touch::FlushMapped => self
-                .mapped(touched.at[1], by)?
-                .map(|(path, metadata, offset)| (path, metadata, offset..offset.saturating_add(touched.len))),
-            _ => self.described(touched.at[0], by)?.map(|(_, path, metadata)| (path, metadata, WHOLE)),
+            Touch::FlushMapped => self.mapped(touched.at[1], by)?,
+            _ => self.described(touched.at[0], by)?.map(|found| (found, touched.at[1])),
         };
-        let Some((path, metadata, range)) = found else { return Ok(0) };
+        let Some((Found { real, path, metadata, .. }, offset)) = found else { return Ok(0) };
+        let range = match offset {
+            _ if touched.how == Touch::Flush && touched.flags & ONLY_WRITTEN == 0 => WHOLE,
+            NEVER => metadata.len().saturating_sub(touched.len)..metadata.len(),
+            _ => offset..offset.saturating_add(touched.len),
+        };
         let call = if metadata.is_dir() { DiskCall::FsyncFolder } else { DiskCall::Fsync };
         let decision = self.decide(call, &path, 0, false, now);
         if decision.refuse.is_some() {
+            self.recorder.iter_mut().for_each(|recorder| recorder.flush_fails(&metadata, range.clone()));
             return Ok(answer(&decision));
         }
         self.rules.counts.fsyncs.add(1);
@@ -381,24 +386,34 @@ impl NodeDisk {
         }
         let id = (metadata.dev(), metadata.ino());
         let file = self.files.iter_mut().find(|file| file.id == id);
-        let mark = file.map(|file| file.record_stores(range, now).map(|()| file.undo.mark())).transpose()?;
-        let changed = mark.is_some_and(|m| m.metadata_changed || (m.touched && touched.flags == 0));
-        let commits = metadata.is_dir() || changed || self.names.is_new(&path);
-        self.recorder
-            .iter_mut()
-            .for_each(|recorder| recorder.flushes(by.thread, &path, Some(&metadata), commits));
-        let names = commits.then(|| self.names.count());
-        self.flushes
-            .insert(by.thread, Flush { files: mark.map(|mark| (id, mark)).into_iter().collect(), names });
+        let mark = file
+            .map(|file| file.record_stores(range.clone(), now).map(|()| file.undo.mark_range(range.clone())))
+            .transpose()?;
+        let flushed = match touched.flags & DATA_ONLY {
+            _ if metadata.is_dir() => Flushed::Folder,
+            0 => Flushed::File,
+            _ => Flushed::Data,
+        };
+        let commits = self.journals.begin(flushed, self.position(), |since, data_only| {
+            mark.is_some_and(|mark| mark.has_changed_since(since.era))
+                || self.names.concern(&real, &metadata, since.names, data_only)
+        });
+        if let Some(recorder) = &mut self.recorder {
+            recorder.flushes(by.thread, &path, Some((&metadata, range)));
+        }
+        self.flushes.insert(by.thread, Flush { files: Vec::from_iter(mark.map(|mark| (id, mark))), commits });
         Ok(answer(&decision))
+    }
+
+    /// How many changes of names, and how many events on the tape, there have been.
+    fn position(&self) -> (u64, usize) {
+        (self.names.count(), self.recorder.as_ref().map_or(0, Recorder::events))
     }
 
     /// A flush of the whole disk begins. Returns the nanoseconds by which it is delayed.
     pub fn sync(&mut self, by: &Caller, now: Instant) -> io::Result<u64> {
         let root = self.root.clone();
-        self.record(|recorder| {
-            recorder.catch_up(true).map(|()| recorder.flushes(by.thread, &root, None, true))
-        })?;
+        self.record(|recorder| recorder.catch_up(true).map(|()| recorder.flushes(by.thread, &root, None)))?;
         // Programs cannot see a failure of `sync`, so none is tried.
         let decision = if self.recorder.is_some() {
             DiskDecision::default()
@@ -410,25 +425,29 @@ impl NodeDisk {
         if decision.refuse.is_none() && !decision.lost {
             self.record_stores(now)?;
             let files = self.files.iter().map(|file| (file.id, file.undo.mark())).collect();
-            self.flushes.insert(by.thread, Flush { files, names: Some(self.names.count()) });
+            let commits = self.journals.begin(Flushed::Folder, self.position(), |_, _| true);
+            self.flushes.insert(by.thread, Flush { files, commits });
         }
         Ok(answer(&decision).max(0) as u64)
     }
 
     /// The file of the data folder that is mapped at an address, with the address's offset in it.
-    fn mapped(&self, address: u64, by: &Caller) -> io::Result<Option<(PathBuf, Metadata, u64)>> {
-        let found = by.mapped(address)?.filter(|(path, _)| self.name(path).is_some());
-        Ok(found.and_then(|(path, offset)| path.metadata().ok().map(|metadata| (path, metadata, offset))))
+    fn mapped(&self, address: u64, by: &Caller) -> io::Result<Option<(Found, u64)>> {
+        let Some((real, inode, offset)) = by.mapped(address)? else { return Ok(None) };
+        let known = || self.files.iter().find(|file| file.id.1 == inode)?.file.metadata().ok();
+        let metadata = real.metadata().ok().or_else(known);
+        let found = metadata.and_then(|metadata| self.found(real.clone(), undeleted(real), metadata));
+        Ok(found.map(|found| (found, offset)))
     }
 
     /// See [`super::Disks::map`].
-    pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller, now: Instant) -> io::Result<()> {
+    pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller) -> io::Result<()> {
         let found = match u64::try_from(descriptor) {
             Ok(descriptor) => self.described(descriptor, by)?,
-            Err(_) => self.mapped(address, by)?.map(|(path, metadata, _)| (path.clone(), path, metadata)),
+            Err(_) => self.mapped(address, by)?.map(|(found, _)| found),
         };
-        let Some((at, path, metadata)) = found else { return Ok(()) };
-        let file = self.at_risk(&at, &metadata, now)?;
+        let Some(Found { link, path, metadata, .. }) = found else { return Ok(()) };
+        let file = self.at_risk(&link, &metadata)?;
         if file.shadow.is_none() {
             file.shadow = Some(Shadow::of(&file.file)?);
         }
@@ -445,17 +464,20 @@ impl NodeDisk {
 
     fn flushed(&mut self, by: &Caller, now: Instant) -> io::Result<()> {
         let Some(flush) = self.flushes.remove(&by.thread) else { return Ok(()) };
-        self.recorder.iter_mut().for_each(|recorder| recorder.flushed(by.thread));
+        let durable = self.journals.end(flush.commits);
+        self.recorder
+            .iter_mut()
+            .for_each(|recorder| recorder.flushed(by.thread, durable.unwrap_or_default().events));
         for (id, mark) in flush.files {
             if let Some(file) = self.files.iter_mut().find(|file| file.id == id) {
                 file.undo.make_durable(mark, now);
             }
         }
-        let Some(count) = flush.names else { return Ok(()) };
+        let Some(durable) = durable else { return Ok(()) };
         for file in &mut self.files {
-            file.undo.commit_sizes();
+            file.undo.commit_sizes(durable.era);
         }
-        self.names.commit(count)
+        self.names.commit(durable.names)
     }
 
     /// What is older than `age` becomes durable, and later writes to the same files stay at risk.
@@ -468,6 +490,7 @@ impl NodeDisk {
     /// The node's programs are gone, and the folder is about to be replaced.
     pub fn forget(&mut self) -> io::Result<()> {
         self.files.clear();
+        self.journals = Journals::default();
         self.settle()
     }
 
@@ -491,12 +514,13 @@ impl NodeDisk {
 
     /// All that is there is durable.
     pub fn settle(&mut self) -> io::Result<()> {
-        self.files.retain(|file| file.shadow.is_some());
         for file in &mut self.files {
+            file.undo.make_durable(file.undo.mark(), self.searched);
             // Programs may still have it mapped. The caller may change it next, which is durable too.
-            file.undo = Undo::default();
             file.shadow.iter_mut().for_each(|shadow| shadow.expect(WHOLE));
         }
+        self.files.retain(|file| file.shadow.is_some() || file.has_holes());
+        self.saved_early = 0;
         self.flushes.clear();
         self.names.commit(u64::MAX)
     }
@@ -506,6 +530,7 @@ impl NodeDisk {
         self.write_back(now)?;
         self.record_stores(now)?;
         self.flushes.clear();
+        self.journals = Journals::default();
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
         let (mut sum, mut before) = (Discarded::default(), Before::of(&self.root));
         for mut file in std::mem::take(&mut self.files) {
@@ -517,6 +542,7 @@ impl NodeDisk {
             sum.torn_writes += lost.torn_writes;
             sum.files += lost.files;
             sum.survived += lost.survived;
+            self.files.extend(file.has_holes().then_some(AtRisk { shadow: None, ..file }));
         }
         let names = self.names.lose(loss.torn.map(|_| &mut random))?;
         let lost = Discarded { names: names.names, survived: sum.survived + names.survived, ..sum };
@@ -533,7 +559,7 @@ impl NodeDisk {
     }
 }
 
-/// The usual soft limit of 1,024 is less than [`FILES`]. Simulated programs get limits of their own.
+/// The usual soft limit of 1,024 is less than [`UNFLUSHED_FILES_MAX`]. Simulated programs get limits of their own.
 fn raise_limit_on_open_files() -> io::Result<()> {
     let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: each call gets a valid `rlimit`.
@@ -542,6 +568,14 @@ fn raise_limit_on_open_files() -> io::Result<()> {
             && libc::setrlimit(libc::RLIMIT_NOFILE, &libc::rlimit { rlim_cur: limit.rlim_max, ..limit }) == 0
     };
     if raised { Ok(()) } else { Err(io::Error::last_os_error()) }
+}
+
+/// A path that Linux has shown, without its mark of a file that has no name any more.
+fn undeleted(path: PathBuf) -> PathBuf {
+    match path.as_os_str().as_bytes().strip_suffix(b" (deleted)") {
+        Some(name) => PathBuf::from(OsStr::from_bytes(name)),
+        None => path,
+    }
 }
 
 /// An error number, or how late the answer is to come.

@@ -22,8 +22,8 @@ impl Caller<'_> {
         format!("/proc/{}/fd/{}", self.process, descriptor as u32).into()
     }
 
-    /// The file that is mapped shared at an address, and the address's offset in it.
-    pub fn mapped(&self, address: u64) -> io::Result<Option<(PathBuf, u64)>> {
+    /// The path and the inode of the file that is mapped shared at an address, and the address's offset in it.
+    pub fn mapped(&self, address: u64) -> io::Result<Option<(PathBuf, u64, u64)>> {
         let maps = std::fs::read(format!("/proc/{}/maps", self.process))?;
         // Each line has the range, access, offset, device, inode and path.
         let found = maps.split(|byte| *byte == b'\n').find_map(|line| {
@@ -35,8 +35,9 @@ impl Caller<'_> {
             }
             let mut fields = line.split(|byte| *byte == b' ').skip(1);
             let (is_shared, offset) = (fields.next()?.ends_with(b"s"), number(fields.next()?)?);
+            let inode = std::str::from_utf8(fields.nth(1)?).ok()?.parse().ok()?;
             let path = &line[line.iter().position(|byte| *byte == b'/')?..];
-            is_shared.then(|| (OsStr::from_bytes(path).into(), offset + address - from))
+            is_shared.then(|| (OsStr::from_bytes(path).into(), inode, offset + address - from))
         });
         Ok(found)
     }

@@ -105,7 +105,7 @@ fn a_file_can_be_flushed_where_it_is_mapped() {
     let (size, access) = (std::num::NonZeroUsize::new(6).unwrap(), ProtFlags::PROT_READ);
     // SAFETY: the kernel chooses a free address, and the mapping is never accessed.
     let at = unsafe { mmap(None, size, access, MapFlags::MAP_SHARED, &log, 0) }.unwrap();
-    let mapped = Touched { how: Touch::FlushMapped, at: [HERE, at.addr().get() as u64], ..NOTHING };
+    let mapped = Touched { how: Touch::FlushMapped, at: [HERE, at.addr().get() as u64], len: 6, ..NOTHING };
     assert_eq!(program.tell(mapped, ["", ""]), 0);
     program.tell(Touched { how: Touch::Flushed, ..NOTHING }, ["", ""]);
     // SAFETY: it was mapped above, and nothing refers to it.

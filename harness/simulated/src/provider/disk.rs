@@ -62,6 +62,13 @@ impl Disk for SimulatedDisk {
         self.done(Ask::WriteBack(age))
     }
 
+    fn take_files_saved_early(&self) -> u64 {
+        match self.ask(Ask::SavedEarly) {
+            Ok(Answer::Count(files)) => files,
+            _ => 0,
+        }
+    }
+
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
         if faults.iter().any(|fault| matches!(fault, DiskFault::StaleReads { .. })) {
             return Err(Error::Unavailable("simulated disks have no stale reads".into()));

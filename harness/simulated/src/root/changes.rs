@@ -38,8 +38,13 @@ impl View<'_> {
     }
 
     pub fn appear(&mut self, which: usize, walk: &mut Walk, is_folder: bool) -> io::Result<()> {
+        self.appear_as(which, walk, is_folder, Path::new(""))
+    }
+
+    /// `linked` is empty, or the real path of the file that gets one more name.
+    fn appear_as(&mut self, which: usize, walk: &mut Walk, is_folder: bool, linked: &Path) -> io::Result<()> {
         let real = self.place(walk)?;
-        self.tell_disk(Touch::Appear, [0; 2], [&real, Path::new("")])?;
+        self.tell_disk(Touch::Appear, [0; 2], [&real, linked])?;
         self.modify_folder(walk);
         self.notify_as(walk, libc::IN_CREATE, is_folder);
         self.reply(which, &real)
@@ -55,7 +60,7 @@ impl View<'_> {
             return refuse(libc::EPERM);
         }
         let real = self.writable(&mut from)?;
-        self.appear(1, &mut to, false)?;
+        self.appear_as(1, &mut to, false, &real)?;
         self.change_status(&from.entry);
         self.reply(0, &real)
     }

@@ -83,7 +83,9 @@ def real(work: Path, system: str) -> Iterator[Callable[[Sequence], State]]:
             sys.exit(f"{system}: {failed}")
         succeed(LIBC.umount(bytes(place)), place)
         mount()
-        return states([output(work / "calls", "show", str(sequence.seed), cwd=folder)])[0]
+        return states([output(work / "calls", "show", str(sequence.seed), cwd=folder)])[
+            0
+        ]
 
     # A device that is detached while it is open goes away with its last user, however this ends.
     with open(device, "rb"):
@@ -96,7 +98,9 @@ def real(work: Path, system: str) -> Iterator[Callable[[Sequence], State]]:
             LIBC.umount(bytes(place))
 
 
-def run(squall: Path, work: Path, batch: list[Sequence], files: dict[str, object]) -> Lines:
+def run(
+    squall: Path, work: Path, batch: list[Sequence], files: dict[str, object]
+) -> Lines:
     """Runs the first of these files, and collects what the nodes have printed."""
     folder = work / "run"
     shutil.rmtree(folder, ignore_errors=True)
@@ -107,7 +111,9 @@ def run(squall: Path, work: Path, batch: list[Sequence], files: dict[str, object
         (folder / "system" / name).write_text(json.dumps(content))
     command = [str(squall), "run", f"system/{next(iter(files))}"]
     command += ["--seed", str(batch[0].seed)]
-    done = subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        command, cwd=folder, capture_output=True, text=True, check=False
+    )
     # The programs judge nothing, so a run may be unknown.
     if done.returncode not in (0, 2):
         sys.exit(f"{command} failed: {done.stdout}{done.stderr}")
@@ -138,7 +144,9 @@ def cut_power(
     return run(squall, work, batch, {"campaign.yaml": campaign, "target.yaml": target})
 
 
-def crash_states(crashes: list[str], squall: Path, work: Path, batch: list[Sequence]) -> Lines:
+def crash_states(
+    crashes: list[str], squall: Path, work: Path, batch: list[Sequence]
+) -> Lines:
     test = {
         "write": ["{dir}/calls", "write", "{dir}/sequences"],
         "verify": ["{dir}/calls", "verify", "/srv/states.log"],
@@ -197,7 +205,9 @@ def text(seed: int, state: State) -> str:
     return " ".join(["left", str(seed), *words])
 
 
-def measure(way: str, squall: Path, work: Path, saved: Saved, every: list[Sequence]) -> None:
+def measure(
+    way: str, squall: Path, work: Path, saved: Saved, every: list[Sequence]
+) -> None:
     lose, size, _ = WAYS[way]
     # In real time the power may fail before a node has ended its sequence, which then waits for the next run.
     while batch := [it for it in every if it.seed not in saved.results][:size]:
@@ -256,7 +266,11 @@ def compare(given: argparse.Namespace, work: Path, stack: ExitStack) -> bool:
             wrong += bool(new)
             for kind in (kind for kind in new if counts[kind] <= given.examples):
                 print(f"  {kinds[kind]} in {it}")
-        print(f"{way}: Linux contradicts {wrong} of {given.count}", dict(counts), flush=True)
+        print(
+            f"{way}: Linux contradicts {wrong} of {given.count}",
+            dict(counts),
+            flush=True,
+        )
         passed &= wrong == 0
     return passed
 

@@ -132,7 +132,10 @@ def draw_call(rng: random.Random, state: State, step: int, grain: int) -> Call |
         replaces = verb == "rename" and state.names[other] != file
         return Call(verb, path, other if replaces else new, file)
     size, places = len(state.files[file]), range(0, UNITS, grain)
-    at, length = rng.choice([size, *rng.sample(places, 3)]), rng.randrange(grain, 5, grain)
+    at, length = (
+        rng.choice([size, *rng.sample(places, 3)]),
+        rng.randrange(grain, 5, grain),
+    )
     if verb in WRITES:
         fits = at + length <= (size if verb in ("store", "msync") else UNITS)
         return Call(verb, path, "-", file, at, length, step) if fits else None
@@ -178,7 +181,9 @@ class Sequence:
     def grown_within_pages(self) -> Iterator[tuple[int, int]]:
         """The file and the old length whenever a file grows whose last page was partly used."""
         for step, call in enumerate(self.calls):
-            old, new = (len(it.files.get(call.file, [])) for it in self.states[step : step + 2])
+            old, new = (
+                len(it.files.get(call.file, [])) for it in self.states[step : step + 2]
+            )
             if old % 2 and new > old:
                 yield call.file, old
 
@@ -215,7 +220,9 @@ class Sequence:
             # A file that has no name there has lost everything.
             linux = [ages.get(key) or [0, len(self.calls)] for ages in theirs]
             if any(max(it, default=-1) < min(map(min, linux)) for it in mine):
-                yield Contradiction(True, subject, file, at, f"only squall loses {words}")
+                yield Contradiction(
+                    True, subject, file, at, f"only squall loses {words}"
+                )
             elif has_worst and min(map(min, mine)) > min(map(max, linux)):
                 yield Contradiction(False, subject, file, at, f"squall keeps {words}")
 

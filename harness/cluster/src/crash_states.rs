@@ -68,8 +68,8 @@ pub enum Step {
     VerifyIntact,
     /// The verifier, on what it has left itself. It must pass.
     VerifyAgain,
-    /// The verifier, although all is gone that the writer wrote. It should fail.
-    VerifyNothing,
+    /// The verifier, on files that no crash could leave. It should fail on one of these.
+    VerifyBroken,
     /// The verifier, on a crash state.
     Verify(Trial),
     Done(Coverage),
@@ -107,8 +107,12 @@ pub struct Coverage {
     /// States that were left out, some of which may equal others.
     pub untried: u64,
     pub failed: u64,
-    /// Whether the writer printed several lines, but all of them after its last change.
+    /// Whether the verifier has passed each [`Step::VerifyBroken`].
+    pub is_blind: bool,
+    /// Whether the writer's lines came as if from a buffer.
     pub is_output_late: bool,
+    /// Folders outside the data directory in which it has left data.
+    pub outside: Vec<String>,
     /// Whether it stored to mapped files, and the points at which the unknown order of these stores ruled out a kill.
     pub has_stores: bool,
     pub points_unreal: u64,

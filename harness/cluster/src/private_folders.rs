@@ -12,6 +12,14 @@ pub fn is_covered(path: &Path) -> bool {
     PRIVATE.iter().any(|directory| path.starts_with(directory))
 }
 
+/// Whether a file's folders or its ending say that it holds no data which must survive a crash.
+pub fn is_passing(file: &Path) -> bool {
+    const FOLDERS: [&str; 8] = ["log", "logs", "run", "tmp", "cache", ".cache", "__pycache__", "dev"];
+    const ENDINGS: [&str; 3] = ["pid", "lock", "pyc"];
+    file.extension().is_some_and(|own| ENDINGS.iter().any(|it| own == *it))
+        || file.parent().into_iter().flatten().any(|folder| FOLDERS.iter().any(|it| folder == *it))
+}
+
 /// Entries of folders that are looked through for links.
 const LOOKED_AT_MAX: usize = 10_000;
 /// Links that lead to links, as the kernel allows.

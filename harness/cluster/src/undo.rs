@@ -102,8 +102,9 @@ pub struct UndoMark {
     pages: (u64, u64),
     /// Whether that takes new blocks, or a greater size.
     allocates: bool,
-    /// The era of the last change of size.
+    /// The eras of the last change of size, and of the last one that did more than cut off unsynced appends.
     resized: Option<u64>,
+    resized_on_disk: Option<u64>,
     /// Whether an `fdatasync` has metadata to commit.
     pub metadata_changed: bool,
     /// Whether the file was written, so that a full `fsync` may have a new time of modification to commit.
@@ -113,8 +114,9 @@ pub struct UndoMark {
 impl UndoMark {
     /// Whether the flush has a change of size or blocks for a journal that is committed up to this era.
     #[doc(hidden)]
-    pub fn has_changed_since(&self, era: u64) -> bool {
-        self.allocates || self.resized.is_some_and(|own| own >= era)
+    pub fn has_changed_since(&self, era: u64, data_only: bool) -> bool {
+        let resized = if data_only { self.resized_on_disk } else { self.resized };
+        self.allocates || resized.is_some_and(|own| own >= era)
     }
 }
 

@@ -3,24 +3,26 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use squall_checkers::run::CrashStates;
+use squall_cluster::private_folders::is_passing;
 use squall_engine::described::UNTESTED;
 use squall_history::{History, Note};
 
 /// What every power loss measures.
 const MEASURED: &str = "discarded_bytes";
-/// Folders and endings of files that hold no data which must survive.
-const PASSING: [&str; 8] = ["log", "logs", "run", "tmp", "cache", ".cache", "__pycache__", "dev"];
-const PASSING_ENDINGS: [&str; 3] = ["pid", "lock", "pyc"];
 /// The most folders that are named, and the deepest level that is searched.
 const NAMED: usize = 3;
 const DEPTH_MAX: usize = 12;
 
-/// The folders with such files on the nodes of the run in `dir` that have lost power.
+/// The folders with such files on the nodes of the run in `dir` that have lost power, or whose crash states were tried.
 pub(super) fn folders(dir: &Path, history: &History) -> Vec<String> {
     let losses = history.faults.iter().filter(|it| it.evidence.contains_key(MEASURED));
     let hits = history.notes.iter().filter(|it| it.data.contains_key(MEASURED));
     let nodes = losses.flat_map(|it| &it.nodes).chain(hits.filter_map(|it| it.node.as_ref()));
-    let mut found = BTreeSet::new();
+    // The search for crash states has seen which of the files `write` has made.
+    let searches = history.notes.iter().filter(|it| it.kind == CrashStates::NAME);
+    let outside = searches.filter_map(|it| it.data.get("outside")?.as_array()).flatten();
+    let mut found: BTreeSet<String> = outside.filter_map(|it| Some(it.as_str()?.to_owned())).collect();
     for node in BTreeSet::from_iter(nodes) {
         search(&dir.join("nodes").join(node).join("written"), Path::new("/"), &mut found);
     }
@@ -34,11 +36,9 @@ fn search(real: &Path, seen: &Path, found: &mut BTreeSet<String>) {
     }
     for entry in std::fs::read_dir(real).into_iter().flatten().flatten() {
         let (Ok(about), name) = (entry.metadata(), entry.file_name()) else { continue };
-        let is_passing =
-            Path::new(&name).extension().is_some_and(|own| PASSING_ENDINGS.iter().any(|it| own == *it));
-        if about.is_dir() && PASSING.iter().all(|it| name != *it) {
+        if about.is_dir() {
             search(&entry.path(), &seen.join(name), found);
-        } else if about.is_file() && about.len() > 0 && !is_passing {
+        } else if about.is_file() && about.len() > 0 && !is_passing(&seen.join(name)) {
             found.insert(seen.display().to_string());
         }
     }

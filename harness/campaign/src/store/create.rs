@@ -20,8 +20,15 @@ impl Store {
     /// second get folders of their own.
     pub fn create(root: &Path, campaign: &str, time: &str) -> Result<Store, Error> {
         let parent = root.join(campaign);
-        fs::create_dir_all(&parent)
-            .map_err(|e| Error::io(format!("the store {} cannot be written", parent.display()), e))?;
+        fs::create_dir_all(&parent).map_err(|e| {
+            let why = if root.is_file() {
+                format!(", because `{}` is a file", root.display())
+            } else {
+                String::new()
+            };
+            let advice = "`--store` names another folder for the results";
+            Error::io(format!("the store {} cannot be written{why} ({advice})", parent.display()), e)
+        })?;
         for attempt in 0..100 {
             let name = if attempt == 0 { time.to_owned() } else { format!("{time}-{attempt}") };
             let dir = parent.join(&name);

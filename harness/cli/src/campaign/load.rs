@@ -54,7 +54,30 @@ pub(crate) fn load_for(
     if args.file.is_none() && args.provider.is_none() && campaign.tries_crash_states(registry) {
         campaign.provider = "simulated".parse().map_err(Refused::new)?;
     }
+    if campaign.tries_crash_states(registry) {
+        warn_of_unused_settings(&campaign, args, &built_in());
+    }
     Ok(campaign)
+}
+
+/// Crash states have no phases and no clients. Their settings are not refused, because printed commands have them all.
+fn warn_of_unused_settings(campaign: &Campaign, args: &RunArgs, built_in: &Campaign) {
+    let is_set = |differs: &dyn Fn(&Campaign) -> bool| differs(built_in) && differs(&Campaign::default());
+    let settings = [
+        (
+            "`--time-limit` (`time_limit`)",
+            args.time_limit.is_some() || is_set(&|it| it.time_limit != campaign.time_limit),
+        ),
+        ("`--warm-up` (`warm_up`)", args.warm_up.is_some() || is_set(&|it| it.warm_up != campaign.warm_up)),
+        ("`--rate`", args.rate.is_some()),
+        ("`--concurrency`", args.concurrency.is_some()),
+        ("`--op-timeout`", args.op_timeout.is_some()),
+    ];
+    for (name, _) in settings.iter().filter(|(_, is_given)| *is_given) {
+        say(&format!(
+            "warning: {name} does not apply to crash states; `states` of `test` limits a search, and `timeout` each command"
+        ));
+    }
 }
 
 /// Withholds secret options, gives a Compose file its variables, and lets the user know of its warnings and of work on images.

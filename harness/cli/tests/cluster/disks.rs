@@ -40,7 +40,7 @@ const OLD: &str = "d/a:0:4:1:1:1:1";
 const RENAMED: &str = "d/b:0:4:1:1:1:1";
 
 /// Calls, and the files that a power loss leaves: name, number, length and values.
-const CASES: [(&[&str], &str); 14] = [
+const CASES: [(&[&str], &str); 15] = [
     (&["write 0 1 3 2 - -; O_DSYNC 0 0 1 3 - -;"], "d/a:0:4:3:2:1:1"),
     (&["write 0 4 2 2 - -; O_SYNC 0 6 2 3 - -;"], "d/a:0:8:1:1:1:1:0:0:3:3"),
     (&["sendfile 0 0 2 2 - -; RWF_DSYNC 0 2 2 3 - -;"], "d/a:0:4:1:1:3:3"),
@@ -65,6 +65,7 @@ const CASES: [(&[&str], &str); 14] = [
         "e/b:0:4:2:2:1:1",
     ),
     (&["create 1 0 0 0 e/n -; rename 0 0 0 0 e f; fdatasync 1 0 0 0 - -;"], "d/a:0:4:1:1:1:1 f/n:1:0"),
+    (&["write 0 4 2 2 - -;", RENAME, "ftruncate 0 4 0 0 - -; fdatasync 0 0 0 0 - -;"], OLD),
     // FUSE is not told the range of `msync`, so `local` leaves this one out.
     (&["write 0 0 2 2 - -; msync 0 2 2 3 - -;"], "d/a:0:4:1:1:3:3"),
 ];

@@ -40,10 +40,20 @@ impl Undo {
             epoch: self.epoch,
             allocates,
             resized: self.resized.map(|(_, last)| last),
+            resized_on_disk: self.resized.and_then(|_| self.resized_on_disk()),
             metadata_changed: self.metadata_changed || self.resized.is_some() || allocates,
             touched: self.touched,
             pages: (pages.start, pages.end),
         }
+    }
+
+    /// The era of the last change of size that gives the file on the disk another one.
+    fn resized_on_disk(&self) -> Option<u64> {
+        let mut size = self.entries.first()?.size_before;
+        let resizes = self.entries.iter().filter(|entry| entry.written == 0);
+        resizes.fold(None, |last, entry| {
+            if std::mem::replace(&mut size, entry.offset) == entry.offset { last } else { Some(entry.era) }
+        })
     }
 
     /// Whether the writes to these pages need new blocks or a greater size, as far as no truncation has cut them off.

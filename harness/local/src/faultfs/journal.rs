@@ -80,7 +80,7 @@ impl Journal {
         let position = self.position();
         self.systems.begin(flushed, (position, 0), |since, data_only| {
             let changes = self.changes.iter().skip(since.names.saturating_sub(self.first) as usize);
-            mark.is_some_and(|mark| mark.has_changed_since(since.era))
+            mark.is_some_and(|mark| mark.has_changed_since(since.era, data_only))
                 || changes.rev().any(|(_, change)| change.concerns(ino, data_only))
         })
     }

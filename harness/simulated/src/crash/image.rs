@@ -84,6 +84,14 @@ impl Image {
         self.size = size;
     }
 
+    /// Changes each byte before this offset, except in holes.
+    pub fn garble(&mut self, end: u64) {
+        for (offset, page) in self.pages.range_mut(..end) {
+            let bytes = Arc::make_mut(page).iter_mut().take((end - offset).min(STEP) as usize);
+            bytes.zip(*offset..).for_each(|(byte, at)| *byte ^= 1 + (at * 89 % 251) as u8);
+        }
+    }
+
     /// Replaces the contents of a file.
     fn store(&self, path: &Path) -> io::Result<()> {
         let file = File::options().write(true).create(true).truncate(false).open(path)?;

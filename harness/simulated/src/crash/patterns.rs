@@ -25,6 +25,8 @@ const TEARS_MAX: u64 = 16;
 /// The random selections of writes before each flush, and the most writes that one loses.
 const SELECTIONS: usize = 2;
 const SELECTED_MAX: usize = 8;
+/// After a failed call, crashes come at so many acknowledgements and flushes.
+const AFTER_FAILURE: usize = 2;
 
 /// What a crash has done to the changes that were not flushed. Numbers are indexes of events.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -227,6 +229,27 @@ pub(super) fn of(tape: &Tape, sector: u64, random: &mut Random) -> Vec<(usize, P
     }
     all.retain(|(point, pattern)| *pattern != Pattern::AllStay || !tape.unreal.contains(point));
     all
+}
+
+/// The states to try soon after a call has failed. A program that ignores the failure builds on what was not saved, but its
+/// later writes may save that before its end.
+pub(super) fn after_failure(tape: &Tape) -> Vec<(usize, Pattern)> {
+    let (events, Some(failed)) = (&tape.events, tape.failed_at) else { return Vec::new() };
+    let printed = |point: usize| tape.printed_at(point).len();
+    let acknowledges = |point: &usize| printed(*point) > point.checked_sub(1).map_or(0, printed);
+    let acknowledged: Vec<usize> = (failed..events.len()).filter(acknowledges).take(AFTER_FAILURE).collect();
+    let killed = acknowledged.first().filter(|point| !tape.unreal.contains(point));
+    let flushes = (failed..events.len()).filter(|at| events[*at].is_flush()).take(AFTER_FAILURE);
+    let unsaved = |point: usize| {
+        let write =
+            (0..failed).rfind(|at| events[*at].written().is_some() && events[*at].durable_from > point);
+        write.map(|at| (point, Pattern::WithoutFile(at)))
+    };
+    let kills = killed.map(|point| (*point, Pattern::AllStay)).into_iter();
+    kills
+        .chain(acknowledged.iter().map(|point| (*point, Pattern::NoneStays)))
+        .chain(flushes.filter_map(unsaved))
+        .collect()
 }
 
 fn at_point(

@@ -16,6 +16,7 @@ use squall_cluster::internal::whole_pages;
 
 use super::cut::Cut;
 use super::image::{Entry, FileId, Folder, Image, Inodes, SeenBy, by_page, mode_of};
+use super::outside::Outside;
 use super::tape::{Change, Event, NEVER, Tape, masked, quoted};
 use crate::disk::mapped::{PAGE, WHOLE, each_page};
 
@@ -92,6 +93,8 @@ pub(crate) struct Recorder {
     pub(super) failure: Option<Failure>,
     /// The call that has failed first.
     pub(super) failed: Option<Call>,
+    /// Present while the writer runs undisturbed.
+    pub outside: Option<Outside>,
 }
 
 impl Recorder {
@@ -115,6 +118,7 @@ impl Recorder {
             calls: Vec::new(),
             failure: None,
             failed: None,
+            outside: None,
         }
     }
 
@@ -194,7 +198,10 @@ impl Recorder {
             }
             None => {}
         }
-        self.printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
+        let printed = self.output.as_ref().map_or(Ok(0), |file| file.metadata().map(|about| about.len()))?;
+        if std::mem::replace(&mut self.printed, printed) < printed {
+            self.tape.prints.push((self.tape.events.len(), printed));
+        }
         if all || self.mapped.keys().map(|file| self.files[*file].allocated()).sum::<u64>() <= SEARCHED_MAX {
             self.search_stores()?;
         } else {
@@ -240,7 +247,7 @@ impl Recorder {
             failure.skipped -= 1;
             return None;
         }
-        self.failed = Some(call);
+        (self.failed, self.tape.failed_at) = (Some(call), Some(self.tape.events.len()));
         Some(error)
     }
 
@@ -311,17 +318,11 @@ impl Recorder {
         };
         let events = &mut self.tape.events;
         let is_own = |event: &Event| file.is_none_or(|file| file.is_some() && event.file() == file);
-        // A size is saved only with all that precedes it in the journal.
-        let resized = self
-            .unflushed
-            .iter()
-            .rfind(|at| **at < end && is_own(&events[**at]) && events[**at].is_journaled());
-        let committed = committed.max(resized.map_or(0, |at| at + 1));
         let (point, pages) = (events.len() + 1, whole_pages(range.clone()));
         self.unflushed.retain(|at| {
             let event = &mut events[*at];
             let is_covered = match event.written() {
-                None => *at < committed,
+                None => *at < committed || *at < end && is_own(event),
                 Some(_) if *at >= end => false,
                 Some((file, _)) => {
                     let saves =

@@ -13,8 +13,11 @@ use squall_cluster::Random;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
 use squall_kernel::Kernel;
 
+use super::controls::Control;
 use super::cut::Cut;
 use super::image::Folder;
+use super::output;
+use super::outside::Outside;
 use super::recorder::{Failure, Recorder};
 use super::tape::Tape;
 use queue::{Origin, Queue, State, Task};
@@ -32,7 +35,8 @@ enum Doing {
     Write,
     VerifyIntact,
     VerifyAgain,
-    VerifyNothing,
+    /// With the controls that follow if the verifier accepts this one.
+    Control(&'static [Control]),
     /// The verifier runs on the state, or without one the writer.
     Fail(Failure, Option<State>),
     Verify(State, Folder),
@@ -62,11 +66,13 @@ pub(crate) struct Explorer {
 }
 
 impl Explorer {
-    /// Begins in the data folder `root` of the run in `run`. The first step is [`Step::Write`], with this recorder.
+    /// Begins in the data folder `root` of the run in `run`; the node's other files go to `layer`. The first step is
+    /// [`Step::Write`], with this recorder.
     pub fn begin(
         search: Search,
         root: &Path,
         run: &Path,
+        layer: PathBuf,
         kernel: &mut Kernel,
     ) -> io::Result<(Explorer, Recorder)> {
         let (base, inodes) = Folder::read(root, Some(kernel))?;
@@ -85,7 +91,9 @@ impl Explorer {
             points: BTreeSet::new(),
             coverage: Coverage::default(),
         };
-        Ok((explorer, Recorder::new(root, base, inodes)))
+        let mut recorder = Recorder::new(root, base, inodes);
+        recorder.outside = Some(Outside::new(layer));
+        Ok((explorer, recorder))
     }
 
     /// Completes the command of the current step, whose standard output goes to the file `output`.
@@ -113,10 +121,11 @@ impl Explorer {
         match std::mem::replace(&mut self.doing, Doing::Done) {
             Doing::Write => {
                 self.plan(recorder, kernel)?;
-                let end = self.tape.events.len();
-                return self
-                    .control(Doing::VerifyIntact, Cut::prefix(end, end), "none", kernel)
-                    .map(|it| (Step::VerifyIntact, Some(it)));
+                let (tape, end) = (self.tape.clone(), self.tape.events.len());
+                self.doing = Doing::VerifyIntact;
+                let recorder =
+                    self.install(Cut::prefix(end, end).apply(&tape).0, Some(("none", &tape.output)), kernel)?;
+                return Ok((Step::VerifyIntact, Some(recorder)));
             }
             Doing::VerifyIntact | Doing::VerifyAgain if matches!(outcome, Outcome::Failed(_)) => {
                 return Ok((
@@ -130,26 +139,27 @@ impl Explorer {
                 return Ok((Step::VerifyAgain, Some(Recorder::new(&self.root, base, inodes))));
             }
             Doing::VerifyIntact | Doing::VerifyAgain => {
-                if let Some(crash) = self.search.survived {
-                    let recorder =
-                        self.control(Doing::VerifyNothing, Cut::prefix(0, 0), crash.name(), kernel)?;
-                    return Ok((Step::VerifyNothing, Some(recorder)));
-                }
+                let rest = if self.search.survived.is_some() { &[] } else { Control::OF_LOSSY_STORES };
+                return self.control(Control::Nothing, rest, kernel);
             }
+            Doing::Control([next, rest @ ..]) if matches!(outcome, Outcome::Passed) => {
+                return self.control(*next, rest, kernel);
+            }
+            Doing::Control(_) => self.coverage.is_blind = matches!(outcome, Outcome::Passed),
             Doing::Fail(failure, from) => {
                 // Threads may take another course, and never make the call.
                 if let Some(call) = recorder.failed.clone() {
                     let origin = self.origin(recorder.finish(Some(kernel))?, |tape| {
                         Origin::failure(tape, &call, &failure, from)
                     });
-                    self.queue.add_ends(&origin, self.wants(Crash::PowerLoss));
+                    self.queue.add_ends(&origin, &self.search.crashes);
                 }
             }
             Doing::Verify(state, folder) => match outcome {
                 Outcome::Passed => self.interrupt(state, recorder, kernel)?,
                 Outcome::Failed(place) => self.fail(&state, &folder, place.as_deref())?,
             },
-            Doing::VerifyNothing | Doing::Done => {}
+            Doing::Done => {}
         }
         self.advance(kernel)
     }
@@ -171,34 +181,31 @@ impl Explorer {
             ));
         }
         let calls = std::mem::take(&mut recorder.calls);
+        self.coverage.outside = recorder.outside.as_ref().map(Outside::folders).unwrap_or_default();
         let origin = self.origin(recorder.finish(Some(kernel))?, Origin::first);
         self.tape = origin.tape.clone();
         self.queue.add_states(&origin, &self.search.crashes);
         if self.wants(Crash::DiskError) {
             self.queue.add_failures(&calls, None);
         }
-        let (events, lines) =
-            (&self.tape.events, self.tape.output.iter().filter(|byte| **byte == b'\n').count());
-        let flushes = events.iter().filter(|event| event.is_flush()).count();
-        self.coverage.points = events.len() as u64 + 1;
+        self.coverage.points = self.tape.events.len() as u64 + 1;
         (self.coverage.has_stores, self.coverage.points_unreal) =
             (self.tape.has_stores, self.tape.unreal.len() as u64);
-        self.coverage.is_output_late =
-            lines > 2 && flushes != 1 && events.iter().all(|event| event.printed == 0);
+        self.coverage.is_output_late = output::is_late(&self.tape);
         Ok(())
     }
 
-    /// Prepares a run of the verifier that tests the verifier itself. It gets all that the writer has printed.
+    /// Prepares a run of the verifier that tests the verifier itself.
     fn control(
         &mut self,
-        doing: Doing,
-        cut: Cut,
-        crash: &'static str,
+        control: Control,
+        rest: &'static [Control],
         kernel: &mut Kernel,
-    ) -> io::Result<Recorder> {
-        let tape = self.tape.clone();
-        self.doing = doing;
-        self.install(cut.apply(&tape).0, Some((crash, &tape.output)), kernel)
+    ) -> io::Result<(Step, Option<Recorder>)> {
+        let (tape, crash) = (self.tape.clone(), self.search.survived.unwrap_or(Crash::Kill));
+        let (folder, input) = control.apply(&tape);
+        self.doing = Doing::Control(rest);
+        Ok((Step::VerifyBroken, Some(self.install(folder, Some((crash.name(), input)), kernel)?)))
     }
 
     /// Puts a folder in place for the writer, or with the kind of crash and the input for the verifier.

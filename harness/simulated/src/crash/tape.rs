@@ -130,15 +130,22 @@ pub(super) fn in_bytes(count: u64) -> String {
     format!("{count} byte{}", if count == 1 { "" } else { "s" })
 }
 
-/// A name for a sentence. Long ones lose their beginning, because the sentence must fit into a message to the engine.
+/// A name for a sentence.
 pub(super) fn quoted(name: &Path) -> String {
+    if name.as_os_str().is_empty() {
+        "the data directory".to_owned()
+    } else {
+        format!("`{}`", shortened(name))
+    }
+}
+
+/// Long names lose their beginning, because they must fit into a message to the engine.
+pub(super) fn shortened(name: &Path) -> String {
     const CHARS_MAX: usize = 80;
     let name = name.to_string_lossy();
-    match name.char_indices().nth_back(CHARS_MAX) {
-        _ if name.is_empty() => "the data directory".to_owned(),
-        Some((at, _)) => format!("`…{}`", &name[at..]),
-        None => format!("`{name}`"),
-    }
+    name.char_indices()
+        .nth_back(CHARS_MAX)
+        .map_or_else(|| name.to_string(), |(at, _)| format!("…{}", &name[at..]))
 }
 
 /// A path with `*` for each word that has a digit, or mixes cases as the names of temporary files do.
@@ -161,6 +168,10 @@ pub(super) struct Tape {
     pub events: Vec<Event>,
     /// What the command has printed.
     pub output: Vec<u8>,
+    /// For each call that has printed: its point, and the length of the output after it.
+    pub prints: Vec<(usize, u64)>,
+    /// The point at which a call was first made to fail.
+    pub failed_at: Option<usize>,
     /// Whether some events are stores to mapped files.
     pub has_stores: bool,
     /// The points that programs may never have seen, because the order of stores is unknown. No kill is tried there.

@@ -11,6 +11,7 @@ use super::Disks;
 use super::node::NodeDisk;
 use crate::Start;
 use crate::crash::Explorer;
+use crate::root::ROOTS;
 use crate::start::outside;
 
 impl Disks {
@@ -28,7 +29,8 @@ impl Disks {
         kernel: &mut Kernel,
     ) -> io::Result<Step> {
         let mut disk = NodeDisk::new(&outside(folder, &self.run), search.seed, self.now(kernel))?;
-        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run, kernel)?;
+        let layer = self.run.canonicalize()?.join(ROOTS).join(node.to_string());
+        let (explorer, recorder) = Explorer::begin(search, &disk.root, &self.run, layer, kernel)?;
         (disk.recorder, self.explorer) = (Some(recorder), Some((node, explorer)));
         self.nodes.insert(node, disk);
         kernel.disks |= 1 << node;

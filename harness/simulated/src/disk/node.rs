@@ -207,7 +207,16 @@ impl NodeDisk {
         }
     }
 
+    /// A program can change the file behind a descriptor, which may lie outside the data folder.
+    fn note_outside(&mut self, descriptor: u64, by: &Caller) {
+        if let Some(outside) = self.recorder.as_mut().and_then(|recorder| recorder.outside.as_mut()) {
+            let link = by.descriptor(descriptor);
+            link.read_link().iter().for_each(|real| outside.written(&link, real));
+        }
+    }
+
     fn write(&mut self, touched: &Touched, by: &Caller, now: Instant) -> io::Result<i64> {
+        self.note_outside(touched.at[0], by);
         let Some(Found { link, path, metadata, .. }) = self.described(touched.at[0], by)? else {
             return Ok(0);
         };
@@ -395,7 +404,7 @@ impl NodeDisk {
             _ => Flushed::Data,
         };
         let commits = self.journals.begin(flushed, self.position(), |since, data_only| {
-            mark.is_some_and(|mark| mark.has_changed_since(since.era))
+            mark.is_some_and(|mark| mark.has_changed_since(since.era, data_only))
                 || self.names.concern(&real, &metadata, since.names, data_only)
         });
         if let Some(recorder) = &mut self.recorder {
@@ -443,7 +452,10 @@ impl NodeDisk {
     /// See [`super::Disks::map`].
     pub fn map(&mut self, descriptor: i32, address: u64, by: &Caller) -> io::Result<()> {
         let found = match u64::try_from(descriptor) {
-            Ok(descriptor) => self.described(descriptor, by)?,
+            Ok(descriptor) => {
+                self.note_outside(descriptor, by);
+                self.described(descriptor, by)?
+            }
             Err(_) => self.mapped(address, by)?.map(|(found, _)| found),
         };
         let Some(Found { link, path, metadata, .. }) = found else { return Ok(()) };

@@ -7,11 +7,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use serde_json::{Value as Json, json};
 use squall_checkers::run::CrashStates as Check;
+use squall_cluster::Exit;
 use squall_cluster::crash_states::{Coverage, Crash, Outcome, Search, Step, Trial};
 use squall_engine::described::{TestCommands, UNTESTED};
 use squall_engine::losses::MayLose;
+use squall_engine::protocol::LogPattern;
 use squall_engine::{Error, Stop};
 
+use super::collapse;
 use super::execute::{Ended, Execution, Executor};
 use super::plan::{Kind, TestCommand};
 use crate::declared::CommandOf;
@@ -29,10 +32,12 @@ const REST: Duration = Duration::from_millis(100);
 const BLIND: &str = "`verify` passes although all is gone that `write` has stored, so it would not notice a loss. Let it compare \
     the store with the lines on its standard input, or say `may_lose` if the store promises less, with `by: kill` if it keeps \
     writes in its own memory";
+const NEVER_FAILS: &str = "`verify` passes even if the store's files are garbage or folders, so it would not notice any damage. \
+    Let it fail if the store cannot be opened or holds what nobody wrote; a pipe hides the exit code of its first commands";
 const AGAIN: &str =
     "what it had left itself. If it is meant to change the contents, leave `second-crash` out of `crashes`";
-const LATE: &str = "`write` printed all its lines after its last change, so `verify` never learned what was acknowledged before a \
-    crash. Let `write` flush its standard output after each line";
+const LATE: &str = "`write` printed many of its lines at once or after its last change, as a buffer does, so `verify` did not \
+    learn what was acknowledged before a crash. Let `write` flush its standard output after each line, also through any pipe";
 
 const STORES: &str = "kills between the stores to a mapped file, because squall does not see their order";
 
@@ -52,6 +57,7 @@ pub(super) struct Crashes<'a> {
     write: TestCommand,
     verify: TestCommand,
     may_lose: Option<MayLose>,
+    trouble: Vec<LogPattern>,
 }
 
 impl<'a> Crashes<'a> {
@@ -64,6 +70,7 @@ impl<'a> Crashes<'a> {
         Crashes {
             properties: Properties::new(executor.on.recorder.clone()),
             may_lose: MayLose::of(&*executor.on.target),
+            trouble: executor.on.target.log_patterns(),
             write: command("write", write),
             verify: command("verify", verify),
             executor,
@@ -97,9 +104,34 @@ impl<'a> Crashes<'a> {
         execution.ok_or(Error::Interrupted)
     }
 
+    /// Runs the verifier where it must pass. A line with `trouble` is a failure too.
+    async fn verify(&self, node: usize) -> Result<Execution, Error> {
+        let execution = self.run(&self.verify, node).await?;
+        Ok(match collapse::trouble(&execution, &self.trouble).filter(|_| execution.ended == Ended::Passed) {
+            Some(trouble) => Execution {
+                ended: Ended::Failed(Exit::Code(0)),
+                how: "exit code 0, but a line matches `trouble`".to_owned(),
+                output: format!("{}\n{trouble}", execution.output),
+                ..execution
+            },
+            None => execution,
+        })
+    }
+
     /// Runs the writer undisturbed. If it fails, there is nothing to test.
     async fn record(&self, node: usize) -> Result<Outcome, Error> {
-        let Execution { ended, how, output, .. } = self.run(&self.write, node).await?;
+        let execution = self.run(&self.write, node).await?;
+        let trouble = collapse::trouble(&execution, &self.trouble);
+        let Execution { ended, how, output, invoked, .. } = execution;
+        if let Some(trouble) = trouble.filter(|_| ended == Ended::Passed) {
+            self.properties.record_failed_command(
+                VERIFIED,
+                "write without a crash",
+                &trouble,
+                &output,
+                invoked.as_ref(),
+            );
+        }
         let output: String = output.lines().flat_map(|line| ["\n    ", line]).collect();
         match ended {
             Ended::Passed => Ok(Outcome::Passed),
@@ -109,31 +141,42 @@ impl<'a> Crashes<'a> {
         }
     }
 
-    /// Runs a command while a call fails. Only its first hang after each kind of error is told.
+    /// Runs a command while a call fails. It may stop, but not hang or run into a bug. Each of these is told once.
     async fn disturb(
         &self,
         command: &TestCommand,
         node: usize,
         (is_full, words): (bool, &str),
-        hangs: &mut BTreeSet<(String, bool)>,
+        told: &mut BTreeSet<String>,
     ) -> Result<Outcome, Error> {
         let execution = self.run(&TestCommand { kind: Kind::Control, ..command.clone() }, node).await?;
-        let name = &command.name;
-        if execution.ended == Ended::TimedOut && hangs.insert((name.clone(), is_full)) {
-            let Execution { how, output, invoked, .. } = execution;
-            if is_full {
-                self.properties.warn(format!("`{name}` hung, perhaps waiting for space: {how}. {words}"));
-            } else {
-                let (name, details) = (format!("{name} after a disk error"), format!("{how}. {words}"));
-                self.properties.record_failed_command(VERIFIED, &name, &details, &output, invoked.as_ref());
+        let (name, Execution { how, output, invoked, .. }) = (&command.name, &execution);
+        let is_hung = execution.ended == Ended::TimedOut;
+        let (is_violation, title, details) = match collapse::bug(&execution, &self.trouble) {
+            Some(bug) => (true, format!("{name} breaks down after a disk error"), bug),
+            None if is_hung && !is_full => (true, format!("{name} after a disk error"), how.clone()),
+            None if is_hung => (false, format!("`{name}` hung, perhaps waiting for space"), how.clone()),
+            None if collapse::has_aborted(&execution) => (
+                false,
+                format!("`{name}` aborted after a disk error"),
+                format!("SIGABRT, {}", execution.summary()),
+            ),
+            None => return Ok(Outcome::Passed),
+        };
+        let details = format!("{details}. {words}");
+        match told.insert(title.clone()) {
+            true if is_violation => {
+                self.properties.record_failed_command(VERIFIED, &title, &details, output, invoked.as_ref())
             }
+            true => self.properties.warn(format!("{title}: {details}")),
+            false => {}
         }
         Ok(Outcome::Passed)
     }
 
     /// Runs the verifier on files that no crash has touched. `on` says which.
     async fn verify_intact(&self, node: usize, on: &str) -> Result<Outcome, Error> {
-        let Execution { ended, how, output, invoked, .. } = self.run(&self.verify, node).await?;
+        let Execution { ended, how, output, invoked, .. } = self.verify(node).await?;
         if ended == Ended::Passed {
             return Ok(Outcome::Passed);
         }
@@ -154,7 +197,7 @@ impl<'a> Crashes<'a> {
         node: usize,
         names: &mut BTreeSet<String>,
     ) -> Result<Outcome, Error> {
-        let execution = self.run(&self.verify, node).await?;
+        let execution = self.verify(node).await?;
         if execution.ended == Ended::Passed {
             return Ok(Outcome::Passed);
         }
@@ -177,7 +220,7 @@ impl<'a> Crashes<'a> {
         Ok(Outcome::Failed(Some(folder)))
     }
 
-    fn report(&self, coverage: &Coverage, is_blind: bool) {
+    fn report(&self, coverage: &Coverage) {
         let Coverage { points, points_covered, kinds, kinds_covered, untried, failed, .. } = *coverage;
         let states: u64 = coverage.states.values().sum();
         let by_crash = Crash::ALL
@@ -195,7 +238,8 @@ impl<'a> Crashes<'a> {
             by_crash.collect::<Vec<_>>().join(", ")
         );
         let gap = match () {
-            () if is_blind => Some(BLIND.to_owned()),
+            () if coverage.is_blind && self.search().survived.is_some() => Some(BLIND.to_owned()),
+            () if coverage.is_blind => Some(NEVER_FAILS.to_owned()),
             () if coverage.is_output_late && self.may_lose.is_none_or(|may| !may.by_kill) => {
                 Some(LATE.to_owned())
             }
@@ -219,10 +263,13 @@ impl<'a> Crashes<'a> {
         if self.may_lose.is_some_and(|may| may.within.is_some()) {
             self.properties.warn(format!("{UNTESTED}the age in `may_lose`, because crash states have no time; `verify` decides what may be lost"));
         }
-        let data = json!({
+        let mut data = json!({
             "states": states, "states_by_crash": coverage.states, "points": points, "points_covered": points_covered,
             "kinds": kinds, "kinds_covered": kinds_covered, "untried": untried, "failed": failed, "gap": gap,
         });
+        if !coverage.outside.is_empty() {
+            data["outside"] = json!(coverage.outside);
+        }
         self.properties.note(Check::NAME, text, data);
     }
 }
@@ -235,27 +282,29 @@ impl TestCommands for Crashes<'_> {
         let states = on.nodes[node].crash_states().ok_or_else(none)?;
         self.properties.note(Check::NAME, "records the changes of `write`".into(), Json::Null);
         let control = TestCommand { kind: Kind::Control, ..self.verify.clone() };
-        let (mut step, mut names, mut is_blind) = (states.begin(self.search())?, BTreeSet::new(), false);
-        let mut hangs = BTreeSet::new();
+        let (mut step, mut names, mut told) =
+            (states.begin(self.search())?, BTreeSet::new(), BTreeSet::new());
         loop {
             let outcome = match step {
                 Step::Write => self.record(node).await?,
                 Step::WriteAndFail { is_full, words } => {
-                    self.disturb(&self.write, node, (is_full, &words), &mut hangs).await?
+                    self.disturb(&self.write, node, (is_full, &words), &mut told).await?
                 }
                 Step::VerifyAndFail { is_full, words } => {
-                    self.disturb(&self.verify, node, (is_full, &words), &mut hangs).await?
+                    self.disturb(&self.verify, node, (is_full, &words), &mut told).await?
                 }
                 Step::VerifyIntact => self.verify_intact(node, "what `write` left at its end").await?,
                 Step::VerifyAgain => self.verify_intact(node, AGAIN).await?,
-                Step::VerifyNothing => {
-                    is_blind = self.run(&control, node).await?.ended == Ended::Passed;
-                    Outcome::Passed
+                Step::VerifyBroken => {
+                    let execution = self.run(&control, node).await?;
+                    let accepts = execution.ended == Ended::Passed
+                        && collapse::trouble(&execution, &self.trouble).is_none();
+                    if accepts { Outcome::Passed } else { Outcome::Failed(None) }
                 }
                 Step::Verify(trial) => self.try_state(trial, node, &mut names).await?,
                 Step::Done(coverage) => {
                     self.properties.record(VERIFIED, &self.verify.name, Some(true), "", &[]);
-                    self.report(&coverage, is_blind);
+                    self.report(&coverage);
                     return Ok(());
                 }
             };

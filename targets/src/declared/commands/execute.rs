@@ -309,6 +309,10 @@ impl<'a> Executor<'a> {
                 )));
             }
         }
+        if self.reader.is_none() {
+            execution.whole =
+                [&traces.stdout, &traces.stderr].map(|it| String::from_utf8_lossy(it)).join("\n");
+        }
         self.complete(slot, &execution);
         Ok(Some(execution))
     }

@@ -8,6 +8,7 @@
 //!
 //! The commands have their own pace and timeout, so they do not use the engine's workers.
 
+mod collapse;
 mod crashes;
 mod discover;
 mod drive;

@@ -1,5 +1,7 @@
 //! Crash states, stores that may lose writes, and the states that nodes report.
 
+mod blind_spots;
+
 use std::path::Path;
 use std::process::Command;
 
@@ -20,6 +22,14 @@ pub fn tests() -> Vec<Test> {
     vec![
         with_cc("crash_states_show_each_mistake", each_mistake_has_its_crash),
         with_cc("crash_states_that_prove_nothing_give_no_verdict", weak_tests_have_no_verdict),
+        with_cc("crash_states_follow_a_disk_error", blind_spots::disk_errors_are_followed_up),
+        with_cc("crash_states_notice_buffered_lines", blind_spots::buffered_lines_are_noticed),
+        with_cc("crash_states_need_a_verifier_that_can_fail", blind_spots::a_verifier_must_be_able_to_fail),
+        with_cc("crash_states_name_outside_files", blind_spots::outside_files_are_named),
+        Test::new(
+            "crash_states_say_which_settings_do_not_fit",
+            blind_spots::the_command_line_says_what_does_not_fit,
+        ),
         with_cc("crash_states_of_sqlite_need_its_journal", sqlite_needs_its_journal)
             .needs(|| {
                 (!Path::new("/usr/include/sqlite3.h").exists())
@@ -51,9 +61,9 @@ fn notes(dir: &TempDir, kind: &str) -> Vec<Note> {
     read_log_file(&log).expect("a whole log").0.notes.into_iter().filter(|note| note.kind == kind).collect()
 }
 
-fn compiled(dir: &Path) -> String {
-    let program = dir.join("store");
-    let status = Command::new("cc").arg("-o").arg(&program).arg(format!("{HERE}/store.c")).status();
+fn compiled(dir: &Path, name: &str) -> String {
+    let program = dir.join(name);
+    let status = Command::new("cc").arg("-o").arg(&program).arg(format!("{HERE}/{name}.c")).status();
     assert!(status.expect("cc starts").success());
     program.display().to_string()
 }
@@ -67,7 +77,7 @@ fn crashed(program: &str, way: &str, keys: &str) -> (Done, TempDir) {
 
 fn each_mistake_has_its_crash() {
     let built = tempfile::tempdir().expect("a folder");
-    let program = compiled(built.path());
+    let program = compiled(built.path(), "store");
     for (way, keys, crashes) in [
         ("sound", "", &[][..]),
         ("mapped", "", &[]),
@@ -101,7 +111,8 @@ fn each_mistake_has_its_crash() {
         // The recovery in which a call fails may follow either.
         assert!(
             way == "unlocks"
-                || done.stderr.contains("`write` was killed") == ["truncates", "repairs"].contains(&way),
+                || done.stderr.contains("`write` was killed")
+                    == ["truncates", "repairs", "ignores-errors"].contains(&way),
             "{way}: {}",
             done.stderr
         );
@@ -118,7 +129,7 @@ fn each_mistake_has_its_crash() {
 
 fn weak_tests_have_no_verdict() {
     let built = tempfile::tempdir().expect("a folder");
-    let program = compiled(built.path());
+    let program = compiled(built.path(), "store");
     let expect = |(done, _): (Done, TempDir), code, words: &str| {
         assert!(
             done.code == Some(code) && done.stderr.contains(words),

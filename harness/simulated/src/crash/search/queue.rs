@@ -157,6 +157,9 @@ impl State {
             Some(Cause::FailedRecovery(first, failed)) => {
                 format!("{}, and the power failed after its end{left}", first.with_failure(failed))
             }
+            Some(Cause::Failure(failed)) if point < steps => {
+                format!("{failed}. Then `write` {end} {place}, and had printed {lines}{left}")
+            }
             Some(Cause::Failure(failed)) if self.pattern == Pattern::AllStay => {
                 format!("{failed}. `write` printed {lines} in all")
             }
@@ -269,13 +272,18 @@ impl Queue {
         self.add(tasks, FAILURES);
     }
 
-    /// Adds the state in which a run has ended, and that after a power loss.
-    pub fn add_ends(&mut self, origin: &Arc<Origin>, loses_power: bool) {
-        let state = |pattern| {
-            Task::Verify(State { origin: origin.clone(), point: origin.tape.events.len(), pattern })
-        };
+    /// Adds the state in which a run with a failed call has ended, that after a power loss, and for the writer those of
+    /// these `crashes` soon after the failure.
+    pub fn add_ends(&mut self, origin: &Arc<Origin>, crashes: &[Crash]) {
+        let end = origin.tape.events.len();
+        let mut states = vec![(end, Pattern::NoneStays)];
+        if matches!(origin.cause, Some(Cause::Failure(_))) {
+            states.extend(patterns::after_failure(&origin.tape));
+        }
+        states.retain(|(_, pattern)| crashes.contains(&pattern.crash()));
+        let states = [(end, Pattern::AllStay)].into_iter().chain(states).rev();
         self.urgent.extend(
-            loses_power.then(|| state(Pattern::NoneStays)).into_iter().chain([state(Pattern::AllStay)]),
+            states.map(|(point, pattern)| Task::Verify(State { origin: origin.clone(), point, pattern })),
         );
     }
 

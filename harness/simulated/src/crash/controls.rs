@@ -1,0 +1,51 @@
+//! Folders that no crash could leave. A verifier that accepts all of them proves nothing.
+
+use std::collections::BTreeSet;
+
+use super::cut::Cut;
+use super::image::{Entry, Folder};
+use super::tape::Tape;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Control {
+    /// All is gone that the writer has stored.
+    Nothing,
+    /// Each file that it has written has other bytes, in all of it or in its first half.
+    Garbage,
+    HalfGarbage,
+    /// All is there, but the writer has printed nothing.
+    Unacknowledged,
+    /// Each file that it has written is a folder, so the store cannot be opened.
+    Folders,
+}
+
+impl Control {
+    /// What a verifier gets next if it may accept [`Control::Nothing`]. It must refuse one of them.
+    pub const OF_LOSSY_STORES: &[Control] =
+        &[Control::Garbage, Control::HalfGarbage, Control::Unacknowledged, Control::Folders];
+
+    /// The folder, and the verifier's input.
+    pub fn apply(self, tape: &Tape) -> (Folder, &[u8]) {
+        let end = if self == Control::Nothing { 0 } else { tape.events.len() };
+        let mut folder = Cut::prefix(end, end).apply(tape).0;
+        let written: BTreeSet<_> = tape.events.iter().filter_map(|event| event.file()).collect();
+        match self {
+            Control::Nothing => {}
+            Control::Unacknowledged => return (folder, &[]),
+            Control::Garbage | Control::HalfGarbage => {
+                for file in written {
+                    let image = &mut folder.files[file];
+                    image.garble(if self == Control::Garbage { image.size } else { image.size / 2 });
+                }
+            }
+            Control::Folders => {
+                for entry in folder.names.values_mut() {
+                    if matches!(entry, Entry::File(file) if written.contains(file)) {
+                        *entry = Entry::Folder(0o755);
+                    }
+                }
+            }
+        }
+        (folder, &tape.output)
+    }
+}

@@ -11,6 +11,7 @@ mod crash;
 mod decisions;
 mod described;
 mod descriptions;
+mod disks;
 mod documented;
 mod evidence;
 mod examples;
@@ -68,6 +69,7 @@ fn main() -> ExitCode {
             gate::tests(),
             explained::tests(),
             generated::tests(),
+            disks::tests(),
             maelstrom::tests(),
             replay::tests(),
             sabotage::tests(),

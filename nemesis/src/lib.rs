@@ -31,6 +31,7 @@ mod registry;
 mod restarts;
 mod restore;
 mod rotate;
+mod sabotage;
 mod script;
 mod size;
 mod storm;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::ArgMatches;
 
-use crate::args::{Cli, Command, DoctorArgs, MoreHuntArgs, MoreNewTargetArgs, Renames};
+use crate::args::{Cli, Command, MoreDoctorArgs, MoreHuntArgs, MoreNewTargetArgs, Renames};
 use crate::{
     Exit, Registry, bench, check, commands, conformance, exit, export, maelstrom, museum, run, serve,
     skeleton, trend, verify,
@@ -28,7 +28,7 @@ pub(crate) fn dispatch(registry: &Registry, cli: &Cli, matches: &ArgMatches) -> 
         Command::Export(args) => export::export(args),
         Command::List(args) => commands::list(registry, args),
         Command::Doctor(args) => match &args.target {
-            Some(target) => commands::trial_of(registry, target, args, DoctorArgs::nodes(matches)),
+            Some(target) => commands::trial_of(registry, target, args, MoreDoctorArgs::of(matches)?),
             None => commands::doctor(registry, args),
         },
         Command::NewTarget(args) => skeleton::new_target_with(args, &MoreNewTargetArgs::of(matches)?),

@@ -60,6 +60,12 @@ pub trait Connections: Send + Sync {
     /// Removes the rules of the fault `id`, and returns how many replies they have discarded.
     fn keep_replies(&self, id: u32) -> Result<u64, Error>;
 
+    /// From now on, changes the rule's share of what its receivers send to its senders. Returns how many replies the rule
+    /// before it has changed.
+    fn falsify_replies(&self, _rule: &ReplyRule) -> Result<u64, Error> {
+        Err(Error::Unavailable("only the simulation can change replies".into()))
+    }
+
     /// How many connections `to` has accepted from `from`, for a network whose counters of bytes leave out headers.
     fn accepted(&self, _from: Endpoint, _to: Endpoint) -> Option<u64> {
         None

@@ -54,6 +54,9 @@ pub struct Deployment {
     /// What programs have asked of the run.
     #[doc(hidden)]
     pub signals: Arc<crate::sdk::Signals>,
+    /// What the harms of a hunt need of the run.
+    #[doc(hidden)]
+    pub taps: crate::taps::Taps,
     /// How long nodes may take to serve after they were started.
     pub ready_limit: Duration,
     /// The leaders of roles by their names, except the one that `leader` has.
@@ -135,6 +138,7 @@ impl Deployment {
             client_host: None,
             job_hosts: Vec::new(),
             signals: Arc::default(),
+            taps: Default::default(),
             ready_limit: Duration::from_secs(30),
             active: RwLock::default(),
             traffic_before_harm: Default::default(),

@@ -28,6 +28,10 @@ pub const COMMANDS: &str = "commands";
 pub const HEALTH: &str = "health";
 /// The beginning of a warning about a part of the description that no run tests. A hunt repeats it.
 pub const UNTESTED: &str = "not tested: ";
+/// The key of the warning about a broken run: whether the target or its test is the cause, and not squall.
+pub const OF_TARGET: &str = "of_target";
+/// The kind of the note about a check of a client program that gave only errors. It has the check's `name`.
+pub const CHECK_ERROR: &str = "check-error";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
 pub const TO_GENERATE: &str = "to-generate";
 

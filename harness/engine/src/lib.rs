@@ -50,6 +50,7 @@ mod ready;
 mod room;
 mod sparse;
 mod stop;
+mod taps;
 mod timer;
 mod traffic;
 

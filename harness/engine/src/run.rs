@@ -345,7 +345,8 @@ impl<'a> ActiveRun<'a> {
         }
         self.sdk.finish(&self.spec.dir);
         if let Err(e) = &lived {
-            self.note("warning", format!("the run broke: {e}"));
+            let of_target = matches!(e, Error::Target(_)).into();
+            self.note_data("warning", format!("the run broke: {e}"), [(described::OF_TARGET, of_target)]);
             // An attached cluster outlives the run, so its faults must be removed.
             if self.found
                 && let Err(harm) = self.deployment.heal().await
@@ -616,6 +617,7 @@ impl<'a> ActiveRun<'a> {
         };
         if skipped.is_none() {
             self.phase("final");
+            crate::taps::begin_final(&self.deployment)?;
             if let Some(target) = self.spec.target.described().filter(|_| self.spec.workload.name() == OWN) {
                 let limit = self.spec.recovery_limit.max(FINAL_LIMIT_MIN);
                 target.own_workload().conclude(&self.deployment, limit).await?;

@@ -444,6 +444,7 @@ impl Task {
         };
         if let Some(deployment) = &self.observer {
             deployment.duties.observe(op, worker.at, &completion, !deployment.was_harmed());
+            deployment.taps.observe(op, worker.at, &completion);
         }
         let mut event = completion.event(op);
         if worker.at != worker.node {

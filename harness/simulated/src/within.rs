@@ -54,6 +54,12 @@ pub(crate) fn lose_replies(fault: u32, rule: &ReplyRule) -> io::Result<()> {
     unsafe { call(own::LOSE_REPLIES, [fault.into(), std::ptr::from_ref(rule) as u64, 0, 0]) }.map(drop)
 }
 
+/// Replaces the rule for wrong answers, and returns how many replies the last one has changed.
+pub(crate) fn falsify_replies(rule: &ReplyRule) -> io::Result<u64> {
+    // SAFETY: the rule is only read.
+    unsafe { call(own::FALSIFY_REPLIES, [std::ptr::from_ref(rule) as u64, 0, 0, 0]) }
+}
+
 /// Removes the rules of that fault, and returns how many replies were lost.
 pub(crate) fn keep_replies(fault: u32) -> io::Result<u64> {
     // SAFETY: nothing is read or written.

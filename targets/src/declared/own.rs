@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use squall_engine::described::{OWN, OwnWorkload, UNTESTED, client_nodes};
+use squall_engine::described::{CHECK_ERROR, OWN, OwnWorkload, UNTESTED, client_nodes};
 use squall_engine::protocol::{Layout, Via};
 use squall_engine::{Deployment, Error, Operation};
 use squall_history::{Event, Value};
@@ -158,7 +158,13 @@ impl Evaluator<'_> {
             match self.once(name, limit).await {
                 Err(_) if self.on.stop.is_stopped() => return Err(STOPPED.into()),
                 Err(_) if begun.elapsed() < limit => pause(begun).await,
-                result => return result,
+                Err(why) => {
+                    if let Ok(Clients { properties, .. }) = self.target.clients() {
+                        properties.note(CHECK_ERROR, why.clone(), json!({ "name": name }));
+                    }
+                    return Err(why);
+                }
+                answer => return answer,
             }
         }
     }

@@ -10,6 +10,7 @@ use squall_engine::described::COMMANDS;
 use squall_engine::protocol::Target;
 use squall_engine::seed::Seed;
 use squall_engine::{RunSpec, units};
+use squall_nemesis::internal::Sabotage;
 use squall_nemesis::{Script, Storm, Together};
 use squall_reports::Expected;
 
@@ -163,6 +164,13 @@ impl RunPlan {
         registry: &Registry,
         dir: PathBuf,
     ) -> anyhow::Result<RunSpec> {
+        // A hunt's harm is no registered fault, and replaces them all.
+        if let [Choice { name, options, .. }] = &self.faults[..]
+            && name == Sabotage::NAME
+        {
+            let calm = RunPlan { faults: Vec::new(), ..self.clone() }.spec_of(target, registry, dir)?;
+            return Ok(RunSpec { nemesis: Box::new(Sabotage::deserialize(options)?), ..calm });
+        }
         let workload = registry.make_workload(&self.workload.name, &self.workload.options)?;
         let faults = self.faults.iter().map(|f| self.provider.make_fault(registry, f));
         let faults = faults.collect::<Result<Vec<_>, _>>()?;

@@ -94,6 +94,12 @@ pub(crate) struct MoreHuntArgs {
     /// Run plain consecutive seeds, without feedback from earlier runs
     #[arg(long)]
     pub no_guidance: bool,
+    /// Do not harm the system on purpose to see whether the test's checks notice
+    #[arg(long)]
+    pub no_harms: bool,
+    /// Do not try the smallest campaigns of simulated findings on the real kernel
+    #[arg(long)]
+    pub no_second_opinion: bool,
     /// Where nodes run: simulated or local [default: simulated, or local if that cannot run the target]
     #[arg(long, value_name = "NAME")]
     pub provider: Option<ProviderChoice>,

@@ -27,5 +27,5 @@ pub use utilities::{
     CheckClientArgs, CompletionsArgs, DoctorArgs, ExportArgs, Language, ListArgs, Listed, NewTargetArgs,
     SchemaArgs, SchemaOf,
 };
-pub(crate) use utilities::{ClientLanguage, MoreNewTargetArgs};
+pub(crate) use utilities::{ClientLanguage, MoreDoctorArgs, MoreNewTargetArgs};
 pub use values::Together;

@@ -41,7 +41,7 @@ pub enum Listed {
 
 /// Flags of `doctor`.
 #[derive(Clone, Debug, Args)]
-#[command(arg(doctor_nodes()))]
+#[command(args = MoreDoctorArgs::flags())]
 pub struct DoctorArgs {
     /// Start a system once instead of checking the machine: a campaign, description or Compose file, a folder with one, or a target such as etcd
     #[arg(value_name = "TARGET")]
@@ -54,21 +54,27 @@ pub struct DoctorArgs {
     pub format: Format,
 }
 
-/// `doctor --nodes`. It is not a field of [`DoctorArgs`], because a new field would break users' struct literals.
-fn doctor_nodes() -> Arg {
-    Arg::new("nodes")
-        .short('n')
-        .long("nodes")
-        .value_name("N")
-        .requires("target")
-        .value_parser(clap::value_parser!(u32).range(1..=MAX_NODES))
-        .help("Number of nodes to start the target on [default: 3]")
+/// More flags of `doctor`. The struct with the others is released with public fields, so it cannot gain any.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub(crate) struct MoreDoctorArgs {
+    /// Number of nodes to start the target on [default: 3]
+    #[arg(short, long, value_name = "N", requires = "target", value_parser = clap::value_parser!(u32).range(1..=MAX_NODES))]
+    pub nodes: Option<u32>,
+    /// Also harm the target on purpose, and say what its test's checks notice
+    #[arg(long, requires = "target")]
+    pub harms: bool,
 }
 
-impl DoctorArgs {
-    /// The value of `--nodes`, given the matches of the whole command line.
-    pub(crate) fn nodes(matches: &ArgMatches) -> Option<u32> {
-        matches.subcommand_matches("doctor")?.get_one("nodes").copied()
+impl MoreDoctorArgs {
+    fn flags() -> Vec<Arg> {
+        let command = MoreDoctorArgs::augment_args(clap::Command::new("doctor"));
+        command.get_arguments().zip(100..).map(|(flag, place)| flag.clone().display_order(place)).collect()
+    }
+
+    /// The values of these flags, given the matches of the whole command line.
+    pub fn of(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let own = matches.subcommand_matches("doctor");
+        own.map_or_else(|| Ok(Self::default()), clap::FromArgMatches::from_arg_matches)
     }
 }
 

@@ -2,6 +2,7 @@
 //! to standard output here, too.
 
 mod doctor;
+mod harms;
 mod images;
 mod list;
 mod manual;

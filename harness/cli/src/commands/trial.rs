@@ -21,9 +21,10 @@ use squall_history::{History, Note, Outcome, SCHEMA_VERSION};
 use squall_local::LocalProvider;
 use squall_nemesis::Storm;
 use squall_reports::RunOutcome;
+use squall_reports::hunt::HarmResult;
 use squall_reports::text::{counted, inert_lines};
 
-use crate::args::{DoctorArgs, Format};
+use crate::args::{DoctorArgs, Format, MoreDoctorArgs};
 use crate::campaign::{Campaign, Cell, Prefer, Subject, read_campaign, subject};
 use crate::output::{print, print_json, say};
 use crate::registry::suits;
@@ -46,6 +47,9 @@ struct Document {
     problems: Vec<String>,
     /// What runs of this target would leave untested. It does not keep them from running.
     warnings: Vec<String>,
+    /// What the checks noticed of the harms of `--harms`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    harms: Vec<HarmResult>,
     /// The folder with the history and the nodes' logs; null if nothing was started.
     logs: Option<String>,
 }
@@ -64,24 +68,24 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(5);
 
 /// Runs the trial. Exit code 1 if it finds a problem.
 pub fn trial(registry: &Registry, cell: &Cell, args: &DoctorArgs) -> anyhow::Result<Exit> {
-    trial_on(registry, cell, args, None)
+    trial_on(registry, cell, args, MoreDoctorArgs::default())
 }
 
-/// Tries the target that the argument of `doctor` stands for, or each target of a campaign. `nodes` is `--nodes`.
+/// Tries the target that the argument of `doctor` stands for, or each target of a campaign.
 pub(crate) fn trial_of(
     registry: &Registry,
     argument: &Cell,
     args: &DoctorArgs,
-    nodes: Option<u32>,
+    more: MoreDoctorArgs,
 ) -> anyhow::Result<Exit> {
     let file = match argument
         .options
         .is_null()
         .then(|| subject(registry, Path::new(&argument.name), Prefer::Target))
     {
-        None => return trial_on(registry, argument, args, nodes),
+        None => return trial_on(registry, argument, args, more),
         Some(subject) => match subject? {
-            Subject::Target(target) => return trial_on(registry, &target, args, nodes),
+            Subject::Target(target) => return trial_on(registry, &target, args, more),
             Subject::Campaign(file) => file,
         },
     };
@@ -95,7 +99,8 @@ pub(crate) fn trial_of(
     }
     let mut exit = Exit::Valid;
     for target in &campaign.targets {
-        match trial_on(registry, target, args, nodes.or(campaign.nodes_said.then_some(campaign.nodes)))? {
+        let nodes = more.nodes.or(campaign.nodes_said.then_some(campaign.nodes));
+        match trial_on(registry, target, args, MoreDoctorArgs { nodes, ..more })? {
             Exit::Valid => {}
             Exit::Interrupted => return Ok(Exit::Interrupted),
             other => exit = other,
@@ -104,7 +109,12 @@ pub(crate) fn trial_of(
     Ok(exit)
 }
 
-fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u32>) -> anyhow::Result<Exit> {
+fn trial_on(
+    registry: &Registry,
+    cell: &Cell,
+    args: &DoctorArgs,
+    more: MoreDoctorArgs,
+) -> anyhow::Result<Exit> {
     let cell = &mut cell.clone();
     squall_campaign::systems::locate(registry, &mut cell.name)?;
     crate::campaign::prepare_target(registry, cell)?;
@@ -126,7 +136,7 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
         }
     };
     let nodes =
-        nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
+        more.nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
     descriptions(registry).check_nodes(cell, nodes)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
         let made = (kind.build)(&Json::Null);
@@ -214,6 +224,7 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
         leaders: Vec::new(),
         problems: Vec::new(),
         warnings: Vec::new(),
+        harms: Vec::new(),
         logs: None,
     };
     match ended {
@@ -235,6 +246,14 @@ fn trial_on(registry: &Registry, cell: &Cell, args: &DoctorArgs, nodes: Option<u
     }
     // They come first, because the other problems may be their consequences.
     document.problems.splice(..0, gaps.unsupported.iter().map(|call| format!("not simulated: {call}")));
+    if more.harms && document.problems.is_empty() {
+        let nodes = nodes_of_roles(&*target).is_none().then_some(nodes as u32);
+        let Some(tried) = super::harms::try_harms(registry, cell, nodes, args.provider.as_ref())? else {
+            return Ok(Exit::Interrupted);
+        };
+        document.harms = tried.harms;
+        document.problems.extend(tried.problem);
+    }
     document.ready = document.problems.is_empty();
     match args.format {
         Format::Json => print_json(&document)?,
@@ -380,6 +399,9 @@ fn text(document: &Document) -> String {
     let _ = writeln!(out, "  operations: {} ok, {} fail, {} info", n.ok, n.fail, n.info);
     for leader in &document.leaders {
         let _ = writeln!(out, "  {leader}");
+    }
+    for line in crate::run::harm_lines(&document.harms) {
+        let _ = writeln!(out, "  {line}");
     }
     for problem in &document.problems {
         let _ = writeln!(out, "  WRONG: {problem}");

@@ -33,7 +33,7 @@ pub fn museum(registry: &Registry, args: impl IntoIterator<Item = OsString>) -> 
         if args.hunt {
             let mut options = HuntOptions::new(args.store, args.time_limit);
             options.seed = args.first_seed;
-            options.shrink = false;
+            (options.shrink, options.harms) = (false, false);
             options.seeds = args.runs;
             let what = (&args.bug[..], if args.drawn { Settings::Drawn } else { Settings::Campaign });
             if let Some(pairs) = args.compare {

@@ -5,7 +5,7 @@ use std::path::Path;
 use squall_campaign::campaign::Campaign;
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{Finding, Shrinking, annotations, commands, job_summary};
+use squall_reports::hunt::{Finding, HarmResult, Shrinking, annotations, commands, job_summary};
 use squall_reports::text::{counted, gist, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
@@ -70,6 +70,8 @@ fn options(args: &HuntArgs, more: &MoreHuntArgs) -> HuntOptions {
     options.update_known = more.update_known;
     options.from.clone_from(&more.from);
     options.shard = more.shard;
+    options.harms = !more.no_harms;
+    options.second_opinion = !more.no_second_opinion;
     options
 }
 
@@ -89,12 +91,25 @@ pub(super) fn print_finding(finding: &Finding, folder: &Path) {
 pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_problems(summary);
     print_unreached(summary);
+    harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
     summary.report.doubts().iter().for_each(|doubt| say(&doubt.reason));
     match summary.kept_going {
         true => print_findings(summary, status),
         false => print_first(summary, status),
     }
     note(&format!("hunt: {}", summary.page));
+}
+
+/// What the checks have noticed of the harms.
+pub(crate) fn harm_lines(harms: &[HarmResult]) -> Vec<String> {
+    let sentences = match harms {
+        [] => return Vec::new(),
+        [HarmResult { why: Some(why), .. }, ..] if harms.iter().all(|it| it.why.as_ref() == Some(why)) => {
+            return vec![format!("can this test fail? not tried, because {why}")];
+        }
+        _ => harms.iter().map(|result| format!("  {}", result.sentence())),
+    };
+    ["can this test fail?".to_owned()].into_iter().chain(sentences).collect()
 }
 
 /// Lists the runs without a verdict, by reason.
@@ -155,6 +170,7 @@ fn print_findings(summary: &HuntSummary, status: &str) {
             } else {
                 say(&format!("NEW    {seen}{repeated}"));
                 finding.story.iter().for_each(|story| say(&story.text()));
+                finding.real_kernel.iter().for_each(|it| say(&format!("       {}", it.sentence())));
             }
             commands(finding, &summary.store).iter().for_each(|command| say(&format!("       {command}")));
         } else if finding.runs > 0 {
@@ -191,7 +207,10 @@ fn print_first(summary: &HuntSummary, status: &str) {
                 ));
             }
             let examples = summary.findings.iter().filter(|f| f.run.as_ref() == Some(folder));
-            examples.filter_map(|f| f.story.as_ref()).for_each(|story| print_story(story, Path::new(folder)));
+            for finding in examples {
+                finding.story.iter().for_each(|story| print_story(story, Path::new(folder)));
+                finding.real_kernel.iter().for_each(|opinion| say(&opinion.sentence()));
+            }
             say(&format!("to reproduce: {}", replay(folder)));
         }
         _ if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),

@@ -22,6 +22,6 @@ pub use search::shrink;
 pub(crate) use campaign::run_campaign;
 pub(crate) use console::Console;
 pub(crate) use explain::{EXPLAIN, explain, explain_command};
-pub(crate) use hunt::hunt_with;
+pub(crate) use hunt::{harm_lines, hunt_with};
 pub(crate) use replay::{replay_flags, replay_with};
 pub(crate) use signals::{Endings, Signals, interruptible};

@@ -30,6 +30,7 @@ mod needs;
 mod nightly;
 mod one_system;
 mod operations;
+mod opinions;
 mod planted;
 mod postgresql;
 mod power_loss;
@@ -68,6 +69,7 @@ fn main() -> ExitCode {
             explained::tests(),
             maelstrom::tests(),
             replay::tests(),
+            opinions::tests(),
             sabotage::tests(),
             services::tests(),
             suites::tests(),

@@ -179,6 +179,10 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
     {
         counts.iter().for_each(|(name, runs)| *sums.entry(name.clone()).or_default() += runs);
     }
+    own.has_own_checks |= other.evidence.has_own_checks;
+    own.own_checks_failed |= other.evidence.own_checks_failed;
+    other.harms.iter().for_each(|result| report.add_harm(result.clone()));
+    report.harm_seconds = report.harm_seconds.max(other.harm_seconds);
     report.warnings.extend_from_slice(&other.warnings);
     report.warnings.sort();
     report.warnings.dedup();
@@ -212,6 +216,8 @@ fn combined(mut kept: Finding, other: Finding) -> Finding {
         return kept;
     }
     kept.runs += other.runs;
+    kept.real_kernel =
+        kept.real_kernel.into_iter().chain(other.real_kernel).max_by_key(|it| (it.failed, it.runs));
     kept.common_faults.retain(|kind| other.common_faults.contains(kind));
     kept.also = kept
         .also

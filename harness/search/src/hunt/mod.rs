@@ -4,6 +4,7 @@
 //!   counts the `features` of runs.
 //! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
+//! - `harms` tries whether a test that has found nothing can fail, and `opinion` tries findings on the real kernel.
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
 mod assertions;
@@ -16,9 +17,12 @@ mod effects;
 pub(crate) mod features;
 mod groups;
 mod guide;
+mod harms;
 mod kinship;
 mod known;
 mod ledger;
+mod mishaps;
+mod opinion;
 mod options;
 mod pool;
 mod recipe;

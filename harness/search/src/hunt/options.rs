@@ -38,6 +38,13 @@ pub struct HuntOptions {
     pub from: Vec<PathBuf>,
     /// The part of the hunt that this process runs.
     pub shard: Option<Shard>,
+    /// Whether a hunt without findings harms the system, to see whether its checks notice.
+    pub harms: bool,
+    /// Whether a built-in target gets a tenth of the time limit for that, however short the search was.
+    #[doc(hidden)]
+    pub always_harms: bool,
+    /// Whether the smallest campaigns of simulated findings are tried on the real kernel.
+    pub second_opinion: bool,
 }
 
 impl HuntOptions {
@@ -57,6 +64,9 @@ impl HuntOptions {
             update_known: false,
             from: Vec::new(),
             shard: None,
+            harms: true,
+            always_harms: false,
+            second_opinion: true,
         }
     }
 

@@ -1,5 +1,6 @@
 //! The hunt's main loop. It runs seeds in parallel, and lends one of its slots to shrinking for part of the time.
 
+mod afterwards;
 mod enter;
 
 use std::collections::BTreeSet;
@@ -12,6 +13,7 @@ use squall_reports::hunt::{Doubt, Finding, Shrinking};
 
 use super::attempt::{Active, Attempt, SCRATCH, Shared, remove};
 use super::guide::Guide;
+use super::harms::Samples;
 use super::ledger;
 use super::pool::Pool;
 use super::record::Record;
@@ -55,6 +57,7 @@ pub(super) struct Search<'a> {
     /// The report's elapsed time at `begun`, and the difference between its processor time and that of the process.
     offsets: (f64, f64),
     recent: Recent,
+    samples: Samples,
     /// The findings that this execution has examined.
     examined: BTreeSet<String>,
     saved: Instant,
@@ -86,6 +89,7 @@ impl<'a> Search<'a> {
             begun,
             offsets,
             recent,
+            samples: Samples::default(),
             saved: begun,
             examined: BTreeSet::new(),
         }
@@ -106,11 +110,17 @@ impl<'a> Search<'a> {
         self.shared.starts.replace(Slots::new(&scratch));
         self.observer.hunt_paused();
         if ended.is_ok() {
-            ended = self.shrink_the_rest().await.map_err(Into::into);
+            ended = self.follow_up().await;
         }
         self.record_end(ended.as_ref().err());
         let tidied = self.save().and_then(|()| remove(&scratch));
         ended.and(tidied.map_err(Into::into))
+    }
+
+    async fn follow_up(&mut self) -> anyhow::Result<()> {
+        self.shrink_the_rest().await?;
+        self.ask_the_real_kernel().await?;
+        self.try_the_test().await
     }
 
     /// Enters how this execution has ended into the report.

@@ -4,7 +4,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HuntReport, Problem};
+use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Problem};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -49,6 +49,10 @@ pub struct HuntSummary {
     doubts: Vec<Doubt>,
     /// What the hunt leaves out of what the user gave it.
     warnings: Vec<String>,
+    /// What the checks noticed of the harms that were done to try them.
+    harms: Vec<HarmResult>,
+    /// The time that those runs took.
+    harm_seconds: f64,
     /// The assertions of the Antithesis SDKs that no run reached or made true.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     unreached: Vec<AssertionRuns>,
@@ -109,6 +113,8 @@ impl HuntSummary {
             problems,
             doubts,
             warnings: report.warnings.clone(),
+            harms: report.harms.clone(),
+            harm_seconds: report.harm_seconds,
             unreached: report.unreached().cloned().collect(),
             kept_going,
             report,

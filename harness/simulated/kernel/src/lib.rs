@@ -153,6 +153,9 @@ pub mod own {
     pub const SET_PORT: u64 = 0x5351_0008;
     /// Adds a rule for lost replies: the fault's id and a [`crate::ReplyRule`].
     pub const LOSE_REPLIES: u64 = 0x5351_0009;
+    /// Replaces the [`crate::ReplyRule`] for wrong answers. Returns how many replies the last one has changed.
+    #[doc(hidden)]
+    pub const FALSIFY_REPLIES: u64 = 0x5351_0018;
     /// Removes the rules of a fault, by its id. Returns how many replies were lost.
     pub const KEEP_REPLIES: u64 = 0x5351_000a;
     /// Returns how many connections were established over a link: from, to.

@@ -168,6 +168,7 @@ impl Kernel {
         }
         self.files[to].end.sent += span.len as u64;
         self.files[to].end.sender = self.mine().id;
+        self.falsify_reply(to, span.len as u64, self.link(file));
         self.note_sent(file, to, span.len);
         self.transmit(to, Cargo::Bytes, span.len as u64, self.link(file));
         span.len as i64

@@ -81,6 +81,13 @@ impl Links for SimulatedLinks {
     }
 }
 
+fn for_kernel(rule: &ReplyRule) -> Result<squall_kernel::ReplyRule, Error> {
+    let places = |ends: &[Endpoint]| ends.iter().copied().map(place).collect::<Vec<_>>();
+    let (from, to, port) = (places(&rule.from), places(&rule.to), rule.port.unwrap_or(0));
+    let own = squall_kernel::ReplyRule::new(&from, &to, port, &rule.contains, (rule.share * 1e6) as u32);
+    own.ok_or_else(|| Error::Invalid(format!("the simulation cannot apply {rule:?}")))
+}
+
 impl Connections for SimulatedLinks {
     fn set_ports(&self, policies: &[PortPolicy]) -> Result<(), Error> {
         let mut ports = self.ports.lock().unwrap_or_else(PoisonError::into_inner);
@@ -96,12 +103,13 @@ impl Connections for SimulatedLinks {
     }
 
     fn lose_replies(&self, id: u32, rule: &ReplyRule) -> Result<(), Error> {
-        let places = |ends: &[Endpoint]| ends.iter().copied().map(place).collect::<Vec<_>>();
-        let (from, to, port) = (places(&rule.from), places(&rule.to), rule.port.unwrap_or(0));
-        let per_million = (rule.share * 1e6) as u32;
-        let own = squall_kernel::ReplyRule::new(&from, &to, port, &rule.contains, per_million);
-        let own = own.ok_or_else(|| Error::Invalid(format!("the simulation cannot apply {rule:?}")))?;
-        within::lose_replies(id, &own).map_err(|e| Error::io("adding a rule for lost replies", e))
+        within::lose_replies(id, &for_kernel(rule)?)
+            .map_err(|e| Error::io("adding a rule for lost replies", e))
+    }
+
+    fn falsify_replies(&self, rule: &ReplyRule) -> Result<u64, Error> {
+        within::falsify_replies(&for_kernel(rule)?)
+            .map_err(|e| Error::io("setting the rule for wrong answers", e))
     }
 
     fn keep_replies(&self, id: u32) -> Result<u64, Error> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::Evidence;
+use super::{Evidence, HarmResult, SecondOpinion};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -51,6 +51,10 @@ pub struct HuntReport {
     pub assertions: Vec<AssertionRuns>,
     /// What the hunt leaves out of what the user gave it, and what changed between its executions.
     pub warnings: Vec<String>,
+    /// What the checks noticed of the harms that were done to try them; empty if none were due.
+    pub harms: Vec<HarmResult>,
+    /// The part of `seconds` that those runs took.
+    pub harm_seconds: f64,
     /// What [`HuntReport::doubts`] judges.
     pub evidence: Evidence,
 }
@@ -178,6 +182,8 @@ pub struct Finding {
     pub smallest: Option<String>,
     /// What it needs and how it happens; null until it is shrunk. Its paths are relative to `run`.
     pub story: Option<Story>,
+    /// How its smallest campaign has fared on the real kernel; null until that is asked.
+    pub real_kernel: Option<SecondOpinion>,
 }
 
 impl Finding {

@@ -21,6 +21,10 @@ pub struct Evidence {
     pub faults: BTreeMap<String, u64>,
     /// For each `sometimes` of a client program, the runs in which it was true.
     pub sometimes: BTreeMap<String, u64>,
+    /// Whether the user has written the client or the checks, which must then notice a harm.
+    pub has_own_checks: bool,
+    /// Whether such a check has reported a finding, which proves as well that it can fail.
+    pub own_checks_failed: bool,
     /// The runs that were stopped because they did not end.
     pub hung: u64,
     /// The real time that those runs took.
@@ -79,7 +83,7 @@ impl HuntReport {
         }
         // A hunt may end at a new finding, before it has tried everything.
         if self.runs() > 0 && self.new_findings().next().is_none() {
-            doubts.extend(self.doubts_about_coverage());
+            doubts.extend(self.doubts_about_coverage().chain(self.doubt_about_checks()));
         }
         doubts
     }

@@ -26,6 +26,9 @@ pub fn job_summary(report: &HuntReport) -> String {
     for line in report.doubts().iter().map(|doubt| &doubt.reason).chain(&report.warnings) {
         text += &format!("{}\n\n", markdown(&shorten(line, 1000)));
     }
+    for result in &report.harms {
+        text += &format!("The test: {}\n\n", markdown(&result.sentence()));
+    }
     if report.failed > 0 {
         text += "| | signature | runs | explanation |\n| --- | --- | ---: | --- |\n";
     }

@@ -5,7 +5,9 @@ mod chart;
 mod document;
 mod evidence;
 mod github;
+mod harms;
 mod junit;
+mod opinion;
 #[cfg(test)]
 mod tests;
 
@@ -19,7 +21,9 @@ use chart::chart;
 pub use document::{AssertionRuns, Finding, HuntReport, Problem, Sample, Shrinking, Yield};
 pub use evidence::{Doubt, Evidence, Execution};
 pub use github::{annotations, job_summary};
+pub use harms::{Harm, HarmResult, Reaction};
 pub use junit::junit;
+pub use opinion::SecondOpinion;
 
 /// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
 pub fn page(report: &HuntReport, folder: &str) -> String {
@@ -39,6 +43,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                         @for doubt in report.doubts() { p.warned { (prose(&doubt.reason, false)) } }
                         @if report.running { p.soft { "Reload this page for news." } }
                         @for warning in &report.warnings { p.soft { (prose(warning, false)) } }
+                        (harms::summary(report))
                         dl.meta {
                             div { dt { "provider" } dd { (inert(&report.provider)) } }
                             div { dt { "started" } dd { (inert(&report.started)) } }
@@ -156,7 +161,9 @@ fn overview(report: &HuntReport) -> Markup {
                     td { code { (inert(&finding.signature)) } }
                     td.right.soft colspan="5" { "from an earlier hunt, first seen " (inert(&finding.first_seen)) }
                 } @else {
-                    td { a href=(format!("#finding-{number}")) { code { (inert(&finding.signature)) } } }
+                    td { a href=(format!("#finding-{number}")) { code { (inert(&finding.signature)) } }
+                        @if let Some(opinion) = finding.real_kernel.as_ref().filter(|it| it.runs > 0) { br; span.soft { (opinion.sentence()) } }
+                    }
                     td.right.num { (count(finding.runs)) }
                     td.right.num { (share(finding.runs, report)) }
                     td.right.num { (count(finding.first_after_runs)) }
@@ -181,6 +188,7 @@ fn details(report: &HuntReport, finding: &Finding, number: u32, folder: &str) ->
         @if let Some(cause) = cause_number(report, finding) {
             p { "The faults of " a href=(format!("#finding-{cause}")) { "finding " (cause) } " give this symptom too, and both need the same kinds of fault." }
         }
+        @if let Some(opinion) = &finding.real_kernel { p { b { "Second opinion: " } (prose(&opinion.sentence(), false)) "." } }
         @match (&finding.story, &finding.run) {
             (Some(story), Some(run)) => (super::story::told(story, &format!("{run}/"))),
             _ => pre { (inert_lines(&cut(&finding.explanation, 2000))) },

@@ -55,6 +55,9 @@ impl Search<'_> {
                 self.record.report.warnings.push(warning.clone());
             }
         }
+        if line.outcome == RunOutcome::Pass {
+            self.samples.add(&attempt.pick.plan, &attempt.run, attempt.took);
+        }
         self.tally.add(line.outcome);
         self.broke_drawn +=
             u64::from(line.outcome == RunOutcome::Error && line.choices.contains_key("nodes"));

@@ -1,5 +1,7 @@
 //! The fault `lost-reply`: a selected request arrives, and the connection is reset in place of its reply.
 
+mod lies;
+
 use crate::address::UNBOUND;
 use crate::links::{Link, Route};
 use crate::{Kernel, Program, errno};
@@ -108,6 +110,7 @@ pub(crate) struct Replies {
     /// A ring of the latest lost replies, and how many there have been.
     lost: [LostReply; REMEMBERED],
     losses: usize,
+    pub lies: lies::Lies,
 }
 
 impl Replies {
@@ -118,6 +121,7 @@ impl Replies {
         requests: [(0, [0; 96]); REMEMBERED],
         lost: [LostReply { time: 0, hosts: [0; 2], heads: [[0; 96]; 2] }; REMEMBERED],
         losses: 0,
+        lies: lies::Lies::NONE,
     };
 
     /// Answers [`crate::own::LOSE_REPLIES`].

@@ -1,0 +1,183 @@
+//! What a hunt says beside its findings: whether the test can fail, and whether the real kernel agrees.
+
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::{Value as Json, json};
+use squall_testing::Test;
+use tempfile::TempDir;
+
+use crate::needs::{clusters, python};
+use crate::support::{Done, finish, squall};
+
+pub fn tests() -> Vec<Test> {
+    let gate = [
+        Test::new("hunts_say_what_a_test_would_notice", a_test_is_told_what_it_would_notice),
+        Test::new("hunts_doubt_a_test_that_notices_nothing", a_blind_test_is_not_green),
+    ];
+    let nightly = [
+        Test::new("hunts_pass_a_stateless_service", a_stateless_service_stays_green),
+        Test::new("hunts_tell_a_harm_without_effect_from_a_missed_one", repetitions_need_an_effect),
+        Test::new("hunts_harm_test_commands", test_commands_are_tried),
+        Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
+        clusters("hunts_harm_on_local", harms_work_on_local),
+        clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
+        clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),
+    ];
+    gate.into_iter().chain(nightly.map(Test::nightly)).map(|test| test.needs(python)).collect()
+}
+
+const CAMPAIGN: &str = "targets: [./target.yaml]\nwarm_up: 100ms\ntime_limit: 1s\nrecovery_limit: 10s\nrate: 40\n\
+    concurrency: 2\nschedule: [{at: 400ms, fault: kill, for: 100ms}]\n";
+
+/// The counter with its flaws, and a test.
+struct Project(TempDir);
+
+impl Project {
+    /// `checks` is the argument of the workload.
+    fn new(flaws: &str, checks: &str) -> Project {
+        Project::with(
+            flaws,
+            json!({"client": {"command": ["/usr/bin/python3", "-S", "workload.py", checks]}}),
+        )
+    }
+
+    /// `keys` are added to the description.
+    fn with(flaws: &str, mut keys: Json) -> Project {
+        let project = Project(tempfile::tempdir().expect("a folder"));
+        let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/opinions");
+        let mut cc = Command::new("cc");
+        cc.args(["-Wall", "-Wextra", "-Werror", "-o"]).arg(project.0.path().join("counter"));
+        let built = finish(cc.arg(sources.join("counter.c")));
+        assert_eq!(built.code, Some(0), "{}", built.stderr);
+        project.write("workload.py", include_str!("opinions/workload.py"));
+        project.write("campaign.yaml", CAMPAIGN);
+        keys["name"] = "counter".into();
+        let db = &mut keys["roles"]["db"];
+        (db["command"], db["env"]) = (json!(["{dir}/counter"]), json!({ "FLAWS": flaws }));
+        (db["ports"], db["ready"]) = (json!({"client": 7000}), json!({"port": "client"}));
+        project.write("target.yaml", &keys.to_string());
+        project
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        std::fs::write(self.0.path().join(file), text).expect("a file");
+    }
+
+    fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.0.path().join(file)).expect("a file")
+    }
+
+    fn squall(&self, code: i32, args: &str) -> Done {
+        let mut command = squall();
+        command.current_dir(self.0.path()).env("TMPDIR", self.0.path());
+        let done = finish(command.args(args.split(' ')).args(["--format", "json"]));
+        assert_eq!(done.code, Some(code), "{args}: {}\n{}", done.stderr, done.json);
+        done
+    }
+
+    fn hunt(&self, code: i32, flags: &str) -> Done {
+        self.squall(code, &format!("hunt campaign.yaml --parallel 1 {flags}"))
+    }
+
+    /// Requires a text in the terminal and on the page.
+    fn shows(&self, done: &Done, text: &str) {
+        assert!(done.stderr.contains(text), "{text}: {}", done.stderr);
+        assert!(self.read("store/latest/index.html").contains(text), "the page lacks: {text}");
+    }
+}
+
+/// The results of lost data, a wrong answer, a repeated request and an outage.
+fn results(done: &Done) -> Vec<&str> {
+    let harms = done.json["harms"].as_array().expect("a list");
+    harms.iter().filter_map(|harm| harm["result"].as_str()).collect()
+}
+
+fn a_test_is_told_what_it_would_notice() {
+    let project = Project::new("", "losses");
+    let done = project.hunt(0, "--seeds 1");
+    let [lost, _, repeated, outage] = results(&done)[..] else { panic!("{}", done.json) };
+    assert_eq!([lost, repeated, outage], ["noticed", "not-noticed", "noticed-by-squall"], "{}", done.stderr);
+    assert_eq!(done.json["harms"][0]["checks"], json!(["nothing is lost"]));
+    project.shows(&done, "would notice lost data");
+    project.shows(&done, "would not notice a request applied twice");
+    assert_eq!((&done.json["seeds"], &done.json["findings"]), (&json!(1), &json!([])));
+    assert_eq!(project.read("store/latest/seeds.jsonl").lines().count(), 1);
+}
+
+fn a_blind_test_is_not_green() {
+    let project = Project::new("", "nothing");
+    let done = project.hunt(2, "--seeds 1");
+    assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-noticed", "noticed-by-squall"]);
+    project.shows(&done, "noticed none of the harms");
+}
+
+fn a_stateless_service_stays_green() {
+    let done = Project::new("", "arithmetic").hunt(0, "--seeds 1");
+    assert_eq!(results(&done), ["not-tried", "noticed", "not-tried", "noticed-by-squall"]);
+    let done = Project::with("", json!({})).hunt(0, "--seeds 1");
+    assert!(done.stderr.contains("not tried, because there is no test code"), "{}", done.stderr);
+}
+
+fn repetitions_need_an_effect() {
+    let repeated = |flaws| Project::new(flaws, "both").hunt(0, "--seeds 1").json["harms"][2].clone();
+    assert_eq!(repeated("")["checks"], json!(["nothing is added twice"]));
+    assert_eq!(repeated("recognizes-ids")["result"], "not-tried");
+}
+
+fn test_commands_are_tried() {
+    let hunt = |code, command: &str| {
+        let test =
+            json!({"test": {"env": {"DB": "{db.address}"}, "pause": "100ms", "workload": {"try": command}}});
+        Project::with("", test).hunt(code, "--seeds 1")
+    };
+    let done = hunt(0, "got=$(./counter $DB 'double 21') || { echo $got; exit 1; }; [ $got = 42 ]");
+    assert_eq!(results(&done), ["not-tried", "noticed", "not-tried", "noticed"]);
+    let done = hunt(2, "./counter $DB 'add 1' || true");
+    assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-tried", "noticed-by-squall"]);
+}
+
+fn blindness_survives_shards_and_resuming() {
+    let project = Project::new("", "nothing");
+    project.hunt(2, "--seeds 1 --shard 1/2 --store parts");
+    assert_eq!(project.hunt(0, "--seeds 1 --shard 2/2 --store parts --no-harms").json["harms"], json!([]));
+    project.shows(&project.squall(2, "hunt --merge parts"), "noticed none of the harms");
+    project.hunt(2, "--seeds 1 --shard 1/2 --store parts --resume --no-harms");
+    // A better test is tried anew.
+    project.write("workload.py", &project.read("workload.py").replace("sys.argv[1]", "'both'"));
+    project.hunt(0, "--seeds 1 --shard 1/2 --store parts --resume");
+    project.squall(0, "hunt --merge parts");
+}
+
+fn harms_work_on_local() {
+    let done = Project::new("", "both").hunt(0, "--seeds 1 --provider local");
+    assert_eq!(results(&done), ["noticed", "not-tried", "noticed", "noticed-by-squall"]);
+}
+
+fn doctor_harms() {
+    let done = Project::new("", "both").squall(0, "doctor target.yaml --harms");
+    assert_eq!(results(&done)[0], "noticed");
+    let blind = Project::new("", "nothing");
+    blind.squall(0, "doctor target.yaml");
+    assert!(
+        blind.squall(1, "doctor target.yaml --harms").json["problems"].to_string().contains("noticed none")
+    );
+}
+
+fn the_real_kernel_is_asked() {
+    let project = Project::new("forgets", "losses");
+    let done = project.hunt(1, "--seeds 1 --time-limit 5min");
+    project.shows(&done, "also on the real kernel");
+    assert!(done.json["findings"][0]["real_kernel"]["failed"].as_u64() > Some(0), "{}", done.json);
+
+    // Computing takes no time in a simulation.
+    let hasty = "import time\nbegun = time.monotonic()\nsum(range(10**6))\n\
+        print('FATAL' if time.monotonic() - begun < 1e-3 else 'fine', flush=True)\ntime.sleep(1e6)";
+    let db = json!({"command": ["/usr/bin/python3", "-S", "-c", hasty]});
+    project.write(
+        "target.yaml",
+        &json!({"name": "hasty", "roles": {"db": db}, "trouble": ["FATAL"]}).to_string(),
+    );
+    let done = project.hunt(1, "--seeds 1 --time-limit 2min --keep-going");
+    project.shows(&done, "seen only in the simulation");
+}

@@ -1,0 +1,58 @@
+/* A durable counter and a calculator on port 7000, or with two arguments their client.
+ *
+ * A request is a line: `add ID`, `get 0` or `double N`. The answer is a line with a number. The words in FLAWS say how the
+ * server differs. */
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define HAS(flaw) (getenv("FLAWS") && strstr(getenv("FLAWS"), flaw))
+
+static long ids[1 << 16];
+
+static int ask(const char *host, const char *request) {
+    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(7000), .sin_addr.s_addr = inet_addr(host)};
+    int link = socket(AF_INET, SOCK_STREAM, 0);
+    char answer[32] = "";
+    if (connect(link, (void *)&to, sizeof to) || dprintf(link, "%s\n", request) < 0 || read(link, answer, 31) <= 0)
+        return puts("connection refused"), 1;
+    return fputs(answer, stdout) < 0;
+}
+
+int main(int count, char **words) {
+    signal(SIGPIPE, SIG_IGN);
+    if (count == 3) return ask(words[1], words[2]);
+    int is_restarted = mkdir("started", 0777) != 0;
+    unsigned char die;
+    if (getentropy(&die, 1)) return 1;
+    if (HAS("forgets") && is_restarted) unlink("ids");
+    if (HAS("sometimes-empties") && is_restarted && die % 4 == 0) unlink("ids");
+    if (HAS("sometimes-exits") && !is_restarted && die % 4 == 0) return 1;
+    if (HAS("segfaults") && is_restarted && !mkdir("crashed", 0777)) raise(SIGSEGV);
+    if (HAS("exits-once") && is_restarted && !mkdir("crashed", 0777)) return 3;
+    struct sockaddr_in any = {.sin_family = AF_INET, .sin_port = htons(7000)};
+    int door = socket(AF_INET, SOCK_STREAM, 0), file = open("ids", O_RDWR | O_CREAT | O_APPEND, 0644);
+    fsync(open(".", O_RDONLY));
+    long total = read(file, ids, sizeof ids) / (long)sizeof(long);
+    setsockopt(door, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    if (bind(door, (void *)&any, sizeof any) || listen(door, 128)) return 1;
+    for (;;) {
+        FILE *link = fdopen(accept(door, NULL, NULL), "r");
+        char verb[8];
+        long number, seen = 0;
+        if (fscanf(link, "%7s %ld", verb, &number) == 2) {
+            for (long at = 0; HAS("recognizes-ids") && at < total; at++) seen |= ids[at] == number;
+            if (!strcmp(verb, "add") && !seen) {
+                ids[total++] = number;
+                if (write(file, &number, sizeof number) < 0 || fsync(file)) return 1;
+            }
+            dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
+        }
+        fclose(link);
+    }
+}

@@ -1,0 +1,45 @@
+"""Workloads for counter.c. The argument says what is checked."""
+
+import sys
+
+import squall
+
+CHECKS = sys.argv[1]
+
+
+def ask(node, verb, number):
+    with node.socket(2) as link:
+        link.sendall(b"%s %d\n" % (verb, number))
+        line = link.makefile().readline()
+    if not line.endswith("\n"):
+        raise squall.Info("no answer")
+    return int(line)
+
+
+if CHECKS == "arithmetic":
+
+    @squall.operation(value=lambda draw: draw.unique)
+    def double(node, op):
+        squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
+
+else:
+
+    @squall.operation(value=lambda draw: draw.unique)
+    def add(node, op):
+        ask(node, b"add", op.value)
+
+    @squall.final
+    def audit(node, history):
+        total, acknowledged = ask(node, b"get", 0), len(history.of("add", "ok"))
+        squall.always("the total is a number", total >= 0)
+        if CHECKS in ("losses", "both"):
+            squall.always("nothing is lost", total >= acknowledged)
+        if CHECKS == "both":
+            squall.always("nothing is added twice", total <= len(history.of("add")))
+        if CHECKS == "assert":
+            assert total >= acknowledged, "an addition is lost"
+        if CHECKS == "raise" and total < acknowledged:
+            raise OSError("an addition is lost")
+
+
+squall.main()

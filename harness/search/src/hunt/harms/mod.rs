@@ -1,0 +1,219 @@
+//! Can this test fail? Before a hunt passes, it repeats runs that have passed with a harm in place of their faults.
+//!
+//! These runs are never findings, and leave no files. `plan` makes them, and `reaction` reads them.
+
+mod plan;
+mod reaction;
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use squall_campaign::campaign::RunPlan;
+use squall_campaign::run::Job;
+use squall_cluster::Capability;
+use squall_engine::Stop;
+use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
+use squall_reports::RunResult;
+use squall_reports::hunt::{Harm, HarmResult, HuntReport, Reaction};
+
+use super::attempt::{SCRATCH, Shared};
+use super::pool::Pool;
+use crate::deadline::within;
+use reaction::OwnChecks;
+
+/// The number of passed runs with different checks that are remembered.
+const SAMPLES_MAX: usize = 8;
+/// How often a harm is tried before a test is said to notice nothing.
+const ROUNDS: usize = 3;
+/// The time that the harms get in any case while nothing is noticed, because the verdict depends on them.
+const TIME_TO_DECIDE: Duration = Duration::from_secs(20);
+
+/// Runs that have passed, each with a check that those before it lack.
+#[derive(Debug, Default)]
+pub(super) struct Samples {
+    plans: Vec<RunPlan>,
+    checks: BTreeSet<String>,
+    /// The real time of the quickest run that has passed.
+    quickest: Option<Duration>,
+}
+
+impl Samples {
+    pub fn add(&mut self, plan: &RunPlan, run: &RunResult, took: Duration) {
+        self.quickest = Some(self.quickest.map_or(took, |quickest| quickest.min(took)));
+        let known = self.checks.len();
+        // The workload `mix` prefixes a check with the name of its part.
+        let names = run.checks.keys().filter_map(|name| name.rsplit('.').next());
+        self.checks.extend(names.map(|name| format!("{} {name}", run.target)));
+        if self.checks.len() > known && self.plans.len() < SAMPLES_MAX {
+            self.plans.push(plan.clone());
+        }
+    }
+}
+
+/// The time that the harms may take.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Allowance {
+    /// For a test of the user's.
+    pub own: Duration,
+    /// For a built-in target, where they only inform.
+    pub built_in: Duration,
+    /// The runs at the same time.
+    pub slots: usize,
+}
+
+/// Harms the system, and replaces what the report says about that.
+pub(super) async fn try_harms(
+    shared: &Shared<'_>,
+    samples: &Samples,
+    allowance: Allowance,
+    report: &mut HuntReport,
+) -> anyhow::Result<()> {
+    let (mut plans, mut has_own_checks, mut is_idle) = (Vec::new(), false, false);
+    for plan in &samples.plans {
+        let target = shared.registry.make_target(&plan.target.name, &plan.target.options)?;
+        is_idle |= plan.workload.name == HEALTH;
+        // Crash states try their `verify` by themselves.
+        if plan.workload.name != HEALTH && !tries_crash_states(&*target) {
+            has_own_checks |= target.described().is_some();
+            plans.push((plan, OwnChecks::of(shared.registry, plan)?));
+        }
+    }
+    if plans.is_empty() {
+        if is_idle {
+            report.harms = Harm::ALL.map(|harm| HarmResult::not_tried(harm, "there is no test code")).into();
+        }
+        return Ok(());
+    }
+    let probes = shared.provider.probe().await;
+    let trials = Trials {
+        shared,
+        has_disks: probes.iter().any(|probe| probe.capability == Capability::Disk && probe.available),
+        begun: Instant::now(),
+        time: if has_own_checks { allowance.own } else { allowance.built_in },
+        shortest: samples.quickest.unwrap_or_default(),
+        has_own_checks,
+        slots: allowance.slots,
+        plans,
+    };
+    let results = trials.run().await?;
+    report.harm_seconds += (trials.begun.elapsed().as_secs_f64() * 100.0).round() / 100.0;
+    if !shared.stop.is_stopped() {
+        let mut seen = report.findings.iter().filter(|finding| finding.runs > 0);
+        report.evidence.own_checks_failed =
+            seen.any(|finding| trials.plans.iter().any(|(_, checks)| checks.has(&finding.check)));
+        (report.harms, report.evidence.has_own_checks) = (results, has_own_checks);
+    }
+    Ok(())
+}
+
+struct Trials<'a> {
+    shared: &'a Shared<'a>,
+    plans: Vec<(&'a RunPlan, OwnChecks)>,
+    has_disks: bool,
+    has_own_checks: bool,
+    begun: Instant,
+    time: Duration,
+    /// No run begins with less time left than this.
+    shortest: Duration,
+    slots: usize,
+}
+
+impl Trials<'_> {
+    async fn run(&self) -> anyhow::Result<Vec<HarmResult>> {
+        let mut results = Harm::ALL.map(out_of_time);
+        let mut due = (0..self.plans.len().max(ROUNDS))
+            .flat_map(|round| (0..results.len()).map(move |place| (round, place)))
+            .collect::<Vec<_>>()
+            .into_iter()
+            .peekable();
+        let (mut running, mut current) = (Pool::new(), 0);
+        loop {
+            // What a round needs depends on the results of the one before it.
+            while running.len() < self.slots
+                && let Some((round, place)) =
+                    due.next_if(|(round, _)| *round == current || running.len() == 0)
+            {
+                current = round;
+                if !self.is_needed(round, &results[place], &results) {
+                    continue;
+                }
+                let (harm, left) = (results[place].harm, self.time_left(&results));
+                let (sample, checks) = &self.plans[round % self.plans.len()];
+                match self.obstacle(harm, sample) {
+                    Some(why) => results[place].add(HarmResult::not_tried(harm, why)),
+                    None if left <= self.shortest || self.shared.stop.is_stopped() => {}
+                    None => {
+                        let plan = plan::harmed(sample, harm, round / self.plans.len(), self.has_disks);
+                        running.add(async move { (place, self.once(harm, plan, checks, left).await) });
+                    }
+                }
+            }
+            match running.next().await {
+                Some((place, result)) => results[place].add(result?),
+                None => return Ok(results.into()),
+            }
+        }
+    }
+
+    fn is_undecided(&self, results: &[HarmResult]) -> bool {
+        self.has_own_checks && results.iter().all(|it| it.result != Reaction::Noticed)
+    }
+
+    fn time_left(&self, results: &[HarmResult]) -> Duration {
+        let time = if self.is_undecided(results) { self.time.max(TIME_TO_DECIDE) } else { self.time };
+        time.saturating_sub(self.begun.elapsed())
+    }
+
+    /// Whether another run can change what is known about a harm.
+    fn is_needed(&self, round: usize, so_far: &HarmResult, results: &[HarmResult]) -> bool {
+        let has_commands = self.plans.iter().any(|(plan, _)| plan.workload.name == COMMANDS);
+        match so_far.harm {
+            _ if so_far.result == Reaction::Noticed => false,
+            Harm::Outage => round == 0,
+            _ if round < self.plans.len() => true,
+            // Final commands get their wrong answers only in the second round.
+            Harm::WrongAnswer if has_commands && round == 1 && so_far.result != Reaction::NotTried => true,
+            _ => self.is_undecided(results),
+        }
+    }
+
+    /// Why a harm is impossible.
+    fn obstacle(&self, harm: Harm, plan: &RunPlan) -> Option<&'static str> {
+        match harm {
+            Harm::LostData if !self.has_disks => Some("the provider has no disk faults here"),
+            Harm::WrongAnswer if !self.shared.provider.runs_in_simulator() => {
+                Some("only the simulation can change replies")
+            }
+            Harm::RepeatedRequest if plan.workload.name == COMMANDS => {
+                Some("squall does not know the requests of test commands")
+            }
+            _ => None,
+        }
+    }
+
+    async fn once(
+        &self,
+        harm: Harm,
+        plan: RunPlan,
+        checks: &OwnChecks,
+        limit: Duration,
+    ) -> anyhow::Result<HarmResult> {
+        let Shared { registry, provider, dir, stop, .. } = self.shared;
+        let folder = dir.join(SCRATCH).join(&plan.name);
+        let job = Job::new(registry, &plan, false, folder, provider.clone())?.with_any_faults();
+        let (own, checks) = (Stop::default(), checks.clone());
+        let look = move |dir: &std::path::Path, run: &RunResult| reaction::of(harm, dir, run, &checks);
+        let begun = Instant::now();
+        let (_, result) =
+            within(limit, stop, &own, tokio::spawn(job.for_result_and(own.clone(), look))).await???;
+        let was_cut = begun.elapsed() >= limit && own.is_stopped();
+        Ok(if was_cut && result.result != Reaction::Noticed { out_of_time(harm) } else { result })
+    }
+}
+
+fn out_of_time(harm: Harm) -> HarmResult {
+    HarmResult {
+        out_of_time: true,
+        ..HarmResult::not_tried(harm, "a tenth of the hunt's time was too short")
+    }
+}

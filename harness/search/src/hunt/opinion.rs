@@ -1,0 +1,91 @@
+//! A second opinion: whether the smallest campaign of a simulated finding also fails on the real kernel.
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+use squall_campaign::campaign::{Campaign, Expect, ProviderChoice, RunPlan};
+use squall_campaign::run::{Fitted, Job, fit};
+use squall_engine::Stop;
+use squall_reports::hunt::{Finding, SecondOpinion};
+use squall_reports::text::{gist, seconds, shorten};
+use squall_reports::{RunOutcome, RunResult};
+
+use super::attempt::{SCRATCH, Shared};
+use super::causes::symptom_of;
+use super::effects::planned;
+use super::signature::symptoms;
+use crate::deadline::within;
+
+/// The number of runs that are asked for.
+const RUNS: u32 = 5;
+
+/// Runs the campaign in `file` on `local` for at most `limit`.
+pub(super) async fn ask(
+    shared: &Shared<'_>,
+    finding: &Finding,
+    file: &Path,
+    limit: Duration,
+) -> SecondOpinion {
+    let mut opinion = SecondOpinion::default();
+    let ended = count(shared, finding, file, limit, &mut opinion).await;
+    if opinion.runs == 0 {
+        let too_slow = || format!("no run there would end within {}", seconds(limit.as_secs_f64()));
+        opinion.why = Some(ended.err().map_or_else(too_slow, |e| shorten(&gist(&format!("{e:#}")), 300)));
+    }
+    opinion
+}
+
+async fn count(
+    shared: &Shared<'_>,
+    finding: &Finding,
+    file: &Path,
+    limit: Duration,
+    opinion: &mut SecondOpinion,
+) -> anyhow::Result<()> {
+    let begun = Instant::now();
+    let Fitted { provider, plans, .. } = on_local(shared, file).await?;
+    let plan = RunPlan { expect: Expect::Valid, ..plans.into_iter().next().context("it has no run")? };
+    let mut expected = plan.warm_up + plan.time_limit;
+    while opinion.runs < RUNS && begun.elapsed() + expected < limit && !shared.stop.is_stopped() {
+        let folder = shared.dir.join(SCRATCH).join("second-opinion");
+        let job = Job::new(shared.registry, &plan, false, folder, provider.clone())?.with_any_faults();
+        let (own, started, left) = (Stop::default(), Instant::now(), limit.saturating_sub(begun.elapsed()));
+        let wanted: Vec<String> = [&finding.signature]
+            .into_iter()
+            .chain(&finding.also)
+            .map(|it| symptom_of(it).to_owned())
+            .collect();
+        let shows_it = move |dir: &Path, run: &RunResult| {
+            symptoms(dir, run).iter().any(|it| wanted.contains(&it.signature))
+        };
+        let (run, has_failed) =
+            within(left, &shared.stop, &own, tokio::spawn(job.for_result_and(own.clone(), shows_it)))
+                .await???;
+        // A run that was cut short does not show that the failure is absent.
+        if !has_failed && (begun.elapsed() >= limit || shared.stop.is_stopped()) {
+            break;
+        }
+        anyhow::ensure!(run.outcome != RunOutcome::Error, "{}", run.reason);
+        (opinion.failed, opinion.runs) = (opinion.failed + u32::from(has_failed), opinion.runs + 1);
+        expected = started.elapsed();
+    }
+    Ok(())
+}
+
+/// Fails if `local` lacks one of the campaign's faults, or this machine cannot run it.
+async fn on_local(shared: &Shared<'_>, file: &Path) -> anyhow::Result<Fitted> {
+    let text = std::fs::read_to_string(file).with_context(|| format!("{} cannot be read", file.display()))?;
+    let mut campaign =
+        Campaign::parse("the smallest campaign", &text).map_err(squall_campaign::Refused::from)?;
+    campaign.resolve_paths(file);
+    for plan in campaign.resolve(shared.registry)? {
+        if let Some(fault) =
+            planned(&plan).find(|it| squall_cluster::interception::FAULTS.contains(&&*it.name))
+        {
+            anyhow::bail!("only the simulation has the fault `{}`", fault.name);
+        }
+    }
+    campaign.provider = ProviderChoice::default();
+    fit(shared.registry, &mut campaign).await
+}

@@ -1,0 +1,57 @@
+//! What follows the search: harms if it has found nothing, and second opinions on what it has found.
+
+use std::time::{Duration, Instant};
+
+use squall_reports::hunt::Finding;
+
+use super::Search;
+use crate::hunt::harms::{Allowance, try_harms};
+use crate::hunt::opinion;
+
+/// The harms, and likewise all second opinions together, get this part of the time limit.
+const PART: u32 = 10;
+/// The longest time for the second opinion on one finding.
+const OPINION_LIMIT: Duration = Duration::from_secs(60);
+
+impl Search<'_> {
+    /// Tries whether the test can fail, if the hunt might pass otherwise.
+    pub(super) async fn try_the_test(&mut self) -> anyhow::Result<()> {
+        let report = &self.record.report;
+        let has_failed =
+            report.new_findings().next().is_some() || report.evidence.latest.ended_early.is_some();
+        if !self.options.harms || has_failed || self.shared.stop.is_stopped() {
+            return Ok(());
+        }
+        let own = self.options.time_limit / PART;
+        let built_in = if self.options.always_harms { own } else { own.min(self.begun.elapsed() / PART) };
+        let allowance = Allowance { own, built_in, slots: self.slots() };
+        try_harms(self.shared, &self.samples, allowance, &mut self.record.report).await
+    }
+
+    /// Tries the smallest campaign of each new finding on the real kernel.
+    pub(super) async fn ask_the_real_kernel(&mut self) -> anyhow::Result<()> {
+        if !self.options.second_opinion || !self.options.shrink || !self.shared.provider.runs_in_simulator() {
+            return Ok(());
+        }
+        let report = &self.record.report;
+        let lacks_one = |it: &&Finding| it.real_kernel.as_ref().is_none_or(|it| it.runs == 0);
+        let causes = report.new_findings().filter(|it| report.cause_of(it).is_none()).filter(lacks_one);
+        let due: Vec<_> = causes.filter_map(|it| Some((it.clone(), it.smallest.clone()?))).collect();
+        let begun = Instant::now();
+        for (done, (finding, file)) in due.iter().enumerate() {
+            if self.shared.stop.is_stopped() {
+                break;
+            }
+            self.observer.hunt_noted(&format!("trying {} on the real kernel", finding.signature));
+            let left = (self.options.time_limit / PART).saturating_sub(begun.elapsed());
+            let limit = (left / (due.len() - done) as u32).min(OPINION_LIMIT);
+            let opinion = opinion::ask(self.shared, finding, &self.record.dir.join(file), limit).await;
+            let own = self.record.report.findings.iter_mut().find(|it| it.signature == finding.signature);
+            if let Some(own) = own.filter(|_| opinion.runs > 0 || !self.shared.stop.is_stopped()) {
+                own.real_kernel = Some(opinion);
+            }
+            self.save()?;
+        }
+        Ok(())
+    }
+}

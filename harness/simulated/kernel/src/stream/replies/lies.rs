@@ -1,0 +1,119 @@
+//! Wrong answers, with which a hunt tries whether a test can fail. A reply keeps its length, and mostly its syntax.
+
+use super::ReplyRule;
+use crate::links::{Link, Route};
+use crate::{Kernel, Program};
+
+/// How many earlier replies are remembered, and the size of the longest.
+const REMEMBERED: usize = 16;
+const SHORT: usize = 256;
+/// Only so many bytes of a reply are looked at.
+const LOOKED_AT: u64 = 4096;
+const HTTP: &[u8] = b"HTTP/1.";
+/// The place of the first digit of an HTTP status.
+const STATUS: u64 = 9;
+
+/// Which replies are falsified. All zero selects none.
+#[repr(C)]
+#[derive(Debug)]
+pub(crate) struct Lies {
+    rule: ReplyRule,
+    told: u64,
+    /// The latest short replies with their lengths, each at the place that its length gives.
+    earlier: [(usize, [u8; SHORT]); REMEMBERED],
+}
+
+impl Lies {
+    pub const NONE: Lies = Lies { rule: ReplyRule::NONE, told: 0, earlier: [(0, [0; SHORT]); REMEMBERED] };
+
+    /// Answers [`crate::own::FALSIFY_REPLIES`].
+    pub fn set<P: Program>(&mut self, rule: u64, program: &mut P) -> i64 {
+        self.rule = ReplyRule::read(rule, program);
+        core::mem::take(&mut self.told) as i64
+    }
+
+    fn selects(&self, Route { from, to, .. }: Route) -> bool {
+        let has = |set: &[u64], end: usize| set[end / 64] >> (end % 64) & 1 == 1;
+        self.rule.per_million > 0 && has(&self.rule.to, from) && has(&self.rule.from, to)
+    }
+}
+
+impl Kernel {
+    /// May change the last `bytes` that were sent to the end `to`.
+    pub(crate) fn falsify_reply(&mut self, to: usize, bytes: u64, link: Link) {
+        if !link.is_some_and(|route| self.replies.lies.selects(route)) {
+            return;
+        }
+        let first = self.files[to].end.sent - bytes;
+        // A changed TLS record only ends the connection.
+        if bytes > 5 && matches!([0, 1].map(|at| *self.sent_byte(to, first + at)), [0x14..=0x17, 3]) {
+            return;
+        }
+        let is_chosen = self.streams.link(link).happens(self.replies.lies.rule.per_million as u32);
+        let is_stale = is_chosen && self.streams.link(link).below(3) == 0;
+        let has_lied = self.swap_with_earlier(to, first, bytes as usize, is_stale)
+            || is_chosen && self.change_a_byte(to, first..first + bytes.min(LOOKED_AT), link);
+        self.replies.lies.told += u64::from(has_lied);
+    }
+
+    fn sent_byte(&mut self, to: usize, at: u64) -> &mut u8 {
+        &mut self.buffers.piece(&mut self.files[to].end, at, 1)[0]
+    }
+
+    /// Remembers a reply. With `replace` it becomes the last one of its length. Returns whether that has changed it.
+    fn swap_with_earlier(&mut self, to: usize, first: u64, len: usize, replace: bool) -> bool {
+        if len > SHORT {
+            return false;
+        }
+        let place = len % REMEMBERED;
+        let replace = core::mem::replace(&mut self.replies.lies.earlier[place].0, len) == len && replace;
+        let mut has_changed = false;
+        for at in 0..len {
+            let new = *self.sent_byte(to, first + at as u64);
+            let old = core::mem::replace(&mut self.replies.lies.earlier[place].1[at], new);
+            if replace && old != new {
+                (*self.sent_byte(to, first + at as u64), has_changed) = (old, true);
+            }
+        }
+        has_changed
+    }
+
+    /// Changes a digit of a reply, or else a letter, or else any byte. Of an HTTP head only the status is changed.
+    fn change_a_byte(&mut self, to: usize, mut reply: core::ops::Range<u64>, link: Link) -> bool {
+        let has = |kernel: &mut Kernel, at: u64, text: &[u8]| {
+            text.iter().zip(at..).all(|(byte, at)| kernel.sent_byte(to, at) == byte)
+        };
+        if reply.end - reply.start > STATUS && has(self, reply.start, HTTP) {
+            if self.streams.link(link).below(4) == 0 {
+                let class = self.sent_byte(to, reply.start + STATUS);
+                *class = if *class == b'2' { b'4' } else { b'2' };
+                return true;
+            }
+            let head = (reply.start..reply.end - 3).find(|at| has(self, *at, b"\r\n\r\n"));
+            reply.start = head.map_or(reply.end, |at| at + 4);
+        }
+        let classes: [fn(&u8) -> bool; 3] = [u8::is_ascii_digit, u8::is_ascii_alphabetic, |_| true];
+        // Numbers of a binary protocol are no digits, and its letters are often types of messages.
+        let is_binary = reply.clone().any(|at| *self.sent_byte(to, at) < b'\t');
+        let skipped = if is_binary { 2 * self.streams.link(link).below(2) as usize } else { 0 };
+        for is_of_class in classes.into_iter().skip(skipped) {
+            let count = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).count() as u64;
+            let chosen = self.streams.link(link).below(count.max(1)) as usize;
+            if let Some(at) = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).nth(chosen) {
+                let byte = self.sent_byte(to, at);
+                *byte = next(*byte);
+                return true;
+            }
+        }
+        false
+    }
+}
+
+/// Another byte of the same class. It is never the digit 0, with which a number of JSON must not begin.
+fn next(byte: u8) -> u8 {
+    match byte {
+        b'9' | b'z' | b'Z' => byte - 1,
+        _ if byte.is_ascii_alphanumeric() => byte + 1,
+        _ => byte ^ 1,
+    }
+}

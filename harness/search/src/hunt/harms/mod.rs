@@ -95,7 +95,11 @@ pub(super) async fn try_harms(
         slots: allowance.slots,
         plans,
     };
-    let results = trials.run().await?;
+    let mut results = trials.run().await?;
+    // A short resumption must not undo what an earlier execution has shown.
+    for result in results.iter_mut().filter(|result| result.out_of_time) {
+        report.harms.iter().filter(|old| old.harm == result.harm).for_each(|old| result.add(old.clone()));
+    }
     report.harm_seconds += (trials.begun.elapsed().as_secs_f64() * 100.0).round() / 100.0;
     if !shared.stop.is_stopped() {
         let mut seen = report.findings.iter().filter(|finding| finding.runs > 0);

@@ -66,6 +66,9 @@ impl Watched {
             let minded = !event.expected && !excused;
             let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
+            if excused && !event.expected && !room.is_short() {
+                crate::tolerated::note(&deployment, index, &event, serves);
+            }
             if let Some(text) = explanation(sequel, node.name()).filter(|_| watchdog.is_none()) {
                 warn(&deployment, text);
             }

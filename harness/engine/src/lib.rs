@@ -52,6 +52,8 @@ mod sparse;
 mod stop;
 mod taps;
 mod timer;
+#[doc(hidden)]
+pub mod tolerated;
 mod traffic;
 
 pub use deployment::{Deployment, Injection, Undo};
@@ -62,5 +64,7 @@ pub use leader::LeaderView;
 pub use monitor::watch_nodes;
 pub use operation::{Completion, Operation, Outcome};
 pub use progress::{Progress, Watched};
+#[doc(hidden)]
+pub use room::lack_of_room;
 pub use run::{Finished, RunSpec, run};
 pub use stop::Stop;

@@ -67,6 +67,16 @@ impl Room {
     }
 }
 
+/// Says so if the disk of `dir` is too full for a run.
+pub fn lack_of_room(dir: &Path) -> Option<String> {
+    let left = left(dir).filter(|left| *left < MIN_FREE_BYTES)?;
+    Some(format!(
+        "the disk of the store is full: {} MiB are left in {}; make room, or use `--store`",
+        left >> 20,
+        dir.display()
+    ))
+}
+
 /// Bytes available to this process in `dir`; `None` if unknown.
 fn left(dir: &Path) -> Option<u64> {
     let stat = nix::sys::statvfs::statvfs(dir).ok()?;

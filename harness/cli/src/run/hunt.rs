@@ -5,7 +5,7 @@ use std::path::Path;
 use squall_campaign::campaign::Campaign;
 use squall_campaign::run::runtime;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{Finding, HarmResult, Shrinking, annotations, commands, job_summary};
+use squall_reports::hunt::{Finding, HarmResult, NoticeKind, Shrinking, annotations, commands, job_summary};
 use squall_reports::text::{counted, gist, seconds, shorten};
 use squall_search::{Fixed, Hunt, HuntOptions, HuntSummary, merge_hunts};
 
@@ -90,6 +90,7 @@ pub(super) fn print_finding(finding: &Finding, folder: &Path) {
 /// Prints the end of a hunt. `status` counts its runs.
 pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_problems(summary);
+    print_notices(summary);
     print_unreached(summary);
     harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
     summary.report.doubts().iter().for_each(|doubt| say(&doubt.reason));
@@ -129,6 +130,27 @@ fn print_problems(summary: &HuntSummary) {
     if !unfinished.is_empty() {
         note(&format!("unfinished when the search ended: {}", unfinished.join(", ")));
     }
+}
+
+/// Lists what runs showed without being findings.
+fn print_notices(summary: &HuntSummary) {
+    const LISTED: usize = 15;
+    for notice in summary.notices.iter().take(LISTED) {
+        let label = match notice.kind {
+            _ if notice.known => "known crash",
+            NoticeKind::Warning => "warning",
+            NoticeKind::Crash => "crash",
+            // Their runs are listed with those that have no verdict, and their text is in a doubt.
+            NoticeKind::BrokenTest | NoticeKind::FailedCheck => continue,
+        };
+        say(&format!("{label} in {}: {}", counted(notice.runs, "run"), notice.in_short()));
+        let folder = notice.run.as_ref().map(|run| format!("; example: {run}")).unwrap_or_default();
+        note(&format!("  first with seed {}{folder}", notice.first_seed));
+    }
+    if summary.notices.len() > LISTED {
+        say(&format!("… and {} more on the hunt's page", summary.notices.len() - LISTED));
+    }
+    summary.report.warning_of_age().iter().for_each(|warning| say(&format!("warning: {warning}")));
 }
 
 /// Up to `each` characters from both ends of a reason. An error that quotes a traceback names its exception last.
@@ -210,10 +232,14 @@ fn print_first(summary: &HuntSummary, status: &str) {
             for finding in examples {
                 finding.story.iter().for_each(|story| print_story(story, Path::new(folder)));
                 finding.real_kernel.iter().for_each(|opinion| say(&opinion.sentence()));
+                for signature in [&finding.signature].into_iter().chain(&finding.also) {
+                    say(&format!("signature for `--known`: {signature}"));
+                }
             }
             say(&format!("to reproduce: {}", replay(folder)));
         }
         _ if summary.exit == Exit::Interrupted => say(&format!("{status}; continue with `--resume`")),
+        _ if summary.exit == Exit::Invalid => print_findings(summary, status),
         _ if summary.report.is_inconclusive() => say(&format!("inconclusive: {status}")),
         _ if summary.report.failed == 0 => say(&format!("nothing found: {status}")),
         _ => say(&format!("no new failure: {status}")),

@@ -373,7 +373,13 @@ fn a_shared_start_changes_no_run() {
     // Only a system with several roles or steps of its own is worth a shared start.
     let target = TARGET.replace("db: {", "db: {setup: {command: [/bin/true]}, ");
     std::fs::write(dir.join("target.yaml"), target).expect("a file");
-    let report = command(dir, 0, &["hunt", "c.yaml", "--seeds", "3", "--parallel", "1"]).json;
+    // The first 16 runs have their own starts, so the hunt is made to look as if it had done them.
+    command(dir, 0, &["hunt", "c.yaml", "--seeds", "1", "--no-harms"]);
+    let seeds = dir.join("store/latest/seeds.jsonl");
+    std::fs::write(&seeds, std::fs::read_to_string(&seeds).expect("a line").repeat(16)).expect("a file");
+    let report =
+        command(dir, 0, &["hunt", "c.yaml", "--resume", "--seeds", "3", "--parallel", "1", "--no-harms"])
+            .json;
     assert_eq!(report["passed"], 3, "{report}");
 
     let lives = |seed: u64, start: u64| {

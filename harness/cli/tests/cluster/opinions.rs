@@ -1,4 +1,7 @@
-//! What a hunt says beside its findings: whether the test can fail, and whether the real kernel agrees.
+//! What a hunt says beside its findings: whether the test can fail, whether the real kernel agrees, and what else its
+//! runs have shown.
+
+mod notices;
 
 use std::path::Path;
 use std::process::Command;
@@ -14,12 +17,22 @@ pub fn tests() -> Vec<Test> {
     let gate = [
         Test::new("hunts_say_what_a_test_would_notice", a_test_is_told_what_it_would_notice),
         Test::new("hunts_doubt_a_test_that_notices_nothing", a_blind_test_is_not_green),
+        Test::new("hunts_notice_a_crash_under_restart", notices::a_crash_under_restart_is_not_green),
+        Test::new("hunts_notice_a_start_that_fails_sometimes", notices::a_shared_start_hides_no_failed_one),
     ];
     let nightly = [
         Test::new("hunts_pass_a_stateless_service", a_stateless_service_stays_green),
         Test::new("hunts_tell_a_harm_without_effect_from_a_missed_one", repetitions_need_an_effect),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
+        Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),
+        Test::new(
+            "hunts_notice_a_final_command_that_hangs",
+            notices::a_final_command_that_hangs_is_not_green,
+        ),
+        Test::new("hunts_notice_an_exit_that_is_no_crash", notices::an_ordinary_exit_is_a_warning),
+        Test::new("hunts_notice_the_age_of_lost_writes", notices::the_age_of_lost_writes_is_tested_or_named),
+        clusters("hunts_notice_a_full_store", notices::a_full_store_loses_no_finding),
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),
@@ -168,6 +181,7 @@ fn the_real_kernel_is_asked() {
     let project = Project::new("forgets", "losses");
     let done = project.hunt(1, "--seeds 1 --time-limit 5min");
     project.shows(&done, "also on the real kernel");
+    assert!(done.stderr.contains("`--known`: counter/properties/nothing-is-lost"), "{}", done.stderr);
     assert!(done.json["findings"][0]["real_kernel"]["failed"].as_u64() > Some(0), "{}", done.json);
 
     // Computing takes no time in a simulation.

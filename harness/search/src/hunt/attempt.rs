@@ -11,7 +11,7 @@ use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
-use squall_engine::{Error, Progress, Stop};
+use squall_engine::{Error, Progress, Stop, lack_of_room};
 use squall_history::{History, SCHEMA_VERSION};
 use squall_reports::hunt::AssertionRuns;
 use squall_reports::{Results, RunOutcome, RunResult};
@@ -23,6 +23,7 @@ use super::causes::{Causes, assign};
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
+use super::mishaps::{self, Mishaps};
 use super::signature::{Symptom, symptoms};
 use super::sometimes::Sometimes;
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
@@ -88,6 +89,8 @@ pub(super) struct Attempt {
     /// The findings that the run is the example of.
     pub example_of: Vec<String>,
     pub kept: Option<Kept>,
+    /// Why its repetition has ended early, so that it is no example.
+    pub not_kept: Option<String>,
     /// The real time of the first execution.
     pub took: Duration,
 }
@@ -98,6 +101,7 @@ pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub assertions: Vec<AssertionRuns>,
     pub sometimes: Sometimes,
+    pub mishaps: Mishaps,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
     /// Its log, if it failed.
@@ -143,12 +147,13 @@ impl Shared<'_> {
             }
             self.add_cause(&pick, &run, &mut observed, took).await?;
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
-            let mut attempt = Attempt { pick, run, observed, naming, example_of, kept: None, took };
+            let mut attempt =
+                Attempt { pick, run, observed, naming, example_of, kept: None, not_kept: None, took };
             self.confirm(&mut attempt).await?.then_some(attempt)
         } else if halt.reason().as_deref() == Some(HUNG) {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
             let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
-            Some(Attempt { pick, run, observed, naming, example_of, kept, took })
+            Some(Attempt { pick, run, observed, naming, example_of, kept, not_kept: None, took })
         } else {
             None
         };
@@ -168,7 +173,10 @@ impl Shared<'_> {
         halt: &Stop,
         number: u64,
     ) -> anyhow::Result<(RunResult, Observed)> {
-        let start = self.starts.borrow_mut().take_for_start(&pick.plan)?;
+        let start = match pick.recipe.shares_start() {
+            true => self.starts.borrow_mut().take_for_start(&pick.plan)?,
+            false => None,
+        };
         if let Some((start, active)) = start.as_ref().zip(self.active.borrow_mut().get_mut(&number)) {
             active.folder = start.running_folder();
         }
@@ -213,7 +221,7 @@ impl Shared<'_> {
         Ok(Some(Kept { run: results.run, repetitions: Vec::new(), same: None }))
     }
 
-    /// Keeps and repeats the run if it is the first to show a finding or a problem. Returns false to drop the run.
+    /// Keeps and repeats the run if it is the first to show a finding, a problem or a notice. Returns false to drop the run.
     async fn confirm(&self, attempt: &mut Attempt) -> anyhow::Result<bool> {
         let is_problem = matches!(attempt.run.outcome, RunOutcome::Error | RunOutcome::Unknown);
         let keep = {
@@ -230,9 +238,11 @@ impl Shared<'_> {
                     attempt.example_of.push(name.clone());
                 }
             }
-            ends_hunt
-                || !attempt.example_of.is_empty()
-                || is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason))
+            let notices = attempt.observed.mishaps.notices.iter();
+            let claimed =
+                notices.filter(|it| groups.claim(Example::of_notice(it), &mishaps::key(it))).count();
+            let is_first_problem = is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason));
+            ends_hunt || claimed > 0 || !attempt.example_of.is_empty() || is_first_problem
         };
         if !keep {
             return Ok(true);
@@ -243,18 +253,32 @@ impl Shared<'_> {
         let until = (&self.stop, limit + REPETITION_GRACE);
         if !self.provider.is_deterministic() {
             let mut repetitions = Vec::new();
-            while !is_problem && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
+            while first.outcome == RunOutcome::Fail
+                && repetitions.len() < REPETITIONS as usize
+                && !self.stop.is_stopped()
+            {
                 let (_, observed) = self.discarded(&attempt.pick, None, until, false).await?;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
             return Ok(true);
         }
-        let run = self.stored(&attempt.pick, until).await?;
-        if self.stop.is_stopped() && run.hash.is_none() {
-            remove(&folder)?;
-            return Ok(false);
-        }
+        let run = self.stored(&attempt.pick, until).await;
+        let run = match run {
+            Ok(run) if self.stop.is_stopped() && run.hash.is_none() => {
+                remove(&folder)?;
+                return Ok(false);
+            }
+            Ok(run) if run.hash.is_some() || first.hash.is_none() || run.reason == HUNG => run,
+            // A simulation that is ended from outside, as by a full disk, does not contradict the first one.
+            ended => {
+                let why = ended.map_or_else(|e| format!("{e:#}"), |run| why_it_ended(&run));
+                attempt.not_kept = Some(lack_of_room(&self.dir).unwrap_or(why));
+                attempt.example_of.drain(..).for_each(|name| self.groups().release(&name));
+                remove(&folder)?;
+                return Ok(true);
+            }
+        };
         let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
         if !same {
             // A snapshot may be the cause, and must not cost another finding.
@@ -307,9 +331,17 @@ impl Shared<'_> {
     }
 }
 
+/// The error of a run, without the anomalies that its reason names first.
+fn why_it_ended(run: &RunResult) -> String {
+    let error = run.reason.split_once("the run broke: ").map_or(&*run.reason, |(_, error)| error);
+    squall_reports::text::shorten(error, 400)
+}
+
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
-    observed.history = observed.symptoms.first().and_then(|_| history(dir).ok()).map(Arc::new);
+    let history = history(dir).ok();
+    observed.mishaps = Mishaps::of(history.as_ref().unwrap_or(&History::default()), run);
+    observed.history = observed.symptoms.first().and(history).map(Arc::new);
     observed.assertions = super::assertions::of_run(dir, run);
     observed.sometimes = Sometimes::of(dir, run);
     if with_features {

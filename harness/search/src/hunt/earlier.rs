@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 
 use squall_campaign::{Refused, home};
 use squall_engine::Error;
-use squall_reports::hunt::{Doubt, Finding, HuntReport, Sample, Shrinking};
+use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking};
 
 use super::known::Known;
 use super::ledger::{add_problem, catch_up};
+use super::mishaps;
 use super::record::{MANIFEST, REPORT, Record, State};
 
 /// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
@@ -142,6 +143,11 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             problem.run = take(&problem.run)?;
             add_problem(report, problem);
         }
+        for mut notice in other.notices {
+            let has_example = |own: &Notice| own.run.is_some() && mishaps::key(own) == mishaps::key(&notice);
+            notice.run = if report.notices.iter().any(has_example) { None } else { take(&notice.run)? };
+            mishaps::add(report, notice);
+        }
         for mut finding in other.findings {
             let place = report.findings.iter().position(|own| own.signature == finding.signature);
             let own = place.map(|place| report.findings.remove(place));
@@ -179,6 +185,11 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
     {
         counts.iter().for_each(|(name, runs)| *sums.entry(name.clone()).or_default() += runs);
     }
+    for (settings, (started, failed)) in &other.evidence.starts {
+        let sums = own.starts.entry(settings.clone()).or_default();
+        *sums = (sums.0 + started, sums.1 + failed);
+    }
+    own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
     own.has_own_checks |= other.evidence.has_own_checks;
     own.own_checks_failed |= other.evidence.own_checks_failed;
     other.harms.iter().for_each(|result| report.add_harm(result.clone()));

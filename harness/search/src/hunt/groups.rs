@@ -6,17 +6,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_reports::hunt::HuntReport;
+use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 
 use super::cause::cause;
 use super::known::Known;
+use super::mishaps;
 use super::signature::Symptom;
 
 /// Further new signatures share the name [`OVERFLOW`], which bounds memory if crash messages are all different.
 const SIGNATURES_MAX: usize = 500;
 const OVERFLOW: &str = "hunt/too-many-signatures";
-/// The number of example runs that are kept of new findings, of known findings, and of reasons for no verdict.
-const EXAMPLES_MAX: [usize; 3] = [50, 20, 30];
+/// The number of example runs that are kept of new findings, of known findings, of reasons for no verdict, of warnings,
+/// and of other notices.
+const EXAMPLES_MAX: [usize; 5] = [50, 20, 30, 30, 10];
 
 /// What a run is kept as an example of.
 #[derive(Clone, Copy, Debug)]
@@ -24,6 +26,14 @@ pub(super) enum Example {
     New,
     Known,
     Problem,
+    Warning,
+    Mishap,
+}
+
+impl Example {
+    pub fn of_notice(notice: &Notice) -> Example {
+        if notice.kind == NoticeKind::Warning { Example::Warning } else { Example::Mishap }
+    }
 }
 
 /// The grouping of signatures.
@@ -33,7 +43,7 @@ pub(super) struct Groups {
     /// Maps each signature to the one that names its finding.
     names: BTreeMap<String, String>,
     /// The names that have an example or are getting one, for each kind of [`Example`].
-    claimed: [BTreeSet<String>; 3],
+    claimed: [BTreeSet<String>; 5],
 }
 
 impl Groups {
@@ -56,6 +66,12 @@ impl Groups {
         }
         for problem in report.problems.iter().filter(|problem| problem.run.is_some()) {
             groups.claim(Example::Problem, &cause(&problem.reason));
+        }
+        for notice in &mut report.notices {
+            notice.known = notice.signature.as_ref().is_some_and(|signature| groups.known.has(signature));
+            if notice.run.is_some() {
+                groups.claim(Example::of_notice(notice), &mishaps::key(notice));
+            }
         }
         groups
     }

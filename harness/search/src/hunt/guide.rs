@@ -18,6 +18,9 @@ const SKIPS_MAX: usize = 30;
 const EARLY_RUNS: u64 = 60;
 const EARLY_EVERY: u64 = 3;
 const LOOK_AHEAD: usize = 24;
+/// A shared start hides the bugs of all other starts. So the first runs have their own, and then some of the rest.
+const OWN_STARTS: u64 = 16;
+const OWN_START_EVERY: u64 = 8;
 
 /// A run that is about to start.
 #[derive(Clone, Debug)]
@@ -128,6 +131,9 @@ impl<'a> Guide<'a> {
             seed = state.seeds.first_free(seed).wrapping_add(1);
         }
         let mut recipe = Recipe::fresh(state.seeds.first_free(seed));
+        if self.picks <= OWN_STARTS || self.picks.is_multiple_of(OWN_START_EVERY) {
+            recipe.start = Some(recipe.seed);
+        }
         if self.guided {
             recipe.sites = state.sites.weights(&state.spoilers);
         }

@@ -1,13 +1,137 @@
-//! What has gone wrong in a run without being a violation.
+//! What has gone wrong in a run without being a violation. It becomes the hunt's notices.
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
 use squall_checkers::run::Properties;
+use squall_checkers::workload::prefix::Prefix;
 use squall_engine::described::{CHECK_ERROR, OF_TARGET};
-use squall_history::History;
+use squall_engine::losses::PREFIX;
+use squall_engine::tolerated::Tolerated;
+use squall_history::{History, Note};
+use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
+use squall_reports::text::cut;
 use squall_reports::{RunOutcome, RunResult};
+
+use super::cause::cause;
+
+/// The number of notices of each kind that are told apart. Further ones share one row.
+const NOTICES_MAX: usize = 30;
+const OTHERS: &str = "others of this kind";
+/// The kinds of the properties of test commands after the recovery.
+const FINALLY: &str = "final-command";
+const EVENTUALLY: &str = "eventual-command";
+
+/// What one run has shown.
+#[derive(Debug, Default)]
+pub(super) struct Mishaps {
+    /// Each of a different kind, without a seed or an example.
+    pub notices: Vec<Notice>,
+    /// Whether its cluster has started; `None` if squall itself broke before that was decided.
+    pub has_started: Option<bool>,
+    /// Whether a crash had to leave the writes that are older than `may_lose` says.
+    pub has_tested_age: bool,
+}
+
+impl Mishaps {
+    pub fn of(history: &History, run: &RunResult) -> Mishaps {
+        // A finding may be the cause of the rest, and is judged on its own.
+        let has_failed = run.outcome == RunOutcome::Fail;
+        let notice = |kind, text: &str, signature| Notice {
+            kind: if has_failed { NoticeKind::Warning } else { kind },
+            text: cut_middle(text),
+            runs: 1,
+            first_seed: 0,
+            run: None,
+            signature,
+            known: false,
+        };
+        let mut notices: Vec<Notice> =
+            errors_of_test(history, run).iter().map(|error| notice(error.kind, &error.text, None)).collect();
+        notices.extend(
+            commands_without_result(history).map(|text| notice(NoticeKind::FailedCheck, &text, None)),
+        );
+        notices.extend(Tolerated::of(history).map(|(Tolerated { program, crash }, text)| match crash {
+            Some(signal) => {
+                let signature = format!("{}/died/{program}/signal-{signal}", run.target);
+                notice(
+                    NoticeKind::Crash,
+                    text,
+                    Some(signature.replace(|c: char| c.is_whitespace() || c == '#', "-")),
+                )
+            }
+            None => notice(NoticeKind::Warning, text, None),
+        }));
+        // The reason of a broken run is among the problems.
+        let warnings =
+            run.warnings.iter().filter(|it| breakage(history).is_none_or(|note| note.text != **it));
+        notices.extend(warnings.map(|text| notice(NoticeKind::Warning, text, None)));
+        let mut seen = BTreeSet::new();
+        notices.retain(|notice| seen.insert(key(notice)));
+        let has_started = match (has_phase(history, "warm-up"), broke_by_target(history)) {
+            (true, _) => Some(true),
+            (false, by_target) => {
+                (by_target == Some(true) && run.outcome == RunOutcome::Error).then_some(false)
+            }
+        };
+        // The check warns if none of its crashes has tested the age.
+        let has_tested_age = matches!(run.outcome, RunOutcome::Pass | RunOutcome::Fail)
+            && run.checks.contains_key(PREFIX)
+            && history.notes.iter().any(|note| note.kind == Prefix::CRASH)
+            && !run.warnings.iter().any(|warning| warning.starts_with(PREFIX));
+        Mishaps { notices, has_started, has_tested_age }
+    }
+}
+
+/// Keeps the first and the last lines of a long text. A traceback ends with its exception.
+fn cut_middle(text: &str) -> String {
+    const AT_END: usize = 12;
+    let mut lines: Vec<String> = text.lines().map(|line| cut(line, 1000)).collect();
+    if lines.len() > AT_END + 1 {
+        lines.splice(1..lines.len() - AT_END, ["…".to_owned()]);
+    }
+    lines.join("\n")
+}
+
+/// A text that is equal for the notices of one thing.
+pub(super) fn key(notice: &Notice) -> String {
+    let first = notice.text.lines().next().unwrap_or_default();
+    let subject = match (&notice.signature, notice.kind) {
+        (Some(signature), _) => signature.clone(),
+        // An injection without effect is described at length, and each differently.
+        (_, NoticeKind::Warning) if first.starts_with("vacuity: ") => {
+            first.split(' ').rev().take(3).collect::<Vec<_>>().join(" ")
+        }
+        // Advice and examples follow the first clause.
+        (_, NoticeKind::Warning) => cause(first.split("; ").next().unwrap_or(first)),
+        _ => cause(&notice.in_short()),
+    };
+    format!("{:?} {subject}", notice.kind)
+}
+
+/// Adds the runs of a notice to those of the same thing.
+pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
+    let place = |notice: &Notice| report.notices.iter().position(|own| key(own) == key(notice));
+    let of_its_kind = report.notices.iter().filter(|own| own.kind == notice.kind).count();
+    if of_its_kind >= NOTICES_MAX && place(&notice).is_none() {
+        (notice.text, notice.signature, notice.known) = (OTHERS.to_owned(), None, false);
+    }
+    match place(&notice) {
+        Some(place) => {
+            let same = &mut report.notices[place];
+            same.runs += notice.runs;
+            if same.run.is_none() && notice.run.is_some() {
+                (same.run, same.first_seed) = (notice.run, notice.first_seed);
+            }
+        }
+        None => report.notices.push(notice),
+    }
+    report.notices.sort_by_key(|notice| (notice.kind, std::cmp::Reverse(notice.runs)));
+}
 
 /// An error in the user's test, such as an exception.
 pub(super) struct TestError {
+    pub kind: NoticeKind,
     /// The check, or else the part of the test.
     pub name: String,
     pub text: String,
@@ -17,16 +141,29 @@ fn has_phase(history: &History, name: &str) -> bool {
     history.phases.iter().any(|phase| phase.name == name)
 }
 
+fn text<'a>(note: &'a Note, key: &str) -> &'a str {
+    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
+}
+
+/// The engine's note on why it broke.
+fn breakage(history: &History) -> Option<&Note> {
+    history.notes.iter().find(|note| note.data.contains_key(OF_TARGET))
+}
+
 /// Whether the target or its test has broken the run. `None` if the engine ended without an error.
 fn broke_by_target(history: &History) -> Option<bool> {
-    history.notes.iter().find_map(|note| note.data.get(OF_TARGET)?.as_bool())
+    breakage(history)?.data.get(OF_TARGET)?.as_bool()
 }
 
 /// The errors of the test in a run whose cluster has served.
 pub(super) fn errors_of_test(history: &History, run: &RunResult) -> Vec<TestError> {
     let of_checks = history.notes.iter().filter(|note| note.kind == CHECK_ERROR).map(|note| {
-        let name = note.data.get("name").and_then(Json::as_str).unwrap_or_default();
-        TestError { name: name.to_owned(), text: format!("`{name}` could not be evaluated: {}", note.text) }
+        let name = text(note, "name").to_owned();
+        TestError {
+            kind: NoticeKind::FailedCheck,
+            text: format!("`{name}` could not be evaluated: {}", note.text),
+            name,
+        }
     });
     let part = match broke_by_target(history) {
         _ if run.outcome != RunOutcome::Error => None,
@@ -34,8 +171,60 @@ pub(super) fn errors_of_test(history: &History, run: &RunResult) -> Vec<TestErro
         None if has_phase(history, "end") && Properties::has_model(history) => Some("an error in the model"),
         _ => None,
     };
-    part.map(|name| TestError { name: name.to_owned(), text: run.reason.clone() })
-        .into_iter()
-        .chain(of_checks)
-        .collect()
+    match part {
+        Some(name) => {
+            vec![TestError { kind: NoticeKind::BrokenTest, name: name.to_owned(), text: run.reason.clone() }]
+        }
+        None => of_checks.collect(),
+    }
+}
+
+/// Sentences on the commands that ran after the recovery and gave no result, for example because they hung.
+fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
+    let results =
+        history.notes.iter().filter(|note| note.kind == Properties::RESULT && has_phase(history, "final"));
+    let (mut open, mut decided) = (BTreeMap::new(), BTreeSet::new());
+    for note in results.filter(|note| [FINALLY, EVENTUALLY].contains(&text(note, "kind"))) {
+        let command = (text(note, "kind"), text(note, "name"));
+        match note.data.get("holds").and_then(Json::as_bool) {
+            Some(_) => _ = decided.insert(command),
+            None => _ = open.insert(command, text(note, "details")),
+        }
+    }
+    open.retain(|command, _| !decided.contains(command));
+    let has_hung = |name: &str| {
+        let last = history.ops().filter(|op| op.f == name).last();
+        last.and_then(|op| history.meta(op.index as usize)?.row.as_deref()) == Some("timeout")
+    };
+    // A correct system may still be working off its backlog, and then the later commands do not run.
+    if open.keys().any(|(kind, _)| *kind == EVENTUALLY) {
+        open.retain(|(kind, name), _| *kind == EVENTUALLY && has_hung(name));
+    }
+    open.into_iter().map(|((_, name), why)| format!("`{name}` gave no result: {why}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn notice(kind: NoticeKind, text: &str) -> Notice {
+        Notice { kind, text: text.into(), runs: 1, first_seed: 1, run: None, signature: None, known: false }
+    }
+
+    #[test]
+    fn many_warnings_are_counted_and_crowd_out_no_doubt() {
+        let mut report = HuntReport { passed: 1, ..HuntReport::default() };
+        for text in
+            ["vacuity: `kill` at 1.0 s on n1 had no effect", "vacuity: `pause` at 2.5 s had no effect"]
+        {
+            add(&mut report, notice(NoticeKind::Warning, text));
+        }
+        assert_eq!((report.notices.len(), report.notices[0].runs), (1, 2));
+        (1..100).for_each(|length| add(&mut report, notice(NoticeKind::Warning, &"x".repeat(length))));
+        assert_eq!(report.notices.len(), NOTICES_MAX + 1);
+        assert_eq!(report.notices.iter().map(|notice| notice.runs).sum::<u64>(), 101);
+        assert!(!report.is_inconclusive());
+        add(&mut report, notice(NoticeKind::FailedCheck, "`audit` could not be evaluated"));
+        assert!(report.is_inconclusive());
+    }
 }

@@ -4,6 +4,7 @@
 //!   counts the `features` of runs.
 //! - `search` is the loop, and `attempt` one run with its confirmation. A passing run leaves only one line.
 //! - `signature` and `groups` turn failures into findings, `ledger` enters them into the report, `shrinker` reduces them.
+//! - `mishaps` counts what goes wrong without being a finding.
 //! - `harms` tries whether a test that has found nothing can fail, and `opinion` tries findings on the real kernel.
 //! - `record` is the hunt's folder; `earlier` reads those of other hunts.
 
@@ -264,6 +265,7 @@ impl<'a> Hunt<'a> {
         let changed: Vec<&str> =
             keys.filter(|key| before.get(*key) != state.description.get(*key)).map(String::as_str).collect();
         if !before.is_empty() && !changed.is_empty() {
+            report.evidence.starts.clear();
             let (keys, runs) = (changed.join("`, `"), counted(report.runs(), "run"));
             warnings.insert(format!("the description has changed in `{keys}` after {runs}; use `--from` to count only runs of the new one"));
         }

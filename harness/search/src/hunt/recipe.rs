@@ -49,6 +49,11 @@ impl Recipe {
         Recipe { id: seed, seed, start: Some(seed - seed % SEEDS_PER_START), draw: seed, ..Recipe::default() }
     }
 
+    /// Whether other seeds start their clusters as this one does.
+    pub fn shares_start(&self) -> bool {
+        self.start == Recipe::fresh(self.seed).start
+    }
+
     /// Builds the plan, and replaces the recipe's choices with all that were made.
     pub fn build(&mut self, space: &Space<'_>, can_branch: bool) -> RunPlan {
         let draw = space.draw_with(self.draw, &self.choices);

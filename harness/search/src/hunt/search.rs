@@ -179,6 +179,8 @@ impl<'a> Search<'a> {
                     let all_broke = self.tally.broke >= broken_max && self.tally.broke == self.tally.seeds();
                     if self.found.is_some() && !self.options.keep_going {
                         why = Some("a seed failed");
+                    } else if self.record.report.evidence.latest.ended_early.is_some() {
+                        why = Some("the hunt cannot go on");
                     } else if !over && (all_broke || self.recent.is_hopeless()) {
                         self.give_up();
                         why = Some("too many runs broke");

@@ -4,7 +4,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunResult;
-use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Problem};
+use squall_reports::hunt::{AssertionRuns, Doubt, Finding, HarmResult, HuntReport, Notice, Problem};
 
 use super::record::{PAGE, Record};
 use super::search::Found;
@@ -45,6 +45,9 @@ pub struct HuntSummary {
     pub findings: Vec<Finding>,
     /// Why runs broke or had no verdict.
     pub problems: Vec<Problem>,
+    /// What runs showed without being findings. Their paths begin with `store`.
+    #[doc(hidden)]
+    pub notices: Vec<Notice>,
     /// Why the hunt has not passed, apart from its findings.
     doubts: Vec<Doubt>,
     /// What the hunt leaves out of what the user gave it.
@@ -82,10 +85,17 @@ impl HuntSummary {
         for name in of_findings.chain(problems.iter_mut().map(|problem| &mut problem.run)).flatten() {
             *name = path(name);
         }
+        let mut notices = report.notices.clone();
+        notices.iter_mut().filter_map(|notice| notice.run.as_mut()).for_each(|name| *name = path(name));
         let first =
             findings.iter().find(|f| found.as_ref().is_some_and(|found| found.signature == f.signature));
         let doubts = report.doubts();
-        let exit = if found.is_some() || kept_going && report.new_findings().next().is_some() {
+        // A finding whose run could not be kept is not `found`.
+        let is_without_example = report.new_findings().any(|it| it.run.is_none()) && tally.failed > 0;
+        let exit = if found.is_some()
+            || is_without_example
+            || kept_going && report.new_findings().next().is_some()
+        {
             Exit::Invalid
         } else if doubts.iter().any(|doubt| doubt.broken) {
             Exit::Broken
@@ -111,8 +121,9 @@ impl HuntSummary {
             page: path(&PAGE.to_owned()),
             findings,
             problems,
+            notices,
             doubts,
-            warnings: report.warnings.clone(),
+            warnings: report.all_warnings(),
             harms: report.harms.clone(),
             harm_seconds: report.harm_seconds,
             unreached: report.unreached().cloned().collect(),

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::{Evidence, HarmResult, SecondOpinion};
+use super::{Evidence, HarmResult, Notice, SecondOpinion};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -42,6 +42,8 @@ pub struct HuntReport {
     pub findings: Vec<Finding>,
     /// Why runs broke or had no verdict.
     pub problems: Vec<Problem>,
+    /// What runs showed without being findings, the gravest first.
+    pub notices: Vec<Notice>,
     /// What each way of choosing a run has yielded.
     pub strategies: BTreeMap<String, Yield>,
     /// Progress over time, thinned out as the hunt gets longer.

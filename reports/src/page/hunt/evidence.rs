@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use squall_checkers::run::internal::CANNOT_TELL;
 
-use super::HuntReport;
+use super::{HuntReport, Notice};
 use crate::text::counted;
 
 /// One run in this many may hang, because a busy machine can make a large run look that way.
@@ -21,6 +21,10 @@ pub struct Evidence {
     pub faults: BTreeMap<String, u64>,
     /// For each `sometimes` of a client program, the runs in which it was true.
     pub sometimes: BTreeMap<String, u64>,
+    /// For a digest of each target, options and size: the simulated runs whose cluster started, and those where it did not.
+    pub starts: BTreeMap<String, (u64, u64)>,
+    /// The runs that have tested the age in `may_lose`; null if no run's target had one.
+    pub age_tested: Option<u64>,
     /// Whether the user has written the client or the checks, which must then notice a harm.
     pub has_own_checks: bool,
     /// Whether such a check has reported a finding, which proves as well that it can fail.
@@ -75,11 +79,42 @@ impl HuntReport {
         [self.passed + self.failed, self.unknown, self.broke]
     }
 
+    /// What the hunt has left out or left untested, without its notices.
+    pub fn all_warnings(&self) -> Vec<String> {
+        self.warnings.iter().cloned().chain(self.warning_of_age()).collect()
+    }
+
+    /// Says so if a promise has an age, and no run has held the store to it.
+    pub fn warning_of_age(&self) -> Option<String> {
+        (self.evidence.age_tested == Some(0)).then(|| {
+            "not tested: the age in `may_lose`; a run needs the workload `prefix`, and a crash after that long without faults"
+                .to_owned()
+        })
+    }
+
+    /// The warnings, and a line for each notice that is no doubt.
+    pub(super) fn warning_lines(&self) -> Vec<String> {
+        let notices =
+            self.notices.iter().filter(|it| it.doubt().is_none() && !self.warnings.contains(&it.text));
+        let lines = notices.map(|it| format!("in {}: {}", counted(it.runs, "run"), it.in_short()));
+        self.all_warnings().into_iter().chain(lines).collect()
+    }
+
     /// Why the hunt has not passed, apart from its findings.
     pub fn doubts(&self) -> Vec<Doubt> {
         let mut doubts = self.doubts_about_runs();
         if !self.merged.is_empty() {
             doubts.extend(about_shards(&self.evidence.shards));
+        }
+        doubts.extend(self.notices.iter().filter_map(Notice::doubt).take(NAMED));
+        // Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
+        let starts = self.evidence.starts.values().filter(|(started, _)| *started > 0);
+        if let failed @ 1.. = starts.map(|(_, failed)| failed).sum() {
+            let runs = counted(failed, "run");
+            let reason = format!(
+                "the system did not start in {runs}, although it did in others with the same settings"
+            );
+            doubts.push(Doubt { reason, broken: true });
         }
         // A hunt may end at a new finding, before it has tried everything.
         if self.runs() > 0 && self.new_findings().next().is_none() {

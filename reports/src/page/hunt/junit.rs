@@ -26,7 +26,7 @@ pub fn junit(report: &HuntReport, folder: &str) -> String {
         true => String::new(),
         false => format!("<error type=\"unknown\" message=\"{}\"/>", attribute(&doubts.join(". "))),
     };
-    let output = xml(&inert_lines(&format!("{tally}\n{}", report.warnings.join("\n"))));
+    let output = xml(&inert_lines(&format!("{tally}\n{}", report.warning_lines().join("\n"))));
     let body = format!("{error}<system-out>{output}</system-out>");
     case(&mut cases, "runs", &body);
     let (tests, failures) = (seen.len() + 1, report.new_findings().count());

@@ -7,6 +7,7 @@ mod evidence;
 mod github;
 mod harms;
 mod junit;
+mod notices;
 mod opinion;
 #[cfg(test)]
 mod tests;
@@ -23,6 +24,7 @@ pub use evidence::{Doubt, Evidence, Execution};
 pub use github::{annotations, job_summary};
 pub use harms::{Harm, HarmResult, Reaction};
 pub use junit::junit;
+pub use notices::{Notice, NoticeKind};
 pub use opinion::SecondOpinion;
 
 /// Writes the page. `folder` is the hunt's folder, as the commands on the page name it.
@@ -42,7 +44,10 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                         h1 { b { (headline) } " in " (counted(report.runs(), "run")) }
                         @for doubt in report.doubts() { p.warned { (prose(&doubt.reason, false)) } }
                         @if report.running { p.soft { "Reload this page for news." } }
-                        @for warning in &report.warnings { p.soft { (prose(warning, false)) } }
+                        @for warning in report.all_warnings() { p.soft { (prose(&warning, false)) } }
+                        @if !report.notices.is_empty() {
+                            p.soft { a href="#notices" { (counted(report.notices.len() as u64, "kind")) " of warning or error" } " came up in the runs." }
+                        }
                         (harms::summary(report))
                         dl.meta {
                             div { dt { "provider" } dd { (inert(&report.provider)) } }
@@ -61,6 +66,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                         (details(report, finding, number, folder))
                     }
                     @if !report.assertions.is_empty() { (assertions::section(report)) }
+                    @if !report.notices.is_empty() { (notices::section(report)) }
                     (progress(report))
                     @if !report.problems.is_empty() { (problems(report)) }
                 }

@@ -90,7 +90,8 @@ pub(super) async fn try_harms(
         has_disks: probes.iter().any(|probe| probe.capability == Capability::Disk && probe.available),
         begun: Instant::now(),
         time: if has_own_checks { allowance.own } else { allowance.built_in },
-        shortest: samples.quickest.unwrap_or_default(),
+        // A run with a harm is shorter than those of the search.
+        shortest: samples.quickest.unwrap_or_default() / 2,
         has_own_checks,
         slots: allowance.slots,
         plans,
@@ -98,7 +99,9 @@ pub(super) async fn try_harms(
     let mut results = trials.run().await?;
     // A short resumption must not undo what an earlier execution has shown.
     for result in results.iter_mut().filter(|result| result.out_of_time) {
-        report.harms.iter().filter(|old| old.harm == result.harm).for_each(|old| result.add(old.clone()));
+        if let Some(old) = report.harms.iter().find(|old| old.harm == result.harm) {
+            result.add(old.clone());
+        }
     }
     report.harm_seconds += (trials.begun.elapsed().as_secs_f64() * 100.0).round() / 100.0;
     if !shared.stop.is_stopped() {

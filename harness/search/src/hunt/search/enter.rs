@@ -4,6 +4,10 @@ use std::collections::BTreeSet;
 
 use squall_campaign::campaign::RunPlan;
 use squall_engine::Error;
+use squall_engine::described::tries_crash_states;
+use squall_engine::losses::MayLose;
+use squall_reports::hunt::{Doubt, Notice};
+use squall_reports::text::gist;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::{Found, Search};
@@ -11,7 +15,8 @@ use crate::deadline::HUNG;
 use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
 use crate::hunt::effects::{effective, planned};
-use crate::hunt::features::last_failpoints;
+use crate::hunt::features::{last_failpoints, mix};
+use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::steering::settings;
 use crate::hunt::{assertions, ledger};
@@ -20,6 +25,8 @@ use crate::hunt::{assertions, ledger};
 const SEEN_ENOUGH: u64 = 2;
 /// The share of such a run that is held against its settings. It is still checked for everything else, and bugs cluster.
 const WASTE_OF_REPEAT: f64 = 0.4;
+/// The number of settings whose starts are counted.
+const STARTS_MAX: usize = 1000;
 
 impl Search<'_> {
     /// Enters a run into the report and the corpus.
@@ -47,6 +54,7 @@ impl Search<'_> {
             }
         }
         self.enter_evidence(&attempt, &line);
+        self.enter_mishaps(&attempt, &line);
         for warning in
             attempt.run.warnings.iter().filter(|it| it.starts_with(squall_engine::described::UNTESTED))
         {
@@ -64,6 +72,9 @@ impl Search<'_> {
         self.recent.add(line.outcome, attempt.took);
         ledger::count(&mut self.record.report, &line, attempt.kept.is_some());
         let (first, repeats_only) = self.enter_findings(&attempt, &line);
+        if let Some(why) = attempt.not_kept.take() {
+            self.enter_lost_example(&attempt, why);
+        }
         let (Record { report, state, .. }, Attempt { pick, run, observed, kept, .. }) =
             (&mut self.record, attempt);
         if line.outcome != RunOutcome::Error {
@@ -94,6 +105,50 @@ impl Search<'_> {
         ledger::sample(report, state.corpus.features());
         self.record.add(&line)?;
         if kept.is_some() { self.save() } else { Ok(()) }
+    }
+
+    /// Says at once what a run has shown that could not be kept, because the report may never be written either.
+    fn enter_lost_example(&mut self, attempt: &Attempt, why: String) {
+        let seed = attempt.pick.recipe.id;
+        for symptom in &attempt.naming {
+            self.observer.hunt_noted(&format!(
+                "seed {seed} showed {}: {}",
+                symptom.signature,
+                gist(&symptom.explanation)
+            ));
+        }
+        let reason = format!("the run of seed {seed} could not be kept: {why}");
+        self.observer.hunt_noted(&reason);
+        if self.shared.decisive.get() || squall_engine::lack_of_room(&self.record.dir).is_some() {
+            self.record.report.evidence.latest.ended_early = Some(Doubt { reason, broken: true });
+        }
+    }
+
+    /// Counts what has gone wrong without being a violation.
+    fn enter_mishaps(&mut self, Attempt { pick, run, observed, kept, .. }: &Attempt, line: &SeedLine) {
+        let (report, Mishaps { notices, has_started, has_tested_age }) =
+            (&mut self.record.report, &observed.mishaps);
+        for notice in notices {
+            let known = notice.signature.as_ref().is_some_and(|it| self.shared.groups().known.has(it));
+            let run = kept.as_ref().map(|_| line.run.clone());
+            mishaps::add(report, Notice { first_seed: line.seed, run, known, ..notice.clone() });
+        }
+        let (RunPlan { target, nodes, .. }, evidence) = (&pick.plan, &mut report.evidence);
+        // In real time, a busy machine can keep a cluster from starting.
+        if let Some(has_started) = has_started.filter(|_| self.shared.provider.is_deterministic()) {
+            let settings = format!("{} {} {nodes}", run.target, target.options);
+            let settings = format!("{:016x}", mix(0, settings.as_bytes()));
+            if evidence.starts.len() < STARTS_MAX || evidence.starts.contains_key(&settings) {
+                let (started, failed) = evidence.starts.entry(settings).or_default();
+                *if has_started { started } else { failed } += 1;
+            }
+        }
+        let made = self.shared.registry.make_target(&target.name, &target.options);
+        if made.is_ok_and(|it| {
+            MayLose::of(&*it).is_some_and(|may| may.within.is_some()) && !tries_crash_states(&*it)
+        }) {
+            *evidence.age_tested.get_or_insert(0) += u64::from(*has_tested_age);
+        }
     }
 
     /// Records what the run has tested.

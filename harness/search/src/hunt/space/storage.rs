@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use squall_campaign::campaign::RunPlan;
+use squall_engine::losses::MayLose;
 
 use super::dice::{Dice, set};
 use super::faults::{Faults, plain_form};
@@ -16,6 +17,10 @@ pub(super) const ERRORS: [(&str, u32); 3] = [("failpoint-error", 4), ("disk-erro
 /// One round of errors, of which they take the first half.
 const ROUND_OF_ERRORS: Duration = Duration::from_secs(3);
 const DOWN: Duration = Duration::from_millis(200);
+/// The greatest age in `may_lose` that a run waits for, the share of the runs that do, and their time before and after it.
+const AGE_MAX: Duration = Duration::from_secs(600);
+const SHARE_OF_CALM: f64 = 0.35;
+const MARGIN: Duration = Duration::from_secs(2);
 
 /// Fails file operations of a single node. It is restarted after each round, as an operator would do with a store that has
 /// stopped writing, which also shows what never reached the disk.
@@ -58,6 +63,27 @@ pub(super) fn late_crashes(faults: &Faults<'_>, plan: &mut RunPlan, dice: &mut D
     };
     plan.schedule.extend([0.5, 0.7, 0.9].map(crash));
     Some(())
+}
+
+/// In some runs of a store that may lose only recent writes, replaces all faults with one crash after a longer calm. Only
+/// that tests the age. Returns whether it has.
+pub(super) fn crash_after_calm(
+    may: MayLose,
+    faults: &Faults<'_>,
+    plan: &mut RunPlan,
+    dice: &mut Dice<'_>,
+) -> bool {
+    const CHOICE: &str = "crash_after_calm";
+    let Some(age) = may.within.filter(|age| *age <= AGE_MAX && faults.has(may.fault())) else { return false };
+    if dice.is_pinned_without(&[CHOICE]) || !dice.chance(CHOICE, SHARE_OF_CALM) {
+        return false;
+    }
+    let (at, operations) =
+        (share(age, 1.5) + MARGIN, plan.rate.0.map(|rate| rate * plan.time_limit.as_secs_f64()));
+    (plan.faults, plan.lanes, plan.time_limit) = (Vec::new(), None, at + MARGIN);
+    plan.schedule = vec![step(may.fault(), json!({ "targets": ["all"] }), at, DOWN)];
+    plan.rate.0 = operations.map(|operations| (operations / plan.time_limit.as_secs_f64()).ceil());
+    true
 }
 
 /// Lets the kernel write back early in some runs, so that a power loss meets old data without a wait of 30 s.

@@ -251,7 +251,10 @@ impl Support {
             faults.draw(&mut plan, scenario, dice)?;
             plan.lanes = if open.has("lanes") { plan.lanes } else { base.lanes };
         }
-        if wishes.failpoints {
+        let may_wait = parts == [PREFIX] && ["faults", "time_limit", "rate"].iter().all(|key| open.has(key));
+        let is_calm = MayLose::of(&*target)
+            .is_some_and(|may| may_wait && storage::crash_after_calm(may, &faults, &mut plan, dice));
+        if wishes.failpoints && !is_calm {
             faults.sharpen(&mut plan, wishes.threads, dice);
             if !dice.is_older() {
                 storage::age(&mut plan, dice);

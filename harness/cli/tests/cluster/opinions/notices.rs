@@ -1,0 +1,162 @@
+//! What runs show without being findings reaches the hunt's result.
+
+use std::process::Command;
+
+use serde_json::{Value as Json, json};
+
+use super::{CAMPAIGN, Project};
+use crate::support::{Done, finish};
+
+/// Kind and runs of the notice that has this text. It must have an example.
+fn notice(project: &Project, done: &Done, text: &str) -> Json {
+    let mut all = done.json["notices"].as_array().expect("a list").iter();
+    let notice = all.find(|it| it["text"].as_str().is_some_and(|its| its.contains(text)));
+    let notice = notice.unwrap_or_else(|| panic!("no notice has `{text}`: {}", done.stderr));
+    let example = project.0.path().join(notice["run"].as_str().expect("an example"));
+    assert!(example.join("report.html").exists());
+    project.shows(done, text);
+    json!([notice["kind"], notice["runs"]])
+}
+
+fn restarted(flaws: &str) -> Project {
+    Project::with(flaws, json!({"roles": {"db": {"restart": "always"}}}))
+}
+
+pub fn a_crash_under_restart_is_not_green() {
+    let project = restarted("segfaults");
+    for shard in ["1/2", "2/2"] {
+        project.hunt(2, &format!("--seeds 1 --keep-going --shard {shard}"));
+    }
+    let resumed = project.hunt(2, "--seeds 1 --keep-going --shard 2/2 --resume");
+    assert_eq!(notice(&project, &resumed, "SIGSEGV"), json!(["crash", 2]));
+    let merged = project.squall(2, "hunt --merge store");
+    assert_eq!(notice(&project, &merged, "SIGSEGV"), json!(["crash", 3]));
+    project.write("known.txt", merged.json["notices"][0]["signature"].as_str().expect("a signature"));
+    project.squall(0, "hunt --merge store --known known.txt");
+}
+
+pub fn an_ordinary_exit_is_a_warning() {
+    let project = restarted("exits-once");
+    assert_eq!(notice(&project, &project.hunt(0, "--seeds 2"), "code 3"), json!(["warning", 2]));
+}
+
+pub fn errors_in_checks_are_not_green() {
+    for checks in ["assert", "raise"] {
+        let project = Project::new("sometimes-empties", checks);
+        let mut hunt = crate::support::squall();
+        let words =
+            "hunt campaign.yaml --keep-going --seeds 12 --no-guidance --no-harms --no-shrink --format json";
+        let done = finish(hunt.current_dir(project.0.path()).args(words.split(' ')));
+        assert!(done.code != Some(0) && done.json["passed"].as_u64() >= Some(6), "{}", done.stderr);
+        assert!(done.stderr.contains("an addition is lost"), "{}", done.stderr);
+    }
+}
+
+pub fn a_final_command_that_hangs_is_not_green() {
+    let test = json!({"test": {
+        "env": {"DB": "{db.address}"}, "pause": "100ms", "timeout": "5s", "workload": "./counter $DB 'add 1'",
+        "finally": {"audit": "[ $(od -An -N1 -tu1 /dev/urandom) -gt 63 ] || sleep 100; ./counter $DB 'get 0'"},
+    }});
+    let project = Project::with("", test);
+    let done = project.hunt(2, "--keep-going --seeds 12 --no-guidance --no-harms");
+    assert!(done.json["passed"].as_u64() >= Some(6), "{}", done.stderr);
+    assert_eq!(notice(&project, &done, "gave no result")[0], "failed-check");
+}
+
+pub fn a_shared_start_hides_no_failed_one() {
+    let project =
+        Project::with("sometimes-exits", json!({"roles": {"db": {"setup": {"command": ["/bin/true"]}}}}));
+    let done = project.hunt(255, "--keep-going --seeds 10 --no-guidance --provider simulated");
+    assert!(done.json["passed"].as_u64() >= Some(5), "{}", done.stderr);
+    project.shows(&done, "although it did in others with the same settings");
+}
+
+/// A register that flushes its file every so many seconds.
+const REGISTERS: &str = r#"
+import json, os, socket, sys, time
+file, values, flushed = open("log", "a+"), {}, 0
+os.fsync(os.open(".", os.O_RDONLY))
+file.seek(0)
+values.update(json.loads(line) for line in file if line.endswith("\n"))
+door = socket.create_server(("0.0.0.0", 7000))
+door.settimeout(0.2)
+while True:
+    if time.time() > flushed + float(sys.argv[1]):
+        os.fsync(file.fileno())
+        flushed = time.time()
+    try:
+        with door.accept()[0] as link:
+            link.settimeout(0.2)
+            key, *value = json.loads(link.recv(99))
+            if value:
+                values[key] = value[0]
+                print(json.dumps([key, value[0]]), file=file, flush=True)
+            link.sendall(json.dumps(values.get(key)).encode())
+    except (OSError, ValueError):
+        pass
+"#;
+const CLIENT: &str = r#"
+import json, squall
+def ask(node, *words):
+    with node.socket(2) as link:
+        link.sendall(json.dumps(words).encode())
+        return json.loads(link.recv(99))
+squall.handle("read")(lambda node, op: ask(node, op.key))
+squall.handle("write")(lambda node, op: ask(node, op.key, op.value) and None)
+squall.main()
+"#;
+
+pub fn the_age_of_lost_writes_is_tested_or_named() {
+    let project = Project::with("", json!({}));
+    project.write("server.py", REGISTERS);
+    project.write("client.py", CLIENT);
+    let describe = |every: &str| {
+        let target = json!({
+            "name": "lazy", "ports": {"client": 7000}, "ready": {"port": "client"}, "supports": ["read", "write"],
+            "programs": [{"name": "db", "command": ["/usr/bin/python3", "-S", "{dir}/server.py", every]}],
+            "client": {"command": ["/usr/bin/python3", "-S", "client.py"]}, "may_lose": "10s",
+        });
+        project.write("target.yaml", &target.to_string());
+    };
+    describe("1e6");
+    let hunt = "hunt target.yaml --nodes 1 --workload prefix --parallel 1 --no-shrink --no-harms --seeds 12";
+    let done = project.squall(1, hunt);
+    assert_eq!(done.json["findings"][0]["choices"]["crash_after_calm"], "true", "{}", done.stderr);
+    describe("0.1");
+    let short = CAMPAIGN.replace("fault: kill", "fault: power-loss").replace("at: 400ms", "at: 800ms");
+    project.write(
+        "campaign.yaml",
+        &format!("{short}nodes: 1\nworkloads: [prefix]\n").replace("rate: 40", "rate: 200"),
+    );
+    project.shows(&project.hunt(0, "--seeds 1 --no-harms"), "not tested: the age in");
+}
+
+/// Fills the store as soon as the hunt repeats its failing run.
+const FILL: &str = r#"
+    mount -t tmpfs -o size=64m tmpfs small
+    "$0" hunt campaign.yaml --no-shrink --parallel 1 --seeds 1 --store small/store &
+    until ls small/store/hunt/*/*-seed1/nodes > /dev/null 2>&1; do kill -0 $!; sleep 0.01; done
+    head -c 40000000 /dev/zero > small/filler
+    wait $!
+"#;
+
+pub fn a_full_store_loses_no_finding() {
+    let project = Project::with("", json!({}));
+    let db = json!({"command": "echo FATAL; while sleep 0.1; do :; done"});
+    project.write(
+        "target.yaml",
+        &json!({"name": "loud", "roles": {"db": db}, "trouble": ["FATAL"]}).to_string(),
+    );
+    project.write("campaign.yaml", "targets: [./target.yaml]\nfaults: none\nwarm_up: 0s\ntime_limit: 20s\n");
+    std::fs::create_dir(project.0.path().join("small")).expect("a folder");
+    let mut fill = Command::new("unshare");
+    fill.args(["-rm", "sh", "-ec", FILL, env!("CARGO_BIN_EXE_squall")]).current_dir(project.0.path());
+    let Done { code, stderr, .. } = finish(&mut fill);
+    assert!(
+        stderr.contains("could not be kept")
+            && stderr.contains("full")
+            && stderr.contains("loud/crash/fatal"),
+        "{stderr}"
+    );
+    assert!(code == Some(1) && !stderr.contains("bug in the provider"), "{stderr}");
+}

@@ -1,0 +1,92 @@
+//! What the runs of a hunt have shown without being findings: warnings, crashes that were tolerated, errors in the test.
+
+use maud::{Markup, html};
+use serde::{Deserialize, Serialize};
+
+use super::{Doubt, HuntReport, href};
+use crate::page::prose;
+use crate::text::{count, counted, shorten};
+
+/// How much a notice weighs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum NoticeKind {
+    /// An error in the test has ended the run.
+    BrokenTest,
+    /// A check of the test gave no result, because it raised errors or hung.
+    FailedCheck,
+    /// A program has died of a signal such as SIGSEGV.
+    Crash,
+    /// Anything else. It does not keep a hunt from passing.
+    Warning,
+}
+
+/// The runs that have shown one such thing.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Notice {
+    /// How much it weighs.
+    pub kind: NoticeKind,
+    /// What the first run said.
+    pub text: String,
+    /// The number of runs.
+    pub runs: u64,
+    /// The seed of the first.
+    pub first_seed: u64,
+    /// The folder of an example run, relative to the hunt's.
+    pub run: Option<String>,
+    /// The name of a crash in the file of known findings.
+    pub signature: Option<String>,
+    /// Whether that file lists it.
+    pub known: bool,
+}
+
+impl Notice {
+    /// Why it keeps a hunt from passing, if it does.
+    pub fn doubt(&self) -> Option<Doubt> {
+        let (runs, text) = (counted(self.runs, "run"), self.in_short());
+        let reason = match (self.kind, &self.signature) {
+            (NoticeKind::Warning, _) => return None,
+            _ if self.known => return None,
+            (NoticeKind::Crash, Some(signature)) => {
+                format!("a program crashed in {runs}: {text}; fix that, or list `{signature}` as known")
+            }
+            _ => format!("the test's own code failed in {runs}, which may be a finding: {text}"),
+        };
+        Some(Doubt { reason, broken: self.kind == NoticeKind::BrokenTest })
+    }
+
+    /// The first line and the last two. A traceback ends with its exception, which advice may follow.
+    pub fn in_short(&self) -> String {
+        let lines = self.text.lines().map(str::trim).filter(|line| !line.is_empty());
+        let mut lines: Vec<String> = lines.map(|line| shorten(line, 300)).collect();
+        if lines.len() > 3 {
+            lines.splice(1..lines.len() - 2, ["…".to_owned()]);
+        }
+        lines.join(" ")
+    }
+}
+
+/// The table of all of them.
+pub(super) fn section(report: &HuntReport) -> Markup {
+    html! { section id="notices" {
+        h2 { "Also seen" }
+        p.soft { "What runs showed without being findings. A crash or an error in the test keeps the hunt from passing." }
+        div.scroll { table {
+            thead { tr { th {} th.right { "runs" } th { "the first" } th.right { "seed" } } }
+            tbody { @for notice in &report.notices { tr {
+                td { @match notice.kind {
+                    _ if notice.known => span.chip.expected { "known" },
+                    NoticeKind::Warning => span.chip.maybe { "warning" },
+                    NoticeKind::Crash => span.chip.no { "crash" },
+                    NoticeKind::BrokenTest | NoticeKind::FailedCheck => span.chip.no { "test error" },
+                } }
+                td.right.num { (count(notice.runs)) }
+                td { (prose(&notice.in_short(), false)) }
+                td.right.num { @match &notice.run {
+                    Some(run) => a href=(href(&format!("{run}/report.html"))) { (notice.first_seed) },
+                    None => (notice.first_seed),
+                } }
+            } } }
+        } }
+    } }
+}

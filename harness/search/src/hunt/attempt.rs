@@ -13,7 +13,7 @@ use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Progress, Stop, lack_of_room};
 use squall_history::{History, SCHEMA_VERSION};
-use squall_reports::hunt::AssertionRuns;
+use squall_reports::hunt::{AssertionRuns, NoticeKind};
 use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::SiteCount;
 use squall_simulated::internal::Snapshots;
@@ -37,6 +37,8 @@ pub(super) const SCRATCH: &str = ".tries";
 const REPETITIONS: u32 = 3;
 /// The time that a repetition gets beyond the usual limit, because stopping it would lose a finding.
 const REPETITION_GRACE: Duration = Duration::from_secs(60);
+/// Examples of warnings cost a repetition each. Of the runs that take this long, only one in so many is repeated for that.
+const COSTLY: (Duration, u64) = (Duration::from_secs(5), 10);
 
 /// What all runs share.
 pub(super) struct Shared<'a> {
@@ -55,6 +57,8 @@ pub(super) struct Shared<'a> {
     pub active: RefCell<HashMap<u64, Active>>,
     /// The seeds of the runs that were dropped because the search ended.
     pub unfinished: RefCell<Vec<u64>>,
+    /// The costly runs that must end before another is repeated for a warning.
+    pub warning_pause: Cell<u64>,
     /// The started clusters that runs share.
     pub starts: RefCell<Slots>,
 }
@@ -238,11 +242,9 @@ impl Shared<'_> {
                     attempt.example_of.push(name.clone());
                 }
             }
-            let notices = attempt.observed.mishaps.notices.iter();
-            let claimed =
-                notices.filter(|it| groups.claim(Example::of_notice(it), &mishaps::key(it))).count();
             let is_first_problem = is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason));
-            ends_hunt || claimed > 0 || !attempt.example_of.is_empty() || is_first_problem
+            let is_kept = ends_hunt || !attempt.example_of.is_empty() || is_first_problem;
+            self.claim_notices(&mut groups, attempt, is_kept) || is_kept
         };
         if !keep {
             return Ok(true);
@@ -287,6 +289,19 @@ impl Shared<'_> {
         let repetitions = vec![signatures(symptoms(&folder, &run))];
         attempt.kept = Some(Kept { run, repetitions, same: Some(same) });
         Ok(true)
+    }
+
+    /// Whether a run is to be the example of a notice. That is free if it `is_kept` anyway.
+    fn claim_notices(&self, groups: &mut Groups, attempt: &Attempt, is_kept: bool) -> bool {
+        let is_costly = !is_kept && attempt.took > COSTLY.0;
+        let pause = self.warning_pause.get();
+        let all = attempt.observed.mishaps.notices.iter();
+        let worthy = all.filter(|it| !is_costly || pause == 0 || it.kind != NoticeKind::Warning);
+        let claimed = worthy.filter(|it| groups.claim(Example::of_notice(it), &mishaps::key(it))).count();
+        if is_costly {
+            self.warning_pause.set(if claimed > 0 { COSTLY.1 } else { pause.saturating_sub(1) });
+        }
+        claimed > 0
     }
 
     fn job(&self, pick: &Pick, dir: PathBuf) -> anyhow::Result<Job> {

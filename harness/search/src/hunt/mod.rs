@@ -228,6 +228,7 @@ impl<'a> Hunt<'a> {
             decisive: Cell::new(false),
             active: RefCell::default(),
             unfinished: RefCell::default(),
+            warning_pause: Cell::new(0),
             starts: RefCell::new(Slots::new(&record.dir.join(attempt::SCRATCH))),
         };
         let mut search = Search::new(&shared, guide, record, options, observer);

@@ -108,7 +108,7 @@ fn results(done: &Done) -> Vec<&str> {
 
 fn a_test_is_told_what_it_would_notice() {
     let project = Project::new("", "losses");
-    let done = project.hunt(0, "--seeds 1");
+    let done = project.hunt(0, "--seeds 1 --time-limit 1h");
     let [lost, _, repeated, outage] = results(&done)[..] else { panic!("{}", done.json) };
     assert_eq!([lost, repeated, outage], ["noticed", "not-noticed", "noticed-by-squall"], "{}", done.stderr);
     assert_eq!(done.json["harms"][0]["checks"], json!(["nothing is lost"]));
@@ -120,7 +120,7 @@ fn a_test_is_told_what_it_would_notice() {
 
 fn a_blind_test_is_not_green() {
     let project = Project::new("", "nothing");
-    let done = project.hunt(2, "--seeds 1");
+    let done = project.hunt(2, "--seeds 1 --time-limit 1h");
     assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-noticed", "noticed-by-squall"]);
     project.shows(&done, "noticed none of the harms");
 }

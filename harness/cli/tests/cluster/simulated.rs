@@ -211,7 +211,7 @@ pub fn a_hunt_finds_a_bug_and_reduces_it() {
     let bug = ["--target", "{raftkv: {bug: cas-check-outside-log}}"];
     let mut command = hunt(store.path(), &["--nodes", "3", "--faults", "none", "--seeds", "200"]);
     // A tenth of the time limit goes to nearby runs.
-    command.args(["--time-limit", "90s"]);
+    command.args(["--time-limit", "90s", "--no-second-opinion"]);
     let done = finish(command.args(bug).args(["--workload", "{register: {keys: 1, reads: 0.3, cas: 0.6}}"]));
     assert_eq!((done.code, &done.json["same"]), (Some(1), &true.into()), "{}", done.stderr);
     let lines = seeds(store.path());

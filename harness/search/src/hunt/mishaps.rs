@@ -193,7 +193,7 @@ fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
     }
     open.retain(|command, _| !decided.contains(command));
     let has_hung = |name: &str| {
-        let last = history.ops().filter(|op| op.f == name).last();
+        let last = history.ops().rfind(|op| op.f == name);
         last.and_then(|op| history.meta(op.index as usize)?.row.as_deref()) == Some("timeout")
     };
     // A correct system may still be working off its backlog, and then the later commands do not run.

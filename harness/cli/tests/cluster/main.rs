@@ -32,6 +32,7 @@ mod needs;
 mod nightly;
 mod one_system;
 mod operations;
+mod opinions;
 mod planted;
 mod postgresql;
 mod power_loss;
@@ -72,6 +73,7 @@ fn main() -> ExitCode {
             disks::tests(),
             maelstrom::tests(),
             replay::tests(),
+            opinions::tests(),
             sabotage::tests(),
             services::tests(),
             suites::tests(),

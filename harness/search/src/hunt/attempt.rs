@@ -11,9 +11,9 @@ use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
-use squall_engine::{Error, Progress, Stop};
+use squall_engine::{Error, Progress, Stop, lack_of_room};
 use squall_history::{History, SCHEMA_VERSION};
-use squall_reports::hunt::AssertionRuns;
+use squall_reports::hunt::{AssertionRuns, NoticeKind};
 use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::SiteCount;
 use squall_simulated::internal::Snapshots;
@@ -23,6 +23,7 @@ use super::causes::{Causes, assign};
 use super::features::{Features, mix};
 use super::groups::{Example, Groups};
 use super::guide::Pick;
+use super::mishaps::{self, Mishaps};
 use super::signature::{Symptom, symptoms};
 use super::sometimes::Sometimes;
 use crate::deadline::{HUNG, Pace, mark_if_hung, within};
@@ -36,6 +37,8 @@ pub(super) const SCRATCH: &str = ".tries";
 const REPETITIONS: u32 = 3;
 /// The time that a repetition gets beyond the usual limit, because stopping it would lose a finding.
 const REPETITION_GRACE: Duration = Duration::from_secs(60);
+/// Examples of warnings cost a repetition each. Of the runs that take this long, only one in so many is repeated for that.
+const COSTLY: (Duration, u64) = (Duration::from_secs(5), 10);
 
 /// What all runs share.
 pub(super) struct Shared<'a> {
@@ -54,6 +57,8 @@ pub(super) struct Shared<'a> {
     pub active: RefCell<HashMap<u64, Active>>,
     /// The seeds of the runs that were dropped because the search ended.
     pub unfinished: RefCell<Vec<u64>>,
+    /// The costly runs that must end before another is repeated for a warning.
+    pub warning_pause: Cell<u64>,
     /// The started clusters that runs share.
     pub starts: RefCell<Slots>,
 }
@@ -88,6 +93,8 @@ pub(super) struct Attempt {
     /// The findings that the run is the example of.
     pub example_of: Vec<String>,
     pub kept: Option<Kept>,
+    /// Why its repetition has ended early, so that it is no example.
+    pub not_kept: Option<String>,
     /// The real time of the first execution.
     pub took: Duration,
 }
@@ -98,6 +105,7 @@ pub(super) struct Observed {
     pub symptoms: Vec<Symptom>,
     pub assertions: Vec<AssertionRuns>,
     pub sometimes: Sometimes,
+    pub mishaps: Mishaps,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
     /// Its log, if it failed.
@@ -143,12 +151,13 @@ impl Shared<'_> {
             }
             self.add_cause(&pick, &run, &mut observed, took).await?;
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
-            let mut attempt = Attempt { pick, run, observed, naming, example_of, kept: None, took };
+            let mut attempt =
+                Attempt { pick, run, observed, naming, example_of, kept: None, not_kept: None, took };
             self.confirm(&mut attempt).await?.then_some(attempt)
         } else if halt.reason().as_deref() == Some(HUNG) {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
             let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
-            Some(Attempt { pick, run, observed, naming, example_of, kept, took })
+            Some(Attempt { pick, run, observed, naming, example_of, kept, not_kept: None, took })
         } else {
             None
         };
@@ -168,7 +177,10 @@ impl Shared<'_> {
         halt: &Stop,
         number: u64,
     ) -> anyhow::Result<(RunResult, Observed)> {
-        let start = self.starts.borrow_mut().take_for_start(&pick.plan)?;
+        let start = match pick.recipe.shares_start() {
+            true => self.starts.borrow_mut().take_for_start(&pick.plan)?,
+            false => None,
+        };
         if let Some((start, active)) = start.as_ref().zip(self.active.borrow_mut().get_mut(&number)) {
             active.folder = start.running_folder();
         }
@@ -213,7 +225,7 @@ impl Shared<'_> {
         Ok(Some(Kept { run: results.run, repetitions: Vec::new(), same: None }))
     }
 
-    /// Keeps and repeats the run if it is the first to show a finding or a problem. Returns false to drop the run.
+    /// Keeps and repeats the run if it is the first to show a finding, a problem or a notice. Returns false to drop the run.
     async fn confirm(&self, attempt: &mut Attempt) -> anyhow::Result<bool> {
         let is_problem = matches!(attempt.run.outcome, RunOutcome::Error | RunOutcome::Unknown);
         let keep = {
@@ -230,9 +242,9 @@ impl Shared<'_> {
                     attempt.example_of.push(name.clone());
                 }
             }
-            ends_hunt
-                || !attempt.example_of.is_empty()
-                || is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason))
+            let is_first_problem = is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason));
+            let is_kept = ends_hunt || !attempt.example_of.is_empty() || is_first_problem;
+            self.claim_notices(&mut groups, attempt, is_kept) || is_kept
         };
         if !keep {
             return Ok(true);
@@ -243,18 +255,32 @@ impl Shared<'_> {
         let until = (&self.stop, limit + REPETITION_GRACE);
         if !self.provider.is_deterministic() {
             let mut repetitions = Vec::new();
-            while !is_problem && repetitions.len() < REPETITIONS as usize && !self.stop.is_stopped() {
+            while first.outcome == RunOutcome::Fail
+                && repetitions.len() < REPETITIONS as usize
+                && !self.stop.is_stopped()
+            {
                 let (_, observed) = self.discarded(&attempt.pick, None, until, false).await?;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
             return Ok(true);
         }
-        let run = self.stored(&attempt.pick, until).await?;
-        if self.stop.is_stopped() && run.hash.is_none() {
-            remove(&folder)?;
-            return Ok(false);
-        }
+        let run = self.stored(&attempt.pick, until).await;
+        let run = match run {
+            Ok(run) if self.stop.is_stopped() && run.hash.is_none() => {
+                remove(&folder)?;
+                return Ok(false);
+            }
+            Ok(run) if run.hash.is_some() || first.hash.is_none() || run.reason == HUNG => run,
+            // A simulation that is ended from outside, as by a full disk, does not contradict the first one.
+            ended => {
+                let why = ended.map_or_else(|e| format!("{e:#}"), |run| why_it_ended(&run));
+                attempt.not_kept = Some(lack_of_room(&self.dir).unwrap_or(why));
+                attempt.example_of.drain(..).for_each(|name| self.groups().release(&name));
+                remove(&folder)?;
+                return Ok(true);
+            }
+        };
         let same = run.hash == first.hash && (run.hash.is_some() || run.outcome == first.outcome);
         if !same {
             // A snapshot may be the cause, and must not cost another finding.
@@ -263,6 +289,19 @@ impl Shared<'_> {
         let repetitions = vec![signatures(symptoms(&folder, &run))];
         attempt.kept = Some(Kept { run, repetitions, same: Some(same) });
         Ok(true)
+    }
+
+    /// Whether a run is to be the example of a notice. That is free if it `is_kept` anyway.
+    fn claim_notices(&self, groups: &mut Groups, attempt: &Attempt, is_kept: bool) -> bool {
+        let is_costly = !is_kept && attempt.took > COSTLY.0;
+        let pause = self.warning_pause.get();
+        let all = attempt.observed.mishaps.notices.iter();
+        let worthy = all.filter(|it| !is_costly || pause == 0 || it.kind != NoticeKind::Warning);
+        let claimed = worthy.filter(|it| groups.claim(Example::of_notice(it), &mishaps::key(it))).count();
+        if is_costly {
+            self.warning_pause.set(if claimed > 0 { COSTLY.1 } else { pause.saturating_sub(1) });
+        }
+        claimed > 0
     }
 
     fn job(&self, pick: &Pick, dir: PathBuf) -> anyhow::Result<Job> {
@@ -307,9 +346,17 @@ impl Shared<'_> {
     }
 }
 
+/// The error of a run, without the anomalies that its reason names first.
+fn why_it_ended(run: &RunResult) -> String {
+    let error = run.reason.split_once("the run broke: ").map_or(&*run.reason, |(_, error)| error);
+    squall_reports::text::shorten(error, 400)
+}
+
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {
     let mut observed = Observed { symptoms: symptoms(dir, run), ..Observed::default() };
-    observed.history = observed.symptoms.first().and_then(|_| history(dir).ok()).map(Arc::new);
+    let history = history(dir).ok();
+    observed.mishaps = Mishaps::of(history.as_ref().unwrap_or(&History::default()), run);
+    observed.history = observed.symptoms.first().and(history).map(Arc::new);
     observed.assertions = super::assertions::of_run(dir, run);
     observed.sometimes = Sometimes::of(dir, run);
     if with_features {

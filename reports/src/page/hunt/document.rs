@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use super::Evidence;
+use super::{Evidence, HarmResult, Notice, SecondOpinion};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -42,6 +42,8 @@ pub struct HuntReport {
     pub findings: Vec<Finding>,
     /// Why runs broke or had no verdict.
     pub problems: Vec<Problem>,
+    /// What runs showed without being findings, the gravest first.
+    pub notices: Vec<Notice>,
     /// What each way of choosing a run has yielded.
     pub strategies: BTreeMap<String, Yield>,
     /// Progress over time, thinned out as the hunt gets longer.
@@ -51,6 +53,10 @@ pub struct HuntReport {
     pub assertions: Vec<AssertionRuns>,
     /// What the hunt leaves out of what the user gave it, and what changed between its executions.
     pub warnings: Vec<String>,
+    /// What the checks noticed of the harms that were done to try them; empty if none were due.
+    pub harms: Vec<HarmResult>,
+    /// The part of `seconds` that those runs took.
+    pub harm_seconds: f64,
     /// What [`HuntReport::doubts`] judges.
     pub evidence: Evidence,
 }
@@ -178,6 +184,8 @@ pub struct Finding {
     pub smallest: Option<String>,
     /// What it needs and how it happens; null until it is shrunk. Its paths are relative to `run`.
     pub story: Option<Story>,
+    /// How its smallest campaign has fared on the real kernel; null until that is asked.
+    pub real_kernel: Option<SecondOpinion>,
 }
 
 impl Finding {

@@ -82,6 +82,15 @@ impl Snapshots {
                 )));
             }
         };
+        Snapshots::with_mode(folder, mode)
+    }
+
+    /// Like [`Snapshots::new`], but each run is also simulated from its start, and breaks if the two differ.
+    pub fn verifying(folder: &Path) -> io::Result<Snapshots> {
+        Snapshots::with_mode(folder, Mode::Verify)
+    }
+
+    fn with_mode(folder: &Path, mode: Mode) -> io::Result<Snapshots> {
         fs::create_dir(folder)?;
         let (folder, tally, (orders, queue)) =
             (folder.canonicalize()?, Arc::<Tally>::default(), mpsc::channel::<Order>());

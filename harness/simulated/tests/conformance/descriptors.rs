@@ -11,6 +11,8 @@ use libtest_mimic::{Failed, Trial};
 const WORD: &str = "be-a-descriptor-program";
 /// How many random sequences the gate and the nightly run compare.
 const SEQUENCES: [&str; 2] = ["150", "5000"];
+/// The programs that the gate also runs with idle faults and through snapshots.
+const ARMED_IN_THE_GATE: [&str; 1] = ["large_transfers"];
 
 /// Runs the program that the arguments name, if they name one of these.
 pub fn run_program(args: &[String]) -> bool {
@@ -30,7 +32,13 @@ pub fn trials() -> impl Iterator<Item = Trial> {
     let named = blocking::PROGRAMS
         .iter()
         .map(|(name, _)| Trial::test(format!("descriptors::{name}"), || compare(name)));
-    named.chain(SEQUENCES.map(|count| {
+    let armed = blocking::PROGRAMS.iter().map(|program| program.0).chain([SEQUENCES[0]]).map(|name| {
+        Trial::test(format!("armed::descriptors::{name}"), move || {
+            super::unmoved(&["/proc/self/exe", WORD, name])
+        })
+        .with_ignored_flag(!ARMED_IN_THE_GATE.contains(&name))
+    });
+    named.chain(armed).chain(SEQUENCES.map(|count| {
         Trial::test(format!("descriptors::{count}_random_sequences"), move || compare(count))
             .with_ignored_flag(count != SEQUENCES[0])
     }))

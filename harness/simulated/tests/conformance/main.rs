@@ -3,6 +3,7 @@
 #[cfg_attr(target_arch = "aarch64", path = "arch/aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "arch/x86_64.rs")]
 mod arch;
+mod armed;
 mod descriptors;
 mod processes;
 mod processor;
@@ -13,12 +14,14 @@ use std::process::Command;
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use programs::PROGRAMS;
+use squall_cluster::Exit;
 use squall_kernel::address::HARNESS;
 use squall_simulated::{FOLDER, Gaps, Simulation, Start, simulate};
 
 const PROGRAM: &str = "be-the-program";
 
 fn main() {
+    armed::drive_if_asked();
     let args: Vec<String> = std::env::args().collect();
     if descriptors::run_program(&args) {
         return;
@@ -53,6 +56,10 @@ fn main() {
                 .with_ignored_flag(missing)
         })
         .collect();
+    for (name, _) in PROGRAMS.iter().chain(processes::PROGRAMS).chain(processor::PROGRAMS) {
+        let trial = Trial::test(format!("armed::{name}"), || unmoved(&["/proc/self/exe", PROGRAM, name]));
+        trials.push(trial.with_ignored_flag(true));
+    }
     trials.push(Trial::test("ten_runs_of_a_seed_are_one", ten_runs));
     trials.push(Trial::test("busy_loops_end_at_the_same_moment_in_every_run", busy_loops_repeat));
     let counter = Trial::test("the_processors_counter_reads_virtual_time", counter_is_virtual);
@@ -97,6 +104,28 @@ fn simulated_in(dir: &Path, seed: u64, argv: &[&str]) -> Result<(String, u64), F
         return Err(format!("status {}: {said}", ended.status).into());
     }
     Ok((said, ended.hash))
+}
+
+/// What a program says on a node with idle faults, through snapshots.
+fn armed(argv: &[&str]) -> Result<String, Failed> {
+    let dir = tempfile::tempdir()?;
+    let (exit, _) = armed::simulate(1, dir.path(), &argv.iter().map(Into::into).collect::<Vec<_>>())?;
+    let said = std::fs::read_to_string(dir.path().join("output"))?;
+    if exit != Exit::Code(0) {
+        return Err(format!("{exit}: {said}").into());
+    }
+    Ok(said)
+}
+
+/// Idle faults and snapshots must not change what a program says.
+fn unmoved(argv: &[&str]) -> Result<(), Failed> {
+    let (wanted, said) = (simulated(1, argv)?.0, armed(argv)?);
+    if said == wanted {
+        return Ok(());
+    }
+    let mut pairs = said.lines().chain(["its end"]).zip(wanted.lines().chain(["its end"]));
+    let (ours, theirs) = pairs.find(|(ours, theirs)| ours != theirs).unwrap_or_default();
+    Err(format!("with idle faults and snapshots: {ours}\n                  without them: {theirs}").into())
 }
 
 fn same_as_linux(name: &str) -> Result<(), Failed> {

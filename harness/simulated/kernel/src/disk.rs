@@ -119,6 +119,7 @@ impl Kernel {
             return false;
         }
         self.touched = match call.number {
+            nr::FTRUNCATE | nr::FALLOCATE if !can_resize(call, program) => Touched::NOT,
             nr::FTRUNCATE => Touched { len: b, ..Touched::file(Touch::Resize, a) },
             nr::FALLOCATE => Touched { offset: c, len: d, flags: b, ..Touched::file(Touch::Allocate, a) },
             nr::FSYNC | nr::FDATASYNC | nr::MSYNC if self.check_sync(call, program).is_err() => Touched::NOT,
@@ -168,7 +169,9 @@ impl Kernel {
         if len == 0 {
             return Touched::NOT;
         }
-        let shortens = if matches!(call.number, nr::WRITE | nr::PWRITE64) { SHORTENS } else { 0 };
+        // `sendfile` and `splice` are announced as a write of the kernel's own buffer, and have other arguments.
+        let is_own = b == self.tables.scratch.as_ptr() as u64;
+        let shortens = if matches!(call.number, nr::WRITE | nr::PWRITE64) && !is_own { SHORTENS } else { 0 };
         Touched { how: Touch::Write, at: [descriptor, shortens], offset, len, flags }
     }
 
@@ -219,6 +222,14 @@ impl Kernel {
         }
         Step::Done(self.me().key as i64)
     }
+}
+
+/// Whether Linux accepts the descriptor and the sizes of an `ftruncate` or `fallocate`.
+fn can_resize<P: Program>(call: &Call, program: &mut P) -> bool {
+    let [descriptor, size, offset, len, ..] = call.args.map(|arg| arg as i64);
+    let flags = program.native(&Call { number: nr::FCNTL, args: [descriptor as u64, GET_FLAGS, 0, 0, 0, 0] });
+    let has_sizes = if call.number == nr::FTRUNCATE { size >= 0 } else { offset >= 0 && len > 0 };
+    has_sizes && flags >= 0 && flags as u64 & ACCESS != 0
 }
 
 /// The flags of `open` that have the effect of `RWF_DSYNC`, `RWF_SYNC` and `RWF_APPEND`.

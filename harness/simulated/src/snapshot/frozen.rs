@@ -29,6 +29,8 @@ pub(super) struct Snapshot {
     pub calls: u64,
     /// The memory and disk space that it takes.
     pub bytes: u64,
+    /// The descriptors that it keeps open in the harness, for files of which something may be lost.
+    pub descriptors: usize,
     moulds: Vec<Mould>,
     descriptions: Vec<Description>,
     tree: Tree,
@@ -74,7 +76,9 @@ impl Snapshot {
             stopped.push(tracee);
             moulds.push(Mould::of(tracee, place, &mut tree, &mut descriptions)?);
         }
+        let mut descriptors = 0;
         for file in world.files.disks().files() {
+            descriptors += 1;
             tree.add(Path::new(&format!("/proc/self/fd/{}", file.as_raw_fd())))?;
         }
         moulds.iter_mut().try_for_each(|mould| mould.add_mappings(&mut tree))?;
@@ -86,6 +90,7 @@ impl Snapshot {
             past,
             calls,
             bytes,
+            descriptors,
             moulds,
             descriptions,
             tree,

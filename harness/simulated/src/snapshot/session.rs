@@ -20,6 +20,8 @@ use crate::{Controls, Failed, Finished};
 /// The most snapshots that are kept, and the most memory and disk space for all of them.
 const KEPT_MAX: usize = 6;
 const BYTES_MAX: u64 = 1 << 30;
+/// The most descriptors that the snapshots keep open, apart from the newest. The run needs the rest.
+const DESCRIPTORS_MAX: usize = 2048;
 /// The most starts of other plans that are kept, and the most bytes of them.
 const SHELVED_MAX: (usize, u64) = (5, BYTES_MAX / 2);
 /// What a snapshot is taken to cost until one was measured.
@@ -331,7 +333,10 @@ impl Snapshots {
     fn add(&mut self, snapshot: Snapshot) -> usize {
         let room = BYTES_MAX.saturating_sub(snapshot.bytes);
         self.is_given_up |= room == 0;
-        while self.all.len() >= KEPT_MAX || self.all.iter().map(|it| it.bytes).sum::<u64>() > room {
+        while self.all.len() >= KEPT_MAX
+            || self.all.iter().map(|it| it.bytes).sum::<u64>() > room
+            || self.all.iter().map(|it| it.descriptors).sum::<usize>() > DESCRIPTORS_MAX
+        {
             let saved = |place: &usize| {
                 self.all[*place].calls - place.checked_sub(1).map_or(0, |before| self.all[before].calls)
             };

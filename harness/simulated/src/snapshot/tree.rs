@@ -6,10 +6,11 @@ use std::fs::{self, File, Metadata};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::os::unix::fs::{FileExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
+use nix::fcntl::{FcntlArg, SealFlag, fcntl};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::stat::{Mode, SFlag, mknod};
 use nix::unistd::{Whence, lseek};
@@ -109,6 +110,16 @@ struct Nameless {
     /// Unknown for memory that is only mapped.
     about: Option<Metadata>,
     contents: Sparse,
+    /// Those of a `memfd`.
+    seals: Option<SealFlag>,
+}
+
+impl Nameless {
+    /// Whether `O_TMPFILE` has made it, so that it can still get a name. Linux calls such a file by its inode number.
+    fn is_temporary(&self) -> bool {
+        let name = |about: &Metadata| format!("#{}", about.ino());
+        self.about.as_ref().is_some_and(|about| self.path.ends_with(name(about)))
+    }
 }
 
 /// The files that a simulation can change.
@@ -153,8 +164,10 @@ impl Tree {
         if !about.is_file() {
             return Err(io::Error::other(format!("{} is in use although it was removed", path.display())));
         }
-        let contents = Sparse::of(&File::open(link)?)?;
-        self.nameless.insert(id, Nameless { path: path.to_owned(), about: Some(about), contents });
+        let file = File::open(link)?;
+        let seals = fcntl(&file, FcntlArg::F_GET_SEALS).ok().filter(|_| !path.starts_with(&self.run));
+        let (contents, seals) = (Sparse::of(&file)?, seals.map(SealFlag::from_bits_retain));
+        self.nameless.insert(id, Nameless { path: path.to_owned(), about: Some(about), contents, seals });
         Ok(Some(id))
     }
 
@@ -173,7 +186,8 @@ impl Tree {
         // On some file systems `maps` has another device than `stat`.
         let known = self.nameless.iter().find(|(id, file)| id.1 == inode && file.path == path);
         let id = known.map_or((u64::from(path.starts_with(&self.run)), inode), |(id, _)| *id);
-        let new = || Nameless { path: path.to_owned(), about: None, contents: Sparse::default() };
+        let new =
+            || Nameless { path: path.to_owned(), about: None, contents: Sparse::default(), seals: None };
         let file = self.nameless.entry(id).or_insert_with(new);
         if file.about.is_none() {
             read(&mut file.contents)?;
@@ -194,11 +208,14 @@ impl Tree {
         folders.iter().try_for_each(|(name, _)| fs::create_dir(self.run.join(name)))?;
         // These come first, because another file may have the name that they had.
         for (id, file) in &self.nameless {
-            let copy = self.create_nameless(&file.path)?;
+            let copy = self.create_nameless(file)?;
             file.contents.write(&copy)?;
             if let Some(about) = &file.about {
                 copy.set_permissions(about.permissions())?;
                 copies.keys.push([key(about), key(&copy.metadata()?)]);
+            }
+            if let Some(seals) = file.seals {
+                fcntl(&copy, FcntlArg::F_ADD_SEALS(seals))?;
             }
             copies.nameless.insert(*id, copy);
         }
@@ -230,12 +247,16 @@ impl Tree {
         Ok(copies)
     }
 
-    /// An empty file that Linux shows as `path` with the mark of a removed one.
-    fn create_nameless(&self, path: &Path) -> io::Result<File> {
+    /// An empty file that Linux shows like `original`, with the mark of a removed one.
+    fn create_nameless(&self, original: &Nameless) -> io::Result<File> {
+        let path = &original.path;
         if !path.starts_with(&self.run) {
             let name = path.as_os_str().as_bytes().strip_prefix(MEMORY).unwrap_or(b"shared");
             let flags = MFdFlags::MFD_CLOEXEC | MFdFlags::MFD_ALLOW_SEALING;
             return Ok(memfd_create(CString::new(name)?.as_c_str(), flags)?.into());
+        }
+        if let Some(folder) = path.parent().filter(|folder| original.is_temporary() && folder.is_dir()) {
+            return File::options().read(true).write(true).custom_flags(libc::O_TMPFILE).open(folder);
         }
         let missing = path.ancestors().skip(1).take_while(|folder| !folder.exists()).last();
         path.parent().map_or(Ok(()), fs::create_dir_all)?;

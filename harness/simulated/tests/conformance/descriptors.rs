@@ -1,6 +1,7 @@
 //! Sockets, pipes and polling on Linux and in a simulation.
 
 mod blocking;
+mod files;
 mod sequences;
 mod sys;
 
@@ -12,27 +13,27 @@ const WORD: &str = "be-a-descriptor-program";
 /// How many random sequences the gate and the nightly run compare.
 const SEQUENCES: [&str; 2] = ["150", "5000"];
 /// The programs that the gate also runs with idle faults and through snapshots.
-const ARMED_IN_THE_GATE: [&str; 1] = ["large_transfers"];
+const ARMED_IN_THE_GATE: [&str; 2] = ["copies_into_files", "files_stay_open"];
+
+fn programs() -> impl Iterator<Item = &'static (&'static str, fn())> {
+    blocking::PROGRAMS.iter().chain(files::PROGRAMS)
+}
 
 /// Runs the program that the arguments name, if they name one of these.
 pub fn run_program(args: &[String]) -> bool {
     match args {
-        [_, word, name] if word == WORD => {
-            match blocking::PROGRAMS.iter().find(|program| program.0 == name) {
-                Some(program) => program.1(),
-                None => (0..name.parse().expect("a name or a count")).for_each(sequences::run),
-            }
-        }
+        [_, word, name] if word == WORD => match programs().find(|program| program.0 == name) {
+            Some(program) => program.1(),
+            None => (0..name.parse().expect("a name or a count")).for_each(sequences::run),
+        },
         _ => return false,
     }
     true
 }
 
 pub fn trials() -> impl Iterator<Item = Trial> {
-    let named = blocking::PROGRAMS
-        .iter()
-        .map(|(name, _)| Trial::test(format!("descriptors::{name}"), || compare(name)));
-    let armed = blocking::PROGRAMS.iter().map(|program| program.0).chain([SEQUENCES[0]]).map(|name| {
+    let named = programs().map(|(name, _)| Trial::test(format!("descriptors::{name}"), || compare(name)));
+    let armed = programs().map(|program| program.0).chain([SEQUENCES[0]]).map(|name| {
         Trial::test(format!("armed::descriptors::{name}"), move || {
             super::unmoved(&["/proc/self/exe", WORD, name])
         })

@@ -1,8 +1,10 @@
 //! File locks. Linux keeps them, but is never asked to wait: a thread that has to wait does so in the simulation, and
 //! tries again whenever a lock may have been released.
 
+use super::flags::GET_FLAGS;
 use super::stat::Real;
 use super::{Answer, Origin, linux};
+use crate::arch::{O_DIRECTORY, O_NOFOLLOW};
 use crate::thread::{Life, State, Wait, Woken};
 use crate::{Call, Kernel, NEVER, PROCESSES, Program, Step, errno, numbers as nr};
 
@@ -17,6 +19,9 @@ const OFD_SET_WAITING: u64 = 38;
 const WRITE_LOCK: u16 = 1;
 const UNLOCKED: u16 = 2;
 const HOLDER: u64 = 24;
+/// The flags that say how a file was found, with `O_TMPFILE`. A snapshot opens files anew and cannot keep them, so
+/// programs never see them.
+const FINDING: i64 = (O_NOFOLLOW | O_DIRECTORY | 0o20_000_000) as i64;
 /// Operations of `flock`.
 const EXCLUSIVE: u64 = 2;
 const NO_WAIT: u64 = 4;
@@ -31,6 +36,9 @@ impl Kernel {
             (_, SET | OFD_SET) => (command, false),
             (_, SET_WAITING | OFD_SET_WAITING) => (command - 1, true),
             (_, GET | OFD_GET) => return self.test_lock(call, program).map(Step::Done),
+            (_, GET_FLAGS) => {
+                return linux(program, nr::FCNTL, call.args).map(|flags| Step::Done(flags & !FINDING));
+            }
             _ => return Ok(Step::Done(program.native(call))),
         };
         if (descriptor as i32) < 0 {

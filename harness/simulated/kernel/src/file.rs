@@ -39,6 +39,8 @@ pub(crate) enum Kind {
     Listener,
     /// One end of a connection.
     Stream,
+    /// The closed end of a connection between hosts, whose other end is still open.
+    Orphan,
     Datagram,
     /// The contents of a pipe or FIFO. Descriptors refer to its ends.
     Pipe,
@@ -160,6 +162,11 @@ impl File {
     pub fn is_unix(&self) -> bool {
         self.family == Family::Unix
     }
+
+    /// Whether closing a TCP socket sends a reset instead of a FIN.
+    pub fn resets_at_close(&self) -> bool {
+        !self.end.closed && (self.end.unread() > 0 || self.options.linger == [1, 0])
+    }
 }
 
 /// Flags of `open` that every call which makes a descriptor shares.
@@ -206,14 +213,20 @@ impl Kernel {
     /// Closes a file that has no references.
     pub(crate) fn destroy(&mut self, file: usize) {
         self.unwatch(file);
-        match self.files[file].kind {
-            Kind::Stream => self.hang_up(file),
+        let kind = self.files[file].kind;
+        match kind {
+            Kind::Stream if self.hang_up(file) => return self.tables.listed.remove(file),
             Kind::Listener => self.stop_listening(file),
             Kind::Datagram => self.wake_senders(file),
             Kind::PipeEnd => self.close_pipe_end(file),
             Kind::Epoll => self.close_epoll(file),
             _ => {}
         }
+        self.free(file);
+    }
+
+    /// Gives back a file's slot and memory.
+    pub(crate) fn free(&mut self, file: usize) {
         self.files[file].kind = Kind::Free;
         self.drop_parcels(file);
         self.buffers.discard(&mut self.files[file].end);
@@ -226,7 +239,7 @@ impl Kernel {
     pub(crate) fn file_due(&mut self, file: usize) {
         match self.files[file].kind {
             Kind::Timer => self.timer_due(file),
-            Kind::Stream => self.stream_due(file),
+            Kind::Stream | Kind::Orphan => self.stream_due(file),
             Kind::Connecting => self.connect_due(file),
             Kind::Datagram => self.datagram_due(file),
             _ => {}
@@ -254,7 +267,7 @@ impl Kernel {
             Kind::Datagram => self.datagram_ready(file),
             Kind::PipeEnd => self.pipe_ready(file),
             Kind::Socket => OUT | HUP | when(f.end.finished, IN | RDHUP) | when(f.end.error != 0, ERR),
-            Kind::Free | Kind::Connecting | Kind::Pipe => 0,
+            Kind::Free | Kind::Connecting | Kind::Orphan | Kind::Pipe => 0,
         }
     }
 

@@ -160,6 +160,11 @@ impl Links {
         (policy, since, state)
     }
 
+    /// Whether no fault applies to a link.
+    pub(crate) fn is_clear(&mut self, link: Link) -> bool {
+        link.is_none_or(|route| self.find(route).0 == Policy::CLEAR)
+    }
+
     /// Whether what is sent is answered by a reset.
     pub(crate) fn resets(&mut self, link: Link) -> bool {
         let Some((policy, _, state)) = link.map(|route| self.find(route)) else { return false };

@@ -174,7 +174,8 @@ impl Kernel {
         self.tables.slots.used().filter(|other| *other != file).map(|other| &self.files[other]).any(|other| {
             let both = |option: usize| f.options[option] != 0 && other.options[option] != 0;
             let shared = both(option::REUSEPORT) || (both(option::REUSEADDR) && other.kind != Kind::Listener);
-            let gone = other.kind == Kind::Free || other.end.closed;
+            let gone =
+                matches!(other.kind, Kind::Free | Kind::Orphan) || other.end.closed || other.end.embryonic;
             !gone && other.protocol == f.protocol && other.is_at(address, families, f.host) && !shared
         })
     }

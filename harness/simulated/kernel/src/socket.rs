@@ -147,7 +147,13 @@ impl Kernel {
         let f = &mut self.files[file];
         let result = match f.kind {
             Kind::Stream => return self.shut_down_stream(file, reading, writing),
-            Kind::Connecting => return self.fail_to_connect(file, errno::ECONNRESET),
+            Kind::Connecting => {
+                // Linux takes the attempt back, and leaves the socket as it was before, apart from the error.
+                self.fail_to_connect(file, errno::ECONNRESET);
+                let f = &mut self.files[file];
+                (f.connecting, f.end.finished, f.end.shut) = (false, false, false);
+                0
+            }
             Kind::Listener if !f.is_unix() => {
                 if reading {
                     f.kind = Kind::Socket;

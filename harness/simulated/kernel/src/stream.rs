@@ -1,18 +1,23 @@
 //! Sending and receiving on connected stream sockets, TCP and Unix. Each end keeps what is sent to it.
 
 mod buffers;
+mod keepalive;
+mod near;
 mod pipe;
 mod replies;
 mod segments;
+mod sending;
 mod splice;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use buffers::{Buffers, PARTS_MAX, Span};
 pub(crate) use pipe::Pipe;
 pub(crate) use replies::Replies;
 pub use replies::{LostReply, ReplyRule};
 pub(crate) use segments::ANSWER;
+pub(crate) use sending::Sending;
 
-use crate::end::Cargo;
 use crate::file::Kind;
 use crate::file::ready::{ERR, HUP, IN, OUT, RDHUP, when};
 use crate::socket::{Control, Reception, flag, option};
@@ -24,12 +29,13 @@ impl Kernel {
         for (file, peer) in [(a, b), (b, a)] {
             let f = &mut self.files[file];
             f.kind = Kind::Stream;
-            (f.end.peer, f.end.near, f.end.heard) = (peer as u16, near, self.now);
+            (f.end.peer, f.end.far, f.end.heard) = (peer as u16, !near, self.now);
+            f.end.sending = Sending::new(self.now - f.made);
             (f.end.shut, f.end.finished) = (false, false);
         }
         for file in [a, b] {
             self.size_buffer(file);
-            self.keep_alive(file);
+            self.keep_alive(file, self.now);
         }
     }
 
@@ -58,7 +64,7 @@ impl Kernel {
         let f = &self.files[file];
         let end = &f.end;
         let roomy = match end.peer {
-            0 => end.unheard < end.capacity,
+            0 => true,
             peer if f.packets => self.takes_datagrams(peer.into()),
             peer => self.files[peer as usize].end.is_roomy(),
         };
@@ -74,7 +80,11 @@ impl Kernel {
     pub(crate) fn unacknowledged(&self, file: usize) -> usize {
         let f = &self.files[file];
         let peer = &self.files[f.end.peer as usize].end;
-        f.end.unheard as usize + (peer.sent - if f.is_unix() { peer.read } else { peer.arrived }) as usize
+        match (f.is_unix(), f.end.far && !f.end.gone) {
+            (true, _) => (peer.sent - peer.read) as usize,
+            (_, true) => peer.sent.saturating_sub(peer.acked) as usize,
+            _ => 0,
+        }
     }
 
     /// Takes what has arrived. TCP leaves a pending error for the next call if this one has already received something.
@@ -149,14 +159,19 @@ impl Kernel {
             return 0;
         }
         let to = usize::from(f.end.peer);
-        let room =
-            if to == 0 { (f.end.capacity - f.end.unheard) as usize } else { self.files[to].end.room() };
+        let room = if to == 0 { f.end.capacity as usize } else { self.files[to].end.room() };
         if room == 0 {
             return errno::EAGAIN;
         }
         let span = span.at_most(room);
         if to == 0 {
-            self.send_to_closed(file, span.len);
+            // The peer is closed, so its host answers with a reset.
+            self.reset_near(file);
+            return span.len as i64;
+        }
+        if self.is_deaf(to) {
+            self.files[to].end.sent += span.len as u64;
+            self.transmit(file, span.len);
             return span.len as i64;
         }
         self.copy_in(to, 0, span, program);
@@ -169,7 +184,11 @@ impl Kernel {
         self.files[to].end.sent += span.len as u64;
         self.files[to].end.sender = self.mine().id;
         self.note_sent(file, to, span.len);
-        self.transmit(to, Cargo::Bytes, span.len as u64, self.link(file));
+        if self.files[to].end.far {
+            self.transmit(file, span.len);
+        } else {
+            self.hand_over(to);
+        }
         span.len as i64
     }
 
@@ -187,43 +206,25 @@ impl Kernel {
             end.shut |= reading;
             end.finished |= writing;
             self.changed(peer);
+        } else if f.end.far {
+            self.push(file);
         } else if !f.is_unix() && writing && !was_shut {
             f.end.closed = f.end.fin;
             match peer {
-                0 => self.send_to_closed(file, 0),
-                _ => self.transmit(peer, Cargo::Finish, 0, self.link(file)),
+                0 => self.reset_near(file),
+                _ => self.finish_near(peer),
             }
         }
         self.changed(file);
         0
     }
 
-    /// Tells the peer that a connected socket is closed.
-    pub(crate) fn hang_up(&mut self, file: usize) {
-        let f = &self.files[file];
-        let (peer, unread, in_flight) =
-            (usize::from(f.end.peer), f.end.unread() > 0, f.end.sent > f.end.arrived);
-        if peer == 0 {
-            return;
+    /// Tells the peer that a connected socket is closed. True if it must stay in the table.
+    pub(crate) fn hang_up(&mut self, file: usize) -> bool {
+        if self.files[file].end.far {
+            return self.hang_up_far(file);
         }
-        self.files[peer].end.peer = 0;
-        let f = &self.files[file];
-        if f.is_unix() {
-            let end = &mut self.files[peer].end;
-            (end.shut, end.finished) = (true, true);
-            if unread {
-                end.error = errno::ECONNRESET as i32;
-            }
-            self.changed(peer);
-        } else if !f.end.closed && (unread || f.options.linger == [1, 0]) {
-            self.transmit(peer, Cargo::Reset, 0, self.link(file));
-        } else {
-            if !f.end.shut {
-                self.transmit(peer, Cargo::Finish, 0, self.link(file));
-            }
-            if in_flight {
-                self.send_to_closed(peer, 1);
-            }
-        }
+        self.hang_up_near(file);
+        false
     }
 }

@@ -3,6 +3,7 @@
 use crate::address;
 use crate::file::ready::{IN, OUT};
 use crate::file::{CLOEXEC, Kind, NONBLOCK, has_unknown};
+use crate::links::reverse;
 use crate::sockaddr::Written;
 use crate::socket::option;
 use crate::{Kernel, NEVER, Program, Step, THREADS, errno, numbers as nr};
@@ -15,6 +16,8 @@ const BACKLOG_MAX: u32 = 4096;
 const NOTHING: u64 = 0;
 const CONSENT: u64 = 1;
 const REFUSAL: u64 = 2;
+/// The way back lets only a reset pass, so only a closed port can answer.
+const REFUSAL_IF_CLOSED: u64 = 3;
 
 impl Kernel {
     pub(crate) fn listen(&mut self, file: usize, backlog: u32) -> i64 {
@@ -68,7 +71,8 @@ impl Kernel {
             let ip = self.source_ip(file, to);
             let f = &mut self.files[file];
             (f.local.ip, f.local.port, f.remote) = (ip, port, to);
-            (f.kind, f.connecting, f.count, f.made, f.end.error) = (Kind::Connecting, true, 0, self.now, 0);
+            (f.kind, f.connecting, f.count, f.end.heard, f.end.error) =
+                (Kind::Connecting, true, 0, self.now, 0);
             self.attempt(file);
             if self.files[file].nonblocking {
                 return Err(errno::EINPROGRESS);
@@ -97,22 +101,36 @@ impl Kernel {
 
     /// Sends a SYN, and sets the timer to its answer or its timeout.
     fn attempt(&mut self, file: usize) {
-        self.files[file].count += 1;
+        let f = &mut self.files[file];
+        (f.count, f.made) = (f.count + 1, self.now);
         if self.is_near(file) {
             self.files[file].period = CONSENT;
             return self.connect_due(file);
         }
-        let refused = self.links.resets(self.link(file));
-        let takes = if refused { Some(crate::stream::ANSWER) } else { self.round_trip(file, 0) };
-        let Some(takes) = takes else { return self.await_timeout(file) };
-        self.files[file].period = if refused { REFUSAL } else { CONSENT };
+        let Some((answer, takes)) = self.answer_to_syn(file) else { return self.await_timeout(file) };
+        self.files[file].period = answer;
         self.timers.set(THREADS + file, self.now + takes);
     }
 
+    /// What the network lets come back for a SYN, and after how long.
+    fn answer_to_syn(&mut self, file: usize) -> Option<(u64, u64)> {
+        let link = self.link(file);
+        if self.links.resets(link) {
+            return Some((REFUSAL, crate::stream::ANSWER));
+        }
+        let takes = self.carry(link, 0, file)? + self.carry(reverse(link), 0, file)?;
+        Some((if self.links.resets(reverse(link)) { REFUSAL_IF_CLOSED } else { CONSENT }, takes))
+    }
+
+    /// When `TCP_USER_TIMEOUT` ends the attempts to connect. Until they succeed, `heard` is the time of the first.
+    fn last_attempt(&self, file: usize) -> u64 {
+        self.user_timeout(file).map_or(NEVER, |timeout| self.files[file].end.heard + timeout)
+    }
+
     fn await_timeout(&mut self, file: usize) {
-        let f = &mut self.files[file];
+        let (last, f) = (self.last_attempt(file).max(self.now), &mut self.files[file]);
         f.period = NOTHING;
-        self.timers.set(THREADS + file, self.now + (ATTEMPT << (f.count - 1).min(7)));
+        self.timers.set(THREADS + file, last.min(self.now + (ATTEMPT << (f.count - 1).min(7))));
     }
 
     /// Handles the answer to a SYN, or its timeout.
@@ -121,9 +139,14 @@ impl Kernel {
         let host = self.addresses.host_of(f.remote.ip, f.host);
         let listener = host.and_then(|host| self.socket_at(Kind::Listener, f.remote, host, f.local));
         match (f.period, listener) {
-            (NOTHING, _) if f.count <= f.options[option::SYNCNT].into() => self.attempt(file),
+            (NOTHING, _)
+                if f.count <= f.options[option::SYNCNT].into() && self.now < self.last_attempt(file) =>
+            {
+                self.attempt(file)
+            }
             (NOTHING, _) => _ = self.fail_to_connect(file, errno::ETIMEDOUT),
             (REFUSAL, _) | (_, None) => _ = self.fail_to_connect(file, errno::ECONNREFUSED),
+            (REFUSAL_IF_CLOSED, _) => self.await_timeout(file),
             // A listener with a full backlog does not answer.
             (_, Some(listener)) => match self.establish(file, listener, self.is_near(file)) {
                 true => {
@@ -149,7 +172,7 @@ impl Kernel {
 
     /// Connects a socket to a new one in a listener's queue. False if that is full.
     pub(crate) fn establish(&mut self, file: usize, listener: usize, near: bool) -> bool {
-        if self.files[listener].queue.len > self.files[listener].backlog {
+        if self.is_full(listener) {
             return false;
         }
         let Some(other) = self.make(Kind::Socket, 0) else { return false };
@@ -163,14 +186,26 @@ impl Kernel {
             (new.name, new.peer_name, client.peer_name) = (server.name, client.name, server.name);
             (new.peer_process, client.peer_process) = (client.process, server.process);
         }
-        // The queue holds this reference.
-        new.references = 1;
-        let mut queue = server.queue;
-        queue.push(other, &mut self.files);
-        self.files[listener].queue = queue;
         self.join(file, other, near);
-        self.announce(listener, IN);
+        if near || self.links.is_clear(self.link(file)) {
+            self.admit(other, listener);
+        } else {
+            self.begin_handshake(file, other);
+        }
         true
+    }
+
+    pub(crate) fn is_full(&self, listener: usize) -> bool {
+        self.files[listener].queue.len > self.files[listener].backlog
+    }
+
+    /// Puts the server's end of a new connection into a listener's queue, which holds a reference to it.
+    pub(crate) fn admit(&mut self, file: usize, listener: usize) {
+        self.files[file].references = 1;
+        let mut queue = self.files[listener].queue;
+        queue.push(file, &mut self.files);
+        self.files[listener].queue = queue;
+        self.announce(listener, IN);
     }
 
     fn dequeue(&mut self, listener: usize) -> Option<usize> {

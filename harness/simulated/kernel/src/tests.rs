@@ -9,7 +9,7 @@ const WAKE: u64 = 129;
 const WAIT: u64 = 128;
 
 /// Node 1 serves, node 0 connects: their descriptors. Threads 2 and 1.
-fn connected(w: &mut World) -> (u64, u64) {
+pub(crate) fn connected(w: &mut World) -> (u64, u64) {
     let server = w.done(2, nr::SOCKET, &[2, 1]) as u64;
     w.address(HERE, 1, 7000);
     assert_eq!(w.done(2, nr::BIND, &[server, HERE, 16]), 0);
@@ -24,7 +24,7 @@ fn connected(w: &mut World) -> (u64, u64) {
 
 const CUT: Policy = Policy { down: true, ..Policy::CLEAR };
 
-fn set_link(w: &mut World, from: u64, to: u64, policy: Policy) {
+pub(crate) fn set_link(w: &mut World, from: u64, to: u64, policy: Policy) {
     w.memory.put_u64(THERE, &policy.numbers());
     assert_eq!(w.done(1, own::SET_LINK, &[from, to, THERE]), 0);
 }
@@ -334,11 +334,11 @@ fn keepalive_ends_a_connection_only_if_its_probes_get_no_answer() {
         for (option, value) in [([1, 9], 1), ([6, 4], 10), ([6, 5], 2), ([6, 6], 3)] {
             set_option(w, 1, client, option, value);
         }
-        w.memory_time(HERE, 100_000_000_000);
+        w.memory_time(HERE, 101_000_000_000);
         assert_eq!(w.call(1, nr::NANOSLEEP, &[HERE, 0]), Step::Wait);
         assert_eq!(w.finish(1, nr::NANOSLEEP, &[HERE, 0]), 0);
         set_link(w, 1, 0, CUT);
-        assert_eq!(read_ends(w, client), (errno::ETIMEDOUT, 10 + 3 * 2));
+        assert_eq!(read_ends(w, client), (errno::ETIMEDOUT, 9 + 3 * 2));
     });
 }
 

@@ -96,7 +96,7 @@ impl TrafficEvents {
 impl Kernel {
     /// The last `len` bytes in the buffer of the socket `to` were just sent by the socket `from`.
     pub(crate) fn note_sent(&mut self, from: usize, to: usize, len: usize) {
-        if !self.traffic.is_on || self.files[to].end.near {
+        if !self.traffic.is_on || !self.files[to].end.far {
             return;
         }
         let (hosts, f) = ([self.files[from].host, self.files[to].host], &self.files[to]);
@@ -110,7 +110,6 @@ impl Kernel {
     pub(crate) fn note_arrived(&mut self, file: usize) {
         let f = &self.files[file];
         if self.traffic.is_on
-            && !f.end.near
             && let Some(event) = self.traffic.add(Happened::Arrived, self.now, f.end.arrived)
         {
             event.socket = f.serial;

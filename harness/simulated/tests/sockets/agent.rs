@@ -18,6 +18,7 @@ use crate::sequence::Call;
 pub const WORD: &str = "be-a-socket-agent";
 /// A request whose reply is lost. Other data never contains it.
 pub const MARK: &[u8] = b"!";
+const BUFFER: usize = 128 << 10;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Order {
@@ -50,6 +51,9 @@ fn name(error: Errno) -> String {
 
 fn bound(address: SocketAddrV4) -> nix::Result<OwnedFd> {
     let new = socket(AddressFamily::Inet, SockType::Stream, SockFlag::SOCK_NONBLOCK, None)?;
+    // Otherwise the sizes depend on how much memory the machine has to spare.
+    setsockopt(&new, sockopt::SndBuf, &BUFFER)?;
+    setsockopt(&new, sockopt::RcvBuf, &BUFFER)?;
     setsockopt(&new, sockopt::ReuseAddr, &(address.port() != 0))?;
     bind(new.as_raw_fd(), &SockaddrIn::from(address))?;
     Ok(new)
@@ -108,10 +112,10 @@ fn on_connection(socket: &OwnedFd, call: Call) -> nix::Result<String> {
         Call::ShutDownReading => shutdown(descriptor, Shutdown::Read)?,
         Call::NoDelay => setsockopt(socket, sockopt::TcpNoDelay, &true)?,
         Call::UserTimeout(millis) => setsockopt(socket, sockopt::TcpUserTimeout, &millis)?,
-        Call::KeepAlive => {
+        Call::KeepAlive(probes) => {
             setsockopt(socket, sockopt::TcpKeepIdle, &1)?;
             setsockopt(socket, sockopt::TcpKeepInterval, &1)?;
-            setsockopt(socket, sockopt::TcpKeepCount, &1)?;
+            setsockopt(socket, sockopt::TcpKeepCount, &probes)?;
             setsockopt(socket, sockopt::KeepAlive, &true)?;
         }
         other => unreachable!("{other:?} is no call on a connection"),

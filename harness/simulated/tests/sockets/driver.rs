@@ -25,6 +25,13 @@ const FIRST_PORT: u16 = 7000;
 /// The result of each step of a sequence; empty for a step that is no call.
 pub type Results = Vec<String>;
 
+/// What a cluster has done.
+pub struct Played {
+    pub results: Vec<Results>,
+    /// By how much the latest step was late.
+    pub lateness: Duration,
+}
+
 /// The agent on a host, and its calls in this tick.
 struct Host {
     input: Sender,
@@ -98,7 +105,7 @@ pub async fn play(
     sequences: &[&Sequence],
     tick: Duration,
     seed: u64,
-) -> Vec<Results> {
+) -> Played {
     let cluster = provision(provider, dir, seed).await;
     let links = cluster.links.clone().expect("links");
     let (from, to) = ((0..CLIENTS).map(Endpoint::Client).collect(), (0..NODES).map(Endpoint::Node).collect());
@@ -109,7 +116,7 @@ pub async fn play(
         hosts.push(Host::start(&**node).await);
     }
     let mut results: Vec<Results> = sequences.iter().map(|it| vec![String::new(); it.steps.len()]).collect();
-    let mut due = Instant::now();
+    let (mut due, mut lateness) = (Instant::now(), Duration::ZERO);
     for at in 0..results.iter().map(Vec::len).max().unwrap_or(0) {
         let mut changes = Vec::new();
         for (lane, sequence) in sequences.iter().enumerate() {
@@ -134,10 +141,11 @@ pub async fn play(
         for host in &mut hosts {
             host.answers().await.into_iter().for_each(|(lane, result)| results[lane][at] = result);
         }
+        lateness = lateness.max(due.elapsed());
         // After a late step, its packets still get time to arrive.
         due = (due + tick).max(Instant::now() + tick / 2);
         tokio::time::sleep_until(due).await;
     }
     cluster.shut_down().await.expect("the cluster ends");
-    results
+    Played { results, lateness }
 }

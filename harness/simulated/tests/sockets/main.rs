@@ -19,8 +19,8 @@ use squall_local::testing::{Need, missing};
 use squall_simulated::{FOLDER, Simulated};
 use squall_testing::Test;
 
-use driver::{LANES, Results, play};
-use sequence::Sequence;
+use driver::{LANES, Played, Results, play};
+use sequence::{Harm, Sequence};
 
 /// The argument that makes this executable the driver of a simulation.
 const WORD: &str = "drive-sockets";
@@ -31,9 +31,14 @@ const SEEDS: &str = "SQUALL_SEQUENCES";
 /// The time between two steps. Its multiples avoid the times of retransmissions.
 const TICK: Duration = Duration::from_millis(150);
 /// The tries on Linux, each with its own tick in percent. Linux's timers are coarse, and a busy machine is late.
-const PACES: [u32; 7] = [100, 100, 85, 115, 100, 92, 108];
-/// The most copies of one sequence in the second try. Each later try may have four times as many.
-const COPIES: usize = 8;
+const PACES: [u32; 10] = [100, 100, 85, 115, 100, 92, 108, 100, 96, 104];
+/// A try with a step that was later than this does not use up a pace, as long as there are spare tries.
+const LATE: Duration = Duration::from_millis(50);
+const SPARE_TRIES: usize = 15;
+/// The most copies of a sequence without random losses in one try. More would only make the cluster slow.
+const COPIES: usize = 4;
+/// How many contradictions are shown for each fault.
+const SHOWN: usize = 4;
 
 fn main() -> ExitCode {
     let args: Vec<String> = std::env::args().skip(1).collect();
@@ -43,9 +48,11 @@ fn main() -> ExitCode {
         _ => {}
     }
     squall_local::keeper::run_if_asked();
-    let nightly = || compare(std::env::var(SEEDS).map_or(0..2000, |seeds| range(&seeds)));
+    // Linux needs many tries to repeat an unlikely series of losses.
+    let sample = || compare(0..250, |harm| !harm.loses_by_chance());
+    let nightly = || compare(std::env::var(SEEDS).map_or(0..2000, |seeds| range(&seeds)), |_| true);
     let tests = [
-        Test::new("sockets_do_only_what_linux_does", || compare(0..200)),
+        Test::new("sockets_do_only_what_linux_does", sample),
         Test::new("sockets_do_only_what_linux_does_in_2000_sequences", nightly).nightly(),
     ];
     squall_testing::main(1, tests.map(|test| test.needs(|| missing(&Need::Can(Capability::LinkQuality)))))
@@ -65,7 +72,8 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 fn drive(seeds: Range<u64>) -> ExitCode {
     let sequences: Vec<_> = seeds.map(Sequence::draw).collect();
     let folder = Path::new(FOLDER);
-    let results = block_on(play(&Simulated, folder, &sequences.iter().collect::<Vec<_>>(), TICK, 1));
+    let Played { results, .. } =
+        block_on(play(&Simulated, folder, &sequences.iter().collect::<Vec<_>>(), TICK, 1));
     std::fs::write(folder.join(RESULTS), serde_json::to_vec(&results).expect("JSON")).expect("a folder");
     ExitCode::SUCCESS
 }
@@ -115,7 +123,7 @@ impl Doubt {
     }
 }
 
-fn compare(seeds: Range<u64>) {
+fn compare(seeds: Range<u64>, is_wanted: fn(Harm) -> bool) {
     let doubt = |(seed, simulated)| Doubt {
         sequence: Sequence::draw(seed),
         simulated,
@@ -123,30 +131,41 @@ fn compare(seeds: Range<u64>) {
         instead: BTreeMap::new(),
     };
     let mut doubts: Vec<Doubt> = seeds.clone().zip(simulated(&seeds)).map(doubt).collect();
-    let mut clusters = 0;
-    for (attempt, pace) in PACES.into_iter().enumerate() {
-        let most = attempt.checked_sub(1).map_or(1, |again| COPIES << (2 * again));
-        let copies = (LANES / doubts.len().max(1)).clamp(1, most);
-        for batch in doubts.chunks_mut(LANES / copies) {
-            let sequences: Vec<_> = batch.iter().flat_map(|doubt| vec![&doubt.sequence; copies]).collect();
-            let dir = tempfile::tempdir().expect("a folder");
-            clusters += 1;
-            let results =
-                block_on(play(&LocalProvider::new(), dir.path(), &sequences, TICK * pace / 100, clusters));
-            results.iter().enumerate().for_each(|(lane, linux)| batch[lane / copies].hear(linux));
-        }
+    doubts.retain(|doubt| is_wanted(doubt.sequence.harm));
+    let (all, mut paces, mut spare) = (doubts.len(), &PACES[..], SPARE_TRIES);
+    for attempt in 1.. {
+        let [pace, rest @ ..] = paces else { panic!("{}", report(doubts)) };
+        let lateness = try_on_linux(&mut doubts, TICK * *pace / 100, attempt);
         doubts.retain(Doubt::stands);
-        println!(
-            "after try {}, {} of {} sequences are left",
-            attempt + 1,
-            doubts.len(),
-            seeds.end - seeds.start
-        );
+        println!("try {attempt}, up to {lateness:.0?} late: {} of {all} sequences are left", doubts.len());
         if doubts.is_empty() {
             return;
         }
+        if lateness > LATE && spare > 0 {
+            spare -= 1;
+        } else {
+            paces = rest;
+        }
     }
-    panic!("{}", report(doubts));
+}
+
+/// Plays each sequence at least once, and copies of them in the spare lanes. Returns the greatest lateness.
+fn try_on_linux(doubts: &mut [Doubt], tick: Duration, seed: u64) -> Duration {
+    let share = (LANES / doubts.len().max(1)).max(1);
+    let copies =
+        |doubt: &Doubt| if doubt.sequence.harm.loses_by_chance() { share } else { share.min(COPIES) };
+    let lanes: Vec<usize> =
+        doubts.iter().enumerate().flat_map(|(at, doubt)| vec![at; copies(doubt)]).collect();
+    let mut latest = Duration::ZERO;
+    for batch in lanes.chunks(LANES) {
+        let sequences: Vec<_> = batch.iter().map(|at| &doubts[*at].sequence).collect();
+        let dir = tempfile::tempdir().expect("a folder");
+        let Played { results, lateness } =
+            block_on(play(&LocalProvider::new(), dir.path(), &sequences, tick, seed));
+        batch.iter().zip(&results).for_each(|(at, linux)| doubts[*at].hear(linux));
+        latest = latest.max(lateness);
+    }
+    latest
 }
 
 /// Counts the contradictions by fault, and shows the shortest of each.
@@ -157,7 +176,7 @@ fn report(mut doubts: Vec<Doubt>) -> String {
     let mut text = format!("Linux contradicts {} sequences", doubts.len());
     for (harm, doubts) in by_fault {
         text += &format!("\n\n{harm:?}: {}", doubts.len());
-        doubts.iter().take(4).for_each(|doubt| text += &format!("\n\n{}", doubt.describe()));
+        doubts.iter().take(SHOWN).for_each(|doubt| text += &format!("\n\n{}", doubt.describe()));
     }
     text
 }

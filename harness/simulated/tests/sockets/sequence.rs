@@ -31,8 +31,8 @@ pub enum Call {
     NoDelay,
     /// `TCP_USER_TIMEOUT` in milliseconds.
     UserTimeout(u32),
-    /// One probe after a second, and another second for its answer.
-    KeepAlive,
+    /// So many probes, after a second each.
+    KeepAlive(u32),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,6 +57,10 @@ pub enum Harm {
 }
 
 impl Harm {
+    pub fn loses_by_chance(self) -> bool {
+        matches!(self, Harm::Loss | Harm::Corrupt)
+    }
+
     pub fn policy(self) -> LinkPolicy {
         let clear = LinkPolicy::default();
         let delay = |millis| {
@@ -72,7 +76,7 @@ impl Harm {
             Harm::Reset => LinkPolicy { reset: true, ..clear },
             Harm::HalfOpen => LinkPolicy { half_open: true, ..clear },
             Harm::Loss => LinkPolicy { loss: Some(Loss { share: 0.3, burst: 1.0 }), ..clear },
-            Harm::Delay => LinkPolicy { delay: delay(110), ..clear },
+            Harm::Delay => LinkPolicy { delay: delay(175), ..clear },
             Harm::Duplicate => LinkPolicy { duplicate: 0.5, ..clear },
             Harm::Reorder => LinkPolicy { delay: delay(10), reorder: 0.5, ..clear },
             Harm::Corrupt => LinkPolicy { corrupt: 0.2, ..clear },
@@ -134,9 +138,12 @@ impl Sequence {
         if is_connected {
             it.connect();
             for _ in 0..random.below(3) {
-                let timeout = Call::UserTimeout(pick(random, &[500, 1000]));
-                let option = pick(random, &[Call::NoDelay, Call::NoDelay, Call::KeepAlive, timeout]);
-                it.steps.push(Step::Call(pick(random, &[Client, Server]), option));
+                let (side, timeout) =
+                    (pick(random, &[Client, Server]), Call::UserTimeout(pick(random, &[500, 1000])));
+                // If both gave up at the same moment, a race would decide which of them is reset.
+                let probes = Call::KeepAlive(if side == Client { 1 } else { 2 });
+                it.steps
+                    .push(Step::Call(side, pick(random, &[Call::NoDelay, Call::NoDelay, probes, timeout])));
             }
             it.act(0..2, random);
         }
@@ -174,14 +181,20 @@ impl Sequence {
         }
     }
 
+    /// Several large writes could fill a buffer, whose size is not compared. With random losses, one has too many outcomes
+    /// to try them all.
+    fn takes_large_write(&self) -> bool {
+        let is_large = |step: &Step| matches!(step, Step::Call(_, Call::Send(LARGE)));
+        !self.harm.loses_by_chance() && !self.steps.iter().any(is_large)
+    }
+
     /// Adds a number of random actions.
     fn act(&mut self, count: std::ops::Range<u64>, random: &mut Random) {
         for _ in 0..count.start + random.below(count.end - count.start) {
             let side = pick(random, &[Side::Client, Side::Server]);
             let call = match random.below(24) {
                 0..=10 => Call::Send(1 + random.below(9) as usize),
-                // The simulation loses a large write as a whole, so only certain outcomes can be compared.
-                11 if !matches!(self.harm, Harm::Loss | Harm::Corrupt) => Call::Send(LARGE),
+                11 if self.takes_large_write() => Call::Send(LARGE),
                 11..=13 => Call::Receive,
                 14 | 15 => Call::ShutDownWriting,
                 16 => Call::ShutDownReading,

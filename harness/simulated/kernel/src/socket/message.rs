@@ -342,8 +342,8 @@ impl Kernel {
             Kind::Stream => self.receive(file, span, reception, program),
             Kind::Connecting => errno::EAGAIN,
             _ if f.is_unix() && !f.packets => errno::EINVAL,
-            Kind::Socket if f.end.finished && f.connecting => f.end.take_error().unwrap_or(0),
-            _ => errno::ENOTCONN,
+            Kind::Socket if f.end.finished && !f.is_unix() => f.end.take_error().unwrap_or(0),
+            _ => f.end.take_error().unwrap_or(errno::ENOTCONN),
         };
         reception.got |= result > 0;
         result

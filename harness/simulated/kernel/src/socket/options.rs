@@ -105,6 +105,7 @@ pub(crate) mod option {
     pub const RECVHOPLIMIT: usize = index(IPV6, 51);
     pub const RECVTCLASS: usize = index(IPV6, 66);
     pub const TCLASS: usize = index(IPV6, 67);
+    pub const NODELAY: usize = index(TCP, 1);
     pub const KEEPIDLE: usize = index(TCP, 4);
     pub const KEEPINTVL: usize = index(TCP, 5);
     pub const KEEPCNT: usize = index(TCP, 6);
@@ -249,11 +250,14 @@ impl Kernel {
             Size(least) => ((value as u32).min(BUFFER_DEFAULT) * 2).max(least),
         };
         let (connected, peer) = (f.kind == Kind::Stream, usize::from(f.end.peer));
+        let (far, heard, probes) = (connected && f.end.far, f.end.heard, f.due != 0);
         match option {
             option::V6ONLY => f.families = if value == 0 { FOUR | SIX } else { SIX },
             option::RCVBUF => self.size_buffer(file),
             option::SNDBUF if connected => self.size_buffer(peer),
-            option::KEEPALIVE | option::KEEPIDLE if connected => self.keep_alive(file),
+            option::KEEPALIVE if far && probes != (value != 0) => self.keep_alive(file, self.now),
+            option::KEEPIDLE if far => self.keep_alive(file, heard),
+            option::NODELAY if far => self.push(file),
             option::RCVLOWAT => self.announce(file, crate::file::ready::IN),
             _ => {}
         }

@@ -151,6 +151,7 @@ impl Kernel {
             if sender.reply_rule == serial && sender.arrived >= sender.request_end {
                 self.replies.active[at].lost += 1;
                 self.remember_loss(to, bytes);
+                self.files[self.peer(to)].end.reply_rule = 0;
                 return true;
             }
             if self.files[to].end.reply_rule != serial

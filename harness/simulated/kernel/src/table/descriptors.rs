@@ -11,6 +11,7 @@ pub(super) const ROWS: &[Rows] = &[
     linux(&[READ, WRITE, READV, WRITEV, CLOSE, CLOSE_RANGE, DUP, DUP2, DUP3, FCNTL, IOCTL]),
     unsupported(&[CLOSE_RANGE]).flag("CLOSE_RANGE_UNSHARE with several threads"),
     unsupported(&[DUP2, DUP3]).flag("onto the descriptors 730 to 735"),
+    linux(&[FCNTL]).flag("F_GETFL").note("leaves out O_DIRECTORY, O_NOFOLLOW and O_TMPFILE"),
     unsupported(&[FCNTL]).flag("locks, leases, F_SETSIG and F_SETOWN_EX on a socket or pipe"),
     harmless(&[FCNTL], EPERM, "as with a lower `pipe-max-size`").flag("F_SETPIPE_SZ above 256 KiB"),
     harmless(&[IOCTL], EOPNOTSUPP, "as on an interface without a driver for it").flag("SIOCETHTOOL"),
@@ -54,7 +55,8 @@ pub(super) const ROWS: &[Rows] = &[
     linux(&[SETSOCKOPT]).flag("SO_TIMESTAMP, SO_TIMESTAMPNS, IP_TOS, IP_TTL, IP_PKTINFO, IP_RECVTTL, IP_RECVTOS, IPV6_UNICAST_HOPS, \
         IPV6_TCLASS, IPV6_RECVPKTINFO, IPV6_RECVHOPLIMIT, IPV6_RECVTCLASS").note("for datagrams"),
     linux(&[SETSOCKOPT]).flag("IP_RECVERR, IPV6_RECVERR").note("the next call reports the error; the error queue stays empty"),
-    harmless(&[SETSOCKOPT], 0, STORED).flag("TCP_NODELAY, TCP_CORK, TCP_MAXSEG, TCP_QUICKACK, TCP_DEFER_ACCEPT, TCP_FASTOPEN, \
+    linux(&[SETSOCKOPT]).flag("TCP_NODELAY").note("small writes wait for an acknowledgement only on a link with a fault"),
+    harmless(&[SETSOCKOPT], 0, STORED).flag("TCP_CORK, TCP_MAXSEG, TCP_QUICKACK, TCP_DEFER_ACCEPT, TCP_FASTOPEN, \
         TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_THIN_LINEAR_TIMEOUTS, TCP_NOTSENT_LOWAT"),
     harmless(&[SETSOCKOPT], 0, STORED).flag("SO_DEBUG, SO_DONTROUTE, SO_NO_CHECK, SO_PRIORITY, SO_MARK, SO_BUSY_POLL, SO_INCOMING_CPU, \
         IP_MTU_DISCOVER, IP_BIND_ADDRESS_NO_PORT, IPV6_MTU_DISCOVER, IPV6_DONTFRAG, IPV6_FLOWINFO_SEND, \
@@ -62,7 +64,7 @@ pub(super) const ROWS: &[Rows] = &[
     harmless(&[SETSOCKOPT], 0, "the value reads back; urgent data and multicast themselves are unsupported").flag("SO_OOBINLINE, \
         IP_MULTICAST_IF, IP_MULTICAST_TTL, IP_MULTICAST_LOOP, IP_MULTICAST_ALL, IPV6_MULTICAST_IF, IPV6_MULTICAST_HOPS, \
         IPV6_MULTICAST_LOOP, IPV6_MULTICAST_ALL"),
-    harmless(&[SETSOCKOPT], 0, "there is no congestion; it always reads as cubic").flag("TCP_CONGESTION"),
+    harmless(&[SETSOCKOPT], 0, "there is one algorithm, which always reads as cubic").flag("TCP_CONGESTION"),
     harmless(&[SETSOCKOPT], ENOPROTOOPT, "as on a kernel without zero-copy, segmentation offload, kernel TLS, pacing, \
         SO_TIMESTAMPING, SO_PEERSEC, SO_ORIGINAL_DST, TCP_INQ, TCP_FASTOPEN_CONNECT and netlink options").flag("optional features"),
     unsupported(&[SETSOCKOPT]).flag("multicast groups"),

@@ -58,6 +58,12 @@ impl Disks {
         self.nodes.values().flat_map(NodeDisk::files)
     }
 
+    /// Closes the file with this device and inode, because Linux executes none that is open for writing. What was
+    /// written to it so far is durable.
+    pub fn release(&mut self, id: (u64, u64)) {
+        self.nodes.values_mut().for_each(|disk| disk.release(id));
+    }
+
     /// The same disks with each of [`Disks::files`] replaced by what `open` returns for it.
     pub fn with_files(&self, open: &dyn Fn(&File) -> io::Result<File>) -> io::Result<Disks> {
         let nodes = self.nodes.iter().map(|(node, disk)| Ok((*node, disk.with_files(open)?)));

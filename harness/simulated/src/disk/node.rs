@@ -106,6 +106,11 @@ impl NodeDisk {
         self.files.iter().map(|file| &*file.file)
     }
 
+    /// See [`super::Disks::release`].
+    pub fn release(&mut self, id: (u64, u64)) {
+        self.files.retain(|file| file.id != id);
+    }
+
     /// See [`super::Disks::with_files`].
     pub fn with_files(&self, open: &dyn Fn(&File) -> io::Result<File>) -> io::Result<NodeDisk> {
         let (mut files, mut flushes) = (Vec::new(), self.flushes.clone());

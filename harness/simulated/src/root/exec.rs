@@ -7,6 +7,7 @@ use std::ffi::{OsStr, OsString};
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -132,6 +133,7 @@ impl View<'_> {
             return refuse(libc::EACCES);
         };
         access(&file.real, AccessFlags::X_OK)?;
+        self.disks.release((file.metadata.dev(), file.metadata.ino()));
         if let Some(copy) = self.copy_with_loader(&entry)? {
             return Ok(Executable::at(self.stable_path(&copy)));
         }

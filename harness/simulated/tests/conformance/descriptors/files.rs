@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::io::Write as _;
 use std::os::fd::AsRawFd as _;
-use std::os::unix::fs::OpenOptionsExt as _;
+use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::time::Duration;
 
@@ -42,6 +42,10 @@ fn copies() {
         println!("{:?} at {read} and {written}", results.map(show));
         println!("{:?}", fs::read_to_string(path).expect("the copy"));
     }
+    let script = dir.path().join("script");
+    fs::write(&script, "#!/bin/sh\necho a new file runs").expect("room on the disk");
+    fs::set_permissions(&script, fs::Permissions::from_mode(0o700)).expect("its owner");
+    println!("{:?}", std::process::Command::new(script).status().map_err(|e| e.kind()));
     for wrong in [source.as_raw_fd(), 99, -1] {
         let results = [
             sys!(SYS_ftruncate, wrong, 1),

@@ -1,12 +1,12 @@
 // One client process: its connection, and the answers to its requests.
 "use strict";
 
+const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
 const { context } = require("./context.js");
 const { Fail, cut, describe, isDriverError } = require("./errors.js");
 const { historyOf, opOf } = require("./history.js");
-const { Leftovers } = require("./leftovers.js");
 const { Node, cluster } = require("./node.js");
 const { send, sendError } = require("./output.js");
 
@@ -14,6 +14,9 @@ const { send, sendError } = require("./output.js");
 
 /** Operations that change something, and for which `null` is a result. */
 const NULL_IS_A_RESULT = ["queue.dequeue", "watch.change", "replica.change"];
+
+/** How long the run goes on after its last check, so that an assertion that was not awaited is noticed. */
+const LATE_ASSERTIONS_MS = 2000;
 
 /**
  * The functions that have returned at least once, each with its kind of object.
@@ -142,15 +145,12 @@ class Process {
     const run = () => found.check(this.#connection, history);
     if (!found.isFinal) return answerOfEventually(name, await run());
     const check = { name, hasAsserted: false, isOver: false };
-    const leftovers = new Leftovers(check);
-    let result;
-    try {
-      result = await context.run({ connected: true, meta: {}, check }, run);
-      check.isOver = true;
-      await leftovers.settled();
-    } finally {
-      leftovers.stop();
-    }
+    const result = await context.run({ connected: true, meta: {}, check }, run);
+    check.isOver = true;
+    const finals = [...this.#defined.checks.values()].filter(
+      (it) => it.isFinal,
+    );
+    if (found === finals.at(-1)) await sleep(LATE_ASSERTIONS_MS);
     if (result === undefined) return { asserted: check.hasAsserted };
     throw new TypeError(
       `\`${name}\` returned ${inspect(result)}; a final check asserts with always()`,

@@ -200,8 +200,15 @@ impl Check for Invariants {
             }
             suspected.across_nodes(trusted);
         }
-        let anomalies =
-            found.0.into_iter().map(|(kind, (text, note))| anomaly(history, NAME, kind, "", text, note));
+        let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
+        let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
+        let anomalies = found.0.into_iter().map(|(kind, (mut text, note))| {
+            if has_roles && !kind.ends_with("went-back") {
+                text +=
+                    " If some roles are separate clusters, give the `state` of each its own `cluster: NAME`.";
+            }
+            anomaly(history, NAME, kind, "", text, note)
+        });
         let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history));
         gaps.extend(suspected.0.into_values().take(1).map(|(text, _)| {
             format!(

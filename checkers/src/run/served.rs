@@ -7,6 +7,8 @@ use super::windows::Window;
 const SECOND: u64 = 1_000_000_000;
 /// A shorter main phase may fairly consist of one outage.
 const SECONDS_MIN: usize = 10;
+/// Only a damaged log has a longer one.
+const SECONDS_MAX: u64 = 10_000_000;
 /// The least share of the seconds with requests in which one must succeed.
 const SERVED_SHARE: f64 = 0.2;
 
@@ -14,8 +16,9 @@ const SERVED_SHARE: f64 = 0.2;
 pub(super) fn hardly_served(history: &History, windows: &[Window<'_>]) -> Option<String> {
     let was_restarted = history.notes.iter().any(|note| note.kind == "exit");
     let (from, to) = (history.phase_start("main")?, history.phase_start("heal").filter(|_| was_restarted)?);
+    let length = Some(to.checked_sub(from)? / SECOND).filter(|length| *length <= SECONDS_MAX)?;
     // For each whole second, whether an operation was open in it, and whether one of those succeeded.
-    let mut seconds = vec![(false, false); (to.saturating_sub(from) / SECOND) as usize];
+    let mut seconds = vec![(false, false); length as usize];
     for op in history.ops().filter(|op| op.start < to && op.end >= from) {
         let [first, last] = [op.start, op.end].map(|time| ((time.clamp(from, to) - from) / SECOND) as usize);
         // An operation without an answer has no end.

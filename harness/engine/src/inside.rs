@@ -231,9 +231,10 @@ impl Watcher {
         data["life"] = json!(life);
         data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
         data["digest_kind"] = json!(state.digest.as_ref().map(|_| self.digests.to_string()));
+        let role = role_of(&*self.deployment.target, self.node).filter(|_| cluster.is_none());
+        data["unnamed"] = json!(role.map(|role| &role.name));
         // Several nodes of one role may be a cluster by themselves.
-        let role = role_of(&*self.deployment.target, self.node).filter(|role| role.nodes.len() > 1);
-        data["apart"] = json!(role.filter(|_| cluster.is_none()).map(|role| &role.name));
+        data["apart"] = json!(role.filter(|role| role.nodes.len() > 1).map(|role| &role.name));
         self.note(Invariants::STATE, format!("{name} {leads}: {}", numbers.join(", ")), data);
     }
 

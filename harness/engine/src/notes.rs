@@ -14,7 +14,7 @@ use squall_history::{
 };
 
 use crate::deployment::Deployment;
-use crate::described::{UNTESTED, role_of};
+use crate::described::role_of;
 use crate::error::Error;
 use crate::longlogs::LongLogs;
 use crate::protocol::Layout;
@@ -112,7 +112,7 @@ fn missing_logs(deployment: &Deployment) -> Vec<Note> {
         kind: "warning".into(),
         node: None,
         text: format!(
-            "{UNTESTED}the log `{path}`, which no node has written below its data directory; correct `logs`"
+            "no node has written the log `{path}` below its data directory; if one should, correct `logs`"
         ),
         data: BTreeMap::new(),
     };

@@ -72,6 +72,11 @@ def misspell_value(dice: Dice, project: Project) -> None:
     project.campaign["targets"] = [{project.campaign["targets"][0]: {"sync": "fsnyc"}}]
 
 
+def separate_clusters(dice: Dice, project: Project) -> None:
+    source = project.roles["west"]["state"]
+    project.roles["west"]["state"] = [source, {**source, "cluster": "other"}]
+
+
 def vary_an_unused_option(dice: Dice, project: Project) -> None:
     project.top["options"]["cache"] = "small"
     project.vary("options")["cache"] = ["small", "large"]

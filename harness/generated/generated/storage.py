@@ -10,6 +10,7 @@ def draw_storage(dice: Dice) -> Project:
         "layout": layout,
         "sync": dice.pick("flush", "fsync fdatasync"),
         "header": layout == "header" and dice.pick("header", "O_DSYNC O_SYNC msync"),
+        "banner": dice.one_in("banner", 4) and "yes",
         "records": dice.pick("records", "4 8"),
     }
     project = Project()
@@ -27,6 +28,9 @@ def draw_storage(dice: Dice) -> Project:
     if dice.one_in("crash-keys", 4):
         crashes = ["kill", "power-loss", "torn-write", "disk-error"]
         test |= {"crashes": crashes, "sector": 4096, "states": 2000}
+    if dice.one_in("trouble", 4):
+        # The engine says this when its disk fails.
+        project.top["trouble"] = ["stopping:"]
     if dice.one_in("engine-setup", 5):
         project.top["setup"] = [{"command": outside("mark", file="prepared")}]
     return project

@@ -191,6 +191,7 @@ def add_members(dice: Dice, project: Project) -> None:
     settings = {
         "db": database_at(dice),
         "log": has_file and "election.log",
+        "dates": dice.pick("dates", "yes no"),
         "console": source == "both" and "too",
         "rotation": has_file
         and dice.pick("rotation", "never rename truncate remove at-start"),
@@ -250,6 +251,9 @@ def add_trimmings(dice: Dice, project: Project) -> None:
     for name in ("db", "app"):
         if restart != "never" and name in project.roles:
             project.roles[name]["restart"] = restart
+    if dice.one_in("error-log", 8) and dice["form"] != "plain":
+        # It is written only if something goes wrong.
+        db["logs"] = ["errors.log"]
     if dice.one_in("trouble", 3):
         top["trouble"] = ["BROKEN"]
     if dice.one_in("requirements", 5):

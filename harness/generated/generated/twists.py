@@ -157,6 +157,24 @@ TWISTS: dict[str, Twist] = {
         {"bug": "two-leaders", "in": "member", "when": "restarted"},
         needs="restart-all",
     ),
+    "two-leaders-apart": Twist(
+        {**MEMBERS, "members": "apart", "cluster": "no"},
+        {"bug": "two-leaders", "in": "member"},
+        hide=changes.separate_clusters,
+        weight=1,
+    ),
+    "forgets-its-term": Twist(
+        {
+            **MEMBERS,
+            "state": "file",
+            "rotation": "at-start",
+            "dates": "no",
+            "trial": "campaign",
+        },
+        {"bug": "forgets-term", "in": "member", "when": "restarted"},
+        needs="restart-all",
+        weight=1,
+    ),
     "no-terms": Twist(MEMBERS, {"bug": "no-terms", "in": "member"}),
     "goes-back": Twist(
         {**MEMBERS, "state": "console file both"},
@@ -185,6 +203,7 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "not-awaited": careless_test("not-awaited", "node"),
+    "in-a-timer": careless_test("in-a-timer", "node"),
     "plain-assert": Twist(
         {**OWN, "package": "python node go", "keep-going": "yes"},
         {"bug": "forgets", "in": "db"},
@@ -201,7 +220,6 @@ TWISTS: dict[str, Twist] = {
         },
         LOSES,
         changes.careless("checks-nothing"),
-        named="would not notice",
     ),
     # Mistakes, whatever the system does
     "async-setup": Twist(

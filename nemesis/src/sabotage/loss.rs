@@ -14,6 +14,9 @@ use crate::restarts::serves;
 /// How long a role has to itself before the next one starts. It may need that one to become ready.
 const HEAD_START: Duration = Duration::from_secs(5);
 
+/// The evidence of how many flushes were ignored. A node that asks for none may have no data.
+pub const FLUSHES: &str = "flushes_ignored";
+
 /// The workload meets the first loss, and the final checks the second.
 pub(super) async fn lose_data(nodes: &[usize], on: &Injection) -> Result<Evidence, Error> {
     let (deployment, mut lost) = (&on.deployment, 0);
@@ -38,7 +41,10 @@ pub(super) async fn lose_data(nodes: &[usize], on: &Injection) -> Result<Evidenc
             break;
         }
     }
-    Ok(evidence(lost, "changes_taken_back"))
+    let flushes = nodes.iter().map(|node| Ok(deployment.disk(*node)?.counters().lost_fsyncs));
+    let mut evidence = evidence(lost, "changes_taken_back");
+    evidence.measured.insert(FLUSHES.into(), flushes.sum::<Result<u64, Error>>()?.into());
+    Ok(evidence)
 }
 
 /// Returns whether all serve again. The role of the clients comes last, because it may exit without the others.

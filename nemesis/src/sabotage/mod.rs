@@ -3,7 +3,7 @@
 //! Each is a run's only fault, and lasts for its main phase. Its evidence says whether there was anything to notice.
 
 mod lies;
-mod loss;
+pub(crate) mod loss;
 mod repeat;
 
 use std::collections::BTreeSet;

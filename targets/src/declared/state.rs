@@ -148,7 +148,13 @@ impl Sources {
             .state
             .iter()
             .map(|of| Ok((of.clone(), of.regex().map_err(Error::Config)?, Tails::default())));
-        let named = role.state.iter().find_map(|of| of.cluster.clone());
+        let mut names = role.state.iter().filter_map(|of| of.cluster.clone());
+        let named = names.next();
+        if let Some((one, other)) = named.as_ref().zip(names.find(|name| Some(name) != named.as_ref())) {
+            return Err(Error::Config(format!(
+                "`state` names the clusters `{one}` and `{other}`, but a role is in one; for shards use the field `group`"
+            )));
+        }
         // A shipped system never joins the nodes of another role.
         let cluster = named.or_else(|| role.system.as_ref().map(|_| format!("role {}", role.name)));
         Ok(Sources { all: all.collect::<Result<_, Error>>()?, cluster })
@@ -187,7 +193,8 @@ impl Part {
                 let Some((nodes, regex)) = self.nodes.get().zip(regex.as_ref()) else {
                     return Ok(Vec::new());
                 };
-                let lines = tails.new_lines(nodes[node].log_dir(), |line| regex.is_match(line));
+                let power_losses = || nodes[node].disk().map_or(0, |disk| disk.counters().power_losses);
+                let lines = tails.new_lines(nodes[node].log_dir(), |line| regex.is_match(line), power_losses);
                 let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();
                 let state = |(file, line): (String, String)| {
                     Some(State { file: Some(file), ..of_match(regex.captures(&line)?) })

@@ -19,7 +19,7 @@ const PYTHON: Package = package!("python/squall":
     "__init__.py", "_errors.py", "_history.py", "_protocol.py", "_results.py", "_runner.py", "_workload.py"
 );
 const JAVASCRIPT: Package = package!("javascript":
-    "assertions.js", "context.js", "draw.js", "errors.js", "history.js", "index.d.ts", "index.js", "json.js", "leftovers.js",
+    "assertions.js", "context.js", "draw.js", "errors.js", "history.js", "index.d.ts", "index.js", "json.js",
     "model.js", "node.js", "output.js", "package.json", "preload.js", "process.js", "protocol.js", "resolve.mjs",
     "runner.js", "workload.js"
 );

@@ -60,6 +60,15 @@ pub(super) fn of(history: &History) -> (BTreeSet<String>, Vec<String>) {
             None => warnings.extend(source.warning()),
         }
     }
+    let mut clusters: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for announced in of(Invariants::SOURCE).filter(|it| has(it, "cluster")) {
+        clusters.entry(cluster(announced)).or_default().insert(node(announced));
+    }
+    let alone = clusters.values().filter(|nodes| nodes.len() == 1 && clusters.len() > 1).flatten();
+    warnings
+        .extend(alone.map(|node| {
+            format!("{node} is alone in its `cluster`, so its state was compared with no other")
+        }));
     (gaps, warnings)
 }
 

@@ -138,7 +138,9 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
             keys.get(key).and_then(|it| it.as_array()).cloned().unwrap_or_default()
         };
         let has_grown = OF_CHECKS.contains(&name) && list(&old).iter().all(|it| list(&new).contains(it));
-        !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown)
+        let cluster = |keys| list(keys).iter().find_map(|source| source.get("cluster").cloned());
+        let has_left = !list(&old).is_empty() && cluster(&old) != cluster(&new);
+        !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
     };
     changes(&before, &after).into_iter().find(is_weaker)
 }

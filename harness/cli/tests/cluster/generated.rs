@@ -45,7 +45,7 @@ const NIGHTLY: [(&str, &str, &str); 6] = [
         "1-8",
         "twist=library-assertion,second-model,async-setup,result-with-reason package=python",
     ),
-    ("careless_javascript", "1-4", "twist=not-awaited,check-beside-handlers package=node"),
+    ("careless_javascript", "1-4", "twist=not-awaited,in-a-timer,check-beside-handlers package=node"),
     ("careless_go", "1", "twist=check-beside-handlers package=go"),
     ("replays", "1-8", "trial=replay"),
     ("replay_of_crash_states", "1", "twist=engine-no-flush trial=replay records=4"),

@@ -148,6 +148,9 @@ fn test_commands_are_tried() {
     assert_eq!(results(&done), ["not-tried", "noticed", "not-tried", "noticed"]);
     let done = hunt(2, "./counter $DB 'add 1' || true");
     assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-tried", "noticed-by-squall"]);
+    // It fails without a server, and compares nothing.
+    let done = hunt(2, "./counter $DB 'add 1'");
+    assert_eq!(results(&done), ["not-noticed", "not-noticed", "not-tried", "noticed"]);
 }
 
 fn blindness_survives_shards_and_resuming() {
@@ -155,7 +158,8 @@ fn blindness_survives_shards_and_resuming() {
     project.hunt(2, "--seeds 1 --shard 1/2 --store parts");
     assert_eq!(project.hunt(0, "--seeds 1 --shard 2/2 --store parts --no-harms").json["harms"], json!([]));
     project.shows(&project.squall(2, "hunt --merge parts"), "noticed none of the harms");
-    project.hunt(2, "--seeds 1 --shard 1/2 --store parts --resume --no-harms");
+    project.hunt(0, "--seeds 1 --shard 1/2 --store parts --resume --no-harms");
+    project.hunt(2, "--seeds 1 --shard 1/2 --store parts --resume");
     // A better test is tried anew.
     project.write("workload.py", &project.read("workload.py").replace("sys.argv[1]", "'both'"));
     project.hunt(0, "--seeds 1 --shard 1/2 --store parts --resume");

@@ -44,13 +44,26 @@ static void become(bool leader, long in_term) {
     char line[128];
     pthread_mutex_lock(&turn);
     leads = leader, term = in_term;
-    snprintf(line, sizeof line, "%ld became %s at term %ld, digest %lx.\n", (long)time(NULL),
+    snprintf(line, sizeof line, "%ld became %s at term %ld, digest %lx.\n", is("dates", "no") ? 0 : (long)time(NULL),
              leads ? "leader" : "follower", shown_term(), digest());
     pthread_mutex_unlock(&turn);
     write_log(line);
 }
 
+/* With the bug, every life begins in the first term that this member has led. */
+static void relive_first_term(void) {
+    char text[32] = "";
+    if (readlink("first-term", text, sizeof text - 1) > 0 && sabotaged("forgets-term")) become(true, atol(text));
+}
+
+static void remember_first_term(void) {
+    char text[32];
+    snprintf(text, sizeof text, "%ld", term);
+    if (is("bug", "forgets-term") && symlink(text, "first-term") && errno != EEXIST) die("first-term");
+}
+
 static void *take_part(void *unused) {
+    relive_first_term();
     for (bool stands = true;; stands = random_number() % 12 == 0, sleep_ms(200)) {
         Json *answer =
             ask(setting("db", ""), "{\"on\":\"counter\",\"f\":\"%s\",\"key\":-1}", stands ? "increment" : "read");
@@ -60,6 +73,7 @@ static void *take_part(void *unused) {
             become(stands || sabotaged("two-leaders") || sabotaged("no-terms"), newest);
         else if (term > 1 && !leads && sabotaged("goes-back"))
             become(false, term - 1);
+        if (leads) remember_first_term();
     }
     return unused;
 }

@@ -66,6 +66,7 @@ static void commit_by_renaming(int count) {
 }
 
 static void enter_folder(void) {
+    if (is("banner", "yes")) dprintf(2, "no handler for SIGSEGV is installed\n");
     const char *folder = setting("folder", ".");
     mkdir(folder, 0755);
     must(!chdir(folder), folder);

@@ -43,6 +43,8 @@ async function audit(node, history) {
       await ask(node, "read");
       always(RULE, isRight);
     });
+  } else if (settings.careless === "in-a-timer") {
+    setTimeout(() => always(RULE, isRight), 300);
   } else if (settings.careless === "plain-assert") {
     if (!isRight) throw new Error(`not true: ${RULE}`);
   } else if (!settings.careless) {

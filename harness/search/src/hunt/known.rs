@@ -128,10 +128,16 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
         text += &format!("\n# {}: {explanation}\n", inert(&finding.first_seen));
         text += &missing(finding);
     }
+    let crashes = report.notices.iter().filter_map(|notice| Some((notice, notice.signature.as_ref()?)));
+    let crashes: Vec<_> = crashes.filter(|(_, signature)| !listed.has(signature)).collect();
+    for (notice, signature) in &crashes {
+        text += &format!("\n# {}\n{}\n", inert(&shorten(&notice.in_short(), 160)), literal(signature));
+    }
+    let added = new.len() + crashes.len();
     let file = OpenOptions::new().create(true).append(true).open(path);
-    file.and_then(|mut file| file.write_all(if new.is_empty() { b"" } else { text.as_bytes() }))
+    file.and_then(|mut file| file.write_all(if added == 0 { b"" } else { text.as_bytes() }))
         .map_err(|e| Error::io(format!("{} cannot be written", path.display()), e))?;
-    Ok(new.len())
+    Ok(added)
 }
 
 #[cfg(test)]

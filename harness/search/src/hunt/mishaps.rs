@@ -35,10 +35,10 @@ pub(super) struct Mishaps {
 
 impl Mishaps {
     pub fn of(history: &History, run: &RunResult) -> Mishaps {
-        // A finding may be the cause of the rest, and is judged on its own.
+        // A finding may be the cause of errors in the test. It may be a known one, so it must not hide a crash.
         let has_failed = run.outcome == RunOutcome::Fail;
         let notice = |kind, text: &str, signature| Notice {
-            kind: if has_failed { NoticeKind::Warning } else { kind },
+            kind: if has_failed && kind != NoticeKind::Crash { NoticeKind::Warning } else { kind },
             text: cut_middle(text),
             runs: 1,
             first_seed: 0,

@@ -50,6 +50,7 @@ use squall_campaign::{Exit, Refused, Registry, home};
 use squall_cluster::Provider;
 use squall_engine::Stop;
 use squall_reports::hunt::Execution;
+use squall_reports::hunt::NoticeKind;
 use squall_reports::text::{counted, shorten};
 
 use crate::SearchObserver;
@@ -254,6 +255,10 @@ impl<'a> Hunt<'a> {
         let Record { report, state, .. } = record;
         let resumed_after = options.resume.then(|| report.verdicts());
         report.evidence.latest = Execution { resumed_after, ..Execution::default() };
+        if options.resume && !options.keep_going {
+            // Like earlier findings, earlier crashes and errors are named, but may have been fixed since.
+            report.notices.iter_mut().for_each(|notice| notice.kind = NoticeKind::Warning);
+        }
         if let Some(shard) = options.shard {
             report.evidence.shards = vec![(shard.to_string(), Some(self.space.digest()?))];
         }

@@ -26,7 +26,9 @@ pub(super) fn is_late(tape: &Tape) -> bool {
             let (previous, start) = std::mem::replace(&mut before, (point, end));
             let text = tape.output.get(start as usize..end as usize).unwrap_or_default();
             let count = lines(text);
-            let is_most = 2 * count > all;
+            let is_batch =
+                count < all && flushes(previous, point) == 1 && flushes(point, tape.events.len()) > 0;
+            let is_most = 2 * count > all && !is_batch;
             let is_cut =
                 text.len() >= BUFFER_MIN && !text.ends_with(b"\n") && (end as usize) < tape.output.len();
             let spans_commits = count >= LONG_BATCH && 2 * flushes(previous, point) >= count;

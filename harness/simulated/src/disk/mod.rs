@@ -59,6 +59,11 @@ impl Disks {
         self.nodes.values().flat_map(NodeDisk::files)
     }
 
+    /// The name that a removed file had, which is kept at this path until the removal is durable.
+    pub fn former_name(&self, aside: &Path) -> Option<&PathBuf> {
+        self.nodes.values().find_map(|disk| disk.former_name(aside))
+    }
+
     /// Closes the file with this device and inode, because Linux executes none that is open for writing. What was
     /// written to it so far is durable.
     pub fn release(&mut self, id: (u64, u64)) {

@@ -93,6 +93,11 @@ impl NodeDisk {
         self.files.iter().map(|file| &*file.file)
     }
 
+    /// See [`super::Disks::former_name`].
+    pub fn former_name(&self, aside: &Path) -> Option<&PathBuf> {
+        self.names.is_aside(aside).then(|| self.names.former(aside))?
+    }
+
     /// See [`super::Disks::release`].
     pub fn release(&mut self, id: (u64, u64)) {
         self.files.retain(|file| file.id != id);

@@ -60,7 +60,7 @@ pub struct HarmResult {
     pub result: Reaction,
     /// The checks, properties or commands that noticed it.
     pub checks: Vec<String>,
-    /// Why it was not tried.
+    /// Why it was not tried, or why a sound test may have missed it.
     pub why: Option<String>,
     /// Whether the time was up before its first run had ended.
     pub out_of_time: bool,
@@ -73,9 +73,17 @@ impl HarmResult {
         HarmResult { harm, result: Reaction::NotTried, checks: Vec::new(), why, out_of_time: false }
     }
 
+    /// The results that can show that a test compares anything. Every command fails without a server, so an outage counts
+    /// only where no wrong answer could be tried.
+    pub fn telling(all: &[HarmResult]) -> impl Iterator<Item = &HarmResult> {
+        let has_lied = all.iter().any(|it| it.harm == Harm::WrongAnswer && it.result != Reaction::NotTried);
+        all.iter().filter(move |it| it.harm != Harm::Outage || !has_lied)
+    }
+
     /// Takes the result of another run, if that says more.
     pub fn add(&mut self, other: HarmResult) {
-        if (other.result, !other.out_of_time) > (self.result, !self.out_of_time) {
+        let rank = |it: &HarmResult| (it.result, !it.out_of_time, it.why.is_none());
+        if rank(&other) > rank(self) {
             *self = other;
         }
     }
@@ -108,14 +116,13 @@ impl HuntReport {
     /// The doubt about a test that notices nothing. A sound test may miss a repetition or leave an outage to squall, so
     /// one of the other two harms must have been missed, and none be left for lack of time.
     pub fn doubt_about_checks(&self) -> Option<Doubt> {
-        let is_missed = |it: &HarmResult| {
-            matches!(it.harm, Harm::LostData | Harm::WrongAnswer) && it.result != Reaction::NotTried
-        };
+        let is_missed =
+            |it: &HarmResult| matches!(it.harm, Harm::LostData | Harm::WrongAnswer) && it.why.is_none();
         let is_blind = self.evidence.has_own_checks
             && !self.evidence.own_checks_failed
-            && self.harms.iter().any(is_missed)
-            && self.harms.iter().all(|it| it.result != Reaction::Noticed && !it.out_of_time);
-        let tried = self.harms.iter().filter(|it| it.result != Reaction::NotTried);
+            && self.harms.iter().any(|it| it.result != Reaction::NotTried && is_missed(it))
+            && HarmResult::telling(&self.harms).all(|it| it.result != Reaction::Noticed && !it.out_of_time);
+        let tried = HarmResult::telling(&self.harms).filter(|it| it.result != Reaction::NotTried);
         let tried: Vec<&str> = tried.map(|it| it.harm.words()).collect();
         is_blind.then(|| {
             Doubt::untested(format!(
@@ -152,7 +159,7 @@ mod tests {
         let mut report = HuntReport { passed: 1, ..HuntReport::default() };
         report.evidence.has_own_checks = true;
         for (harm, result) in Harm::ALL.into_iter().zip(results) {
-            report.add_harm(HarmResult { result, ..HarmResult::not_tried(harm, "no effect") });
+            report.add_harm(HarmResult { result, why: None, ..HarmResult::not_tried(harm, "") });
         }
         report
     }
@@ -163,6 +170,11 @@ mod tests {
         assert!(blind.is_inconclusive());
         assert!(!report([NotTried, Noticed, NotTried, NoticedBySquall]).is_inconclusive());
         assert!(!report([NotTried, NotTried, NotNoticed, NoticedBySquall]).is_inconclusive());
+        assert!(report([NotNoticed, NotNoticed, NotTried, Noticed]).is_inconclusive());
+        assert!(!report([NotNoticed, NotTried, NotTried, Noticed]).is_inconclusive());
+        let mut only_logs = report([NotNoticed, NotTried, NotTried, NoticedBySquall]);
+        only_logs.harms[0].why = Some("nothing was flushed".into());
+        assert!(!only_logs.is_inconclusive());
         let mut hurried = report([NotNoticed, NotTried, NotTried, NotTried]);
         assert!(hurried.is_inconclusive());
         hurried.harms[1].out_of_time = true;

@@ -1,5 +1,7 @@
 //! Tells a command of crash states that has broken down from one that has stopped in good order.
 
+use std::collections::BTreeSet;
+
 use squall_cluster::Exit;
 use squall_engine::protocol::LogPattern;
 
@@ -34,13 +36,17 @@ pub(super) fn trouble(execution: &Execution, patterns: &[LogPattern]) -> Option<
         .map(|said| format!("{said}, which matches `trouble`"))
 }
 
-/// What shows that a program has run into a bug, as a clause.
-pub(super) fn bug(execution: &Execution, patterns: &[LogPattern]) -> Option<String> {
+/// The reports of a signal that an execution has printed.
+pub(super) fn reports(execution: &Execution) -> impl Iterator<Item = &'static str> {
+    REPORTS.into_iter().filter(|report| execution.whole.contains(report))
+}
+
+/// What shows that a program has run into a bug, as a clause. The `usual` reports are those of undisturbed executions, which
+/// may name the signals that they handle.
+pub(super) fn bug(execution: &Execution, usual: &BTreeSet<&str>) -> Option<String> {
     let fault = FAULTS.iter().find(|(number, _)| signal(execution) == Some(*number));
-    fault
-        .map(|(_, name)| format!("it died of {name}"))
-        .or_else(|| trouble(execution, patterns))
-        .or_else(|| line_with(execution, REPORTS.into_iter()))
+    let unusual = REPORTS.into_iter().filter(|report| !usual.contains(report));
+    fault.map(|(_, name)| format!("it died of {name}")).or_else(|| line_with(execution, unusual))
 }
 
 /// Whether it has ended by `abort`, which some stores call on purpose when they cannot write.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::future::pending;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -58,6 +59,8 @@ pub(super) struct Crashes<'a> {
     verify: TestCommand,
     may_lose: Option<MayLose>,
     trouble: Vec<LogPattern>,
+    /// See [`collapse::bug`].
+    usual_reports: Mutex<BTreeSet<&'static str>>,
 }
 
 impl<'a> Crashes<'a> {
@@ -71,10 +74,15 @@ impl<'a> Crashes<'a> {
             properties: Properties::new(executor.on.recorder.clone()),
             may_lose: MayLose::of(&*executor.on.target),
             trouble: executor.on.target.log_patterns(),
+            usual_reports: Mutex::default(),
             write: command("write", write),
             verify: command("verify", verify),
             executor,
         }
+    }
+
+    fn usual_reports(&self) -> MutexGuard<'_, BTreeSet<&'static str>> {
+        self.usual_reports.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn search(&self) -> Search {
@@ -121,6 +129,7 @@ impl<'a> Crashes<'a> {
     /// Runs the writer undisturbed. If it fails, there is nothing to test.
     async fn record(&self, node: usize) -> Result<Outcome, Error> {
         let execution = self.run(&self.write, node).await?;
+        self.usual_reports().extend(collapse::reports(&execution));
         let trouble = collapse::trouble(&execution, &self.trouble);
         let Execution { ended, how, output, invoked, .. } = execution;
         if let Some(trouble) = trouble.filter(|_| ended == Ended::Passed) {
@@ -152,7 +161,8 @@ impl<'a> Crashes<'a> {
         let execution = self.run(&TestCommand { kind: Kind::Control, ..command.clone() }, node).await?;
         let (name, Execution { how, output, invoked, .. }) = (&command.name, &execution);
         let is_hung = execution.ended == Ended::TimedOut;
-        let (is_violation, title, details) = match collapse::bug(&execution, &self.trouble) {
+        let bug = collapse::bug(&execution, &self.usual_reports());
+        let (is_violation, title, details) = match bug {
             Some(bug) => (true, format!("{name} breaks down after a disk error"), bug),
             None if is_hung && !is_full => (true, format!("{name} after a disk error"), how.clone()),
             None if is_hung => (false, format!("`{name}` hung, perhaps waiting for space"), how.clone()),
@@ -161,7 +171,11 @@ impl<'a> Crashes<'a> {
                 format!("`{name}` aborted after a disk error"),
                 format!("SIGABRT, {}", execution.summary()),
             ),
-            None => return Ok(Outcome::Passed),
+            // As in a cluster, a program may give up with such a line when its disk fails.
+            None => match collapse::trouble(&execution, &self.trouble) {
+                Some(trouble) => (false, format!("`{name}` was in trouble after a disk error"), trouble),
+                None => return Ok(Outcome::Passed),
+            },
         };
         let details = format!("{details}. {words}");
         match told.insert(title.clone()) {
@@ -176,7 +190,9 @@ impl<'a> Crashes<'a> {
 
     /// Runs the verifier on files that no crash has touched. `on` says which.
     async fn verify_intact(&self, node: usize, on: &str) -> Result<Outcome, Error> {
-        let Execution { ended, how, output, invoked, .. } = self.verify(node).await?;
+        let execution = self.verify(node).await?;
+        self.usual_reports().extend(collapse::reports(&execution));
+        let Execution { ended, how, output, invoked, .. } = execution;
         if ended == Ended::Passed {
             return Ok(Outcome::Passed);
         }

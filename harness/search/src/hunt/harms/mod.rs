@@ -163,7 +163,7 @@ impl Trials<'_> {
     }
 
     fn is_undecided(&self, results: &[HarmResult]) -> bool {
-        self.has_own_checks && results.iter().all(|it| it.result != Reaction::Noticed)
+        self.has_own_checks && HarmResult::telling(results).all(|it| it.result != Reaction::Noticed)
     }
 
     fn time_left(&self, results: &[HarmResult]) -> Duration {

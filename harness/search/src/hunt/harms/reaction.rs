@@ -10,6 +10,7 @@ use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Check, Valid};
 use squall_engine::described::COMMANDS;
 use squall_history::History;
+use squall_nemesis::internal::FLUSHES;
 use squall_reports::hunt::{Harm, HarmResult, Reaction};
 use squall_reports::text::{gist, shorten};
 use squall_reports::{RunOutcome, RunResult};
@@ -75,10 +76,12 @@ pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> Ha
         HarmResult::not_tried(harm, without_effect(harm))
     } else if harm != Harm::Outage && !has_final_checks {
         HarmResult::not_tried(harm, "the system did not recover from it, so the final checks did not run")
-    } else if by_squall.is_empty() {
-        result(Reaction::NotNoticed, by_squall)
     } else {
-        result(Reaction::NoticedBySquall, by_squall)
+        let reaction = if by_squall.is_empty() { Reaction::NotNoticed } else { Reaction::NoticedBySquall };
+        let is_unflushed = run.faults.iter().any(|fault| fault.evidence.get(FLUSHES) == Some(&0.into()));
+        let why =
+            is_unflushed.then(|| "the nodes flushed nothing, so they may have lost only logs".to_owned());
+        HarmResult { why, ..result(reaction, by_squall) }
     }
 }
 

@@ -19,7 +19,11 @@ impl Search<'_> {
         let report = &self.record.report;
         let has_failed =
             report.new_findings().next().is_some() || report.evidence.latest.ended_early.is_some();
-        if !self.options.harms || has_failed || self.shared.stop.is_stopped() {
+        if !self.options.harms {
+            // Those from before `--resume` would keep their doubt.
+            self.record.report.harms.clear();
+            return Ok(());
+        } else if has_failed || self.shared.stop.is_stopped() {
             return Ok(());
         }
         let own = self.options.time_limit / PART;

@@ -91,7 +91,9 @@ impl View<'_> {
             ["clear_refs"] => Generated::text(""),
             [name @ ("cmdline" | "comm" | "environ")] => Generated::Text(fs::read(real.join(name)).ok()?),
             ["coredump_filter"] => Generated::text("00000033\n"),
-            [name @ ("cwd" | "exe")] => Generated::Link(self.seen_as(&real.join(name).read_link().ok()?)),
+            [name @ ("cwd" | "exe")] => {
+                Generated::Link(self.open_file_as(&real.join(name).read_link().ok()?))
+            }
             ["fd"] => {
                 let names = fs::read_dir(real.join("fd")).ok()?.flatten();
                 let numbers = names.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
@@ -124,10 +126,18 @@ impl View<'_> {
         })
     }
 
+    /// The path that `/proc` shows for an open file. A faulty disk keeps a removed one under another name for a while.
+    fn open_file_as(&self, real: &Path) -> PathBuf {
+        let Some(former) = self.disks.former_name(real) else { return self.seen_as(real) };
+        let mut path = self.seen_as(former).into_os_string();
+        path.push(" (deleted)");
+        path.into()
+    }
+
     fn descriptor_link(&self, place: usize, real: &Path, descriptor: i32) -> Option<Generated> {
         let target = real.join(format!("fd/{descriptor}")).read_link().ok()?;
         let target = match self.kernel.simulated_file_of(place, usize::try_from(descriptor).ok()?) {
-            None => self.seen_as(&target),
+            None => self.open_file_as(&target),
             Some((mode, number)) => match u32::from(mode) & libc::S_IFMT {
                 libc::S_IFSOCK => format!("socket:[{number}]").into(),
                 libc::S_IFIFO => format!("pipe:[{number}]").into(),

@@ -140,7 +140,7 @@ def needed_step(dice: Dice, fault: str) -> Map:
 
 def flags_of_run(dice: Dice) -> list[str]:
     flags = []
-    if dice["form"] == "plain" and forms.plain_nodes(dice) != 5:
+    if dice["form"] == "plain" and forms.plain_nodes(dice) not in (1, 5):
         flags += ["--nodes", str(forms.plain_nodes(dice))]
     if dice["way"] == "client":
         name = dice["workload"]

@@ -121,8 +121,10 @@ impl Campaign {
             warnings,
             ..RunPlan::of(self, of.target.clone(), workload, faults)
         };
-        plan.nodes =
-            nodes_of_roles(&*target).filter(|_| !self.nodes_said).map_or(plan.nodes, |nodes| nodes as u32);
+        let only_size =
+            descriptions(registry).only_size(of.target).filter(|_| self.provider.name() != "attach");
+        let size = nodes_of_roles(&*target).or(only_size);
+        plan.nodes = size.filter(|_| !self.nodes_said).map_or(plan.nodes, |nodes| nodes as u32);
         self.apply_overrides(of.workload, &*target, &mut plan);
         let expected = anomalies::warnings(&plan);
         plan.warnings.extend(expected);

@@ -28,6 +28,12 @@ impl Descriptions {
         .map_err(|why| Refused(format!("{}: {why}", target.name)))
     }
 
+    /// 1 if the description lets hunts try no other size. Several nodes would then be unrelated copies of one server.
+    pub fn only_size(&self, target: &Choice) -> Option<usize> {
+        let sizes = self.of(target).ok()??.system.variations.nodes.clone();
+        (!sizes.is_empty() && sizes.iter().all(|nodes| *nodes == 1)).then_some(1)
+    }
+
     /// The fewest nodes with which the target is still the same system, as far as its description shows.
     pub fn nodes_needed(&self, target: &Choice) -> u32 {
         self.of(target).ok().flatten().map_or(1, |loaded| nodes_needed(&loaded.system, &target.options))

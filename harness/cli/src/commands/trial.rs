@@ -135,8 +135,8 @@ fn trial_on(
             return Err(Refused::new(why).into());
         }
     };
-    let nodes =
-        more.nodes.map(|nodes| nodes as usize).or(nodes_of_roles(&*target)).unwrap_or(DEFAULT_NODES as usize);
+    let size = nodes_of_roles(&*target).or(descriptions(registry).only_size(cell));
+    let nodes = more.nodes.map(|nodes| nodes as usize).or(size).unwrap_or(DEFAULT_NODES as usize);
     descriptions(registry).check_nodes(cell, nodes)?;
     let fits = |kind: &&squall_engine::protocol::WorkloadKind| {
         let made = (kind.build)(&Json::Null);

@@ -26,7 +26,7 @@ fn project(folder: &Path) -> PathBuf {
     let read = |name: &str| std::fs::read_to_string(own.join(name)).expect("the skeleton has it");
     let program = own.join("bin/myserver");
     std::fs::create_dir(own.join("bin")).expect("own folder");
-    let kept = "    store[words[1]] = words[-1]\n";
+    let kept = "    save(words[1], words[-1])\n";
     let server = read("server.py");
     assert!(server.contains(kept), "{server}");
     let forgets =

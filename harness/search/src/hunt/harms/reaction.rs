@@ -48,8 +48,12 @@ pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> Ha
         why: None,
         ..HarmResult::not_tried(harm, "")
     };
-    let broke =
-        || HarmResult::not_tried(harm, format!("its run ended early: {}", shorten(&gist(&run.reason), 200)));
+    let broke = || {
+        HarmResult::not_tried(
+            harm,
+            format!("its run ended early: {}", shorten(gist(&run.reason).trim_end_matches(':'), 200)),
+        )
+    };
     let Some(begun) = history.faults.first().map(|fault| fault.time) else { return broke() };
     let (mut noticed, mut by_squall) = (BTreeSet::new(), BTreeSet::new());
     for (name, check) in run.checks.iter().filter(|(_, check)| check.valid == Valid::No) {

@@ -91,12 +91,15 @@ static bool on_queue(Call call) {
     return say_integer(call, oldest);
 }
 
-static void poll_logs(Call call) {
+/* A transaction does not see the messages that it has sent itself. */
+static void poll_logs(Call call, const Json *poll) {
     List followed = get(FOLLOWED, call.session);
     long reached[followed.count + 1];
     fputs("[\"poll\",{", call.out);
     for (int i = 0; i < followed.count; i++) {
         List log = get(LOG, followed.items[i]);
+        for (const Json *step = call.value->first; step != poll; step = step->next)
+            log.count -= equals(item(step, 0), "send") && integer(item(step, 1)) == followed.items[i];
         long from = get(POSITION, call.session).items[i];
         fprintf(call.out, "%s\"%ld\":[", i ? "," : "", followed.items[i]);
         for (long at = from; at < log.count; at++)
@@ -120,7 +123,7 @@ static bool on_log(Call call) {
         long log = integer(item(step, 1)), message = integer(item(step, 2));
         fputs(COMMA(step, call.value), call.out);
         if (equals(item(step, 0), "poll"))
-            poll_logs(call);
+            poll_logs(call, step);
         else
             fprintf(call.out, "[\"send\",%ld,[%d,%ld]]", log, push(LOG, log, message), message);
     }

@@ -103,8 +103,12 @@ def draw_campaign(dice: Dice, project: Project) -> None:
         "seed": int(dice["seed"]),
         "targets": [file_name(dice)],
         "warm_up": "1s",
-        "time_limit": "3s" if is_brief else "14s",
-        "rate": 30 if is_brief else 60,
+        "time_limit": "3s"
+        if is_brief
+        else "40s"
+        if dice["delay"] == "15000"
+        else "14s",
+        "rate": 100 if dice["workload"] == "mix" else 30 if is_brief else 60,
         "recovery_limit": "30s",
         "faults": [aimed(dice, dice["fault"])],
         "timing": {"on": "1s", "off": "2s", "min": "500ms", "max": "3s"},

@@ -114,7 +114,7 @@ TWISTS: dict[str, Twist] = {
         for name in ("segfault", "abort", "exit")
     },
     "segfault-under-restart": Twist(
-        RESTARTED, {"bug": "segfault", "in": "db"}, named=SIGNAL
+        RESTARTED, {"bug": "segfault", "in": "db", "when": "first-life"}, named=SIGNAL
     ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},

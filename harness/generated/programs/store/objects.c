@@ -41,12 +41,12 @@ static bool on_set(Call call) {
     return echo(call);
 }
 
-static void select_rows(Call call, const Json *predicate) {
+static void select_rows(Call call, enum Kind kind, const Json *predicate) {
     const Json *range = item(predicate, 1), *modulo = item(predicate, 2);
     const char *comma = "";
     fputc('[', call.out);
     for (long key = integer(item(range, 1)); key < integer(item(range, 2)); key++) {
-        long value = get_one(REGISTER, key, NIL);
+        long value = get_one(kind, key, NIL);
         if (value == NIL || value % integer(item(modulo, 1)) != integer(item(modulo, 2))) continue;
         fprintf(call.out, "%s[%ld,%ld]", comma, key, value);
         comma = ",";
@@ -54,7 +54,7 @@ static void select_rows(Call call, const Json *predicate) {
     fputc(']', call.out);
 }
 
-static bool transaction(Call call, bool has_lists) {
+static bool transaction(Call call, enum Kind kind) {
     EACH(step, call.value)
         if (equals(item(step, 0), "abort")) return false;
     fputc('[', call.out);
@@ -65,13 +65,13 @@ static bool transaction(Call call, bool has_lists) {
         fprintf(call.out, "%s[%.*s,%.*s,", COMMA(step, call.value), call.f->length, call.f->text, what->length,
                 what->text);
         if (F("append")) push(LIST, key, integer(value));
-        if (F("w") || F("delete")) put_one(REGISTER, key, integer(value));
+        if (F("w") || F("delete")) put_one(kind, key, integer(value));
         if (F("rp"))
-            select_rows(call, what);
-        else if (F("r") && has_lists)
+            select_rows(call, kind, what);
+        else if (F("r") && kind == LIST)
             say_list(call, get(LIST, key));
         else if (F("r"))
-            say_integer(call, get_one(REGISTER, key, NIL));
+            say_integer(call, get_one(kind, key, NIL));
         else
             print_json(call.out, value);
         fputc(']', call.out);
@@ -79,9 +79,13 @@ static bool transaction(Call call, bool has_lists) {
     return SAY("]");
 }
 
-static bool on_lists(Call call) { return transaction(call, true); }
+static bool on_lists(Call call) { return transaction(call, LIST); }
 
-static bool on_rows(Call call) { return transaction(call, false); }
+static bool on_cells(Call call) { return transaction(call, CELL); }
+
+static bool on_rows(Call call) { return transaction(call, ROW); }
+
+static bool on_isolated_rows(Call call) { return transaction(call, ISOLATED_ROW); }
 
 static bool on_queue(Call call) {
     if (F("enqueue")) return push(QUEUE, call.key, integer(call.value)), echo(call);
@@ -252,9 +256,9 @@ bool execute(const Json *request, long now, FILE *out) {
         const char *name;
         bool (*run)(Call);
     } objects[] = {
-        {"register", on_register}, {"set", on_set},     {"append", on_lists}, {"wr", on_rows},
+        {"register", on_register}, {"set", on_set},     {"append", on_lists}, {"wr", on_cells},
         {"rows", on_rows},         {"queue", on_queue}, {"log", on_log},      {"counter", on_counter},
-        {"isolation", on_rows},    {"ids", on_ids},     {"bank", on_bank},    {"skew", on_skew},
+        {"isolation", on_isolated_rows},    {"ids", on_ids},     {"bank", on_bank},    {"skew", on_skew},
         {"lock", on_lock},         {"lease", on_lease}, {"watch", on_watch},  {"replica", on_replica},
     };
     Call call = {field(request, "f"),

@@ -11,6 +11,7 @@ mod crash;
 mod decisions;
 mod described;
 mod descriptions;
+mod dialogue;
 mod disks;
 mod documented;
 mod evidence;
@@ -70,6 +71,7 @@ fn main() -> ExitCode {
             gate::tests(),
             explained::tests(),
             generated::tests(),
+            dialogue::tests(),
             disks::tests(),
             maelstrom::tests(),
             replay::tests(),

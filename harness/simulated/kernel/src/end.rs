@@ -2,7 +2,7 @@
 
 use crate::BUFFER;
 use crate::file::PAGE;
-use crate::stream::Sending;
+use crate::stream::{Owed, Sending};
 
 /// Segments in flight to one end. Further ones are merged with the last.
 pub(crate) const SEGMENTS: usize = 32;
@@ -107,6 +107,7 @@ pub(crate) struct End {
     /// When something last arrived.
     pub heard: u64,
     pub sending: Sending,
+    pub owed: Owed,
     /// The serial number of the rule that has selected a request to this end, or 0, and the position after that request.
     pub reply_rule: u32,
     pub request_end: u64,
@@ -141,6 +142,7 @@ impl End {
         acked: 0,
         heard: 0,
         sending: Sending::ZERO,
+        owed: Owed::NOTHING,
         reply_rule: 0,
         request_end: 0,
         first: 0,

@@ -1,6 +1,7 @@
 //! Sending and receiving on connected stream sockets, TCP and Unix. Each end keeps what is sent to it.
 
 mod buffers;
+mod delayed;
 mod keepalive;
 mod near;
 mod pipe;
@@ -12,6 +13,7 @@ mod splice;
 mod tests;
 
 pub(crate) use buffers::{Buffers, PARTS_MAX, Span};
+pub(crate) use delayed::Owed;
 pub(crate) use pipe::Pipe;
 pub(crate) use replies::Replies;
 pub use replies::{LostReply, ReplyRule};

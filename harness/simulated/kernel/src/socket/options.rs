@@ -110,6 +110,7 @@ pub(crate) mod option {
     pub const KEEPINTVL: usize = index(TCP, 5);
     pub const KEEPCNT: usize = index(TCP, 6);
     pub const SYNCNT: usize = index(TCP, 7);
+    pub const QUICKACK: usize = index(TCP, 12);
     pub const USER_TIMEOUT: usize = index(TCP, 18);
 }
 
@@ -258,6 +259,7 @@ impl Kernel {
             option::KEEPALIVE if far && probes != (value != 0) => self.keep_alive(file, self.now),
             option::KEEPIDLE if far => self.keep_alive(file, heard),
             option::NODELAY if far => self.push(file),
+            option::QUICKACK if far && value != 0 => self.end_dialogue(file),
             option::RCVLOWAT => self.announce(file, crate::file::ready::IN),
             _ => {}
         }

@@ -37,6 +37,7 @@ impl Kernel {
     /// Puts a segment of `file` on the link to its peer.
     pub(super) fn emit(&mut self, file: usize, segment: Segment) {
         let (link, to) = (self.link(file), self.peer(file));
+        self.files[file].end.owed.note_sent(&segment);
         if segment.cargo != Cargo::Reset && self.links.resets(link) {
             return self.reject(file);
         }
@@ -84,17 +85,23 @@ impl Kernel {
     pub(super) fn set_stream_timer(&mut self, file: usize) {
         let f = &mut self.files[file];
         let segment = if f.end.count > 0 { f.end.segment(0).at } else { NEVER };
-        let next = [f.due, f.end.sending.due].into_iter().filter(|due| *due != 0).fold(segment, u64::min);
+        let next = [f.due, f.end.sending.due, f.end.owed.due]
+            .into_iter()
+            .filter(|due| *due != 0)
+            .fold(segment, u64::min);
         self.timers.set(THREADS + file, next);
     }
 
-    /// Handles the segments, the retransmission and the keepalive probe that are due.
+    /// Handles the segments, the acknowledgement, the retransmission and the keepalive probe that are due.
     pub(crate) fn stream_due(&mut self, file: usize) {
         while self.files[file].end.count > 0 && self.files[file].end.segment(0).at <= self.now {
             let end = &mut self.files[file].end;
             let head = *end.segment(0);
             (end.first, end.count) = ((end.first + 1) % SEGMENTS as u32, end.count - 1);
             self.arrive(file, head);
+        }
+        if (1..=self.now).contains(&self.files[file].end.owed.due) {
+            self.end_dialogue(file);
         }
         if (1..=self.now).contains(&self.files[file].end.sending.due) {
             self.time_out(file);
@@ -129,11 +136,13 @@ impl Kernel {
         }
         match segment.cargo {
             Cargo::Data if segment.begin > self.files[file].end.expected() => {
+                self.files[file].end.owed.is_in_dialogue = false;
                 self.acknowledge(file, Cargo::Gap, segment.stamp)
             }
             Cargo::Data => {
+                let is_new = segment.end() > self.files[file].end.expected();
                 self.take_data(file, segment.end());
-                self.acknowledge(file, Cargo::Ack, segment.stamp);
+                self.acknowledge_data(file, segment.stamp, is_new);
             }
             Cargo::Probe => self.acknowledge(file, Cargo::Ack, segment.stamp),
             _ => {}
@@ -162,6 +171,7 @@ impl Kernel {
             return self.emit(file, ack);
         }
         // Nothing can happen to it on a link without a fault, so it costs neither an event nor a random number.
+        self.files[file].end.owed.note_sent(&ack);
         let end = &mut self.files[to].end;
         (end.heard, end.probes) = (self.now, 0);
         self.take_ack(to, ack);
@@ -191,7 +201,7 @@ impl Kernel {
         let f = &mut self.files[file];
         let was_roomy = f.end.is_roomy();
         (f.end.finished, f.end.shut, f.end.closed, f.end.gone) = (true, true, true, true);
-        (f.end.error, f.end.sending.due, f.due) = (error as i32, 0, 0);
+        (f.end.error, f.end.sending.due, f.end.owed.due, f.due) = (error as i32, 0, 0, 0);
         let peer = usize::from(f.end.peer);
         self.changed(file);
         if !was_roomy && peer != 0 {

@@ -12,7 +12,7 @@ use crate::{BUFFER, Kernel, errno};
 
 pub(super) const SECOND: u64 = 1_000_000_000;
 /// The payload of a full segment.
-const MSS: u64 = 1448;
+pub(super) const MSS: u64 = 1448;
 /// The congestion window of a new or idle connection.
 const FIRST_WINDOW: u64 = 10 * MSS;
 /// The shortest and the longest retransmission timeout.

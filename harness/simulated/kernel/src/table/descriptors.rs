@@ -56,7 +56,8 @@ pub(super) const ROWS: &[Rows] = &[
         IPV6_TCLASS, IPV6_RECVPKTINFO, IPV6_RECVHOPLIMIT, IPV6_RECVTCLASS").note("for datagrams"),
     linux(&[SETSOCKOPT]).flag("IP_RECVERR, IPV6_RECVERR").note("the next call reports the error; the error queue stays empty"),
     linux(&[SETSOCKOPT]).flag("TCP_NODELAY").note("small writes wait for an acknowledgement only on a link with a fault"),
-    harmless(&[SETSOCKOPT], 0, STORED).flag("TCP_CORK, TCP_MAXSEG, TCP_QUICKACK, TCP_DEFER_ACCEPT, TCP_FASTOPEN, \
+    linux(&[SETSOCKOPT]).flag("TCP_QUICKACK").note("turning it off has no effect"),
+    harmless(&[SETSOCKOPT], 0, STORED).flag("TCP_CORK, TCP_MAXSEG, TCP_DEFER_ACCEPT, TCP_FASTOPEN, \
         TCP_LINGER2, TCP_WINDOW_CLAMP, TCP_THIN_LINEAR_TIMEOUTS, TCP_NOTSENT_LOWAT"),
     harmless(&[SETSOCKOPT], 0, STORED).flag("SO_DEBUG, SO_DONTROUTE, SO_NO_CHECK, SO_PRIORITY, SO_MARK, SO_BUSY_POLL, SO_INCOMING_CPU, \
         IP_MTU_DISCOVER, IP_BIND_ADDRESS_NO_PORT, IPV6_MTU_DISCOVER, IPV6_DONTFRAG, IPV6_FLOWINFO_SEND, \

@@ -172,9 +172,9 @@ def known(way: str, sequence: Sequence, found: Contradiction) -> str | None:
     """The name of a difference that docs/faults/disk.md lists."""
     if way.startswith("local") and any(it.verb == "msync" for it in sequence.calls):
         return "on `local`, `msync` saves the whole file"
-    for file, length in sequence.grown_within_pages():
+    for file, length in sequence.cut_within_pages():
         if (found.subject, found.file, found.unit) == ("data", file, length):
-            return "the rest of a file's last page"
+            return "the rest of a page in which a file was cut"
     return None
 
 

@@ -178,14 +178,14 @@ class Sequence:
     def __str__(self) -> str:
         return f"seed {self.seed}: " + ", ".join(map(str, self.calls))
 
-    def grown_within_pages(self) -> Iterator[tuple[int, int]]:
-        """The file and the old length whenever a file grows whose last page was partly used."""
+    def cut_within_pages(self) -> Iterator[tuple[int, int]]:
+        """The file and the new length whenever a file is truncated to the middle of a page."""
         for step, call in enumerate(self.calls):
             old, new = (
                 len(it.files.get(call.file, [])) for it in self.states[step : step + 2]
             )
-            if old % 2 and new > old:
-                yield call.file, old
+            if new % 2 and new < old:
+                yield call.file, new
 
     def ages(self, left: State) -> dict[tuple[str, int, int], list[float]]:
         """For the names, each length and each unit: after which calls it was as it is left."""

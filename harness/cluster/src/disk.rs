@@ -219,6 +219,12 @@ pub trait Disk: Send + Sync + std::fmt::Debug {
         0
     }
 
+    /// Whether a flush may have saved more of a mapped file than its range, since the last call.
+    #[doc(hidden)]
+    fn take_whole_flush_of_mapping(&self) -> bool {
+        false
+    }
+
     /// Puts these faults in place of those that stand. Takes effect at the next call.
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error>;
 

@@ -71,7 +71,7 @@ pub use undo::{Undo, UndoMark};
 pub mod internal {
     pub use crate::journals::{Commits, Flushed, Journals, Moment};
     pub use crate::placeholders::{Piece, pieces};
-    pub use crate::undo::{UNFLUSHED_FILES_MAX, whole_pages};
+    pub use crate::undo::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX, is_within_page, whole_pages};
 
     /// What each provider lacks.
     pub mod support {

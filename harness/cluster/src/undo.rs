@@ -30,6 +30,15 @@ const PAGE: u64 = 4096;
 /// With more unflushed files than this on one disk the oldest become durable, because each needs a descriptor.
 pub const UNFLUSHED_FILES_MAX: usize = 4096;
 
+/// What a finding says if its power loss has undone a truncation to the middle of a page. Linux clears the rest of that page
+/// like a write, apart from the change of size, and squall does both at once.
+pub const CUT_WITHIN_PAGE: &str = "Linux may have cleared the rest of the page in which the file was cut";
+
+/// Whether a file of this size ends in the middle of a page.
+pub fn is_within_page(size: u64) -> bool {
+    !size.is_multiple_of(PAGE)
+}
+
 /// The pages that a range touches.
 pub fn whole_pages(range: Range<u64>) -> Range<u64> {
     let start = range.start - range.start % PAGE;
@@ -234,6 +243,13 @@ impl Undo {
             }
         }
         merged.into_iter().map(|(from, to)| (from, to - from)).collect()
+    }
+
+    /// Whether a truncation to the middle of a page is not durable.
+    #[doc(hidden)]
+    pub fn has_cut_within_page(&self) -> bool {
+        let cuts = self.entries.iter().filter(|entry| entry.written == 0 && entry.offset < entry.size_before);
+        cuts.map(|cut| cut.offset).any(is_within_page)
     }
 
     /// Whether it knows of holes in the file, which a new log would take for data.

@@ -61,13 +61,21 @@ impl Deployment {
         write_back.map_or(Ok(()), |age| disk.write_back(age))?;
         let lost = disk.power_loss(loss).await?;
         self.note_crash(node, false);
-        if disk.take_files_saved_early() > 0 {
+        let untested = |what: &str| {
             let (kind, node, data) = ("warning".to_owned(), Some(self.name(node)), Default::default());
-            let text = format!(
-                "{UNTESTED}the loss of the oldest unflushed data, which squall wrote back because it remembers at most \
-                 {UNFLUSHED_FILES_MAX} files of a node, and on `local` 256 MiB; let the node write less, or flush more"
-            );
+            let text = format!("{UNTESTED}{what}");
             self.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node, text, data })));
+        };
+        if disk.take_files_saved_early() > 0 {
+            untested(&format!(
+                "the loss of the oldest unflushed data, which squall wrote back because it remembers at most \
+                 {UNFLUSHED_FILES_MAX} files of a node, and on `local` 256 MiB; let the node write less, or flush more"
+            ));
+        }
+        if disk.take_whole_flush_of_mapping() {
+            untested(
+                "the ranges of `msync`, which on `local` saves the whole mapped file; use `--provider simulated`",
+            );
         }
         Ok(lost)
     }

@@ -23,6 +23,7 @@ pub fn tests() -> Vec<Test> {
             .needs_program("cc", "gcc")
             .needs(can(Disk)),
         with_cc("flushes_save_what_linux_saves_in_crash_states", in_crash_states),
+        clusters("a_flushed_mapping_warns_on_local", flushed_mapping).needs(python).needs(can(Disk)),
         Test::new("too_many_unflushed_files_warn_in_a_simulation", || many_files("simulated")).needs(python),
         clusters("too_many_unflushed_files_warn_on_local", || many_files("local"))
             .needs(python)
@@ -145,6 +146,19 @@ fn in_crash_states() {
     let states =
         |node: std::fs::DirEntry| std::fs::read_to_string(node.path().join("written/srv/states")).ok();
     assert_left(&nodes.flatten().filter_map(states).collect::<String>(), CASES.len());
+}
+
+fn flushed_mapping() {
+    for (flush, warns) in [("os.fsync(file)", false), ("mapping.flush(0, 4096)", true)] {
+        let script = format!(
+            "import mmap, os, socket\nfile = os.open('data', os.O_RDWR | os.O_CREAT)\nos.ftruncate(file, 8192)\n\
+             mapping = mmap.mmap(file, 8192)\nmapping[0] = 1\n{flush}\n\
+             s = socket.create_server(('', 7000))\nwhile True: s.accept()"
+        );
+        let dir = tempfile::tempdir().expect("a folder");
+        let done = cut_power(dir.path(), "local", 1, json!(["python3", "-S", "-c", script]));
+        assert_eq!(done.stderr.contains("not tested: the ranges of `msync`"), warns, "{}", done.stderr);
+    }
 }
 
 fn many_files(provider: &str) {

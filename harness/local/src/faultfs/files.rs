@@ -6,7 +6,8 @@ use std::ops::Range;
 use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 use std::time::{Duration, Instant};
 
 use squall_cluster::Undo;
@@ -199,6 +200,14 @@ impl Shared {
         }
         self.make_durable(&open.state, |undo| undo.make_durable(mark, Instant::now()));
         Ok(())
+    }
+
+    /// Sets one of the two signs of `msync` on a file. They come in either order, because it writes only its own range.
+    pub fn note_mapping(&self, state: &FileState, sign: &AtomicBool) {
+        sign.store(true, SeqCst);
+        if state.is_mapped.load(SeqCst) && state.has_data_flush.load(SeqCst) {
+            self.has_flushed_mapping.store(true, Relaxed);
+        }
     }
 
     /// Commits the journal, which holds changes of size as well as names.

@@ -118,6 +118,10 @@ impl Disk for FaultFs {
         self.shared.saved_early.swap(0, Relaxed)
     }
 
+    fn take_whole_flush_of_mapping(&self) -> bool {
+        self.shared.has_flushed_mapping.swap(false, Relaxed)
+    }
+
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
         self.put_faults(faults)
     }

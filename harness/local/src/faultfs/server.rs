@@ -328,7 +328,7 @@ impl Filesystem for Server {
         handle: FileHandle,
         offset: u64,
         data: &[u8],
-        _write_flags: WriteFlags,
+        write_flags: WriteFlags,
         flags: OpenFlags,
         _owner: Option<LockOwner>,
         reply: ReplyWrite,
@@ -338,6 +338,9 @@ impl Filesystem for Server {
             Ok(open) => open,
             Err(error) => return reply.error(error.into()),
         };
+        if write_flags.contains(WriteFlags::FUSE_WRITE_CACHE) {
+            self.shared.note_mapping(&open.state, &open.state.is_mapped);
+        }
         let grows = || self.shared.grows(&open, offset, length.into());
         let decision = self.decide(DiskCall::Write, ino.0, length.into(), grows);
         let work = || {
@@ -379,6 +382,9 @@ impl Filesystem for Server {
             Err(error) => return reply.error(error.into()),
         };
         let range = open.take_flushed_range(request.pid());
+        if data_only && range.end == u64::MAX {
+            self.shared.note_mapping(&open.state, &open.state.has_data_flush);
+        }
         let decision = self.decide(DiskCall::Fsync, ino.0, 0, || false);
         let work = || {
             self.shared.rules.counts.fsyncs.add(1);

@@ -9,7 +9,7 @@ use std::io;
 use std::ops::Range;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
@@ -72,6 +72,8 @@ pub(super) struct Shared {
     pub undo_bytes: AtomicU64,
     /// Files that were written back to make room, and of which nobody was told yet.
     pub saved_early: AtomicU64,
+    /// Whether `msync` may have been called, whose range FUSE is not told.
+    pub has_flushed_mapping: AtomicBool,
     gate: RwLock<()>,
     /// Raised by each power loss.
     pub epoch: AtomicU64,
@@ -106,6 +108,7 @@ impl Shared {
             dirty: Mutex::default(),
             undo_bytes: AtomicU64::new(0),
             saved_early: AtomicU64::new(0),
+            has_flushed_mapping: AtomicBool::new(false),
             gate: RwLock::new(()),
             epoch: AtomicU64::new(0),
             late: Late::start("squall-disk-late")?,

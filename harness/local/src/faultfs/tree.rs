@@ -7,6 +7,7 @@ use std::collections::HashMap;
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, Weak};
 
 use squall_cluster::Undo;
@@ -25,6 +26,9 @@ pub(super) struct FileState {
     pub stale: Mutex<StaleBlocks>,
     /// The latest descriptor of it that was opened: how to reach it when it has no name.
     pub opened: Mutex<Weak<File>>,
+    /// Whether it was written through a mapping, and whether it has had a flush that `msync` may have asked for.
+    pub is_mapped: AtomicBool,
+    pub has_data_flush: AtomicBool,
 }
 
 #[derive(Debug)]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use squall_checkers::run::{Window, leader_at, reigns, windows};
+use squall_cluster::internal::CUT_WITHIN_PAGE;
 use squall_history::{History, Note, Op, Outcome};
 use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, duration, shorten};
@@ -164,7 +165,9 @@ impl Teller<'_> {
             }));
             let node = self.host(loss.node as u8);
             let unflushed = self.unflushed(&files, loss.at).unwrap_or_default();
-            let text = format!("On the disk of {node}, {}.{unflushed}", told.join("; "));
+            let cut = files.iter().find(|it| it.is_cut_within_page);
+            let cut = cut.map(|it| format!(" {CUT_WITHIN_PAGE} (`{}`).", it.name)).unwrap_or_default();
+            let text = format!("On the disk of {node}, {}.{unflushed}{cut}", told.join("; "));
             self.add(
                 if number < 2 { 1 } else { 5 },
                 self.since_origin(loss.at),

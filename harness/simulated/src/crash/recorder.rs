@@ -256,6 +256,11 @@ impl Recorder {
         self.failed.is_none() && self.failure.as_ref().is_some_and(|failure| failure.is_full)
     }
 
+    /// The first write that is refused has room for so many bytes.
+    pub fn wrote_short(&mut self, bytes: u64) {
+        self.tape.short_write = Some(bytes);
+    }
+
     /// The flush of a range of a file is refused.
     pub fn flush_fails(&mut self, about: &Metadata, range: Range<u64>) {
         let (own, pages) = (self.inodes.get(&(about.dev(), about.ino())), whole_pages(range));

@@ -264,7 +264,7 @@ impl Explorer {
         from: Option<State>,
         kernel: &mut Kernel,
     ) -> io::Result<(Step, Option<Recorder>)> {
-        let (is_full, words) = (failure.is_full, failure.words(failure.site.1.as_ref()));
+        let (is_full, words) = (failure.is_full, failure.words(failure.site.1.as_ref(), ""));
         let (step, mut recorder) = match &from {
             Some(state) => {
                 let verified = Some((state.told().name(), state.input()));

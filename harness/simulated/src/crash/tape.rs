@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
+use squall_cluster::internal::is_within_page;
+
 use super::image::{Entry, FileId, Folder, by_page};
 
 /// [`Event::durable_from`] of a change that no flush has covered.
@@ -172,6 +174,8 @@ pub(super) struct Tape {
     pub prints: Vec<(usize, u64)>,
     /// The point at which a call was first made to fail.
     pub failed_at: Option<usize>,
+    /// How many bytes that call has written all the same.
+    pub short_write: Option<u64>,
     /// Whether some events are stores to mapped files.
     pub has_stores: bool,
     /// The points that programs may never have seen, because the order of stores is unknown. No kill is tried there.
@@ -179,6 +183,22 @@ pub(super) struct Tape {
 }
 
 impl Tape {
+    /// Whether a truncation to the middle of a page is not durable at a point.
+    pub fn has_unflushed_cut_within_page(&self, point: usize) -> bool {
+        let mut sizes: Vec<u64> = self.base.files.iter().map(|image| image.size).collect();
+        self.events[..point].iter().any(|event| match &event.change {
+            Change::Write { file, offset, bytes } => {
+                sizes[*file] = sizes[*file].max(offset + bytes.len() as u64);
+                false
+            }
+            Change::Resize { file, size } => {
+                let before = std::mem::replace(&mut sizes[*file], *size);
+                *size < before && is_within_page(*size) && event.durable_from > point
+            }
+            _ => false,
+        })
+    }
+
     /// The whole lines that were printed by the last moment of a point.
     pub fn printed_at(&self, point: usize) -> &[u8] {
         let Some(next) = self.events.get(point) else { return &self.output };

@@ -9,7 +9,7 @@ use squall_cluster::Random;
 use super::image::Folder;
 use super::patterns;
 use super::recorder::Recorder;
-use super::tape::masked;
+use super::tape::{Tape, masked};
 
 const SECTOR: usize = 512;
 const PAGE: usize = 4096;
@@ -41,8 +41,8 @@ fn contents(dir: &Path) -> Left {
     ["a", "b"].map(|name| fs::read(dir.join(name)).ok())
 }
 
-/// Makes the calls on real files of 600 bytes, and returns each state that squall lists with its point.
-fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
+/// Makes the calls on real files of 600 bytes.
+fn recorded(calls: &[Call]) -> Tape {
     let (dir, copy) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let paths = ["a", "b"].map(|name| dir.path().join(name));
     let files = paths.clone().map(|path| {
@@ -77,6 +77,20 @@ fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
     }
     let tape = recorder.finish(None).unwrap();
     assert_eq!(tape.events.len(), calls.len());
+    tape
+}
+
+#[test]
+fn a_cut_within_a_page_is_known_until_it_is_flushed() {
+    let resize = |size| Call::Resize { file: 0, size };
+    let tape = recorded(&[resize(700), resize(100), Call::Flush { file: 0, commits: true }, resize(0)]);
+    let cuts = [1, 2, 3, 4].map(|point| tape.has_unflushed_cut_within_page(point));
+    assert_eq!(cuts, [false, true, false, false]);
+}
+
+/// Each state that squall lists for these calls, with its point.
+fn listed(calls: &[Call]) -> Vec<(usize, Left)> {
+    let (tape, copy) = (recorded(calls), tempfile::tempdir().unwrap());
     let state = |(point, pattern): (usize, patterns::Pattern)| {
         assert!(!pattern.words(&tape, point).is_empty());
         pattern.cut(&tape, point, SECTOR as u64).apply(&tape).0.store(copy.path(), None).unwrap();

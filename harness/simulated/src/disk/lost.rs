@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::time::Duration;
+use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
-use squall_cluster::Discarded;
+use squall_cluster::{Discarded, Undo};
 
 /// How many files of one power loss are listed.
 const LISTED: usize = 64;
@@ -42,6 +42,22 @@ pub struct FileLoss {
     /// For at least so many nanoseconds the file has had changes that were not flushed.
     #[serde(default)]
     pub age: u64,
+    /// Whether a truncation to the middle of a page was among the changes.
+    #[serde(default)]
+    pub is_cut_within_page: bool,
+}
+
+impl FileLoss {
+    /// What is known before the power fails.
+    pub(super) fn unflushed(undo: &Undo, now: Instant) -> FileLoss {
+        let ranges = undo.ranges();
+        FileLoss {
+            span: ranges.first().zip(ranges.last()).map(|(first, last)| (first.0, last.0 + last.1)),
+            age: now.duration_since(undo.since().unwrap_or(now)).as_nanos() as u64,
+            is_cut_within_page: undo.has_cut_within_page(),
+            ..FileLoss::default()
+        }
+    }
 }
 
 type Id = (u64, u64);
@@ -57,14 +73,11 @@ impl Before {
         Before { files: list(root), discarded: BTreeMap::new() }
     }
 
-    /// A file has lost some of the changes in `ranges`, each an offset and a length.
-    pub fn add(&mut self, id: Id, lost: &Discarded, ranges: &[(u64, u64)], age: Duration) {
+    /// A file has lost some of its `unflushed` changes.
+    pub fn add(&mut self, id: Id, lost: &Discarded, unflushed: FileLoss) {
         if lost.writes > 0 {
-            let span = ranges.first().zip(ranges.last()).map(|(first, last)| (first.0, last.0 + last.1));
             let is_torn = lost.survived + lost.torn_writes > 0;
-            let age = age.as_nanos() as u64;
-            self.discarded
-                .insert(id, FileLoss { bytes: lost.bytes, span, is_torn, age, ..FileLoss::default() });
+            self.discarded.insert(id, FileLoss { bytes: lost.bytes, is_torn, ..unflushed });
         }
     }
 
@@ -109,6 +122,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn only_a_truncation_to_the_middle_of_a_page_is_marked() {
+        for (size, is_marked) in [(100, true), (4096, false), (9000, false)] {
+            let (file, now) = (std::sync::Arc::new(tempfile::tempfile().unwrap()), Instant::now());
+            file.set_len(8192).unwrap();
+            let mut undo = Undo::default();
+            undo.record_write(&file, 10, 10, now).unwrap();
+            undo.record_resize(&file, size, now).unwrap();
+            assert_eq!(FileLoss::unflushed(&undo, now).is_cut_within_page, is_marked, "{size}");
+        }
+    }
+
+    #[test]
     fn each_kind_of_change_is_told_apart() {
         let dir = tempfile::tempdir().unwrap();
         let path = |name: &str| dir.path().join(name);
@@ -117,7 +142,7 @@ mod tests {
         }
         let mut before = Before::of(dir.path());
         let lost = Discarded { bytes: 5, writes: 2, ..Discarded::default() };
-        before.add(before.files["cut"].0, &lost, &[(3, 2), (5, 3)], Duration::ZERO);
+        before.add(before.files["cut"].0, &lost, FileLoss { span: Some((3, 8)), ..FileLoss::default() });
         std::fs::write(path("cut"), "123").unwrap();
         std::fs::rename(path("gone"), path("replaced")).unwrap();
         let seen: Vec<_> = before

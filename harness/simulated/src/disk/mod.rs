@@ -7,6 +7,7 @@
 mod asked;
 mod at_risk;
 mod crashes;
+mod full;
 mod lost;
 pub(crate) mod mapped;
 mod names;

@@ -18,6 +18,7 @@ use squall_kernel::disk::{DATA_ONLY, DONE, ONLY_WRITTEN, SHORTENS, Touch, Touche
 use squall_kernel::{NEVER, errno};
 
 use super::at_risk::AtRisk;
+use super::full::short_write;
 use super::lost::{Before, FileLoss};
 use super::mapped::{Shadow, WHOLE};
 use super::names::{Change, Names};
@@ -232,13 +233,14 @@ impl NodeDisk {
         };
         let offset = if touched.offset == NEVER { metadata.len() } else { touched.offset };
         let grows = offset.saturating_add(touched.len) > metadata.len();
-        let fitting = (touched.len / 2).max(metadata.len().saturating_sub(offset));
+        let fitting = short_write(offset, touched.len).max(metadata.len().saturating_sub(offset));
         let can_fit = touched.at[1] == SHORTENS
             && fitting > 0
             && self.recorder.as_ref().is_some_and(Recorder::has_some_room);
         let mut decision = self.decide(DiskCall::Write, &path, touched.len, grows, now);
         if can_fit && decision.refuse.take().is_some() {
             self.shortened = Some(fitting);
+            self.recorder.iter_mut().for_each(|recorder| recorder.wrote_short(fitting));
         }
         let touched = &Touched { len: self.shortened.unwrap_or(touched.len), ..*touched };
         if decision.refuse.is_none() && metadata.is_file() {
@@ -556,9 +558,9 @@ impl NodeDisk {
         let mut random = Random::new(loss.torn.map_or(0, |torn| torn.seed));
         let (mut sum, mut before) = (Discarded::default(), Before::of(&self.root));
         for mut file in std::mem::take(&mut self.files) {
-            let (ranges, age) = (file.undo.ranges(), now.duration_since(file.undo.since().unwrap_or(now)));
+            let unflushed = FileLoss::unflushed(&file.undo, now);
             let lost = file.undo.lose(loss.torn.map(|torn| (torn, &mut random)))?;
-            before.add(file.id, &lost, &ranges, age);
+            before.add(file.id, &lost, unflushed);
             sum.bytes += lost.bytes;
             sum.writes += lost.writes;
             sum.torn_writes += lost.torn_writes;

@@ -89,7 +89,7 @@ fn each_mistake_has_its_crash() {
         ("mapped-unflushed", "crashes: [kill, power-loss]", &["What was not flushed is lost"]),
         ("repairs", "", &["Then `verify` was killed"]),
         ("ignores-errors", "", &["failed with E"]),
-        ("ignores-short-writes", "", &["failed with ENOSPC"]),
+        ("ignores-short-writes", "", &["failed with ENOSPC after its first"]),
         ("retries-flushes", "", &["A flush of `new`"]),
         ("executable", "", &[]),
         ("unlocks", "", &["Then, in `verify`, a write to `repair`", "failed with E"]),

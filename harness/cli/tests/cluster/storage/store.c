@@ -65,7 +65,7 @@ int main(int argc, char **argv) {
     if (strstr(way, "marks")) return marks(!strcmp(argv[1], "write"));
     if (is("unlocks")) return unlocks(!strcmp(argv[1], "write"));
     int in_place = is("truncates") || strstr(way, "in-place") || strstr(way, "mapped");
-    int size = in_place && !is("in-place") ? 256 : 1024, acknowledged = 0;
+    int size = in_place && !is("in-place") ? 256 : is("ignores-short-writes") ? 1000 : 1024, acknowledged = 0;
     for (int count = 1; !strcmp(argv[1], "write"); count++) {
         if (count > 3) return 0;
         memset(bytes, count, size);

@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use squall_cluster::crash_states::Crash;
+use squall_cluster::internal::CUT_WITHIN_PAGE;
 use squall_cluster::{DiskCall, Random};
 
 use crate::crash::image::Folder;
 use crate::crash::patterns::{self, Pattern};
 use crate::crash::recorder::{Call, Failure};
-use crate::crash::tape::{Event, Tape, quoted};
+use crate::crash::tape::{Event, Tape, in_bytes, quoted};
 
 /// So many calls of each kind are made to fail. Each costs a whole run of a command.
 const FAILURES: u64 = 3;
@@ -47,7 +48,8 @@ impl Origin {
 
     /// The run in which `call` has failed: the verifier's if it began `from` a state, or else the writer's.
     pub fn failure(tape: Arc<Tape>, call: &Call, failure: &Failure, from: Option<State>) -> Origin {
-        let words = failure.words(&call.name);
+        let short = tape.short_write.map(|bytes| format!(" after its first {}", in_bytes(bytes)));
+        let words = failure.words(&call.name, &short.unwrap_or_default());
         let cause = match from {
             Some(state) => Cause::FailedRecovery(state, words),
             None => Cause::Failure(words),
@@ -58,7 +60,7 @@ impl Origin {
 
 impl Failure {
     /// What happens to the file of this name, for people.
-    pub(super) fn words(&self, name: &Path) -> String {
+    pub(super) fn words(&self, name: &Path, when: &str) -> String {
         let what = match self.site.0 {
             DiskCall::Write => "A write to",
             DiskCall::Fsync | DiskCall::FsyncFolder => "A flush of",
@@ -67,7 +69,8 @@ impl Failure {
             DiskCall::Remove => "A removal of",
             DiskCall::Create | DiskCall::Open | DiskCall::Read => "The creation of",
         };
-        let error = if self.is_full { "ENOSPC, and the disk stayed full" } else { "EIO" };
+        let error =
+            if self.is_full { format!("ENOSPC{when}, and the disk stayed full") } else { "EIO".to_owned() };
         let (name, number) = (quoted(name), self.skipped + 1);
         format!("{what} {name} (number {number} of its kind) failed with {error}")
     }
@@ -138,7 +141,11 @@ impl State {
     pub fn words(&self) -> String {
         let tape = &self.origin.tape;
         let (point, steps, left) = (self.point, tape.events.len(), self.pattern.words(tape, self.point));
-        let left = if self.pattern == Pattern::AllStay { String::new() } else { format!(". {left}") };
+        let left = match self.pattern {
+            Pattern::AllStay => String::new(),
+            _ if tape.has_unflushed_cut_within_page(point) => format!(". {left}. {CUT_WITHIN_PAGE}"),
+            _ => format!(". {left}"),
+        };
         let place = match point.checked_sub(1).map(|last| tape.events[last].words()) {
             None => "before its first change".to_owned(),
             Some(last) => format!("after step {point} of {steps}, {last}"),

@@ -236,6 +236,15 @@ impl Deployment {
         self.programs(node).iter().filter(runs).count()
     }
 
+    /// The process ids of a node's programs, if all of them run.
+    pub(crate) fn pids(&self, node: usize) -> Option<Vec<u32>> {
+        let pid = |program: &Program| match self.nodes[node].state(&program.name) {
+            ProgramState::Running { pid } => Some(pid),
+            _ => None,
+        };
+        self.programs(node).iter().map(pid).collect()
+    }
+
     /// Starts those programs of a node that are not running, except single programs that a fault keeps down.
     pub async fn start(&self, node: usize) -> Result<(), Error> {
         for program in self.programs(node) {

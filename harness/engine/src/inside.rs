@@ -8,7 +8,6 @@ use async_trait::async_trait;
 use serde::Serialize;
 use serde_json::{Value as Json, json};
 use squall_checkers::run::Invariants;
-use squall_cluster::ProgramState;
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
@@ -38,6 +37,9 @@ pub struct State {
     pub unreadable: Option<String>,
     /// The log that it is from. Only the states of one log are known to be in order.
     pub file: Option<String>,
+    /// Whether it may be of an earlier life, because it is from a file that was just rotated or rewritten.
+    #[serde(skip)]
+    pub may_be_old: bool,
 }
 
 impl State {
@@ -68,7 +70,14 @@ pub trait Inside: Send + Sync {
     fn sources(&self, node: usize) -> Vec<Source>;
 
     /// The states that the source at this place has shown since the last look, in order. It ends in time by itself.
-    async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error>;
+    /// `has_stayed_up` says that the node's programs have run since then.
+    async fn look(
+        &self,
+        node: usize,
+        source: usize,
+        has_stayed_up: bool,
+        via: Via<'_>,
+    ) -> Result<Vec<State>, Error>;
 }
 
 fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
@@ -151,22 +160,13 @@ struct Watcher {
 impl Watcher {
     /// A number that changes whenever a program of the node is started. `None` unless all of them are known to run.
     fn life(&self) -> Option<u64> {
-        let pid =
-            |program: &squall_cluster::Program| match self.deployment.nodes[self.node].state(&program.name) {
-                ProgramState::Running { pid } => Some(u64::from(pid)),
-                _ => None,
-            };
-        let pids: Option<u64> = self.deployment.programs(self.node).iter().map(pid).sum();
-        pids.filter(|sum| *sum > 0).map(|sum| sum | u64::from(self.deployment.kills(self.node) as u32) << 32)
+        let sum: u64 = self.deployment.pids(self.node)?.into_iter().map(u64::from).sum();
+        (sum > 0).then(|| sum | u64::from(self.deployment.kills(self.node) as u32) << 32)
     }
 
     /// Whether no program of the node is known to be down. On `attach`, none has a pid.
     fn is_running(&self) -> bool {
-        let runs = |program: &squall_cluster::Program| {
-            matches!(self.deployment.nodes[self.node].state(&program.name), ProgramState::Running { .. })
-        };
-        let programs = self.deployment.programs(self.node);
-        !programs.is_empty() && programs.iter().all(runs)
+        self.deployment.pids(self.node).is_some_and(|pids| !pids.is_empty())
     }
 
     async fn look(&mut self) {
@@ -177,7 +177,8 @@ impl Watcher {
         let runs = self.is_running();
         let running =
             (std::mem::replace(&mut self.was_running, runs) && runs && before == now).then_some(true);
-        let (why, quiet) = match inside.look(self.node, self.place, deployment.via()).await {
+        let (why, quiet) = match inside.look(self.node, self.place, running.is_some(), deployment.via()).await
+        {
             Ok(states) if states.is_empty() => ("no line of its logs matches".to_owned(), Some(true)),
             Ok(states) => {
                 // A line of a log may be as old as the look before this one.
@@ -194,6 +195,7 @@ impl Watcher {
     }
 
     fn take(&mut self, state: State, life: Option<u64>) {
+        let life = life.filter(|_| !state.may_be_old);
         let key = (state.group.clone(), state.file.clone());
         let mut new = Latest { state, life, logged: Instant::now(), is_logged: true };
         match self.latest.remove(&key) {

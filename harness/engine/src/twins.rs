@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use squall_cluster::{Program, ProgramState};
-
 use crate::Deployment;
 use crate::described::{Role, roles};
 
@@ -25,15 +23,6 @@ struct Seen {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Twins(Arc<Mutex<Seen>>);
 
-/// The process ids of a node's programs, if all of them run.
-fn life(deployment: &Deployment, node: usize) -> Option<Vec<u32>> {
-    let pid = |program: &Program| match deployment.nodes[node].state(&program.name) {
-        ProgramState::Running { pid } => Some(pid),
-        _ => None,
-    };
-    deployment.programs(node).iter().map(pid).collect()
-}
-
 impl Twins {
     fn seen(&self) -> MutexGuard<'_, Seen> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
@@ -48,7 +37,7 @@ impl Twins {
         let mut ages = vec![(None, Duration::ZERO); role.nodes.len()];
         while ages.iter().filter(|(_, age)| *age >= TOGETHER).count() < 2 {
             for (node, (known, age)) in role.nodes.clone().zip(&mut ages) {
-                let now = life(&deployment, node);
+                let now = deployment.pids(node);
                 *age = if now.is_some() && now == *known { *age + LOOK_EVERY } else { Duration::ZERO };
                 *known = now;
             }

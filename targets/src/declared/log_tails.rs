@@ -1,4 +1,4 @@
-//! Reads each line of a node's logs once, although the node may rotate or rewrite them, and a power loss may take them back.
+//! Reads each line of a node's logs once, although the node may rotate or rewrite them, and a fault may take them back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
@@ -7,6 +7,7 @@ use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
+use squall_cluster::DiskCounters;
 use squall_engine::inside::logs;
 
 use super::log_files::ERASED;
@@ -15,6 +16,41 @@ use super::log_files::ERASED;
 const READ_MAX: u64 = 16 << 20;
 /// How many bytes before the offset must be unchanged for the rest to count as appended.
 const COMPARED: usize = 4096;
+
+/// What faults have done to a node's files so far.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Harms {
+    power_losses: u64,
+    /// Flipped bits and truncated bytes.
+    damage: u64,
+}
+
+impl Harms {
+    pub fn of(counters: &DiskCounters) -> Harms {
+        Harms {
+            power_losses: counters.power_losses,
+            damage: counters.flipped_bits + counters.truncated_bytes,
+        }
+    }
+}
+
+/// One look at the logs of a node.
+pub(super) struct Look<'a> {
+    pub wanted: &'a dyn Fn(&str) -> bool,
+    /// Whether the node's programs have run since the look before.
+    pub has_stayed_up: bool,
+    /// Is asked only if a log was rewritten.
+    pub harms: &'a dyn Fn() -> Harms,
+}
+
+/// A whole line that a log has gained.
+#[derive(Debug)]
+pub(super) struct Line {
+    pub file: String,
+    pub text: String,
+    /// Whether its file has just appeared or was rewritten, as by a rotation, so that the line can have any age.
+    pub may_be_old: bool,
+}
 
 /// How far each log has been read.
 #[derive(Debug, Default)]
@@ -26,22 +62,30 @@ struct Tail {
     before_offset: Vec<u8>,
     /// The digests of the wanted lines with their offsets.
     seen: BTreeSet<u64>,
-    /// The length that the file had when it was last found rewritten, and the node's power losses until then.
+    /// The length that the file had when it was last found rewritten, and the node's harms until then.
     rewritten: u64,
-    power_losses: u64,
-    /// Whether a power loss may have done that, which brings back lines that were read before.
-    may_be_old: bool,
+    harms: Harms,
+    cause: Cause,
+    /// Whether bytes without a line break follow the offset, and whether the program that wrote them may have ended. The
+    /// output of its next start then continues them.
+    is_unfinished: bool,
+    is_abandoned: bool,
+}
+
+/// What may have rewritten a log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Cause {
+    #[default]
+    Program,
+    /// It brings back lines that were read before.
+    PowerLoss,
+    /// It leaves no line that can be trusted.
+    Damage,
 }
 
 impl Tails {
-    /// The `wanted` whole lines that the logs in a folder have gained, each with the name of its log. `power_losses` counts
-    /// those of the node, and is asked only if a log was rewritten.
-    pub fn new_lines(
-        &self,
-        folder: &Path,
-        wanted: impl Fn(&str) -> bool,
-        power_losses: impl Fn() -> u64,
-    ) -> io::Result<Vec<(String, String)>> {
+    /// The wanted lines that the logs in a folder have gained.
+    pub fn new_lines(&self, folder: &Path, look: &Look<'_>) -> io::Result<Vec<Line>> {
         let (mut tails, mut lines) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), Vec::new());
         for path in logs(folder)? {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -53,54 +97,79 @@ impl Tails {
                 Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
                 opened => opened?,
             };
-            let new = tails.entry(path).or_default().read(&mut file, &wanted, &power_losses)?;
-            lines.extend(new.into_iter().map(|line| (name.clone(), line)));
+            let is_new = !tails.contains_key(&path);
+            let tail = tails.entry(path).or_default();
+            let may_be_old = tail.follow_rewriting(&mut file, look)? || is_new;
+            let new = tail.read(&mut file, look)?;
+            lines.extend(new.into_iter().map(|text| Line { file: name.clone(), text, may_be_old }));
         }
         Ok(lines)
     }
 }
 
-fn read_from(file: &mut File, offset: u64) -> io::Result<Vec<u8>> {
+fn read_from(file: &mut File, offset: u64, most: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     file.seek(SeekFrom::Start(offset))?;
-    file.take(READ_MAX).read_to_end(&mut bytes)?;
+    file.take(most).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
 impl Tail {
-    fn read(
-        &mut self,
-        file: &mut File,
-        wanted: &impl Fn(&str) -> bool,
-        power_losses: &impl Fn() -> u64,
-    ) -> io::Result<Vec<String>> {
-        let mut bytes = read_from(file, self.offset - self.before_offset.len() as u64)?;
-        if !bytes.starts_with(&self.before_offset) {
-            (self.offset, self.before_offset, self.rewritten) = (0, Vec::new(), file.metadata()?.len());
-            let losses = power_losses();
-            self.may_be_old = std::mem::replace(&mut self.power_losses, losses) < losses;
-            bytes = read_from(file, 0)?;
+    /// Finds the place again if the file does not continue what was read. Returns whether it had to.
+    fn follow_rewriting(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<bool> {
+        let known = self.before_offset.len() as u64;
+        if read_from(file, self.offset - known, known)? == self.before_offset {
+            return Ok(false);
         }
-        let known = self.before_offset.len();
-        let whole = bytes[known..].iter().rposition(|byte| *byte == b'\n').map(|at| known + at + 1);
-        bytes.truncate(whole.unwrap_or(if bytes.len() as u64 == READ_MAX { bytes.len() } else { known }));
+        let now = (look.harms)();
+        let before = std::mem::replace(&mut self.harms, now);
+        self.cause = match () {
+            () if before.damage < now.damage => Cause::Damage,
+            () if before.power_losses < now.power_losses => Cause::PowerLoss,
+            () => Cause::Program,
+        };
+        // A log that was trimmed from its front begins with the last lines that were read.
+        let (bytes, old) = (read_from(file, 0, READ_MAX)?, &self.before_offset);
+        let mut line_ends = (1..=bytes.len()).rev().filter(|end| bytes[end - 1] == b'\n');
+        let kept =
+            line_ends.find(|end| bytes[..*end].ends_with(old) || old.ends_with(&bytes[..*end])).unwrap_or(0);
+        self.before_offset = bytes[kept.saturating_sub(COMPARED)..kept].to_vec();
+        (self.offset, self.rewritten) = (kept as u64, file.metadata()?.len());
+        (self.is_unfinished, self.is_abandoned) = (false, false);
+        Ok(true)
+    }
+
+    fn read(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<Vec<String>> {
+        let bytes = read_from(file, self.offset, READ_MAX)?;
+        let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1);
+        let whole = whole.unwrap_or(if bytes.len() as u64 == READ_MAX { bytes.len() } else { 0 });
+        self.is_abandoned |= self.is_unfinished && !look.has_stayed_up;
         let mut lines = Vec::new();
-        for line in bytes[known..].split_inclusive(|byte| *byte == b'\n') {
+        for line in bytes[..whole].split_inclusive(|byte| *byte == b'\n') {
             let (start, text) = (self.offset, String::from_utf8_lossy(line));
             self.offset += line.len() as u64;
-            // A power loss can cut a number short, and leave zeros or the next start's output behind it.
-            let is_torn = self.may_be_old && (start + 1..self.offset).contains(&self.rewritten)
-                || text.trim_start_matches('\0').contains('\0');
+            // A fault can cut a number short, and leave zeros or the next start's output behind it.
+            let is_broken = std::mem::take(&mut self.is_abandoned)
+                || text.trim_start_matches('\0').contains('\0')
+                || match self.cause {
+                    Cause::Program => false,
+                    Cause::PowerLoss => (start + 1..self.offset).contains(&self.rewritten),
+                    Cause::Damage => start < self.rewritten,
+                };
             let text = text.trim_start_matches('\0').trim_end_matches(['\n', '\r']);
-            if !is_torn && wanted(text) {
+            if !is_broken && (look.wanted)(text) {
                 let mut hasher = DefaultHasher::new();
                 (start, text).hash(&mut hasher);
-                if self.seen.insert(hasher.finish()) || start >= self.rewritten || !self.may_be_old {
+                let is_back = self.cause == Cause::PowerLoss && start < self.rewritten;
+                if self.seen.insert(hasher.finish()) || !is_back {
                     lines.push(text.to_owned());
                 }
             }
         }
-        self.before_offset = bytes.split_off(bytes.len().saturating_sub(COMPARED));
+        self.is_unfinished = bytes[whole..].iter().any(|byte| *byte != 0);
+        self.is_abandoned |= self.is_unfinished && !look.has_stayed_up;
+        self.before_offset.extend(&bytes[..whole]);
+        self.before_offset.drain(..self.before_offset.len().saturating_sub(COMPARED));
         Ok(lines)
     }
 }
@@ -109,25 +178,57 @@ impl Tail {
 mod tests {
     use super::*;
 
-    #[test]
-    fn each_whole_line_is_read_once_whatever_becomes_of_its_file() {
+    /// Writes each content to one log, and compares what a look then gives. A step that begins with `!` follows a restart, and
+    /// a line that may be old ends with `?`.
+    fn assert_read(steps: &[(&str, [u64; 2], &str, &str)]) {
         let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
         std::fs::write(dir.path().join(format!("a{ERASED}")), "term 0\n").unwrap();
-        for (content, losses, expected, what) in [
-            ("term 1\nterm 1", 0, "term 1", "an unfinished line waits"),
-            ("term 1\nterm 12\nother\n", 0, "term 12", "appended"),
-            ("term 1\n", 0, "term 1", "rewritten by a node that has forgotten its term"),
-            ("term 13\nterm 14\nterm 15\n", 0, "term 13,term 14,term 15", "rewritten, and longer"),
-            ("term 13\nterm 1", 1, "", "cut by a power loss"),
-            ("term 13\nterm 1started\nterm 16\n", 1, "term 16", "continued behind the cut"),
-            ("term 1\nterm 12\nterm 1\0\0\n", 2, "", "an older file is back"),
-            ("", 3, "", "emptied"),
-            ("term 1\n", 3, "term 1", "written again"),
-        ] {
-            std::fs::write(dir.path().join("a.log"), content).unwrap();
-            let lines = tails.new_lines(dir.path(), |line| line.starts_with("term"), || losses).unwrap();
-            let lines: Vec<String> = lines.into_iter().map(|(_, line)| line).collect();
+        for &(content, [power_losses, damage], expected, what) in steps {
+            std::fs::write(dir.path().join("a.log"), content.trim_start_matches('!')).unwrap();
+            let look = Look {
+                wanted: &|line| line.starts_with("term"),
+                has_stayed_up: !content.starts_with('!'),
+                harms: &|| Harms { power_losses, damage },
+            };
+            let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
+            let lines: Vec<String> = lines.map(|it| it.text + if it.may_be_old { "?" } else { "" }).collect();
             assert_eq!(lines.join(","), expected, "{what}");
         }
+    }
+
+    #[test]
+    fn each_whole_line_is_read_once_whatever_becomes_of_its_file() {
+        assert_read(&[
+            ("term 1\nterm 1", [0, 0], "term 1?", "an unfinished line waits"),
+            ("term 1\nterm 12\nother\n", [0, 0], "term 12", "appended"),
+            ("term 1\n", [0, 0], "term 1?", "rewritten by a node that has forgotten its term"),
+            ("term 13\nterm 14\nterm 15\n", [0, 0], "term 13?,term 14?,term 15?", "rewritten, and longer"),
+            ("term 13\nterm 1", [1, 0], "", "cut by a power loss"),
+            ("term 13\nterm 1started\nterm 16\n", [1, 0], "term 16", "continued behind the cut"),
+            ("term 1\nterm 12\nterm 1\0\0\n", [2, 0], "", "an older file is back"),
+            ("", [3, 0], "", "emptied"),
+            ("term 1\n", [3, 0], "term 1", "written again"),
+        ]);
+    }
+
+    #[test]
+    fn a_log_that_is_trimmed_or_damaged_is_not_read_again() {
+        assert_read(&[
+            ("term 1\nterm 2\nterm 3\n", [0, 0], "term 1?,term 2?,term 3?", "new"),
+            ("term 2\nterm 3\nterm 4\n", [0, 0], "term 4?", "trimmed from its front"),
+            ("term 2\nterm 7\nterm", [0, 5], "", "damaged"),
+            ("term 2\nterm 7\nterm 0 started\nterm 5\n", [0, 5], "term 5", "continued behind the damage"),
+        ]);
+    }
+
+    #[test]
+    fn a_line_that_a_restart_has_cut_is_ignored() {
+        assert_read(&[
+            ("term 12\nterm 1", [0, 0], "term 12?", "the rest is in a buffer"),
+            ("!term 12\nterm 1", [0, 0], "", "killed"),
+            ("term 12\nterm 1started\nterm 13\n", [0, 0], "term 13", "continued by the next start"),
+            ("!term 12\nterm 1started\nterm 13\nterm 1", [0, 0], "", "cut and killed between two looks"),
+            ("term 12\nterm 1started\nterm 13\nterm 1again\n", [0, 0], "", "continued"),
+        ]);
     }
 }

@@ -14,7 +14,7 @@ use super::definition::{CommandOf, ProbeOf};
 use super::excerpt::one_line;
 use super::forms::{Command, Map, Port, Text, Timeout};
 use super::keys::section;
-use super::log_tails::Tails;
+use super::log_tails::{Harms, Line, Look, Tails};
 use super::part::Part;
 use super::probe;
 use super::system::RoleDefinition;
@@ -118,7 +118,17 @@ fn state(field: impl Fn(&str) -> Option<String>) -> State {
     });
     let leads = field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true);
     let group = field("group").unwrap_or_default();
-    State { group, term, leads, commit, last, applied, digest: field("digest"), unreadable, file: None }
+    State {
+        group,
+        term,
+        leads,
+        commit,
+        last,
+        applied,
+        digest: field("digest"),
+        unreadable,
+        ..State::default()
+    }
 }
 
 fn of_match(found: Captures<'_>) -> State {
@@ -140,6 +150,20 @@ fn of_json(text: &str, fields: &BTreeMap<String, String>) -> Result<State, Strin
 pub(super) struct Sources {
     all: Vec<(StateOf, Option<Regex>, Tails)>,
     cluster: Option<String>,
+}
+
+/// Refuses roles of which only some name their cluster, because a forgotten name would leave them uncompared.
+pub(super) fn check_clusters(roles: &[RoleDefinition]) -> Result<(), Error> {
+    let described = roles.iter().filter(|role| role.system.is_none() && !role.state.is_empty());
+    let (named, unnamed): (Vec<_>, Vec<_>) =
+        described.partition(|role| role.state.iter().any(|of| of.cluster.is_some()));
+    named.first().zip(unnamed.first()).map_or(Ok(()), |(with, without)| {
+        Err(Error::Config(format!(
+            "the `state` of the role `{}` names a `cluster`, but that of `{}` does not; give it the same name to compare \
+             them, or another one",
+            with.name, without.name
+        )))
+    })
 }
 
 impl Sources {
@@ -181,7 +205,13 @@ impl Part {
         self.state.all.iter().enumerate().map(source).collect()
     }
 
-    pub(super) async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
+    pub(super) async fn look(
+        &self,
+        node: usize,
+        source: usize,
+        has_stayed_up: bool,
+        via: Via<'_>,
+    ) -> Result<Vec<State>, Error> {
         let (of, regex, tails) = &self.state.all[source];
         let text = match &of.probe {
             Some(probe @ ProbeOf::Command { .. }) => probe::answer(self, probe, node, via).await?,
@@ -193,11 +223,12 @@ impl Part {
                 let Some((nodes, regex)) = self.nodes.get().zip(regex.as_ref()) else {
                     return Ok(Vec::new());
                 };
-                let power_losses = || nodes[node].disk().map_or(0, |disk| disk.counters().power_losses);
-                let lines = tails.new_lines(nodes[node].log_dir(), |line| regex.is_match(line), power_losses);
+                let harms = || nodes[node].disk().map(|disk| Harms::of(&disk.counters())).unwrap_or_default();
+                let look = Look { wanted: &|line| regex.is_match(line), has_stayed_up, harms: &harms };
+                let lines = tails.new_lines(nodes[node].log_dir(), &look);
                 let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();
-                let state = |(file, line): (String, String)| {
-                    Some(State { file: Some(file), ..of_match(regex.captures(&line)?) })
+                let state = |Line { file, text, may_be_old }| {
+                    Some(State { file: Some(file), may_be_old, ..of_match(regex.captures(&text)?) })
                 };
                 return Ok(lines.filter_map(state).collect());
             }

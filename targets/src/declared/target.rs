@@ -97,6 +97,7 @@ impl Declared {
 
     pub(super) fn of(system: System, options: &Json) -> Result<Self, Error> {
         let (mut front, roles) = (Part::new(system.whole.clone(), options)?, place_roles(&system));
+        super::state::check_clusters(&system.roles)?;
         let parts = system.roles.iter().enumerate().map(|(at, of)| part(of, &front, &roles, at));
         let parts: Vec<Part> = parts.collect::<Result<_, _>>()?;
         let first = parts.first().ok_or_else(|| Error::Config("a system needs at least one role".into()))?;
@@ -258,8 +259,14 @@ impl Inside for Declared {
         self.part(node).sources()
     }
 
-    async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
-        self.part(node).look(node, source, via).await
+    async fn look(
+        &self,
+        node: usize,
+        source: usize,
+        has_stayed_up: bool,
+        via: Via<'_>,
+    ) -> Result<Vec<State>, Error> {
+        self.part(node).look(node, source, has_stayed_up, via).await
     }
 }
 

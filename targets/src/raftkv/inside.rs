@@ -63,7 +63,7 @@ impl Inside for Statuses {
         SOURCES.iter().map(source).collect()
     }
 
-    async fn look(&self, node: usize, source: usize, via: Via<'_>) -> Result<Vec<State>, Error> {
+    async fn look(&self, node: usize, source: usize, _: bool, via: Via<'_>) -> Result<Vec<State>, Error> {
         let path = SOURCES[source].0;
         if path == HASH {
             let Hashed { applied, hash } = get(node, path, via).await?;

@@ -3,8 +3,8 @@
 use serde_json::{Map, Value as Json};
 
 use crate::partition::{SHAPE, SIZE, Shape};
-pub use crate::sabotage::Sabotage;
 pub use crate::sabotage::loss::FLUSHES;
+pub use crate::sabotage::{Lies, Sabotage};
 use crate::victims::{Named, Victims, field};
 
 /// A step's plan for a cluster that has only its first `nodes` nodes left, or `None` if it cannot be adapted.

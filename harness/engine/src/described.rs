@@ -30,6 +30,8 @@ pub const HEALTH: &str = "health";
 pub const UNTESTED: &str = "not tested: ";
 /// The key of the warning about a broken run: whether the target or its test is the cause, and not squall.
 pub const OF_TARGET: &str = "of_target";
+/// The kind of the note that a harm has changed replies to the final checks.
+pub const FINAL_LIES: &str = "final-lies";
 /// The kind of the note about a check of a client program that gave only errors. It has the check's `name`.
 pub const CHECK_ERROR: &str = "check-error";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.

@@ -459,6 +459,12 @@ impl<'a> ActiveRun<'a> {
                 traffic::note(&self.deployment);
             }
         }
+        if let lies @ 1.. = crate::taps::end_final(&self.deployment)? {
+            self.note(
+                described::FINAL_LIES,
+                format!("replies to the final checks that were changed: {lies}"),
+            );
+        }
         traffic::note_refusals(&self.deployment);
         close(workers, Duration::from_millis(200)).await;
         monitor::last_look(&self.deployment).await;

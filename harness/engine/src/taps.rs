@@ -11,8 +11,9 @@ use crate::{Completion, Deployment, Error, Operation, Outcome};
 pub struct Taps {
     /// The latest operation that has changed something, and its node. Set once a harm asks for it.
     latest_write: OnceLock<Mutex<Option<(Operation, usize)>>>,
-    /// The wrong answers that the final checks get. Those of the main phase must end, or the cluster would not recover.
-    pub final_lies: OnceLock<ReplyRule>,
+    /// The wrong answers that the final checks get, and whether only their numbers change. Those of the main phase must end,
+    /// or the cluster would not recover.
+    pub final_lies: OnceLock<(ReplyRule, bool)>,
 }
 
 impl Taps {
@@ -29,10 +30,17 @@ impl Taps {
     }
 }
 
+/// Ends the wrong answers of the final checks, and returns how many there were.
+pub(crate) fn end_final(deployment: &Deployment) -> Result<u64, Error> {
+    let Some((rule, _)) = deployment.taps.final_lies.get() else { return Ok(0) };
+    let none = ReplyRule { share: 0.0, ..rule.clone() };
+    Ok(deployment.links()?.connections()?.falsify_replies(&none, false)?)
+}
+
 /// Called when the final checks begin.
 pub(crate) fn begin_final(deployment: &Deployment) -> Result<(), Error> {
-    if let Some(rule) = deployment.taps.final_lies.get() {
-        deployment.links()?.connections()?.falsify_replies(rule)?;
+    if let Some((rule, only_numbers)) = deployment.taps.final_lies.get() {
+        deployment.links()?.connections()?.falsify_replies(rule, *only_numbers)?;
     }
     Ok(())
 }

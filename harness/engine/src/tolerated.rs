@@ -46,19 +46,19 @@ pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serv
     let fatal = FATAL.into_iter().find(|(number, _)| *number == signal);
     // Aborting is a way to give up, which a program may do if it has a reason. A segmentation fault is none.
     let (when, may_abort) = if deployment.excuses.now(node) {
-        ("after a fault of its disk or memory", true)
+        (" after a fault of its disk or memory", true)
     } else if deployment.roll.standing(node) != Standing::Member {
-        ("while it was no member", true)
+        (" while it was no member", true)
     } else if !serves {
-        ("while the cluster started", true)
+        (" while the cluster started", true)
     } else {
-        ("and was restarted", false)
+        ("; it was restarted", false)
     };
     let crash = fatal.map(|(number, _)| number).filter(|number| *number == SIGSEGV || !may_abort);
     let crash = crash.filter(|_| !deployment.excuses.is_spoilt(node));
     let (name, called) =
         (deployment.name(node), fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default());
-    let text = format!("`{}` on {name} ended with {}{called} {when}", event.program, event.exit);
+    let text = format!("`{}` on {name} ended with {}{called}{when}", event.program, event.exit);
     let Json::Object(data) = json!(Tolerated { program: event.program.clone(), crash }) else { return };
     let (kind, node, data) = (NOTE.to_owned(), Some(name), data.into_iter().collect());
     deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node, text, data })));

@@ -20,6 +20,7 @@ use squall_engine::{Deployment, Error, Injection};
 
 use crate::held::held;
 use crate::inject::{Origin, Planned, perform};
+pub use lies::Lies;
 
 /// A harm, as the options of the fault [`Sabotage::NAME`] have it.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -27,13 +28,8 @@ use crate::inject::{Origin, Planned, perform};
 pub enum Sabotage {
     /// All nodes restart without what they wrote, twice.
     LoseData,
-    /// These shares of the replies to the test are changed.
-    Falsify {
-        /// During the main phase.
-        share: f64,
-        /// During the final checks.
-        at_end: f64,
-    },
+    /// Replies to the test are changed.
+    Falsify(Lies),
     /// Writes that have succeeded are sent again, outside of the history.
     Repeat {
         /// Whether the nodes can have disks that count writes.
@@ -84,7 +80,7 @@ impl Fault for Sabotage {
         Ok(held(nodes, "a harm that the test should notice".into(), move |nodes, on| async move {
             match harm {
                 Sabotage::LoseData => loss::lose_data(&nodes, &on).await,
-                Sabotage::Falsify { share, at_end } => lies::falsify(share, at_end, &on).await,
+                Sabotage::Falsify(lies) => lies::falsify(lies, &on).await,
                 Sabotage::Repeat { .. } => Ok(repeat::repeat_writes(&on).await),
                 Sabotage::KeepDown => keep_down(&nodes, &on).await,
             }

@@ -179,6 +179,10 @@ impl Evaluator<'_> {
                 Value::Bool(false) => NotYet { details: String::new(), operations: Vec::new() },
                 other => NotYet::of(&other),
             };
+            // One false result shows that the check can fail. Further tries would go on until the wrong answers happen to fit.
+            if self.on.taps.final_lies.get().is_some() {
+                return Ok(Some(not_yet));
+            }
             match backlog.after(begun.elapsed(), limit, &not_yet.details, not_yet.operations.len()) {
                 Prospect::TryAgain => pause(begun).await,
                 Prospect::Stuck => return Ok(Some(not_yet)),

@@ -23,8 +23,11 @@ pub fn tests() -> Vec<Test> {
     let nightly = [
         Test::new("hunts_pass_a_stateless_service", a_stateless_service_stays_green),
         Test::new("hunts_tell_a_harm_without_effect_from_a_missed_one", repetitions_need_an_effect),
+        Test::new("hunts_tell_a_check_from_a_parser", parsers_are_no_checks),
+        Test::new("hunts_pass_a_test_of_convergence", convergence_is_a_check),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
+        Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
         Test::new("hunts_notice_errors_in_checks", notices::errors_in_checks_are_not_green),
         Test::new(
             "hunts_notice_a_final_command_that_hangs",
@@ -36,6 +39,7 @@ pub fn tests() -> Vec<Test> {
         clusters("hunts_harm_on_local", harms_work_on_local),
         clusters("doctor_tries_whether_a_test_can_fail", doctor_harms),
         clusters("hunts_ask_the_real_kernel", the_real_kernel_is_asked),
+        clusters("hunts_wait_for_a_hang_on_the_real_kernel", a_hang_is_awaited),
     ];
     gate.into_iter().chain(nightly.map(Test::nightly)).map(|test| test.needs(python)).collect()
 }
@@ -132,6 +136,31 @@ fn a_stateless_service_stays_green() {
     assert!(done.stderr.contains("not tried, because there is no test code"), "{}", done.stderr);
 }
 
+fn parsers_are_no_checks() {
+    let done = Project::new("says-ok", "nothing").hunt(2, "--seeds 1");
+    assert_eq!(results(&done)[1], "not-noticed");
+
+    let command = ["/usr/bin/python3", "-S", "suite.py"];
+    let project = Project::with(
+        "",
+        json!({"test": {"env": {"DB": "{db.address}"}, "pause": "500ms", "workload": command}}),
+    );
+    let suite = "import os, socket, unittest\n\
+        class Calculator(unittest.TestCase):\n    \
+            def test_double(self):\n        \
+                link = socket.create_connection((os.environ['DB'], 7000))\n        \
+                link.sendall(b'double 21\\n')\n        \
+                {b'42\\n': 'parsed', b'': 'closed'}[link.recv(9)]\n\
+        unittest.main(verbosity=2)\n";
+    project.write("suite.py", suite);
+    assert_eq!(results(&project.hunt(2, "--seeds 1"))[1], "not-noticed");
+}
+
+fn convergence_is_a_check() {
+    let done = Project::new("", "agreement").hunt(0, "--seeds 1");
+    assert_eq!(done.json["harms"][1]["checks"], json!(["two reads agree"]));
+}
+
 fn repetitions_need_an_effect() {
     let repeated = |flaws| Project::new(flaws, "both").hunt(0, "--seeds 1").json["harms"][2].clone();
     assert_eq!(repeated("")["checks"], json!(["nothing is added twice"]));
@@ -179,6 +208,15 @@ fn doctor_harms() {
     assert!(
         blind.squall(1, "doctor target.yaml --harms").json["problems"].to_string().contains("noticed none")
     );
+}
+
+/// The recovery takes longer than a tenth of the hunt's time.
+fn a_hang_is_awaited() {
+    let project = Project::with("", json!({}));
+    let command = "mkdir first || exec sleep 1000; exec {dir}/counter";
+    let db = json!({"command": command, "ports": {"client": 7000}, "ready": {"port": "client"}});
+    project.write("target.yaml", &json!({"name": "stuck", "roles": {"db": db}}).to_string());
+    project.shows(&project.hunt(1, "--seeds 1 --time-limit 1min"), "also on the real kernel, 1 of 1");
 }
 
 fn the_real_kernel_is_asked() {

@@ -258,6 +258,7 @@ impl<'a> Hunt<'a> {
         if options.resume && !options.keep_going {
             // Like earlier findings, earlier crashes and errors are named, but may have been fixed since.
             report.notices.iter_mut().for_each(|notice| notice.kind = NoticeKind::Warning);
+            report.evidence.starts.clear();
         }
         if let Some(shard) = options.shard {
             report.evidence.shards = vec![(shard.to_string(), Some(self.space.digest()?))];

@@ -20,7 +20,7 @@ use crate::deadline::within;
 /// The number of runs that are asked for.
 const RUNS: u32 = 5;
 
-/// Runs the campaign in `file` on `local` for at most `limit`.
+/// Runs the campaign in `file` on `local`, as long as a run that passes would end within `limit`.
 pub(super) async fn ask(
     shared: &Shared<'_>,
     finding: &Finding,
@@ -47,10 +47,16 @@ async fn count(
     let Fitted { provider, plans, .. } = on_local(shared, file).await?;
     let plan = RunPlan { expect: Expect::Valid, ..plans.into_iter().next().context("it has no run")? };
     let mut expected = plan.warm_up + plan.time_limit;
-    while opinion.runs < RUNS && begun.elapsed() + expected < limit && !shared.stop.is_stopped() {
+    let mut without_verdict = None;
+    for _ in 0..RUNS {
+        if begun.elapsed() + expected >= limit || shared.stop.is_stopped() {
+            break;
+        }
         let folder = shared.dir.join(SCRATCH).join("second-opinion");
         let job = Job::new(shared.registry, &plan, false, folder, provider.clone())?.with_any_faults();
-        let (own, started, left) = (Stop::default(), Instant::now(), limit.saturating_sub(begun.elapsed()));
+        // A run that hangs waits out its recovery. To cut it short would count only those that pass.
+        let left = limit.saturating_sub(begun.elapsed()) + 2 * plan.recovery_limit;
+        let (own, started) = (Stop::default(), Instant::now());
         let wanted: Vec<String> = [&finding.signature]
             .into_iter()
             .chain(&finding.also)
@@ -63,14 +69,19 @@ async fn count(
             within(left, &shared.stop, &own, tokio::spawn(job.for_result_and(own.clone(), shows_it)))
                 .await???;
         // A run that was cut short does not show that the failure is absent.
-        if !has_failed && (begun.elapsed() >= limit || shared.stop.is_stopped()) {
+        if !has_failed && (started.elapsed() >= left || shared.stop.is_stopped()) {
             break;
         }
         anyhow::ensure!(run.outcome != RunOutcome::Error, "{}", run.reason);
-        (opinion.failed, opinion.runs) = (opinion.failed + u32::from(has_failed), opinion.runs + 1);
+        // Nor does one that tested too little.
+        if !has_failed && run.outcome == RunOutcome::Unknown {
+            without_verdict = Some(run.reason);
+        } else {
+            (opinion.failed, opinion.runs) = (opinion.failed + u32::from(has_failed), opinion.runs + 1);
+        }
         expected = started.elapsed();
     }
-    Ok(())
+    without_verdict.map_or(Ok(()), |reason| anyhow::bail!("its runs there had no verdict: {reason}"))
 }
 
 /// Fails if `local` lacks one of the campaign's faults, or this machine cannot run it.

@@ -104,7 +104,7 @@ impl Kernel {
                 }
             }
             own::LOSE_REPLIES => self.replies.add(a as u32, b, program),
-            own::FALSIFY_REPLIES => self.replies.lies.set(a, program),
+            own::FALSIFY_REPLIES => self.replies.lies.set(a, b != 0, program),
             own::KEEP_REPLIES => self.replies.remove(a as u32),
             own::READ_LINK if a.max(b) <= address::UNBOUND as u64 => {
                 program.put_u64(c, &self.links.counters(a as usize, b as usize).numbers());

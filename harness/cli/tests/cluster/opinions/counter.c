@@ -51,7 +51,10 @@ int main(int count, char **words) {
                 ids[total++] = number;
                 if (write(file, &number, sizeof number) < 0 || fsync(file)) return 1;
             }
-            dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
+            if (HAS("says-ok") && !strcmp(verb, "add"))
+                dprintf(fileno(link), "ok\n");
+            else
+                dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
         }
         fclose(link);
     }

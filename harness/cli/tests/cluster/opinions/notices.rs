@@ -37,7 +37,9 @@ pub fn a_crash_under_restart_is_not_green() {
 
 pub fn an_ordinary_exit_is_a_warning() {
     let project = restarted("exits-once");
-    assert_eq!(notice(&project, &project.hunt(0, "--seeds 2"), "code 3"), json!(["warning", 2]));
+    let done = project.hunt(0, "--seeds 2");
+    assert_eq!(notice(&project, &done, "code 3"), json!(["warning", 2]));
+    assert_eq!(done.stderr.matches("code 3").count(), 1, "{}", done.stderr);
 }
 
 pub fn errors_in_checks_are_not_green() {
@@ -69,6 +71,18 @@ pub fn a_shared_start_hides_no_failed_one() {
     let done = project.hunt(255, "--keep-going --seeds 10 --no-guidance --provider simulated");
     assert!(done.json["passed"].as_u64() >= Some(5), "{}", done.stderr);
     project.shows(&done, "although it did in others with the same settings");
+}
+
+pub fn a_fixed_start_is_forgiven() {
+    let project = Project::new("sometimes-exits", "losses");
+    let hunt = "--no-guidance --no-harms --provider simulated";
+    project.hunt(255, &format!("{hunt} --seeds 10 --keep-going"));
+    // The same description now starts a program that does not know this flaw.
+    let mut program = std::fs::read(project.0.path().join("counter")).expect("the program");
+    let flaw = program.windows(15).position(|it| it == b"sometimes-exits").expect("the flaw");
+    program[flaw] = b'X';
+    std::fs::write(project.0.path().join("counter"), program).expect("own folder");
+    project.hunt(0, &format!("{hunt} --seeds 10 --resume"));
 }
 
 /// A register that flushes its file every so many seconds.

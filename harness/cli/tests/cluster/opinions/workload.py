@@ -13,7 +13,7 @@ def ask(node, verb, number):
         line = link.makefile().readline()
     if not line.endswith("\n"):
         raise squall.Info("no answer")
-    return int(line)
+    return None if line == "ok\n" else int(line)
 
 
 if CHECKS == "arithmetic":
@@ -21,6 +21,16 @@ if CHECKS == "arithmetic":
     @squall.operation(value=lambda draw: draw.unique)
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
+
+elif CHECKS == "agreement":
+
+    @squall.operation(value=lambda draw: draw.unique)
+    def add(node, op):
+        ask(node, b"add", op.value)
+
+    @squall.eventually("two reads agree")
+    def agree(node, history):
+        return ask(node, b"get", 0) == ask(node, b"get", 0)
 
 else:
 

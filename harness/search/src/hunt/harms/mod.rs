@@ -24,7 +24,7 @@ use reaction::OwnChecks;
 /// The number of passed runs with different checks that are remembered.
 const SAMPLES_MAX: usize = 8;
 /// How often a harm is tried before a test is said to notice nothing.
-const ROUNDS: usize = 3;
+const ROUNDS: usize = 4;
 /// The time that the harms get in any case while nothing is noticed, because the verdict depends on them.
 const TIME_TO_DECIDE: Duration = Duration::from_secs(20);
 

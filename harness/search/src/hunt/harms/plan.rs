@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::json;
 use squall_campaign::campaign::{Choice, Rate, RunPlan};
 use squall_engine::described::COMMANDS;
-use squall_nemesis::internal::Sabotage;
+use squall_nemesis::internal::{Lies, Sabotage};
 use squall_reports::hunt::Harm;
 
 /// The operations of a first try, the most in a second, and the bounds of its seconds.
@@ -20,18 +20,25 @@ const SHARE_OF_LIES: f64 = 0.3;
 const PATIENCE_WITH_LIES: Duration = Duration::from_secs(10);
 const PATIENCE_WHILE_DOWN: Duration = Duration::from_secs(1);
 
+/// Each attempt lies in another way, because each kind of test is blind to some.
+fn lies(attempt: usize, has_commands: bool) -> Lies {
+    let any = Lies { share: SHARE_OF_LIES, at_end: SHARE_OF_LIES, only_numbers: false, by_one: false };
+    // A command that gets wrong answers is repeated for long, so the first try leaves the final ones alone.
+    match attempt + usize::from(!has_commands) {
+        0 => Lies { at_end: 0.0, ..any },
+        1 => Lies { at_end: 1.0, ..any },
+        2 => Lies { only_numbers: true, ..any },
+        3 => Lies { at_end: 1.0, only_numbers: true, by_one: true, ..any },
+        _ => any,
+    }
+}
+
 /// Each further `attempt` with the same sample has another seed, and is longer.
 pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bool) -> RunPlan {
     let has_commands = sample.workload.name == COMMANDS;
-    // A command that gets wrong answers is repeated for long, so the first try leaves the final ones alone.
-    let at_end = match (attempt, has_commands) {
-        (0, true) => 0.0,
-        (0, false) | (1, true) => 1.0,
-        _ => SHARE_OF_LIES,
-    };
     let (sabotage, patience) = match harm {
         Harm::LostData => (Sabotage::LoseData, Duration::MAX),
-        Harm::WrongAnswer => (Sabotage::Falsify { share: SHARE_OF_LIES, at_end }, PATIENCE_WITH_LIES),
+        Harm::WrongAnswer => (Sabotage::Falsify(lies(attempt, has_commands)), PATIENCE_WITH_LIES),
         Harm::RepeatedRequest => (Sabotage::Repeat { has_disks }, Duration::MAX),
         Harm::Outage => (Sabotage::KeepDown, PATIENCE_WHILE_DOWN),
     };

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
-use squall_checkers::run::internal::UNCLEAR;
+use squall_checkers::run::internal::{UNCLEAR, executions};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Check, Valid};
-use squall_engine::described::COMMANDS;
+use squall_engine::described::{COMMANDS, FINAL_LIES};
 use squall_history::History;
 use squall_nemesis::internal::FLUSHES;
 use squall_reports::hunt::{Harm, HarmResult, Reaction};
@@ -72,11 +72,13 @@ pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> Ha
         errors.filter(|error| harm != Harm::WrongAnswer || error.text.to_lowercase().contains("assert"));
     noticed.extend(telling.filter(|_| harm != Harm::Outage).map(|error| error.name));
     let has_final_checks = history.phases.iter().any(|phase| phase.name == "final");
+    let has_effect = run.faults.iter().any(|fault| fault.effective == Some(true))
+        || history.notes.iter().any(|note| note.kind == FINAL_LIES);
     if !noticed.is_empty() {
         result(Reaction::Noticed, noticed)
     } else if run.outcome == RunOutcome::Error {
         broke()
-    } else if run.faults.iter().all(|fault| fault.effective != Some(true)) {
+    } else if !has_effect {
         HarmResult::not_tried(harm, without_effect(harm))
     } else if harm != Harm::Outage && !has_final_checks {
         HarmResult::not_tried(harm, "the system did not recover from it, so the final checks did not run")
@@ -104,7 +106,14 @@ fn failed_commands(harm: Harm, history: &History, begun: u64) -> Vec<String> {
         Harm::WrongAnswer => {
             let results = history.notes.iter().filter(|note| note.kind == Properties::RESULT);
             let unclear = results.filter(|note| note.data.get("kind").is_some_and(|kind| kind == UNCLEAR));
-            unclear.filter_map(|note| Some(note.data.get("name")?.as_str()?.to_owned())).collect()
+            // A runner that names its cases also reports their assertions. Any other failure may come from a parser.
+            let executions = executions(history);
+            let has_cases = |name: &str| {
+                let own = executions.iter().filter(|it| it.command == name);
+                own.flat_map(|it| &it.cases).any(|it| it.case != name)
+            };
+            let names = unclear.filter_map(|note| note.data.get("name")?.as_str());
+            names.filter(|name| !has_cases(name)).map(str::to_owned).collect()
         }
         _ => Vec::new(),
     }

@@ -18,17 +18,20 @@ const STATUS: u64 = 9;
 #[derive(Debug)]
 pub(crate) struct Lies {
     rule: ReplyRule,
+    /// Whether HTTP statuses and words stay as they are.
+    only_numbers: bool,
     told: u64,
     /// The latest short replies with their lengths, each at the place that its length gives.
     earlier: [(usize, [u8; SHORT]); REMEMBERED],
 }
 
 impl Lies {
-    pub const NONE: Lies = Lies { rule: ReplyRule::NONE, told: 0, earlier: [(0, [0; SHORT]); REMEMBERED] };
+    pub const NONE: Lies =
+        Lies { rule: ReplyRule::NONE, only_numbers: false, told: 0, earlier: [(0, [0; SHORT]); REMEMBERED] };
 
     /// Answers [`crate::own::FALSIFY_REPLIES`].
-    pub fn set<P: Program>(&mut self, rule: u64, program: &mut P) -> i64 {
-        self.rule = ReplyRule::read(rule, program);
+    pub fn set<P: Program>(&mut self, rule: u64, only_numbers: bool, program: &mut P) -> i64 {
+        (self.rule, self.only_numbers) = (ReplyRule::read(rule, program), only_numbers);
         core::mem::take(&mut self.told) as i64
     }
 
@@ -83,8 +86,9 @@ impl Kernel {
         let has = |kernel: &mut Kernel, at: u64, text: &[u8]| {
             text.iter().zip(at..).all(|(byte, at)| kernel.sent_byte(to, at) == byte)
         };
+        let only_numbers = self.replies.lies.only_numbers;
         if reply.end - reply.start > STATUS && has(self, reply.start, HTTP) {
-            if self.streams.link(link).below(4) == 0 {
+            if !only_numbers && self.streams.link(link).below(4) == 0 {
                 let class = self.sent_byte(to, reply.start + STATUS);
                 *class = if *class == b'2' { b'4' } else { b'2' };
                 return true;
@@ -96,7 +100,8 @@ impl Kernel {
         // Numbers of a binary protocol are no digits, and its letters are often types of messages.
         let is_binary = reply.clone().any(|at| *self.sent_byte(to, at) < b'\t');
         let skipped = if is_binary { 2 * self.streams.link(link).below(2) as usize } else { 0 };
-        for is_of_class in classes.into_iter().skip(skipped) {
+        let tried = if only_numbers { 1 } else { classes.len() };
+        for is_of_class in classes.into_iter().skip(skipped).take(tried) {
             let count = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).count() as u64;
             let chosen = self.streams.link(link).below(count.max(1)) as usize;
             if let Some(at) = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).nth(chosen) {

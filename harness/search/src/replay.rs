@@ -163,6 +163,12 @@ pub async fn replay(
         stored.plan.nodes = descriptions(registry).nodes_needed(&stored.plan.target);
     }
     let mut plan = plan(registry, &stored, options)?;
+    if stored.result.outcome == RunOutcome::Pass && !stored.findings().is_empty() {
+        observer.replay_note(
+            "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, replay a \
+             run without `expect`, such as the one that was found",
+        );
+    }
     let runs = Rerunner::new(registry, &options.store, "replay", &plan.provider, stop.clone(), observer)?;
     let summary = ReplaySummary {
         schema_version: SCHEMA_VERSION,

@@ -45,6 +45,16 @@ fn cases(history: &History, kind: CaseState) -> impl Iterator<Item = String> {
     results.filter(move |it| it.kind == kind).map(|it| it.case)
 }
 
+/// Whether a case has passed. `unittest` names a subtest only if it fails, as the name of its test and its parameters.
+fn has_passed(name: &str, passed: &BTreeSet<String>) -> bool {
+    let is_part =
+        |name: &str, whole: &str| name.strip_prefix(whole).is_some_and(|rest| rest.starts_with(' '));
+    let hides_its_parts = |whole: &str| !passed.iter().any(|other| is_part(other, whole));
+    let has_parameters = name.ends_with([')', ']']);
+    passed.contains(name)
+        || has_parameters && passed.iter().any(|whole| is_part(name, whole) && hides_its_parts(whole))
+}
+
 impl Violated {
     pub fn of(failed: &History, findings: &BTreeSet<Finding>) -> Violated {
         let property = |(_, name): &Finding| {
@@ -76,8 +86,28 @@ impl Violated {
             Proof::Declaration => notes(&history, name).next().is_none(),
             Proof::Sdk => !Assertions::fits(&history),
             // Some runners name only the cases that fail.
-            Proof::Case => passed.as_ref().is_some_and(|passed| !passed.contains(name)),
+            Proof::Case => passed.as_ref().is_some_and(|passed| !has_passed(name, passed)),
         };
         self.0.iter().find(lacks).map(|(name, _)| name.clone())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subtest_passes_with_its_test_unless_the_runner_names_subtests() {
+        for (name, passed, expected) in [
+            ("test_add (a.B) (i=0)", &["test_add (a.B)"][..], true),
+            ("test_add (a.B) [first]", &["test_add (a.B)"], true),
+            ("test_add (a.B) (i=0)", &["test_get (a.B)"], false),
+            ("test_add (a.B) (i=0)", &["test_add (a.B)", "test_add (a.B) (i=1)"], false),
+            ("adds twice", &["adds"], false),
+            ("TestAdd/twice", &["TestAdd"], false),
+        ] {
+            let passed = passed.iter().map(|it| it.to_string()).collect();
+            assert_eq!(has_passed(name, &passed), expected, "{name} with {passed:?}");
+        }
     }
 }

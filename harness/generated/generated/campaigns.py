@@ -27,6 +27,7 @@ DISK_ERROR = Fault({**WRITES, "form": WITH_ROLES}, {"on": "db", "bounded": False
 CACHE = {"form": "roles", "apps": "3", "language": "c", "cache": "yes"}
 LOCAL = {"provider": "local"}
 
+#: A name may go on after a slash, to tell two uses of a fault apart.
 FAULTS: dict[str, Fault] = {
     "none": Fault(),
     **dict.fromkeys(
@@ -61,6 +62,10 @@ FAULTS: dict[str, Fault] = {
         ["lost-fsync", "bit-flip", "truncate"],
         Fault(CACHE, {"on": "app", "files": "cache"}),
     ),
+    "truncate/log": Fault(
+        {"members": "alike", "state": "file both", "form": WITH_ROLES},
+        {"on": "voter", "files": "election.log", "bytes": 10},
+    ),
     "stale-read": Fault({**CACHE, **LOCAL}, {"on": "app"}),
     "cpu": Fault({**WRITES, **LOCAL}, {"on": "db"}, {"on": "n1"}),
     "memory": Fault({**CACHE, **LOCAL}, {"on": "app"}),
@@ -93,7 +98,7 @@ def choose_fault(dice: Dice) -> None:
 
 def aimed(dice: Dice, name: str) -> str | Map:
     options = FAULTS[name].plain if dice["form"] == "plain" else FAULTS[name].aimed
-    return {name: dict(options)} if options else name
+    return {name.partition("/")[0]: dict(options)} if options else name
 
 
 def draw_campaign(dice: Dice, project: Project) -> None:
@@ -184,4 +189,6 @@ def add_settings(dice: Dice, campaign: Map) -> None:
         campaign["faults"].append("restart-all")
         campaign["exclude"] = [{**own, "faults": "restart-all"}]
         moved = {key: campaign.pop(key) for key in SETTINGS.split() if key in campaign}
-        campaign["overrides"] = [{**own, "faults": dice["fault"], "set": moved}]
+        campaign["overrides"] = [
+            {**own, "faults": dice["fault"].partition("/")[0], "set": moved}
+        ]

@@ -72,9 +72,13 @@ def misspell_value(dice: Dice, project: Project) -> None:
     project.campaign["targets"] = [{project.campaign["targets"][0]: {"sync": "fsnyc"}}]
 
 
-def separate_clusters(dice: Dice, project: Project) -> None:
-    source = project.roles["west"]["state"]
-    project.roles["west"]["state"] = [source, {**source, "cluster": "other"}]
+def name_clusters(*roles: str) -> Change:
+    def change(dice: Dice, project: Project) -> None:
+        for name in roles:
+            source = project.roles[name]["state"]
+            project.roles[name]["state"] = [source, {**source, "cluster": name}]
+
+    return change
 
 
 def vary_an_unused_option(dice: Dice, project: Project) -> None:

@@ -70,6 +70,8 @@ def exact_pair(seed: str, limits: Mapping[str, str]) -> Pair:
         sound = draw_servers(dice, twist, trial)
     if trial == "hunt":
         dice.one_in("keep-going", 3)
+        # Shrinking and the second opinion take a minute.
+        dice.one_in("shrinks", 20)
     if dice["way"] != "crash":
         # Writing the description makes choices too.
         forms.description(dice, sound)

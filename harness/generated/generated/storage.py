@@ -11,8 +11,11 @@ def draw_storage(dice: Dice) -> Project:
         "sync": dice.pick("flush", "fsync fdatasync"),
         "header": layout == "header" and dice.pick("header", "O_DSYNC O_SYNC msync"),
         "banner": dice.one_in("banner", 4) and "yes",
+        "index": dice.one_in("index", 4) and "yes",
         "records": dice.pick("records", "4 8"),
     }
+    if layout == "header" and dice["records"] == "8":
+        settings["batches"] = dice.one_in("batches", 2) and "yes"
     project = Project()
     project.top = {"name": "engine"}
     may_lose = dice.pick("may_lose", "no*5 power-loss kill")

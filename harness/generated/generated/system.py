@@ -5,7 +5,7 @@ from .project import Map, Project, outside
 
 PYTHON = ["/usr/bin/python3", "-S"]
 SELF = "127.0.0.1:7000"
-LOG_PATTERN = r"became (?P<role>\w+) at term (?P<term>\d+),"
+LOG_PATTERN = r"became (?P<role>\w+) at term (?P<term>\d+), commit (?P<commit>\d+),"
 FIELDS = ("term", "commit", "last", "digest")
 
 
@@ -194,7 +194,10 @@ def add_members(dice: Dice, project: Project) -> None:
         "dates": dice.pick("dates", "yes no"),
         "console": source == "both" and "too",
         "rotation": has_file
-        and dice.pick("rotation", "never rename truncate remove at-start"),
+        and dice.pick("rotation", "never*2 rename listed truncate remove at-start"),
+        "buffered": dice["rotation"] == "never"
+        and dice.one_in("buffered", 2)
+        and "yes",
         "fragile": dice.one_in("fragile", 5) and "yes",
     }
     status = project.store("status", server="127.0.0.1:7100")
@@ -216,7 +219,8 @@ def add_members(dice: Dice, project: Project) -> None:
     if dice.one_in("cluster", 3):
         role["state"]["cluster"] = "election"
     if has_file:
-        role["logs"] = [project.data("election.log")]
+        older = ["older.log"] if dice["rotation"] == "listed" else []
+        role["logs"] = [project.data(name) for name in ["election.log", *older]]
     if settings["fragile"]:
         # It ends whenever it cannot reach the database, and relies on being restarted.
         role["restart"] = "on-failure"

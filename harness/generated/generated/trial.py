@@ -81,7 +81,7 @@ class Trial:
             and twist.bug
             and self.pair.dice["way"] != "crash"
         ):
-            done = self.start("broken", self.pair.broken, MORE_SEEDS)
+            done = self.start("broken", self.pair.broken, MORE_SEEDS, SEEDS)
         if done.code != 0:
             return "right" if done.code in (1, 2, 254, 255) else "wrong"
         if twist.named and re.search(twist.named, done.output):
@@ -137,16 +137,24 @@ class Trial:
                 else "right",
             )
 
-    def start(self, twin: str, project: Project, seeds: int) -> Done:
+    def start(self, twin: str, project: Project, seeds: int, tried: int = 0) -> Done:
         dice = self.pair.dice
         self.programs.write(self.folder / twin, self.pair, project)
         if project.campaign:
             return self.call(twin, ["run", "campaign.yaml"])
-        given = [file_name(dice), *project.flags, "--seed", dice["seed"]]
+        given = [
+            file_name(dice),
+            *project.flags,
+            "--seed",
+            str(int(dice["seed"]) + tried),
+        ]
         if dice["trial"] != "hunt":
             return self.call(twin, ["run", *given, "--provider", dice["provider"]])
-        going = ["--keep-going"] if dice["keep-going"] == "yes" else []
-        # One run at a time makes the order of seeds repeat. Shrinking cannot change the colour, and takes minutes.
+        # The longer hunt ends at its first finding, unless the twist is about going on.
+        may_go_on = not tried or "keep-going" in self.pair.twist.limits
+        going = ["--keep-going"] if dice["keep-going"] == "yes" and may_go_on else []
+        shrinking = [] if dice["shrinks"] == "yes" else ["--no-shrink"]
+        # One run at a time makes the order of seeds repeat.
         return self.call(
             twin,
             [
@@ -156,7 +164,7 @@ class Trial:
                 str(seeds),
                 "--parallel",
                 "1",
-                "--no-shrink",
+                *shrinking,
                 *going,
             ],
         )

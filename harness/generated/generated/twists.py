@@ -23,7 +23,11 @@ class Twist:
     weight: int = 2
 
 
-CHECKED = {"way": "client own commands templates", "sync": "fsync fdatasync O_DSYNC"}
+CHECKED = {
+    "way": "client own commands templates",
+    "sync": "fsync fdatasync O_DSYNC",
+    "agreement": "no",
+}
 TICKETS = {**CHECKED, "way": "own commands templates", "model": "no"}
 # These workloads notice what a store has forgotten, however rarely that happens.
 KEPT = {**CHECKED, "workload": "set causal-reverse mix append counter"}
@@ -160,7 +164,13 @@ TWISTS: dict[str, Twist] = {
     "two-leaders-apart": Twist(
         {**MEMBERS, "members": "apart", "cluster": "no"},
         {"bug": "two-leaders", "in": "member"},
-        hide=changes.separate_clusters,
+        hide=changes.name_clusters("east", "west"),
+        weight=1,
+    ),
+    "half-named-cluster": Twist(
+        {**MEMBERS, "members": "apart", "cluster": "no"},
+        {"bug": "two-leaders", "in": "member"},
+        changes.name_clusters("west"),
         weight=1,
     ),
     "forgets-its-term": Twist(
@@ -215,11 +225,17 @@ TWISTS: dict[str, Twist] = {
             **OWN,
             "way": "own commands",
             "trial": "hunt",
-            "report": "plain tap code",
+            "report": "plain tap code unittest",
             "finally": "no",
         },
         LOSES,
         changes.careless("checks-nothing"),
+    ),
+    "only-parses": Twist(
+        {**OWN, "trial": "hunt", "package": "python", "finally": "no"},
+        {"bug": "no-flush", "in": "db"},
+        changes.careless("checks-nothing"),
+        weight=1,
     ),
     # Mistakes, whatever the system does
     "async-setup": Twist(

@@ -108,6 +108,14 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
         and "yes",
         "model": is_own and package == "python" and dice.one_in("model", 3) and "yes",
     }
+    if (
+        is_own
+        and package == "python"
+        and not settings["model"]
+        and dice["form"] != "plain"
+        and dice["apps"] in ("2", "3")
+    ):
+        settings["agreement"] = dice.one_in("agreement", 3) and "yes"
     client = project.top["client"] = {}
     if package == "none":
         client["command"] = outside("client", **settings)
@@ -164,6 +172,8 @@ def add_commands(dice: Dice, project: Project) -> None:
     if report == "unittest":
         project.programs.add("suite.py")
         test["workload"] = [*PYTHON, "suite.py"]
+        if dice.one_in("subtests", 2):
+            test["env"]["STORE_SUBTESTS"] = "yes"
         return
     store = outside
     if report != "junit-file" and dice["form"] != "plain" and dice.one_in("tester", 3):

@@ -11,8 +11,9 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 12] = [
+const GATE: [(&str, &str, &str); 13] = [
     ("sample", "1-4", ""),
+    ("half_named_cluster", "1", "twist=half-named-cluster fault=none"),
     (
         "mix_beside_a_role_without_clients",
         "1",
@@ -38,7 +39,17 @@ const GATE: [(&str, &str, &str); 12] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 6] = [
+const NIGHTLY: [(&str, &str, &str); 12] = [
+    ("whole_pages", "1", "twist=engine-no-flush trial=run records=4 index=yes crash-keys=no"),
+    (
+        "buffered_logs",
+        "1-2",
+        "twist=two-leaders state=file rotation=never buffered=yes fault=kill members=alike",
+    ),
+    ("listed_rotation", "1-2", "twist=two-leaders state=file rotation=listed fault=kill members=alike"),
+    ("truncated_logs", "1-2", "twist=segfault fault=truncate/log rotation=never"),
+    ("growing_batches", "1", "twist=engine-flushes-only-the-header trial=run records=8 batches=yes"),
+    ("subtests", "1", "twist=loses trial=replay way=commands report=unittest subtests=yes members=none"),
     ("slow_start", "1-3", "twist=repeats-after-a-slow-start trial=run slow=app,db"),
     (
         "careless_python",

@@ -32,20 +32,26 @@ static void write_log(const char *line) {
     if (!path || is("console", "too")) dprintf(1, "%s", line);
     if (!path) return;
     bool is_full = ++lines % 4 == 0;
-    if (is_full && is("rotation", "rename")) rename(path, "older.log");
+    if (is_full && (is("rotation", "rename") || is("rotation", "listed"))) rename(path, "older.log");
     if (is_full && is("rotation", "remove")) unlink(path);
     bool empties = (is_full && is("rotation", "truncate")) || (lines == 1 && is("rotation", "at-start"));
     int file = open(path, O_WRONLY | O_CREAT | O_APPEND | (empties ? O_TRUNC : 0), 0644);
-    dprintf(file, "%s", line);
+    /* A buffer keeps the end of each line back until the next, and a kill takes it. */
+    static char held[8];
+    int kept = is("buffered", "yes") ? 3 : 0, length = (int)strlen(line) - kept;
+    dprintf(file, "%s%.*s", held, length, line);
+    strcpy(held, line + length);
     close(file);
 }
 
 static void become(bool leader, long in_term) {
+    /* Like Raft's, the commit index in the log begins anew in each life. */
+    static long commit;
     char line[128];
     pthread_mutex_lock(&turn);
     leads = leader, term = in_term;
-    snprintf(line, sizeof line, "%ld became %s at term %ld, digest %lx.\n", is("dates", "no") ? 0 : (long)time(NULL),
-             leads ? "leader" : "follower", shown_term(), digest());
+    snprintf(line, sizeof line, "%ld became %s at term %ld, commit %ld, digest %lx.\n",
+             is("dates", "no") ? 0 : (long)time(NULL), leads ? "leader" : "follower", shown_term(), ++commit, digest());
     pthread_mutex_unlock(&turn);
     write_log(line);
 }

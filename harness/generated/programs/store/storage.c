@@ -3,7 +3,7 @@
 
 #include <sys/mman.h>
 
-enum { PAGE = 4096, RECORD = 100 };
+enum { PAGE = 4096, SECTOR = 512, RECORD = 100 };
 
 static void must(bool has_worked, const char *what) {
     if (has_worked) return;
@@ -65,6 +65,18 @@ static void commit_by_renaming(int count) {
     flush_folder(sabotaged("flushes-another-folder") ? "." : "tables");
 }
 
+/* Like many engines, it refuses a file with a part of a page, which no disk leaves. */
+static void add_index_page(void) {
+    int file = create("tables/index", O_APPEND);
+    must(write(file, (char[SECTOR]){1}, SECTOR) == SECTOR, "writing the index");
+    close(file);
+}
+
+static bool has_whole_index(void) {
+    struct stat about;
+    return stat("tables/index", &about) || about.st_size % SECTOR == 0;
+}
+
 static void enter_folder(void) {
     if (is("banner", "yes")) dprintf(2, "no handler for SIGSEGV is installed\n");
     const char *folder = setting("folder", ".");
@@ -79,14 +91,20 @@ int write_storage(void) {
     int file = is("layout", "rename") ? -1 : create("tables/data", 0);
     if (is("layout", "header")) write_record(file, 0, 0), flush(file);
     flush_folder("tables");
-    for (int count = 1; count <= number("records", 4); count++) {
+    for (int count = 1, printed = 0; count <= number("records", 4); count++) {
+        if (is("index", "yes") && count < 3) add_index_page();
+        /* The batches have 1, 2 and 5 records. */
+        if (is("batches", "yes") && count != 1 && count != 3 && count != 8) {
+            write_record(file, count, count * PAGE);
+            continue;
+        }
         if (is("layout", "rename"))
             commit_by_renaming(count);
         else if (is("layout", "header"))
             commit_with_header(file, count);
         else
             write_record(file, count, (count - 1) * RECORD), flush(file);
-        printf("stored %d\n", count);
+        while (printed < count) printf("stored %d\n", ++printed);
         if (!is("careless", "buffers-output")) fflush(stdout);
     }
     must(!is("bug", "flushes-at-close") || !syncfs(open(".", O_RDONLY)), "flushing");
@@ -99,9 +117,9 @@ int verify_storage(void) {
     while (scanf("stored %d\n", &acknowledged) == 1) {
     }
     char stored = 0;
-    bool is_whole = true;
+    bool is_whole = has_whole_index();
     if (is("layout", "rename")) {
-        is_whole = file < 0 || (read(file, &stored, 1) == 1 && stored > 0 && has_record(file, stored, 0));
+        is_whole &= file < 0 || (read(file, &stored, 1) == 1 && stored > 0 && has_record(file, stored, 0));
     } else if (is("layout", "header")) {
         if (read(file, &stored, 1) != 1) stored = 0;
         for (int count = 1; count <= stored; count++) is_whole &= has_record(file, count, count * PAGE);

@@ -65,6 +65,12 @@ def audit(shop: Shop, history: squall.History) -> None:
     squall.always("the audit has ended", True)
 
 
+def agree(shop: Shop, history: squall.History) -> bool:
+    """A test of convergence compares the nodes only with each other."""
+    lists = [Shop(node).ask("set", "read") for node in squall.nodes("app")]
+    return all(it == lists[0] for it in lists)
+
+
 async def prepare(shop: Shop) -> None:
     squall.always("the shop is prepared", False)
 
@@ -83,6 +89,9 @@ elif SETTINGS.get("model") == "yes":
     squall.model(initial=0)(lambda state, op: (state + 1, state + 1))
     if CARELESS == "second-model":
         squall.model(initial=0)(lambda state, op: (state, op.result))
+elif SETTINGS.get("agreement") == "yes":
+    squall.operation(value=lambda draw: draw.unique)(book)
+    squall.eventually("the nodes agree")(agree)
 else:
     squall.operation(value=lambda draw: draw.unique)(book)
     squall.final(audit)

@@ -96,7 +96,7 @@ impl Campaign {
         std::fs::create_dir_all(&folder).map_err(|e| {
             squall_engine::Error::io(format!("the store {} cannot be written", folder.display()), e)
         })?;
-        let (mut lowest, mut said) = (f64::INFINITY, Vec::new());
+        let (mut lowest, mut is_measured, mut said) = (f64::INFINITY, true, Vec::new());
         for plan in &fitted.plans {
             let mut measured = None;
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
@@ -121,6 +121,7 @@ impl Campaign {
                     break;
                 }
             }
+            is_measured &= measured.is_some();
             lowest = lowest.min(measured.unwrap_or(2.0 * CAUTIOUS));
         }
         // What cannot be removed is an empty folder.
@@ -132,9 +133,11 @@ impl Campaign {
         for fault in defaults.filter(|fault| fault.name == LOST_REPLY) {
             *fault = Choice { options: serde_json::json!({"share": 0.5}), ..fault.clone() };
         }
-        said.push(format!(
-            "load: {rate} operations per second, after a trial without faults; `--rate` sets another"
-        ));
+        let why = match is_measured {
+            true => "after a trial without faults",
+            false => "because a trial without faults measured nothing",
+        };
+        said.push(format!("load: {rate} operations per second, {why}; `--rate` sets another"));
         Ok(said)
     }
 }

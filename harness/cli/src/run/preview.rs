@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 use squall_campaign::campaign::{Campaign, RunPlan};
 use squall_campaign::internal::descriptions;
-use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
+use squall_engine::described::{COMMANDS, HEALTH, OWN, tries_crash_states};
 use squall_history::SCHEMA_VERSION;
 use squall_reports::text::{counted, inert_lines};
 
@@ -34,7 +34,7 @@ pub(super) fn estimate(plans: &[RunPlan], parallel: u32) -> Duration {
 pub(super) fn about(time: Duration) -> String {
     match time.as_secs() {
         seconds @ 0..100 => format!("{seconds} s"),
-        seconds @ 100..6000 => format!("{} min", seconds.div_ceil(60)),
+        seconds @ 100..6000 => format!("{} min", (seconds + 30) / 60),
         seconds => format!("{} h {} min", seconds / 3600, seconds % 3600 / 60),
     }
 }
@@ -47,13 +47,12 @@ fn settings(registry: &Registry, plan: &RunPlan) -> String {
             .to_owned();
     }
     let rate = plan.rate.0.map_or("an unlimited rate".to_owned(), |rate| format!("{rate}/s"));
+    let clients = format!("{} at {rate}", counted(plan.workers.into(), "client"));
     let (load, checked) = match &*plan.workload.name {
         COMMANDS => (commands(registry, plan), "by their exit codes and test cases".to_owned()),
         HEALTH => ("no clients".to_owned(), "only for crashes and readiness".to_owned()),
-        _ => (
-            format!("{} at {rate}", counted(plan.workers.into(), "client")),
-            format!("as {}", plan.consistency),
-        ),
+        OWN => (clients, "by the client's own properties".to_owned()),
+        _ => (clients, format!("as {}", plan.consistency)),
     };
     let (nodes, main, warm_up) =
         (counted(plan.nodes.into(), "node"), about(plan.time_limit), about(plan.warm_up));
@@ -129,6 +128,6 @@ mod tests {
         let plans = Campaign::parse("c", text).unwrap().resolve(&Registry::default()).unwrap();
         assert_eq!(estimate(&plans, 1), Duration::from_secs(120));
         assert_eq!(estimate(&plans, 2), Duration::from_secs(60));
-        assert_eq!([60, 120, 7500].map(|s| about(Duration::from_secs(s))), ["60 s", "2 min", "2 h 5 min"]);
+        assert_eq!([60, 123, 7500].map(|s| about(Duration::from_secs(s))), ["60 s", "2 min", "2 h 5 min"]);
     }
 }

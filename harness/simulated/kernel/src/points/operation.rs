@@ -3,6 +3,7 @@
 use core::fmt;
 
 use crate::file::Kind;
+use crate::socket::Family;
 use crate::{Call, Kernel, Program, address, numbers as nr};
 
 /// Flags of `open`.
@@ -192,7 +193,9 @@ impl Kernel {
         }
         let file = &self.files[file];
         let peer: &[u8] = match self.addresses.endpoint(file.remote.ip) {
-            _ if verb != Verb::Write => return Operation::NONE,
+            _ if verb != Verb::Write || !matches!(file.family, Family::Four | Family::Six) => {
+                return Operation::NONE;
+            }
             Some(endpoint) if endpoint >= address::NODES => b"client",
             Some(node) if Some(node) == self.running_node() => return Operation::NONE,
             Some(_) => b"node",

@@ -1,7 +1,8 @@
 //! Keeps random faults from killing a slow starter again and again before it has served.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use squall_engine::Deployment;
@@ -13,9 +14,14 @@ const ASK_EVERY: Duration = Duration::from_millis(250);
 const ASK_LIMIT: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
-/// The number of lanes whose restarted nodes have not had their time yet. Cheap to clone.
+/// What the lanes know of restarted nodes. Cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Comebacks(Arc<AtomicUsize>);
+pub(crate) struct Comebacks {
+    /// The number of lanes whose restarted nodes have not had their time yet.
+    slow: Arc<AtomicUsize>,
+    /// For each node, how often it had been killed when the wait for it last ended.
+    awaited: Arc<Mutex<BTreeMap<usize, u64>>>,
+}
 
 /// What `work` gives, unless the run stops or its clock reaches `until` first.
 async fn before<T>(deployment: &Deployment, until: u64, work: impl Future<Output = T>) -> Option<T> {
@@ -43,12 +49,33 @@ impl Comebacks {
         (0..deployment.nodes.len()).map(|node| deployment.kills(node)).collect()
     }
 
-    /// Waits until no lane follows a node any more. Returns whether it had to.
+    fn awaited(&self) -> MutexGuard<'_, BTreeMap<usize, u64>> {
+        self.awaited.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until no node is starting after a kill, and no lane follows one any more. Returns whether it had to.
     pub async fn wait(&self, deployment: &Deployment, until: u64) -> bool {
-        let is_slow = || self.0.load(Ordering::Relaxed) > 0;
-        let had_to = is_slow();
+        let mut had_to = false;
         let calm = async {
-            while is_slow() {
+            // Another lane may have restarted a node only just now, and does not count it as slow yet.
+            for node in (0..deployment.nodes.len()).filter(|_| deployment.target.described().is_some()) {
+                let (kills, begun) = (deployment.kills(node), tokio::time::Instant::now());
+                let is_starting = || {
+                    deployment.is_free(node) && self.awaited().get(&node).is_none_or(|known| *known < kills)
+                };
+                if kills > 0 && is_starting() {
+                    while !is_back(deployment, node).await
+                        && is_starting()
+                        && begun.elapsed() < deployment.ready_limit
+                    {
+                        had_to = true;
+                        tokio::time::sleep(ASK_EVERY).await;
+                    }
+                    self.awaited().insert(node, kills);
+                }
+            }
+            while self.slow.load(Ordering::Relaxed) > 0 {
+                had_to = true;
                 tokio::time::sleep(LOOK_EVERY).await;
             }
         };
@@ -72,13 +99,15 @@ impl Comebacks {
             // Other faults can keep a node from being ready, which does not make it a slow starter.
             let mut unexplained = Duration::ZERO;
             for node in victims {
+                let kills = deployment.kills(node);
                 while !is_back(deployment, node).await && restarted.elapsed() < deployment.ready_limit {
                     if !std::mem::replace(&mut is_counted, true) {
-                        self.0.fetch_add(1, Ordering::Relaxed);
+                        self.slow.fetch_add(1, Ordering::Relaxed);
                     }
                     unexplained += if deployment.active().is_empty() { ASK_EVERY } else { Duration::ZERO };
                     tokio::time::sleep(ASK_EVERY).await;
                 }
+                self.awaited().insert(node, kills);
             }
             if is_counted {
                 tokio::time::sleep(
@@ -88,7 +117,7 @@ impl Comebacks {
             }
         };
         before(deployment, until, followed).await;
-        self.0.fetch_sub(usize::from(is_counted), Ordering::Relaxed);
+        self.slow.fetch_sub(usize::from(is_counted), Ordering::Relaxed);
         is_counted
     }
 }

@@ -168,6 +168,10 @@ fn draw(fault: &dyn Fault, rng: &mut Rng, deployment: &Deployment) -> Plan {
     fault.plan_for(rng, deployment.nodes.len(), &*deployment.target)
 }
 
+fn restarts_nodes(fault: &dyn Fault) -> bool {
+    fault.name() == "kill" || fault.variations().includes.iter().any(|it| it == "kill")
+}
+
 /// Names of the faults that are proven to have taken effect.
 type Landed = BTreeSet<String>;
 
@@ -198,9 +202,10 @@ impl Sky {
             if !self.sleep_until((self.from + injection.begin + delay).min(until)).await {
                 break;
             }
-            let restarts =
-                fault.name() == "kill" || fault.variations().includes.iter().any(|it| it == "kill");
-            if restarts && self.comebacks.wait(&self.deployment, until).await {
+            let restarts = restarts_nodes(&*fault);
+            // The node that becomes free may be one that another lane has just restarted.
+            if restarts && self.until_free(until).await && self.comebacks.wait(&self.deployment, until).await
+            {
                 delay = now().saturating_sub(self.from + injection.begin);
             }
             let is_too_late = delay > 0 && now() + min.as_nanos() as u64 > until;
@@ -234,6 +239,11 @@ impl Sky {
         }
         if !self.until_free(now() + CHANCE_WAITS.as_nanos() as u64).await {
             return Ok(());
+        }
+        if restarts_nodes(&*fault) {
+            self.comebacks
+                .wait(&self.deployment, now() + self.deployment.ready_limit.as_nanos() as u64)
+                .await;
         }
         let plan = draw(&*fault, &mut seed.fault(u64::from(id)), &self.deployment);
         let end = now() + min.max(CHANCE_MIN).as_nanos() as u64;

@@ -1,4 +1,4 @@
-//! Whether a system served for long enough between its restarts that a run says something about it.
+//! Whether a system served for long enough between its faults that a run says something about it.
 
 use squall_history::{History, Outcome};
 
@@ -15,7 +15,7 @@ const SERVED_SHARE: f64 = 0.2;
 /// Says why, if operations succeeded in few seconds of the main phase, and mostly failed between the faults too.
 pub(super) fn hardly_served(history: &History, windows: &[Window<'_>]) -> Option<String> {
     let was_restarted = history.notes.iter().any(|note| note.kind == "exit");
-    let (from, to) = (history.phase_start("main")?, history.phase_start("heal").filter(|_| was_restarted)?);
+    let (from, to) = (history.phase_start("main")?, history.phase_start("heal")?);
     let length = Some(to.checked_sub(from)? / SECOND).filter(|length| *length <= SECONDS_MAX)?;
     // For each whole second, whether an operation was open in it, and whether one of those succeeded.
     let mut seconds = vec![(false, false); length as usize];
@@ -27,6 +27,8 @@ pub(super) fn hardly_served(history: &History, windows: &[Window<'_>]) -> Option
             (*asked, *served) = (true, *served || op.outcome == Outcome::Ok);
         }
     }
+    let outages = seconds.split(|(_, served)| *served);
+    let longest_outage = outages.map(|outage| outage.iter().filter(|(asked, _)| *asked).count()).max()?;
     let (mut all, mut calm) = ([0, 0], [0, 0]);
     for ((_, served), at) in seconds.into_iter().zip(0..).filter(|((asked, _), _)| *asked) {
         let middle = from + at * SECOND + SECOND / 2;
@@ -34,10 +36,17 @@ pub(super) fn hardly_served(history: &History, windows: &[Window<'_>]) -> Option
         calm[usize::from(served)] += usize::from(!windows.iter().any(|w| w.overlaps(middle, middle)));
     }
     let (served, asked) = (all[1], all[0] + all[1]);
-    (asked >= SECONDS_MIN && (served as f64) < SERVED_SHARE * asked as f64 && calm[0] > calm[1]).then(|| {
+    // Some workloads succeed only now and then, as with a lock that is mostly taken.
+    let has_cause = was_restarted || !windows.is_empty() && 2 * longest_outage >= asked;
+    let is_little = asked >= SECONDS_MIN && (served as f64) < SERVED_SHARE * asked as f64;
+    (has_cause && is_little && calm[0] > calm[1]).then(|| {
+        let advice = match was_restarted {
+            true => "starts slowly, give it a probe in `ready` and a longer `time_limit`",
+            false => "recovers slowly, give it a longer `time_limit` and more time between faults in `timing`",
+        };
         format!(
             "operations succeeded in only {served} of {asked} seconds, and mostly failed between the faults too; if the \
-             system starts slowly, give it a probe in `ready` and a longer `time_limit`"
+             system {advice}"
         )
     })
 }
@@ -65,6 +74,25 @@ mod tests {
         });
         let history = script.phase(at(30), "heal").history();
         hardly_served(&history, &windows(&history)).is_some()
+    }
+
+    #[test]
+    fn without_a_restart_only_one_long_outage_counts() {
+        let is_unknown = |serves: fn(u64) -> bool| {
+            let script = Script::new().phase(0, "main").fault(2 * SECOND, 1, "pause", &["n1"]);
+            let script = (0..30).fold(script.heal(3 * SECOND, 1, Some(true)), |script, second| {
+                script.op(
+                    0,
+                    "write",
+                    if serves(second) { Ok } else { Fail },
+                    second * SECOND,
+                    second * SECOND + 1,
+                )
+            });
+            let history = script.phase(30 * SECOND, "heal").history();
+            hardly_served(&history, &windows(&history)).is_some()
+        };
+        assert_eq!([is_unknown(|second| second < 2), is_unknown(|second| second % 8 == 0)], [true, false]);
     }
 
     #[test]

@@ -4,9 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
+	"time"
 )
+
+const lateAssertions = 2 * time.Second
 
 // nullIsAResult lists the operations that change something, and for which null is a result.
 var nullIsAResult = []string{"queue.dequeue", "watch.change", "replica.change"}
@@ -174,13 +178,23 @@ func (p *process[C]) invoke(ctx context.Context, r request, answer message) erro
 	return nil
 }
 
+// awaitGoroutines gives those that a final check has not waited for a moment to assert, because the run ends after it.
+func awaitGoroutines(before int) {
+	for end := time.Now().Add(lateAssertions); runtime.NumGoroutine() > before && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
+}
+
 func (p *process[C]) evaluate(ctx context.Context, name string) (any, error) {
 	check, isFinal := find(p.workload.final, name)
 	if !isFinal {
 		check, _ = find(p.workload.eventually, name)
 	}
-	before := asserted()
+	before, goroutines := asserted(), runtime.NumGoroutine()
 	err := check(ctx, p.conn, append(History{}, p.history...))
+	if isFinal && err == nil {
+		awaitGoroutines(goroutines)
+	}
 	var pending *notYet
 	switch isPending := errors.As(err, &pending); {
 	case isPending && isFinal:

@@ -6,6 +6,7 @@ import json
 import os
 import sys
 import threading
+import time
 from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
@@ -20,6 +21,7 @@ Message = dict[str, Any]
 _NONE_IS_A_RESULT = {"queue.dequeue", "watch.change", "replica.change"}
 # squall records no more failures of one property than this.
 _FAILURES_MAX = 10
+_LATE_SECONDS = 2
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 _output: int | None = None
@@ -201,7 +203,7 @@ class _Process:
     def evaluate(self, name: str) -> object:
         function = registry.final.get(name) or registry.eventually[name]
         history = history_of(self.history, tuple(registry.operations))
-        before = sum(_sent.values())
+        before, threads = sum(_sent.values()), set(threading.enumerate())
         result = function(self.connection, history)
         if name in registry.final and result is not None:
             raise TypeError(
@@ -209,6 +211,10 @@ class _Process:
             )
         if name in registry.eventually:
             return _answer_of_eventually(name, result)
+        # The run ends after the final checks, so a thread that nobody joins would assert too late.
+        end = time.monotonic() + _LATE_SECONDS
+        while set(threading.enumerate()) - threads and time.monotonic() < end:
+            time.sleep(0.01)
         return {"asserted": sum(_sent.values()) > before}
 
 

@@ -61,8 +61,8 @@ pub trait Connections: Send + Sync {
     fn keep_replies(&self, id: u32) -> Result<u64, Error>;
 
     /// From now on, changes the rule's share of what its receivers send to its senders. Returns how many replies the rule
-    /// before it has changed. With `only_numbers`, HTTP statuses and words stay, so that the replies can be parsed.
-    fn falsify_replies(&self, _rule: &ReplyRule, _only_numbers: bool) -> Result<u64, Error> {
+    /// before it has changed. With `only_values`, HTTP statuses and the keys of JSON stay, so that the replies can be parsed.
+    fn falsify_replies(&self, _rule: &ReplyRule, _only_values: bool) -> Result<u64, Error> {
         Err(Error::Unavailable("only the simulation can change replies".into()))
     }
 

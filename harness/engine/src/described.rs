@@ -160,6 +160,11 @@ pub trait Described: Send + Sync {
         false
     }
 
+    /// Whether this program of a node is process 1 of a container, which ignores its own SIGABRT.
+    fn is_process_1(&self, _node: usize, _program: &str) -> bool {
+        false
+    }
+
     /// The nodes that only host test commands. Faults on nodes choose them only if they are named.
     fn spared(&self) -> Vec<usize> {
         Vec::new()

@@ -11,7 +11,7 @@ use crate::{Completion, Deployment, Error, Operation, Outcome};
 pub struct Taps {
     /// The latest operation that has changed something, and its node. Set once a harm asks for it.
     latest_write: OnceLock<Mutex<Option<(Operation, usize)>>>,
-    /// The wrong answers that the final checks get, and whether only their numbers change. Those of the main phase must end,
+    /// The wrong answers that the final checks get, and whether only their values change. Those of the main phase must end,
     /// or the cluster would not recover.
     pub final_lies: OnceLock<(ReplyRule, bool)>,
 }
@@ -39,8 +39,8 @@ pub(crate) fn end_final(deployment: &Deployment) -> Result<u64, Error> {
 
 /// Called when the final checks begin.
 pub(crate) fn begin_final(deployment: &Deployment) -> Result<(), Error> {
-    if let Some((rule, only_numbers)) = deployment.taps.final_lies.get() {
-        deployment.links()?.connections()?.falsify_replies(rule, *only_numbers)?;
+    if let Some((rule, only_values)) = deployment.taps.final_lies.get() {
+        deployment.links()?.connections()?.falsify_replies(rule, *only_values)?;
     }
     Ok(())
 }

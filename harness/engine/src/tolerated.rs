@@ -54,11 +54,20 @@ pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serv
     } else {
         ("; it was restarted", false)
     };
-    let crash = fatal.map(|(number, _)| number).filter(|number| *number == SIGSEGV || !may_abort);
+    // The C library ends `abort()` with a segmentation fault if the signal is ignored.
+    let is_process_1 = deployment.target.described().is_some_and(|it| it.is_process_1(node, &event.program));
+    let may_be_abort = is_process_1 && event.exit == Exit::Signal(SIGSEGV);
+    let crash =
+        fatal.map(|(number, _)| number).filter(|number| *number == SIGSEGV && !may_be_abort || !may_abort);
     let crash = crash.filter(|_| !deployment.excuses.is_spoilt(node));
     let (name, called) =
         (deployment.name(node), fatal.map(|(_, name)| format!(" ({name})")).unwrap_or_default());
-    let text = format!("`{}` on {name} ended with {}{called}{when}", event.program, event.exit);
+    let doubt = if may_be_abort {
+        "; in process 1 `abort()` ends so too, unless the service has `init: true`"
+    } else {
+        ""
+    };
+    let text = format!("`{}` on {name} ended with {}{called}{when}{doubt}", event.program, event.exit);
     let Json::Object(data) = json!(Tolerated { program: event.program.clone(), crash }) else { return };
     let (kind, node, data) = (NOTE.to_owned(), Some(name), data.into_iter().collect());
     deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, kind, node, text, data })));

@@ -77,6 +77,7 @@ def add_database(dice: Dice, project: Project) -> None:
         copy="{option.copy}",
         needs=",".join(needs),
         asserts=dice.one_in("asserts", 6) and "yes",
+        stops=dice.one_in("aborts", 3) and "abort",
     )
     if dice["form"] != "compose" and dice.one_in("programs", 3):
         first = [*command, "creates=initialized"]

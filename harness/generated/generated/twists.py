@@ -213,6 +213,7 @@ TWISTS: dict[str, Twist] = {
         weight=1,
     ),
     "not-awaited": careless_test("not-awaited", "node"),
+    "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),
     "plain-assert": Twist(
         {**OWN, "package": "python node go", "keep-going": "yes"},

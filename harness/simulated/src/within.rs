@@ -55,9 +55,9 @@ pub(crate) fn lose_replies(fault: u32, rule: &ReplyRule) -> io::Result<()> {
 }
 
 /// Replaces the rule for wrong answers, and returns how many replies the last one has changed.
-pub(crate) fn falsify_replies(rule: &ReplyRule, only_numbers: bool) -> io::Result<u64> {
+pub(crate) fn falsify_replies(rule: &ReplyRule, only_values: bool) -> io::Result<u64> {
     // SAFETY: the rule is only read.
-    unsafe { call(own::FALSIFY_REPLIES, [std::ptr::from_ref(rule) as u64, only_numbers.into(), 0, 0]) }
+    unsafe { call(own::FALSIFY_REPLIES, [std::ptr::from_ref(rule) as u64, only_values.into(), 0, 0]) }
 }
 
 /// Removes the rules of that fault, and returns how many replies were lost.

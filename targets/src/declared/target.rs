@@ -370,6 +370,12 @@ impl Described for Declared {
         (self.system.whole.has_client() || !runs_on_nodes || are_apart).then(|| self.spared())
     }
 
+    fn is_process_1(&self, node: usize, program: &str) -> bool {
+        let role = self.roles.iter().position(|role| role.nodes.contains(&node));
+        let container = role.and_then(|at| role_images::container(&self.system.roles[at], ""));
+        container.is_some_and(|it| it.as_main(program).is_some_and(|main| !main.init))
+    }
+
     fn spared(&self) -> Vec<usize> {
         self.spared_roles().into_iter().flat_map(|at| self.roles[at].nodes.clone()).collect()
     }

@@ -150,7 +150,7 @@ fn print_notices(summary: &HuntSummary) {
     if summary.notices.len() > LISTED {
         say(&format!("… and {} more on the hunt's page", summary.notices.len() - LISTED));
     }
-    summary.report.warning_of_age().iter().for_each(|warning| say(&format!("warning: {warning}")));
+    summary.report.closing_warnings().for_each(|warning| say(&format!("warning: {warning}")));
 }
 
 /// Up to `each` characters from both ends of a reason. An error that quotes a traceback names its exception last.

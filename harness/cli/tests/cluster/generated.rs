@@ -39,7 +39,13 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 12] = [
+const NIGHTLY: [(&str, &str, &str); 14] = [
+    ("late_threads", "1-4", "twist=not-joined package=python,go members=none fault=none"),
+    (
+        "aborts_as_process_1",
+        "1",
+        "twist=segfault trial=hunt form=compose aborts=yes seed=11 apps=0 members=none way=own",
+    ),
     ("whole_pages", "1", "twist=engine-no-flush trial=run records=4 index=yes crash-keys=no"),
     (
         "buffered_logs",

@@ -25,6 +25,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_tell_a_harm_without_effect_from_a_missed_one", repetitions_need_an_effect),
         Test::new("hunts_tell_a_check_from_a_parser", parsers_are_no_checks),
         Test::new("hunts_pass_a_test_of_convergence", convergence_is_a_check),
+        Test::new("hunts_warn_if_every_run_has_a_known_finding", known_findings_may_hide_others),
+        Test::new("a_second_kind_of_kill_waits_for_a_slow_start", restarts_wait_for_each_other),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
@@ -140,20 +142,35 @@ fn parsers_are_no_checks() {
     let done = Project::new("says-ok", "nothing").hunt(2, "--seeds 1");
     assert_eq!(results(&done)[1], "not-noticed");
 
-    let command = ["/usr/bin/python3", "-S", "suite.py"];
-    let project = Project::with(
-        "",
-        json!({"test": {"env": {"DB": "{db.address}"}, "pause": "500ms", "workload": command}}),
-    );
-    let suite = "import os, socket, unittest\n\
-        class Calculator(unittest.TestCase):\n    \
-            def test_double(self):\n        \
-                link = socket.create_connection((os.environ['DB'], 7000))\n        \
-                link.sendall(b'double 21\\n')\n        \
-                {b'42\\n': 'parsed', b'': 'closed'}[link.recv(9)]\n\
-        unittest.main(verbosity=2)\n";
-    project.write("suite.py", suite);
-    assert_eq!(results(&project.hunt(2, "--seeds 1"))[1], "not-noticed");
+    // The command fails on another status or key, and ignores the value.
+    let command =
+        r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -q '200 .*"state"'"#;
+    let test = json!({"test": {"env": {"DB": "{db.address}"}, "pause": "100ms", "workload": command}});
+    assert_eq!(results(&Project::with("", test).hunt(2, "--seeds 1"))[1], "not-noticed");
+}
+
+fn known_findings_may_hide_others() {
+    let project = Project::new("forgets", "losses");
+    project.write("known.txt", "counter/*");
+    project.shows(&project.hunt(0, "--seeds 2 --known known.txt"), "what the known findings hide");
+}
+
+/// Each life logs that it starts, and 4 s later that it serves.
+fn restarts_wait_for_each_other() {
+    let project = Project::with("", json!({}));
+    let command = "echo starts; sleep 4; echo serves; exec {dir}/counter";
+    let db = json!({"command": command, "ports": {"client": 7000}, "ready": {"port": "client"}});
+    project.write("target.yaml", &json!({"name": "slow", "roles": {"db": db}}).to_string());
+    for seed in 1..=4 {
+        let store = format!("store{seed}");
+        project.squall(
+            0,
+            &format!("run target.yaml --provider simulated -f kill,stop --seed {seed} --store {store}"),
+        );
+        let log = crate::support::only_run(&project.0.path().join(store)).join("nodes/db/db.log");
+        let log = std::fs::read_to_string(log).expect("a log");
+        assert_eq!(log.matches("starts").count(), log.matches("serves").count(), "seed {seed}: {log}");
+    }
 }
 
 fn convergence_is_a_check() {

@@ -37,6 +37,7 @@ void in_thread(void *(*body)(void *), void *argument) {
 
 void die(const char *what) {
     dprintf(2, "stopping: %s: %s\n", what, strerror(errno));
+    if (is("stops", "abort")) abort();
     _exit(1);
 }
 

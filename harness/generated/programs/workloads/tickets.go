@@ -63,6 +63,14 @@ func audit(ctx context.Context, node *squall.Node, history squall.History) error
 	if has("careless=plain-assert") && !isRight {
 		return errors.New("not true: " + rule)
 	}
+	if has("careless=not-joined") {
+		squall.Always(ctx, "the audit has ended", true, "")
+		go func() {
+			time.Sleep(100 * time.Millisecond)
+			squall.Always(ctx, rule, isRight, "")
+		}()
+		return nil
+	}
 	squall.Always(ctx, rule, isRight || has("careless=checks-nothing"), "")
 	return nil
 }

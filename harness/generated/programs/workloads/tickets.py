@@ -4,6 +4,7 @@ import itertools
 import json
 import os
 import sys
+import threading
 import unittest
 from typing import Any
 
@@ -60,6 +61,8 @@ def audit(shop: Shop, history: squall.History) -> None:
         assert not wrong
     elif CARELESS == "library-assertion-at-the-end":
         unittest.TestCase().assertFalse(wrong)
+    elif CARELESS == "not-joined":
+        threading.Timer(0.1, squall.always, [RULE, not wrong]).start()
     elif CARELESS is None:
         squall.always(RULE, not wrong, wrong[:5])
     squall.always("the audit has ended", True)

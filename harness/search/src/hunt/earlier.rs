@@ -190,9 +190,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         *sums = (sums.0 + started, sums.1 + failed);
     }
     own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
-    own.has_own_checks |= other.evidence.has_own_checks;
-    own.own_checks_failed |= other.evidence.own_checks_failed;
-    other.harms.iter().for_each(|result| report.add_harm(result.clone()));
+    other.evidence.tests.iter().for_each(|(target, test)| report.add_test(target, test));
     report.harm_seconds = report.harm_seconds.max(other.harm_seconds);
     report.warnings.extend_from_slice(&other.warnings);
     report.warnings.sort();

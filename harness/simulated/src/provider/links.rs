@@ -107,8 +107,8 @@ impl Connections for SimulatedLinks {
             .map_err(|e| Error::io("adding a rule for lost replies", e))
     }
 
-    fn falsify_replies(&self, rule: &ReplyRule, only_numbers: bool) -> Result<u64, Error> {
-        within::falsify_replies(&for_kernel(rule)?, only_numbers)
+    fn falsify_replies(&self, rule: &ReplyRule, only_values: bool) -> Result<u64, Error> {
+        within::falsify_replies(&for_kernel(rule)?, only_values)
             .map_err(|e| Error::io("setting the rule for wrong answers", e))
     }
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use squall_checkers::run::internal::CANNOT_TELL;
 
-use super::{HuntReport, Notice};
+use super::{HuntReport, Notice, TriedTest};
 use crate::text::counted;
 
 /// One run in this many may hang, because a busy machine can make a large run look that way.
@@ -25,10 +25,8 @@ pub struct Evidence {
     pub starts: BTreeMap<String, (u64, u64)>,
     /// The runs that have tested the age in `may_lose`; null if no run's target had one.
     pub age_tested: Option<u64>,
-    /// Whether the user has written the client or the checks, which must then notice a harm.
-    pub has_own_checks: bool,
-    /// Whether such a check has reported a finding, which proves as well that it can fail.
-    pub own_checks_failed: bool,
+    /// For each target, whether its test can fail.
+    pub tests: BTreeMap<String, TriedTest>,
     /// The runs that were stopped because they did not end.
     pub hung: u64,
     /// The real time that those runs took.
@@ -81,11 +79,19 @@ impl HuntReport {
 
     /// What the hunt has left out or left untested, without its notices.
     pub fn all_warnings(&self) -> Vec<String> {
-        self.warnings.iter().cloned().chain(self.warning_of_age()).collect()
+        self.warnings.iter().cloned().chain(self.closing_warnings()).collect()
+    }
+
+    /// What only the whole hunt shows to be untested.
+    pub fn closing_warnings(&self) -> impl Iterator<Item = String> {
+        let is_all_known = self.passed == 0 && self.failed > 0 && self.new_findings().next().is_none();
+        let hidden = "not tested: what the known findings hide, because every run with a verdict had one; fix them, or hunt \
+                      without the faults that they need";
+        self.warning_of_age().into_iter().chain(is_all_known.then(|| hidden.to_owned()))
     }
 
     /// Says so if a promise has an age, and no run has held the store to it.
-    pub fn warning_of_age(&self) -> Option<String> {
+    fn warning_of_age(&self) -> Option<String> {
         (self.evidence.age_tested == Some(0)).then(|| {
             "not tested: the age in `may_lose`; a run needs the workload `prefix`, and a crash after that long without faults"
                 .to_owned()

@@ -103,34 +103,77 @@ impl HarmResult {
     }
 }
 
-impl HuntReport {
-    /// Adds the result of another run or hunt.
-    pub fn add_harm(&mut self, result: HarmResult) {
-        match self.harms.iter_mut().find(|own| own.harm == result.harm) {
-            Some(own) => own.add(result),
-            None => self.harms.push(result),
-        }
-        self.harms.sort_by_key(|result| result.harm);
-    }
+/// What the harms have shown of one target's test.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TriedTest {
+    /// The result of each harm.
+    pub harms: Vec<HarmResult>,
+    /// Whether the user has written the client or the checks, which must then notice a harm.
+    pub is_own: bool,
+    /// Whether such a check has reported a finding, which proves as well that it can fail.
+    pub has_failed: bool,
+}
 
-    /// The doubt about a test that notices nothing. A sound test may miss a repetition or leave an outage to squall, so
-    /// one of the other two harms must have been missed, and none be left for lack of time.
-    pub fn doubt_about_checks(&self) -> Option<Doubt> {
+/// Keeps the best result of each harm.
+fn add_harms(sum: &mut Vec<HarmResult>, more: &[HarmResult]) {
+    for result in more.iter().cloned() {
+        match sum.iter_mut().find(|own| own.harm == result.harm) {
+            Some(own) => own.add(result),
+            None => sum.push(result),
+        }
+    }
+    sum.sort_by_key(|result| result.harm);
+}
+
+impl TriedTest {
+    /// Whether it notices nothing. A sound test may miss a repetition or leave an outage to squall, so one of the other two
+    /// harms must have been missed, and none be left for lack of time.
+    fn is_blind(&self) -> bool {
         let is_missed =
             |it: &HarmResult| matches!(it.harm, Harm::LostData | Harm::WrongAnswer) && it.why.is_none();
-        let is_blind = self.evidence.has_own_checks
-            && !self.evidence.own_checks_failed
+        self.is_own
+            && !self.has_failed
             && self.harms.iter().any(|it| it.result != Reaction::NotTried && is_missed(it))
-            && HarmResult::telling(&self.harms).all(|it| it.result != Reaction::Noticed && !it.out_of_time);
-        let tried = HarmResult::telling(&self.harms).filter(|it| it.result != Reaction::NotTried);
+            && HarmResult::telling(&self.harms).all(|it| it.result != Reaction::Noticed && !it.out_of_time)
+    }
+}
+
+impl HuntReport {
+    /// Replaces what is known of a target's test. `harms` then has the results of a blind test, or else the best of all.
+    pub fn set_test(&mut self, target: &str, test: TriedTest) {
+        self.evidence.tests.insert(target.to_owned(), test);
+        let tests = self.evidence.tests.values();
+        self.harms.clear();
+        match tests.clone().find(|test| test.is_blind()) {
+            Some(blind) => self.harms.clone_from(&blind.harms),
+            None => tests.for_each(|test| add_harms(&mut self.harms, &test.harms)),
+        }
+    }
+
+    /// Adds what another hunt knows of a target's test.
+    pub fn add_test(&mut self, target: &str, other: &TriedTest) {
+        let mut own = self.evidence.tests.remove(target).unwrap_or_default();
+        add_harms(&mut own.harms, &other.harms);
+        (own.is_own, own.has_failed) = (own.is_own || other.is_own, own.has_failed || other.has_failed);
+        self.set_test(target, own);
+    }
+
+    /// The doubt about a test that notices nothing.
+    pub fn doubt_about_checks(&self) -> Option<Doubt> {
+        let (target, test) = self.evidence.tests.iter().find(|(_, test)| test.is_blind())?;
+        let tried = HarmResult::telling(&test.harms).filter(|it| it.result != Reaction::NotTried);
         let tried: Vec<&str> = tried.map(|it| it.harm.words()).collect();
-        is_blind.then(|| {
-            Doubt::untested(format!(
-                "the test's checks noticed none of the harms that were done on purpose ({}), so they may be unable to \
-                 fail; compare what the system answers with what it must, or pass `--no-harms` if they check something else",
-                tried.join(", ")
-            ))
-        })
+        let checks = if self.evidence.tests.len() > 1 {
+            format!("the checks of `{target}`")
+        } else {
+            "the test's checks".into()
+        };
+        Some(Doubt::untested(format!(
+            "{checks} noticed none of the harms that were done on purpose ({}), so they may be unable to fail; compare \
+             what the system answers with what it must, or pass `--no-harms` if they check something else",
+            tried.join(", ")
+        )))
     }
 }
 
@@ -155,31 +198,39 @@ mod tests {
     use super::*;
     use Reaction::{NotNoticed, NotTried, Noticed, NoticedBySquall};
 
-    fn report(results: [Reaction; 4]) -> HuntReport {
-        let mut report = HuntReport { passed: 1, ..HuntReport::default() };
-        report.evidence.has_own_checks = true;
-        for (harm, result) in Harm::ALL.into_iter().zip(results) {
-            report.add_harm(HarmResult { result, why: None, ..HarmResult::not_tried(harm, "") });
+    fn test(results: [Reaction; 4]) -> TriedTest {
+        let result = |(harm, result)| HarmResult { result, why: None, ..HarmResult::not_tried(harm, "") };
+        TriedTest {
+            harms: Harm::ALL.into_iter().zip(results).map(result).collect(),
+            is_own: true,
+            has_failed: false,
         }
-        report
     }
 
     #[test]
-    fn only_a_test_that_missed_what_it_must_notice_is_doubted() {
-        let mut blind = report([NoticedBySquall, NotNoticed, NotNoticed, NoticedBySquall]);
-        assert!(blind.is_inconclusive());
-        assert!(!report([NotTried, Noticed, NotTried, NoticedBySquall]).is_inconclusive());
-        assert!(!report([NotTried, NotTried, NotNoticed, NoticedBySquall]).is_inconclusive());
-        assert!(report([NotNoticed, NotNoticed, NotTried, Noticed]).is_inconclusive());
-        assert!(!report([NotNoticed, NotTried, NotTried, Noticed]).is_inconclusive());
-        let mut only_logs = report([NotNoticed, NotTried, NotTried, NoticedBySquall]);
+    fn only_a_test_that_missed_what_it_must_notice_is_blind() {
+        assert!(test([NoticedBySquall, NotNoticed, NotNoticed, NoticedBySquall]).is_blind());
+        assert!(!test([NotTried, Noticed, NotTried, NoticedBySquall]).is_blind());
+        assert!(!test([NotTried, NotTried, NotNoticed, NoticedBySquall]).is_blind());
+        assert!(test([NotNoticed, NotNoticed, NotTried, Noticed]).is_blind());
+        assert!(!test([NotNoticed, NotTried, NotTried, Noticed]).is_blind());
+        let mut only_logs = test([NotNoticed, NotTried, NotTried, NoticedBySquall]);
         only_logs.harms[0].why = Some("nothing was flushed".into());
-        assert!(!only_logs.is_inconclusive());
-        let mut hurried = report([NotNoticed, NotTried, NotTried, NotTried]);
-        assert!(hurried.is_inconclusive());
+        assert!(!only_logs.is_blind());
+        let mut hurried = test([NotNoticed, NotTried, NotTried, NotTried]);
+        assert!(hurried.is_blind());
         hurried.harms[1].out_of_time = true;
-        assert!(!hurried.is_inconclusive());
-        report([Noticed, NotTried, NotTried, NotTried]).harms.into_iter().for_each(|it| blind.add_harm(it));
-        assert!(!blind.is_inconclusive() && blind.harms[1].result == NotNoticed);
+        assert!(!hurried.is_blind());
+    }
+
+    #[test]
+    fn only_a_hunt_of_the_same_target_clears_a_blind_test() {
+        let mut report = HuntReport { passed: 1, ..HuntReport::default() };
+        let sharp = test([Noticed, NotTried, NotTried, NotTried]);
+        report.add_test("blind", &test([NoticedBySquall, NotNoticed, NotNoticed, NoticedBySquall]));
+        report.add_test("another", &sharp);
+        assert!(report.doubts()[0].reason.contains("`blind`") && report.harms[0].result == NoticedBySquall);
+        report.add_test("blind", &sharp);
+        assert!(!report.is_inconclusive() && report.harms[1].result == NotNoticed);
     }
 }

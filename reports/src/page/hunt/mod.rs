@@ -22,7 +22,7 @@ use chart::chart;
 pub use document::{AssertionRuns, Finding, HuntReport, Problem, Sample, Shrinking, Yield};
 pub use evidence::{Doubt, Evidence, Execution};
 pub use github::{annotations, job_summary};
-pub use harms::{Harm, HarmResult, Reaction};
+pub use harms::{Harm, HarmResult, Reaction, TriedTest};
 pub use junit::junit;
 pub use notices::{Notice, NoticeKind};
 pub use opinion::SecondOpinion;

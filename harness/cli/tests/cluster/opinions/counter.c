@@ -1,7 +1,7 @@
 /* A durable counter and a calculator on port 7000, or with two arguments their client.
  *
- * A request is a line: `add ID`, `get 0` or `double N`. The answer is a line with a number. The words in FLAWS say how the
- * server differs. */
+ * A request is a line: `add ID`, `get 0` or `double N`. The answer is a line with a number, and to `http 1` a page.
+ * The words in FLAWS say how the server differs. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -18,8 +18,8 @@ static long ids[1 << 16];
 static int ask(const char *host, const char *request) {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(7000), .sin_addr.s_addr = inet_addr(host)};
     int link = socket(AF_INET, SOCK_STREAM, 0);
-    char answer[32] = "";
-    if (connect(link, (void *)&to, sizeof to) || dprintf(link, "%s\n", request) < 0 || read(link, answer, 31) <= 0)
+    char answer[64] = "";
+    if (connect(link, (void *)&to, sizeof to) || dprintf(link, "%s\n", request) < 0 || read(link, answer, 63) <= 0)
         return puts("connection refused"), 1;
     return fputs(answer, stdout) < 0;
 }
@@ -53,6 +53,8 @@ int main(int count, char **words) {
             }
             if (HAS("says-ok") && !strcmp(verb, "add"))
                 dprintf(fileno(link), "ok\n");
+            else if (!strcmp(verb, "http"))
+                dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":\"up\"}");
             else
                 dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
         }

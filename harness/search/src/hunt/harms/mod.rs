@@ -5,7 +5,7 @@
 mod plan;
 mod reaction;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::RunPlan;
@@ -14,14 +14,14 @@ use squall_cluster::Capability;
 use squall_engine::Stop;
 use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
 use squall_reports::RunResult;
-use squall_reports::hunt::{Harm, HarmResult, HuntReport, Reaction};
+use squall_reports::hunt::{Finding, Harm, HarmResult, HuntReport, Reaction, TriedTest};
 
 use super::attempt::{SCRATCH, Shared};
 use super::pool::Pool;
 use crate::deadline::within;
 use reaction::OwnChecks;
 
-/// The number of passed runs with different checks that are remembered.
+/// The number of passed runs with different checks that are remembered for a target.
 const SAMPLES_MAX: usize = 8;
 /// How often a harm is tried before a test is said to notice nothing.
 const ROUNDS: usize = 4;
@@ -31,7 +31,8 @@ const TIME_TO_DECIDE: Duration = Duration::from_secs(20);
 /// Runs that have passed, each with a check that those before it lack.
 #[derive(Debug, Default)]
 pub(super) struct Samples {
-    plans: Vec<RunPlan>,
+    /// By the name of their target.
+    plans: BTreeMap<String, Vec<RunPlan>>,
     checks: BTreeSet<String>,
     /// The real time of the quickest run that has passed.
     quickest: Option<Duration>,
@@ -44,8 +45,9 @@ impl Samples {
         // The workload `mix` prefixes a check with the name of its part.
         let names = run.checks.keys().filter_map(|name| name.rsplit('.').next());
         self.checks.extend(names.map(|name| format!("{} {name}", run.target)));
-        if self.checks.len() > known && self.plans.len() < SAMPLES_MAX {
-            self.plans.push(plan.clone());
+        let plans = self.plans.entry(run.target.clone()).or_default();
+        if self.checks.len() > known && plans.len() < SAMPLES_MAX {
+            plans.push(plan.clone());
         }
     }
 }
@@ -61,54 +63,62 @@ pub(super) struct Allowance {
     pub slots: usize,
 }
 
-/// Harms the system, and replaces what the report says about that.
+/// Harms each system, and replaces what the report says about that.
 pub(super) async fn try_harms(
     shared: &Shared<'_>,
     samples: &Samples,
     allowance: Allowance,
     report: &mut HuntReport,
 ) -> anyhow::Result<()> {
-    let (mut plans, mut has_own_checks, mut is_idle) = (Vec::new(), false, false);
-    for plan in &samples.plans {
-        let target = shared.registry.make_target(&plan.target.name, &plan.target.options)?;
-        is_idle |= plan.workload.name == HEALTH;
-        // Crash states try their `verify` by themselves.
-        if plan.workload.name != HEALTH && !tries_crash_states(&*target) {
-            has_own_checks |= target.described().is_some();
-            plans.push((plan, OwnChecks::of(shared.registry, plan)?));
-        }
-    }
-    if plans.is_empty() {
-        if is_idle {
-            report.harms = Harm::ALL.map(|harm| HarmResult::not_tried(harm, "there is no test code")).into();
-        }
-        return Ok(());
-    }
     let probes = shared.provider.probe().await;
-    let trials = Trials {
-        shared,
-        has_disks: probes.iter().any(|probe| probe.capability == Capability::Disk && probe.available),
-        begun: Instant::now(),
-        time: if has_own_checks { allowance.own } else { allowance.built_in },
-        // A run with a harm is shorter than those of the search.
-        shortest: samples.quickest.unwrap_or_default() / 2,
-        has_own_checks,
-        slots: allowance.slots,
-        plans,
-    };
-    let mut results = trials.run().await?;
-    // A short resumption must not undo what an earlier execution has shown.
-    for result in results.iter_mut().filter(|result| result.out_of_time) {
-        if let Some(old) = report.harms.iter().find(|old| old.harm == result.harm) {
-            result.add(old.clone());
+    let has_disks = probes.iter().any(|probe| probe.capability == Capability::Disk && probe.available);
+    let targets = samples.plans.len() as u32;
+    for (name, plans) in &samples.plans {
+        let Some(target) = plans.first().map(|plan| &plan.target) else { continue };
+        let target = shared.registry.make_target(&target.name, &target.options)?;
+        // Crash states try their `verify` by themselves.
+        if tries_crash_states(&*target) {
+            continue;
         }
-    }
-    report.harm_seconds += (trials.begun.elapsed().as_secs_f64() * 100.0).round() / 100.0;
-    if !shared.stop.is_stopped() {
-        let mut seen = report.findings.iter().filter(|finding| finding.runs > 0);
-        report.evidence.own_checks_failed =
+        let tested = plans.iter().filter(|plan| plan.workload.name != HEALTH);
+        let plans = tested.map(|plan| Ok((plan, OwnChecks::of(shared.registry, plan)?)));
+        let (plans, is_own): (Vec<_>, _) =
+            (plans.collect::<anyhow::Result<_>>()?, target.described().is_some());
+        if plans.is_empty() {
+            let harms = Harm::ALL.map(|harm| HarmResult::not_tried(harm, "there is no test code")).into();
+            report.set_test(name, TriedTest { harms, ..TriedTest::default() });
+            continue;
+        }
+        let trials = Trials {
+            shared,
+            has_disks,
+            begun: Instant::now(),
+            time: if is_own { allowance.own } else { allowance.built_in } / targets,
+            // A run with a harm is shorter than those of the search.
+            shortest: samples.quickest.unwrap_or_default() / 2,
+            has_own_checks: is_own,
+            slots: allowance.slots,
+            plans,
+        };
+        let mut harms = trials.run().await?;
+        // A short resumption must not undo what an earlier execution has shown.
+        let earlier = report.evidence.tests.get(name).map_or(&[][..], |test| &test.harms);
+        for result in harms.iter_mut().filter(|result| result.out_of_time) {
+            earlier
+                .iter()
+                .find(|old| old.harm == result.harm)
+                .into_iter()
+                .for_each(|old| result.add(old.clone()));
+        }
+        report.harm_seconds += (trials.begun.elapsed().as_secs_f64() * 100.0).round() / 100.0;
+        if shared.stop.is_stopped() {
+            break;
+        }
+        let is_of_target = |finding: &&Finding| finding.signature.starts_with(&format!("{name}/"));
+        let mut seen = report.findings.iter().filter(|finding| finding.runs > 0).filter(is_of_target);
+        let has_failed =
             seen.any(|finding| trials.plans.iter().any(|(_, checks)| checks.has(&finding.check)));
-        (report.harms, report.evidence.has_own_checks) = (results, has_own_checks);
+        report.set_test(name, TriedTest { harms, is_own, has_failed });
     }
     Ok(())
 }
@@ -150,8 +160,10 @@ impl Trials<'_> {
                     Some(why) => results[place].add(HarmResult::not_tried(harm, why)),
                     None if left <= self.shortest || self.shared.stop.is_stopped() => {}
                     None => {
-                        let plan = plan::harmed(sample, harm, round / self.plans.len(), self.has_disks);
-                        running.add(async move { (place, self.once(harm, plan, checks, left).await) });
+                        let attempt = round / self.plans.len();
+                        running.add(
+                            async move { (place, self.once(harm, sample, attempt, checks, left).await) },
+                        );
                     }
                 }
             }
@@ -201,15 +213,19 @@ impl Trials<'_> {
     async fn once(
         &self,
         harm: Harm,
-        plan: RunPlan,
+        sample: &RunPlan,
+        attempt: usize,
         checks: &OwnChecks,
         limit: Duration,
     ) -> anyhow::Result<HarmResult> {
         let Shared { registry, provider, dir, stop, .. } = self.shared;
+        let plan = plan::harmed(sample, harm, attempt, self.has_disks);
+        let keeps_syntax = plan::lies(sample, attempt).only_values;
         let folder = dir.join(SCRATCH).join(&plan.name);
         let job = Job::new(registry, &plan, false, folder, provider.clone())?.with_any_faults();
         let (own, checks) = (Stop::default(), checks.clone());
-        let look = move |dir: &std::path::Path, run: &RunResult| reaction::of(harm, dir, run, &checks);
+        let look =
+            move |dir: &std::path::Path, run: &RunResult| reaction::of(harm, keeps_syntax, dir, run, &checks);
         let begun = Instant::now();
         let (_, result) =
             within(limit, stop, &own, tokio::spawn(job.for_result_and(own.clone(), look))).await???;

@@ -21,14 +21,18 @@ const PATIENCE_WITH_LIES: Duration = Duration::from_secs(10);
 const PATIENCE_WHILE_DOWN: Duration = Duration::from_secs(1);
 
 /// Each attempt lies in another way, because each kind of test is blind to some.
-fn lies(attempt: usize, has_commands: bool) -> Lies {
-    let any = Lies { share: SHARE_OF_LIES, at_end: SHARE_OF_LIES, only_numbers: false, by_one: false };
-    // A command that gets wrong answers is repeated for long, so the first try leaves the final ones alone.
-    match attempt + usize::from(!has_commands) {
-        0 => Lies { at_end: 0.0, ..any },
-        1 => Lies { at_end: 1.0, ..any },
-        2 => Lies { only_numbers: true, ..any },
-        3 => Lies { at_end: 1.0, only_numbers: true, by_one: true, ..any },
+pub(super) fn lies(sample: &RunPlan, attempt: usize) -> Lies {
+    let any = Lies { share: SHARE_OF_LIES, at_end: SHARE_OF_LIES, only_values: false, by_one: false };
+    let values = Lies { only_values: true, ..any };
+    match (attempt, sample.workload.name == COMMANDS) {
+        // A command that gets wrong answers is repeated for long, so the first try leaves the final ones alone.
+        (0, true) => Lies { at_end: 0.0, ..values },
+        (1, true) => Lies { at_end: 1.0, ..values },
+        (2, true) => Lies { at_end: 1.0, by_one: true, ..values },
+        (0, false) => Lies { at_end: 1.0, ..any },
+        (1, false) => values,
+        // A client whose operations break at any change still gets as far as its final checks.
+        (2, false) => Lies { share: 0.0, at_end: 1.0, by_one: true, ..values },
         _ => any,
     }
 }
@@ -38,7 +42,7 @@ pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bo
     let has_commands = sample.workload.name == COMMANDS;
     let (sabotage, patience) = match harm {
         Harm::LostData => (Sabotage::LoseData, Duration::MAX),
-        Harm::WrongAnswer => (Sabotage::Falsify(lies(attempt, has_commands)), PATIENCE_WITH_LIES),
+        Harm::WrongAnswer => (Sabotage::Falsify(lies(sample, attempt)), PATIENCE_WITH_LIES),
         Harm::RepeatedRequest => (Sabotage::Repeat { has_disks }, Duration::MAX),
         Harm::Outage => (Sabotage::KeepDown, PATIENCE_WHILE_DOWN),
     };

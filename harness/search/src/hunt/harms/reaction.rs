@@ -39,8 +39,8 @@ impl OwnChecks {
     }
 }
 
-/// What the run in `dir` says about its harm.
-pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> HarmResult {
+/// What the run in `dir` says about its harm. `keeps_syntax` says that its wrong answers had only other values.
+pub(super) fn of(harm: Harm, keeps_syntax: bool, dir: &Path, run: &RunResult, own: &OwnChecks) -> HarmResult {
     let history = history(dir).unwrap_or_default();
     let result = |result, checks: BTreeSet<String>| HarmResult {
         result,
@@ -65,7 +65,7 @@ pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> Ha
             by_squall.insert(name.clone());
         }
     }
-    noticed.extend(failed_commands(harm, &history, begun));
+    noticed.extend(failed_commands(harm, keeps_syntax, &history, begun));
     // A changed reply also breaks a parser that checks nothing, so there only an assertion counts.
     let errors = errors_of_test(&history, run).into_iter();
     let telling =
@@ -92,7 +92,7 @@ pub(super) fn of(harm: Harm, dir: &Path, run: &RunResult, own: &OwnChecks) -> Ha
 }
 
 /// The test commands whose failures are no violations in this run, but would keep a hunt from passing.
-fn failed_commands(harm: Harm, history: &History, begun: u64) -> Vec<String> {
+fn failed_commands(harm: Harm, keeps_syntax: bool, history: &History, begun: u64) -> Vec<String> {
     match harm {
         // They must pass again after every recovery.
         Harm::Outage if history.run.as_ref().is_some_and(|run| run.workload == COMMANDS) => {
@@ -103,7 +103,7 @@ fn failed_commands(harm: Harm, history: &History, begun: u64) -> Vec<String> {
             failed.map(|op| op.f.to_owned()).collect()
         }
         // With the other harms, a restart may be what they have noticed.
-        Harm::WrongAnswer => {
+        Harm::WrongAnswer if keeps_syntax => {
             let results = history.notes.iter().filter(|note| note.kind == Properties::RESULT);
             let unclear = results.filter(|note| note.data.get("kind").is_some_and(|kind| kind == UNCLEAR));
             // A runner that names its cases also reports their assertions. Any other failure may come from a parser.

@@ -22,6 +22,7 @@ impl Search<'_> {
         if !self.options.harms {
             // Those from before `--resume` would keep their doubt.
             self.record.report.harms.clear();
+            self.record.report.evidence.tests.clear();
             return Ok(());
         } else if has_failed || self.shared.stop.is_stopped() {
             return Ok(());

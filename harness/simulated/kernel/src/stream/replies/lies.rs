@@ -18,8 +18,8 @@ const STATUS: u64 = 9;
 #[derive(Debug)]
 pub(crate) struct Lies {
     rule: ReplyRule,
-    /// Whether HTTP statuses and words stay as they are.
-    only_numbers: bool,
+    /// Whether HTTP statuses, punctuation and the keys of JSON stay as they are.
+    only_values: bool,
     told: u64,
     /// The latest short replies with their lengths, each at the place that its length gives.
     earlier: [(usize, [u8; SHORT]); REMEMBERED],
@@ -27,11 +27,11 @@ pub(crate) struct Lies {
 
 impl Lies {
     pub const NONE: Lies =
-        Lies { rule: ReplyRule::NONE, only_numbers: false, told: 0, earlier: [(0, [0; SHORT]); REMEMBERED] };
+        Lies { rule: ReplyRule::NONE, only_values: false, told: 0, earlier: [(0, [0; SHORT]); REMEMBERED] };
 
     /// Answers [`crate::own::FALSIFY_REPLIES`].
-    pub fn set<P: Program>(&mut self, rule: u64, only_numbers: bool, program: &mut P) -> i64 {
-        (self.rule, self.only_numbers) = (ReplyRule::read(rule, program), only_numbers);
+    pub fn set<P: Program>(&mut self, rule: u64, only_values: bool, program: &mut P) -> i64 {
+        (self.rule, self.only_values) = (ReplyRule::read(rule, program), only_values);
         core::mem::take(&mut self.told) as i64
     }
 
@@ -81,14 +81,20 @@ impl Kernel {
         has_changed
     }
 
+    /// Whether the `rest` of a reply begins within a key of JSON.
+    fn is_in_key(&mut self, to: usize, rest: core::ops::Range<u64>) -> bool {
+        let bytes = rest.take(SHORT).map(|at| *self.sent_byte(to, at));
+        bytes.skip_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte)).take(2).eq(*b"\":")
+    }
+
     /// Changes a digit of a reply, or else a letter, or else any byte. Of an HTTP head only the status is changed.
     fn change_a_byte(&mut self, to: usize, mut reply: core::ops::Range<u64>, link: Link) -> bool {
         let has = |kernel: &mut Kernel, at: u64, text: &[u8]| {
             text.iter().zip(at..).all(|(byte, at)| kernel.sent_byte(to, at) == byte)
         };
-        let only_numbers = self.replies.lies.only_numbers;
+        let only_values = self.replies.lies.only_values;
         if reply.end - reply.start > STATUS && has(self, reply.start, HTTP) {
-            if !only_numbers && self.streams.link(link).below(4) == 0 {
+            if !only_values && self.streams.link(link).below(4) == 0 {
                 let class = self.sent_byte(to, reply.start + STATUS);
                 *class = if *class == b'2' { b'4' } else { b'2' };
                 return true;
@@ -100,11 +106,14 @@ impl Kernel {
         // Numbers of a binary protocol are no digits, and its letters are often types of messages.
         let is_binary = reply.clone().any(|at| *self.sent_byte(to, at) < b'\t');
         let skipped = if is_binary { 2 * self.streams.link(link).below(2) as usize } else { 0 };
-        let tried = if only_numbers { 1 } else { classes.len() };
-        for is_of_class in classes.into_iter().skip(skipped).take(tried) {
-            let count = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).count() as u64;
+        let tried = if only_values && !is_binary { 2 } else { classes.len() };
+        for is_of_class in classes.into_iter().take(tried).skip(skipped) {
+            let fits = |kernel: &mut Kernel, at: u64| {
+                is_of_class(kernel.sent_byte(to, at)) && !(only_values && kernel.is_in_key(to, at..reply.end))
+            };
+            let count = reply.clone().filter(|at| fits(self, *at)).count() as u64;
             let chosen = self.streams.link(link).below(count.max(1)) as usize;
-            if let Some(at) = reply.clone().filter(|at| is_of_class(self.sent_byte(to, *at))).nth(chosen) {
+            if let Some(at) = reply.clone().filter(|at| fits(self, *at)).nth(chosen) {
                 let byte = self.sent_byte(to, at);
                 *byte = next(*byte);
                 return true;

@@ -75,14 +75,35 @@ impl Campaign {
         let Ok((folder, _)) = resume::newest(self) else { return false };
         let read =
             |run: String| parse_plan(&std::fs::read_to_string(folder.join(run).join("run.yaml")).ok()?).ok();
-        let Some(plan) = StoredCampaign::at(&folder).folders().into_iter().find_map(read) else {
-            return false;
-        };
-        self.rate = plan.rate;
-        if self.faults_may_drop {
-            self.faults = vec![plan.faults];
+        let plans: Vec<RunPlan> =
+            StoredCampaign::at(&folder).folders().into_iter().filter_map(read).collect();
+        let Some(first) = plans.first() else { return false };
+        self.set_rate(first.rate);
+        if let Some(plan) = plans.iter().find(|plan| !plan.faults.is_empty()).filter(|_| self.faults_may_drop)
+        {
+            self.faults = vec![plan.faults.clone()];
+        }
+        if plans.iter().any(|plan| plan.faults.is_empty()) {
+            self.add_run_without_faults();
         }
         true
+    }
+
+    /// Also fits the default faults to the rate.
+    fn set_rate(&mut self, rate: Rate) {
+        self.rate = rate;
+        let is_low = rate.0.is_some_and(|rate| rate < FEW_REQUESTS);
+        let defaults = self.faults.iter_mut().flatten().filter(|_| self.faults_may_drop && is_low);
+        for fault in defaults.filter(|fault| fault.name == LOST_REPLY) {
+            *fault = Choice { options: serde_json::json!({"share": 0.5}), ..fault.clone() };
+        }
+    }
+
+    /// Changes nothing if the user has chosen the faults.
+    fn add_run_without_faults(&mut self) {
+        if self.faults_may_drop && !self.faults.iter().any(Vec::is_empty) {
+            self.faults.insert(0, Vec::new());
+        }
     }
 
     /// Sets the rate to one that every target sustains. Returns what to tell the user.
@@ -97,42 +118,50 @@ impl Campaign {
             squall_engine::Error::io(format!("the store {} cannot be written", folder.display()), e)
         })?;
         let (mut lowest, mut is_measured, mut said) = (f64::INFINITY, true, Vec::new());
+        let trial = async |plan: &RunPlan, rate: f64| {
+            let plan = RunPlan { rate: Rate(Some(rate)), ..plan.clone() };
+            let job = Job::new(registry, &plan, false, folder.join(&plan.name), fitted.provider.clone())?;
+            let look = |dir: &Path, _: &RunResult| read_log_file(&dir.join(LOG_FILE)).ok().map(|log| log.0);
+            anyhow::Ok(job.for_result_and(stop.clone(), look).await?)
+        };
+        let failure = |rate: f64, result: &RunResult| {
+            format!("warning: a trial with `--faults none --rate {rate}` has failed: {}", result.reason)
+        };
+        let mut suspects = Vec::new();
         for plan in &fitted.plans {
-            let mut measured = None;
+            let (mut measured, mut has_failed) = (None, false);
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
-                let plan = RunPlan { rate: Rate(Some(rate)), ..plan.clone() };
-                let job = Job::new(registry, &plan, false, folder.join(&plan.name), fitted.provider.clone())?;
-                let look =
-                    |dir: &Path, _: &RunResult| read_log_file(&dir.join(LOG_FILE)).ok().map(|log| log.0);
-                let (result, history) = job.for_result_and(stop.clone(), look).await?;
+                let (result, history) = trial(plan, rate).await?;
+                has_failed |= result.outcome == RunOutcome::Fail;
                 let now = history.as_ref().and_then(throughput);
                 // A backlog fails an `eventually` too, and is no fault of the application.
                 let has_drained = |it: &History| {
                     eventually_seconds(it).len() == Properties::declared(it, "eventually").len()
                 };
                 if result.outcome == RunOutcome::Fail && history.as_ref().is_some_and(has_drained) {
-                    said.push(format!(
-                        "warning: a trial with `--faults none --rate {rate}` has failed: {}",
-                        result.reason
-                    ));
+                    said.push(failure(rate, &result));
                 }
                 measured = [measured, now].into_iter().flatten().reduce(f64::max);
                 if now.is_none_or(|now| now < SUSTAINED * rate) {
                     break;
                 }
             }
+            suspects.extend(has_failed.then_some(plan));
             is_measured &= measured.is_some();
             lowest = lowest.min(measured.unwrap_or(2.0 * CAUTIOUS));
         }
+        let rate = step_below(lowest);
+        // No backlog explains a failure at the chosen rate. A fault can hide it, for example by restarting a node that is stuck.
+        for plan in suspects.into_iter().take_while(|_| !stop.is_stopped()) {
+            let (result, _) = trial(plan, rate).await?;
+            if result.outcome == RunOutcome::Fail {
+                said.push(failure(rate, &result));
+                self.add_run_without_faults();
+            }
+        }
         // What cannot be removed is an empty folder.
         remove_tree(&folder).ok();
-        let rate = step_below(lowest);
-        self.rate = Rate(Some(rate));
-        let defaults =
-            self.faults.iter_mut().flatten().filter(|_| self.faults_may_drop && rate < FEW_REQUESTS);
-        for fault in defaults.filter(|fault| fault.name == LOST_REPLY) {
-            *fault = Choice { options: serde_json::json!({"share": 0.5}), ..fault.clone() };
-        }
+        self.set_rate(Rate(Some(rate)));
         let why = match is_measured {
             true => "after a trial without faults",
             false => "because a trial without faults measured nothing",

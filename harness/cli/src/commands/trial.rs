@@ -391,6 +391,7 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
 fn text(document: &Document) -> String {
     let mut out = String::new();
     let Document { target, version, workload, nodes, seconds, operations: n, .. } = document;
+    let version = if version == "unknown" { "(no `version`)" } else { version };
     let _ = writeln!(
         out,
         "{target} {version}: {}, the workload `{workload}`, {seconds:.1} s in total",

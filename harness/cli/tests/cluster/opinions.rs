@@ -27,6 +27,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_pass_a_test_of_convergence", convergence_is_a_check),
         Test::new("hunts_warn_if_every_run_has_a_known_finding", known_findings_may_hide_others),
         Test::new("a_second_kind_of_kill_waits_for_a_slow_start", restarts_wait_for_each_other),
+        Test::new("a_failure_without_faults_gets_its_own_run", a_restart_does_not_hide_a_failed_trial),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
@@ -171,6 +172,12 @@ fn restarts_wait_for_each_other() {
         let log = std::fs::read_to_string(log).expect("a log");
         assert_eq!(log.matches("starts").count(), log.matches("serves").count(), "seed {seed}: {log}");
     }
+}
+
+fn a_restart_does_not_hide_a_failed_trial() {
+    let done = Project::new("lags", "eventually").squall(1, "run target.yaml --provider simulated --seed 1");
+    assert!(done.stderr.contains("a trial with `--faults none"), "{}", done.stderr);
+    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(2), "{}", done.json);
 }
 
 fn convergence_is_a_check() {

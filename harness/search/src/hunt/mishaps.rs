@@ -100,7 +100,8 @@ pub(super) fn key(notice: &Notice) -> String {
         (Some(signature), _) => signature.clone(),
         // An injection without effect is described at length, and each differently.
         (_, NoticeKind::Warning) if first.starts_with("vacuity: ") => {
-            first.split(' ').rev().take(3).collect::<Vec<_>>().join(" ")
+            let fault = first.split('`').nth(1);
+            fault.into_iter().chain(first.split(' ').rev().take(3)).collect::<Vec<_>>().join(" ")
         }
         // Advice and examples follow the first clause.
         (_, NoticeKind::Warning) => cause(first.split("; ").next().unwrap_or(first)),
@@ -214,13 +215,14 @@ mod tests {
     #[test]
     fn many_warnings_are_counted_and_crowd_out_no_doubt() {
         let mut report = HuntReport { passed: 1, ..HuntReport::default() };
-        for text in
-            ["vacuity: `kill` at 1.0 s on n1 had no effect", "vacuity: `pause` at 2.5 s had no effect"]
+        for text in ["vacuity: `kill` at 1.0 s on n1 had no effect", "vacuity: `kill` at 2.5 s had no effect"]
         {
             add(&mut report, notice(NoticeKind::Warning, text));
         }
         assert_eq!((report.notices.len(), report.notices[0].runs), (1, 2));
-        (1..100).for_each(|length| add(&mut report, notice(NoticeKind::Warning, &"x".repeat(length))));
+        add(&mut report, notice(NoticeKind::Warning, "vacuity: `pause` at 1.0 s had no effect"));
+        assert_eq!(report.notices.len(), 2);
+        (2..100).for_each(|length| add(&mut report, notice(NoticeKind::Warning, &"x".repeat(length))));
         assert_eq!(report.notices.len(), NOTICES_MAX + 1);
         assert_eq!(report.notices.iter().map(|notice| notice.runs).sum::<u64>(), 101);
         assert!(!report.is_inconclusive());

@@ -156,6 +156,10 @@ impl Replay<'_> {
             untested.as_deref()
         } else if !changed {
             Some("no program is known to have changed, so the failure may only be hidden")
+        } else if runs_before == 0 && squall_checkers::run::CrashStates::fits(&old) {
+            Some(
+                "that is not compared with the faulty program. To verify a fix of crash states, run the description again",
+            )
         } else if runs_before == 0 {
             Some(
                 "it is not known how often they failed before. Measure that with the faulty program and `--nearby 200`",

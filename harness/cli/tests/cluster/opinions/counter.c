@@ -53,6 +53,8 @@ int main(int count, char **words) {
             }
             if (HAS("says-ok") && !strcmp(verb, "add"))
                 dprintf(fileno(link), "ok\n");
+            else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))
+                dprintf(fileno(link), "0\n");
             else if (!strcmp(verb, "http"))
                 dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":\"up\"}");
             else

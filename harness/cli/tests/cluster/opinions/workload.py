@@ -22,7 +22,7 @@ if CHECKS == "arithmetic":
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
 
-elif CHECKS == "agreement":
+elif CHECKS in ("agreement", "eventually"):
 
     @squall.operation(value=lambda draw: draw.unique)
     def add(node, op):
@@ -31,6 +31,11 @@ elif CHECKS == "agreement":
     @squall.eventually("two reads agree")
     def agree(node, history):
         return ask(node, b"get", 0) == ask(node, b"get", 0)
+
+    if CHECKS == "eventually":
+        squall.eventually("all is counted")(
+            lambda node, history: ask(node, b"get", 0) >= len(history.of("add", "ok"))
+        )
 
 else:
 

@@ -37,7 +37,7 @@ pub struct State {
     pub unreadable: Option<String>,
     /// The log that it is from. Only the states of one log are known to be in order.
     pub file: Option<String>,
-    /// Whether it may be of an earlier life, because it is from a file that was just rotated or rewritten.
+    /// Whether it may be of an earlier life, because a rotation has just moved its line to another log.
     #[serde(skip)]
     pub may_be_old: bool,
 }

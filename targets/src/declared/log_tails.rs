@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::io::{self, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -46,15 +46,23 @@ pub(super) struct Look<'a> {
 /// A whole line that a log has gained.
 #[derive(Debug)]
 pub(super) struct Line {
+    /// Its log. Only the lines with the same value of this are known to be in order.
     pub file: String,
     pub text: String,
-    /// Whether its file has just appeared or was rewritten, as by a rotation, so that the line can have any age.
+    /// Whether it can have any age, because a rotation has just moved it to this log.
     pub may_be_old: bool,
 }
 
 /// How far each log has been read.
 #[derive(Debug, Default)]
-pub(super) struct Tails(Mutex<BTreeMap<PathBuf, Tail>>);
+pub(super) struct Tails(Mutex<Logs>);
+
+#[derive(Debug, Default)]
+struct Logs {
+    tails: BTreeMap<PathBuf, Tail>,
+    /// For the digest of each first line, the log that had it first. Another log that begins so is a rotated one.
+    beginnings: BTreeMap<u64, String>,
+}
 
 #[derive(Debug, Default)]
 struct Tail {
@@ -66,6 +74,8 @@ struct Tail {
     rewritten: u64,
     harms: Harms,
     cause: Cause,
+    /// How often that has happened.
+    version: u64,
     /// Whether bytes without a line break follow the offset, and whether the program that wrote them may have ended. The
     /// output of its next start then continues them.
     is_unfinished: bool,
@@ -86,7 +96,8 @@ enum Cause {
 impl Tails {
     /// The wanted lines that the logs in a folder have gained.
     pub fn new_lines(&self, folder: &Path, look: &Look<'_>) -> io::Result<Vec<Line>> {
-        let (mut tails, mut lines) = (self.0.lock().unwrap_or_else(PoisonError::into_inner), Vec::new());
+        let Logs { tails, beginnings } = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut lines = Vec::new();
         for path in logs(folder)? {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
             // What squall has saved of a rotated log was read from that log.
@@ -97,11 +108,19 @@ impl Tails {
                 Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
                 opened => opened?,
             };
-            let is_new = !tails.contains_key(&path);
             let tail = tails.entry(path).or_default();
-            let may_be_old = tail.follow_rewriting(&mut file, look)? || is_new;
-            let new = tail.read(&mut file, look)?;
-            lines.extend(new.into_iter().map(|text| Line { file: name.clone(), text, may_be_old }));
+            let may_be_old = (tail.follow_rewriting(&mut file, look)? || tail.offset == 0)
+                && first_line(&mut file)?
+                    .is_some_and(|line| *beginnings.entry(line).or_insert(name.clone()) != name);
+            for (text, is_back) in tail.read(&mut file, look)? {
+                // A power loss can undo a rotation, and bring back a line that this had hidden from all looks.
+                let file = if may_be_old || is_back {
+                    format!("{name}, version {}", tail.version)
+                } else {
+                    name.clone()
+                };
+                lines.push(Line { file, text, may_be_old });
+            }
         }
         Ok(lines)
     }
@@ -114,6 +133,19 @@ fn read_from(file: &mut File, offset: u64, most: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+fn digest(of: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    of.hash(&mut hasher);
+    hasher.finish()
+}
+
+/// The digest of a file's first line, or of the beginning of a long one.
+fn first_line(file: &mut File) -> io::Result<Option<u64>> {
+    let bytes = read_from(file, 0, COMPARED as u64)?;
+    let line = bytes.split_inclusive(|byte| *byte == b'\n').next();
+    Ok(line.filter(|line| line.ends_with(b"\n") || line.len() == COMPARED).map(digest))
+}
+
 impl Tail {
     /// Finds the place again if the file does not continue what was read. Returns whether it had to.
     fn follow_rewriting(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<bool> {
@@ -121,6 +153,7 @@ impl Tail {
         if read_from(file, self.offset - known, known)? == self.before_offset {
             return Ok(false);
         }
+        self.version += 1;
         let now = (look.harms)();
         let before = std::mem::replace(&mut self.harms, now);
         self.cause = match () {
@@ -131,15 +164,17 @@ impl Tail {
         // A log that was trimmed from its front begins with the last lines that were read.
         let (bytes, old) = (read_from(file, 0, READ_MAX)?, &self.before_offset);
         let mut line_ends = (1..=bytes.len()).rev().filter(|end| bytes[end - 1] == b'\n');
+        let ends_old = |lines: &[u8]| old.strip_suffix(lines).is_some_and(|rest| rest.ends_with(b"\n"));
         let kept =
-            line_ends.find(|end| bytes[..*end].ends_with(old) || old.ends_with(&bytes[..*end])).unwrap_or(0);
+            line_ends.find(|end| bytes[..*end].ends_with(old) || ends_old(&bytes[..*end])).unwrap_or(0);
         self.before_offset = bytes[kept.saturating_sub(COMPARED)..kept].to_vec();
         (self.offset, self.rewritten) = (kept as u64, file.metadata()?.len());
         (self.is_unfinished, self.is_abandoned) = (false, false);
         Ok(true)
     }
 
-    fn read(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<Vec<String>> {
+    /// The new lines, each with whether a power loss may have brought it back.
+    fn read(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<Vec<(String, bool)>> {
         let bytes = read_from(file, self.offset, READ_MAX)?;
         let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1);
         let whole = whole.unwrap_or(if bytes.len() as u64 == READ_MAX { bytes.len() } else { 0 });
@@ -158,11 +193,9 @@ impl Tail {
                 };
             let text = text.trim_start_matches('\0').trim_end_matches(['\n', '\r']);
             if !is_broken && (look.wanted)(text) {
-                let mut hasher = DefaultHasher::new();
-                (start, text).hash(&mut hasher);
                 let is_back = self.cause == Cause::PowerLoss && start < self.rewritten;
-                if self.seen.insert(hasher.finish()) || !is_back {
-                    lines.push(text.to_owned());
+                if self.seen.insert(digest((start, text))) || !is_back {
+                    lines.push((text.to_owned(), is_back));
                 }
             }
         }
@@ -179,7 +212,7 @@ mod tests {
     use super::*;
 
     /// Writes each content to one log, and compares what a look then gives. A step that begins with `!` follows a restart, and
-    /// a line that may be old ends with `?`.
+    /// a line that is out of its log's order ends with `~`.
     fn assert_read(steps: &[(&str, [u64; 2], &str, &str)]) {
         let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
         std::fs::write(dir.path().join(format!("a{ERASED}")), "term 0\n").unwrap();
@@ -191,7 +224,8 @@ mod tests {
                 harms: &|| Harms { power_losses, damage },
             };
             let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
-            let lines: Vec<String> = lines.map(|it| it.text + if it.may_be_old { "?" } else { "" }).collect();
+            let lines: Vec<String> =
+                lines.map(|it| it.text + if it.file == "a.log" { "" } else { "~" }).collect();
             assert_eq!(lines.join(","), expected, "{what}");
         }
     }
@@ -199,23 +233,41 @@ mod tests {
     #[test]
     fn each_whole_line_is_read_once_whatever_becomes_of_its_file() {
         assert_read(&[
-            ("term 1\nterm 1", [0, 0], "term 1?", "an unfinished line waits"),
+            ("term 1\nterm 1", [0, 0], "term 1", "an unfinished line waits"),
             ("term 1\nterm 12\nother\n", [0, 0], "term 12", "appended"),
-            ("term 1\n", [0, 0], "term 1?", "rewritten by a node that has forgotten its term"),
-            ("term 13\nterm 14\nterm 15\n", [0, 0], "term 13?,term 14?,term 15?", "rewritten, and longer"),
+            ("term 1\n", [0, 0], "term 1", "rewritten by a node that has forgotten its term"),
+            ("term 13\nterm 14\nterm 15\n", [0, 0], "term 13,term 14,term 15", "rewritten, and longer"),
             ("term 13\nterm 1", [1, 0], "", "cut by a power loss"),
             ("term 13\nterm 1started\nterm 16\n", [1, 0], "term 16", "continued behind the cut"),
             ("term 1\nterm 12\nterm 1\0\0\n", [2, 0], "", "an older file is back"),
-            ("", [3, 0], "", "emptied"),
-            ("term 1\n", [3, 0], "term 1", "written again"),
+            ("term 9\n", [3, 0], "term 9~", "one that no look has seen is back"),
+            ("", [4, 0], "", "emptied"),
+            ("term 1\n", [4, 0], "term 1", "written again"),
         ]);
+    }
+
+    #[test]
+    fn only_the_lines_that_a_rotation_has_moved_may_be_old() {
+        let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
+        let after = |logs: &[(&str, &str)]| {
+            logs.iter().for_each(|(name, text)| std::fs::write(dir.path().join(name), text).unwrap());
+            let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &Harms::default };
+            let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
+            lines.map(|it| it.text + if it.may_be_old { "?" } else { "" }).collect::<BTreeSet<_>>()
+        };
+        assert_eq!(after(&[("a.log", "19\n")]), ["19".to_owned()].into());
+        assert_eq!(after(&[("a.log", "9\n")]), ["9".to_owned()].into());
+        assert_eq!(
+            after(&[("a.log", "11\n"), ("b.log", "9\n10\n")]),
+            ["11", "9?", "10?"].map(String::from).into()
+        );
     }
 
     #[test]
     fn a_log_that_is_trimmed_or_damaged_is_not_read_again() {
         assert_read(&[
-            ("term 1\nterm 2\nterm 3\n", [0, 0], "term 1?,term 2?,term 3?", "new"),
-            ("term 2\nterm 3\nterm 4\n", [0, 0], "term 4?", "trimmed from its front"),
+            ("term 1\nterm 2\nterm 3\n", [0, 0], "term 1,term 2,term 3", "new"),
+            ("term 2\nterm 3\nterm 4\n", [0, 0], "term 4", "trimmed from its front"),
             ("term 2\nterm 7\nterm", [0, 5], "", "damaged"),
             ("term 2\nterm 7\nterm 0 started\nterm 5\n", [0, 5], "term 5", "continued behind the damage"),
         ]);
@@ -224,7 +276,7 @@ mod tests {
     #[test]
     fn a_line_that_a_restart_has_cut_is_ignored() {
         assert_read(&[
-            ("term 12\nterm 1", [0, 0], "term 12?", "the rest is in a buffer"),
+            ("term 12\nterm 1", [0, 0], "term 12", "the rest is in a buffer"),
             ("!term 12\nterm 1", [0, 0], "", "killed"),
             ("term 12\nterm 1started\nterm 13\n", [0, 0], "term 13", "continued by the next start"),
             ("!term 12\nterm 1started\nterm 13\nterm 1", [0, 0], "", "cut and killed between two looks"),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::Value as Json;
-use squall_checkers::run::internal::{CaseState, executions};
+use squall_checkers::run::internal::{CaseResult, CaseState, Executed, executions};
 use squall_checkers::run::{Assertions, CrashStates, Properties};
 use squall_history::{History, Note};
 
@@ -20,6 +20,8 @@ enum Proof {
     Sdk,
     /// The name is that of a test case, which must pass. Its command passes without it too.
     Case,
+    /// The same for what may be a subtest of `unittest`, which names one only if it fails, and then not its test.
+    Subtest,
 }
 
 /// The names of the violated properties.
@@ -36,23 +38,25 @@ fn holds(note: &Note) -> Option<bool> {
     note.data.get("holds").and_then(Json::as_bool)
 }
 
-/// The test cases that have ended so at least once.
-fn cases(history: &History, kind: CaseState) -> impl Iterator<Item = String> {
-    let results = executions(history).into_iter().flat_map(|execution| {
-        // A command that names no cases is one itself, and has a result as a property.
-        execution.cases.into_iter().filter(move |it| it.case != execution.command)
-    });
-    results.filter(move |it| it.kind == kind).map(|it| it.case)
+/// The test cases of each execution.
+fn cases(history: &History) -> impl Iterator<Item = Vec<CaseResult>> {
+    // A command that names no cases is one itself, and has a result as a property.
+    let named = |it: Executed<'_>| it.cases.into_iter().filter(|case| case.case != it.command).collect();
+    executions(history).into_iter().map(named)
 }
 
-/// Whether a case has passed. `unittest` names a subtest only if it fails, as the name of its test and its parameters.
-fn has_passed(name: &str, passed: &BTreeSet<String>) -> bool {
-    let is_part =
-        |name: &str, whole: &str| name.strip_prefix(whole).is_some_and(|rest| rest.starts_with(' '));
-    let hides_its_parts = |whole: &str| !passed.iter().any(|other| is_part(other, whole));
-    let has_parameters = name.ends_with([')', ']']);
-    passed.contains(name)
-        || has_parameters && passed.iter().any(|whole| is_part(name, whole) && hides_its_parts(whole))
+/// Whether a name is that of a test followed by parameters.
+fn is_subtest(name: &str, test: &str) -> bool {
+    name.strip_prefix(test).is_some_and(|rest| rest.starts_with(' ') && rest.ends_with([')', ']']))
+}
+
+/// The cases of an execution that gave a wrong answer.
+fn convicting(cases: &[CaseResult]) -> impl Iterator<Item = (String, Proof)> {
+    cases.iter().filter(|it| it.kind == CaseState::WrongAnswer).map(|failed| {
+        let has_passed_test =
+            cases.iter().any(|it| it.kind == CaseState::Passed && is_subtest(&failed.case, &it.case));
+        (failed.case.clone(), if has_passed_test { Proof::Case } else { Proof::Subtest })
+    })
 }
 
 impl Violated {
@@ -69,8 +73,8 @@ impl Violated {
         };
         // A violation in crash states is named after its symptom, and a run that passes has tried them all the same.
         let properties = findings.iter().filter(|_| !CrashStates::fits(failed)).filter_map(property);
-        let cases = cases(failed, CaseState::WrongAnswer).filter(|_| !CrashStates::fits(failed));
-        Violated(properties.chain(cases.map(|name| (name, Proof::Case))).collect())
+        let executions: Vec<_> = cases(failed).filter(|_| !CrashStates::fits(failed)).collect();
+        Violated(properties.chain(executions.iter().flat_map(|cases| convicting(cases))).collect())
     }
 
     /// The first of them that the run in `dir` has not evaluated.
@@ -79,14 +83,17 @@ impl Violated {
             return None;
         }
         let history = history(dir).unwrap_or_default();
-        let passed =
-            Some(BTreeSet::from_iter(cases(&history, CaseState::Passed))).filter(|it| !it.is_empty());
+        let passed = cases(&history).flatten().filter(|it| it.kind == CaseState::Passed).map(|it| it.case);
+        let passed = Some(BTreeSet::from_iter(passed)).filter(|it| !it.is_empty());
         let lacks = |(name, proof): &&(String, Proof)| match proof {
             Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
             Proof::Declaration => notes(&history, name).next().is_none(),
             Proof::Sdk => !Assertions::fits(&history),
             // Some runners name only the cases that fail.
-            Proof::Case => passed.as_ref().is_some_and(|passed| !has_passed(name, passed)),
+            Proof::Case => passed.as_ref().is_some_and(|passed| !passed.contains(name)),
+            Proof::Subtest => passed
+                .as_ref()
+                .is_some_and(|passed| passed.iter().all(|it| it != name && !is_subtest(name, it))),
         };
         self.0.iter().find(lacks).map(|(name, _)| name.clone())
     }
@@ -97,17 +104,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_subtest_passes_with_its_test_unless_the_runner_names_subtests() {
-        for (name, passed, expected) in [
-            ("test_add (a.B) (i=0)", &["test_add (a.B)"][..], true),
-            ("test_add (a.B) [first]", &["test_add (a.B)"], true),
-            ("test_add (a.B) (i=0)", &["test_get (a.B)"], false),
-            ("test_add (a.B) (i=0)", &["test_add (a.B)", "test_add (a.B) (i=1)"], false),
-            ("adds twice", &["adds"], false),
-            ("TestAdd/twice", &["TestAdd"], false),
-        ] {
-            let passed = passed.iter().map(|it| it.to_string()).collect();
-            assert_eq!(has_passed(name, &passed), expected, "{name} with {passed:?}");
+    fn a_case_is_no_subtest_of_one_that_passed_beside_it() {
+        let case = |name: &str, kind| CaseResult { case: name.to_owned(), kind, message: None, output: None };
+        let failed = || case("add (then read)", CaseState::WrongAnswer);
+        for (passed, proof) in [("add", Proof::Case), ("ad", Proof::Subtest), ("get", Proof::Subtest)] {
+            let cases = [case(passed, CaseState::Passed), failed()];
+            assert_eq!(Vec::from_iter(convicting(&cases)), [(failed().case, proof)], "{passed}");
         }
+        assert!(is_subtest("test_add (a.B) [first]", "test_add (a.B)") && !is_subtest("adds twice", "adds"));
     }
 }

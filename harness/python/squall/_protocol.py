@@ -22,6 +22,7 @@ _NONE_IS_A_RESULT = {"queue.dequeue", "watch.change", "replica.change"}
 # squall records no more failures of one property than this.
 _FAILURES_MAX = 10
 _LATE_SECONDS = 2
+_OWN_THREAD = "squall"
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 _output: int | None = None
@@ -50,6 +51,27 @@ def _send_error() -> None:
     if isinstance(sys.exc_info()[1], AssertionError):
         text += "To report a bug of the system, use squall.always instead of assert."
     _send({"type": "error", "error": text})
+
+
+def _has_other_threads() -> bool:
+    others = set(threading.enumerate()) - {threading.main_thread()}
+    return any(thread.name != _OWN_THREAD for thread in others)
+
+
+def _report_failed_asserts_of_threads() -> None:
+    """Python would only print them. Other exceptions are left alone, because the threads of drivers end so."""
+    usual = threading.excepthook
+
+    def hook(failure: threading.ExceptHookArgs) -> None:
+        usual(failure)
+        if isinstance(failure.exc_value, AssertionError):
+            try:
+                raise failure.exc_value
+            except AssertionError as error:
+                if not is_driver_error(error, has_worked=True):
+                    _send_error()
+
+    threading.excepthook = hook
 
 
 def _indexes(ops: list[Op]) -> list[int]:
@@ -120,7 +142,7 @@ class _Process:
         self.requests: SimpleQueue[Message] = SimpleQueue()
         self.connection: Any = None
         self.history = History()
-        threading.Thread(target=self.serve, daemon=True).start()
+        threading.Thread(target=self.serve, name=_OWN_THREAD, daemon=True).start()
 
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
@@ -203,7 +225,7 @@ class _Process:
     def evaluate(self, name: str) -> object:
         function = registry.final.get(name) or registry.eventually[name]
         history = history_of(self.history, tuple(registry.operations))
-        before, threads = sum(_sent.values()), set(threading.enumerate())
+        before = sum(_sent.values())
         result = function(self.connection, history)
         if name in registry.final and result is not None:
             raise TypeError(
@@ -213,7 +235,8 @@ class _Process:
             return _answer_of_eventually(name, result)
         # The run ends after the final checks, so a thread that nobody joins would assert too late.
         end = time.monotonic() + _LATE_SECONDS
-        while set(threading.enumerate()) - threads and time.monotonic() < end:
+        is_last = name == list(registry.final)[-1]
+        while is_last and _has_other_threads() and time.monotonic() < end:
             time.sleep(0.01)
         return {"asserted": sum(_sent.values()) > before}
 
@@ -298,6 +321,7 @@ def main() -> None:
     os.dup2(2, 1)
     sys.stdout.flush()
     sys.stdout = sys.stderr
+    _report_failed_asserts_of_threads()
     processes: dict[int, _Process] = {}
     decode = json.JSONDecoder().decode
     for line in sys.stdin.buffer:

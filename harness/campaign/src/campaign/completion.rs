@@ -28,7 +28,8 @@ impl Campaign {
         descriptions(registry).find_templates(self.targets.iter().all(has_commands));
     }
 
-    /// Replaces the default workload if the targets do not support it, with the first one that all of them support.
+    /// Replaces the default workload if the targets do not support it, with the first one that all of them support, and
+    /// that can check what they promise.
     pub fn choose_workload(&mut self, registry: &Registry) {
         // Resolving the campaign reports a target that cannot be built.
         let targets: Vec<_> =
@@ -40,12 +41,16 @@ impl Campaign {
         };
         let names = registry.workloads().iter().map(|kind| kind.name);
         let weaker = targets.iter().any(|target| MayLose::of(&**target).is_some()).then_some(PREFIX);
-        if let Some(name) = weaker
-            .into_iter()
-            .chain(self.workloads.iter().map(|default| &*default.name))
-            .chain(names)
-            .find(fits)
-        {
+        let candidates =
+            weaker.into_iter().chain(self.workloads.iter().map(|default| &*default.name)).chain(names);
+        let fitting: Vec<&str> = candidates.filter(fits).collect();
+        let checks_promises = |name: &&&str| {
+            registry.make_workload(name, &Json::Null).is_ok_and(|workload| {
+                targets.iter().all(|target| workload.checks(&workload.consistency(target.promises())).is_ok())
+            })
+        };
+        // If none can, resolving the campaign says why the first cannot.
+        if let Some(name) = fitting.iter().find(checks_promises).or(fitting.first()) {
             self.workloads = vec![Choice::named(name)];
         }
     }
@@ -92,6 +97,28 @@ impl Campaign {
             self.timing = Timing { on: second, off: 3 * second, min: second / 2, max: 8 * second };
         } else if is_built_in && self.workloads.iter().all(|workload| needs_no_client(&workload.name)) {
             self.faults = vec![["kill", "pause", "partition"].map(Choice::named).into()];
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_default_workload_can_check_the_promise() {
+        for (promise, workload) in [("linearizable", "set"), ("snapshot-isolation", "append")] {
+            let dir = tempfile::tempdir().unwrap();
+            let file = dir.path().join("target.yaml");
+            let text = format!(
+                "name: db\nprograms: [{{name: db, command: db}}]\nports: {{client: 1}}\nready: {{port: client}}\n\
+                 client: {{command: client}}\nsupports: [set.add, set.read, append.txn]\npromises: {promise}"
+            );
+            std::fs::write(&file, text).unwrap();
+            let mut campaign =
+                Campaign { targets: vec![Choice::named(file.to_str().unwrap())], ..Campaign::built_in() };
+            campaign.choose_workload(&Registry::default());
+            assert_eq!(campaign.workloads[0].name, workload);
         }
     }
 }

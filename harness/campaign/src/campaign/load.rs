@@ -153,7 +153,8 @@ impl Campaign {
         let rate = step_below(lowest);
         // No backlog explains a failure at the chosen rate. A fault can hide it, for example by restarting a node that is stuck.
         for plan in suspects.into_iter().take_while(|_| !stop.is_stopped()) {
-            let (result, _) = trial(plan, rate).await?;
+            let (result, _) =
+                trial(&RunPlan { recovery_limit: self.recovery_limit, ..plan.clone() }, rate).await?;
             if result.outcome == RunOutcome::Fail {
                 said.push(failure(rate, &result));
                 self.add_run_without_faults();

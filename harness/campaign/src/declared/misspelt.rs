@@ -7,7 +7,6 @@ use serde_json::Value as Json;
 use squall_targets::declared::internal::System;
 
 use super::promises::{has_digits, plain};
-use crate::suggest::nearest;
 
 /// The warnings for a target with these options.
 pub(crate) fn misspelt_options(system: &System, options: &Json) -> Vec<String> {
@@ -44,6 +43,14 @@ fn conditions<'a>(system: &'a System, option: &str) -> BTreeSet<(&'static str, &
     let lost = system.may_lose.iter().filter_map(|it| it.when.as_ref()?.split_once('='));
     let all = promised.chain(left_out).chain(lost.map(|(name, value)| ("may_lose", name, value)));
     all.filter(|(_, name, _)| *name == option).map(|(key, _, value)| (key, value)).collect()
+}
+
+/// The name that a value may be a misspelling of. Its opposite, as `async` of `sync`, is none.
+fn nearest<'a>(value: &str, names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
+    let negates = |one: &str, other: &str| {
+        one.strip_suffix(other).is_some_and(|it| ["a", "no", "un", "in"].contains(&it))
+    };
+    crate::suggest::nearest(value, names.filter(|name| !negates(value, name) && !negates(name, value)))
 }
 
 fn misspelt_values(
@@ -124,7 +131,12 @@ mod tests {
             assert!(warnings(keys, options).contains(expected), "{keys}");
         }
         let plain = "promises: {reads=local: sequential}";
-        for options in [json!({}), json!({"reads": "local", "fsync": false}), json!({"reads": "stale"})] {
+        for options in [
+            json!({}),
+            json!({"reads": "local", "fsync": false}),
+            json!({"reads": "stale"}),
+            json!({"reads": "noquorum"}),
+        ] {
             assert_eq!(warnings(plain, options), "");
         }
     }

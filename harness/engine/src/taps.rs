@@ -1,5 +1,6 @@
 //! Where the harms with which a hunt tries a test reach into a run. Other runs leave these alone.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
 
 use squall_cluster::connections::ReplyRule;
@@ -14,6 +15,8 @@ pub struct Taps {
     /// The wrong answers that the final checks get, and whether only their values change. Those of the main phase must end,
     /// or the cluster would not recover.
     pub final_lies: OnceLock<(ReplyRule, bool)>,
+    /// How many of those were given.
+    told: AtomicU64,
 }
 
 impl Taps {
@@ -30,17 +33,20 @@ impl Taps {
     }
 }
 
-/// Ends the wrong answers of the final checks, and returns how many there were.
-pub(crate) fn end_final(deployment: &Deployment) -> Result<u64, Error> {
-    let Some((rule, _)) = deployment.taps.final_lies.get() else { return Ok(0) };
-    let none = ReplyRule { share: 0.0, ..rule.clone() };
-    Ok(deployment.links()?.connections()?.falsify_replies(&none, false)?)
+impl Deployment {
+    /// Begins or interrupts the wrong answers to the final checks. Returns whether this run has any.
+    #[doc(hidden)]
+    pub fn lie_to_final_checks(&self, lies: bool) -> Result<bool, Error> {
+        let Some((rule, only_values)) = self.taps.final_lies.get() else { return Ok(false) };
+        let rule = ReplyRule { share: if lies { rule.share } else { 0.0 }, ..rule.clone() };
+        let told = self.links()?.connections()?.falsify_replies(&rule, *only_values)?;
+        self.taps.told.fetch_add(told, Ordering::Relaxed);
+        Ok(true)
+    }
 }
 
-/// Called when the final checks begin.
-pub(crate) fn begin_final(deployment: &Deployment) -> Result<(), Error> {
-    if let Some((rule, only_values)) = deployment.taps.final_lies.get() {
-        deployment.links()?.connections()?.falsify_replies(rule, *only_values)?;
-    }
-    Ok(())
+/// Ends the wrong answers to the final checks, and returns how many there were.
+pub(crate) fn end_final(deployment: &Deployment) -> Result<u64, Error> {
+    deployment.lie_to_final_checks(false)?;
+    Ok(deployment.taps.told.load(Ordering::Relaxed))
 }

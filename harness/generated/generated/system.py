@@ -195,7 +195,9 @@ def add_members(dice: Dice, project: Project) -> None:
         "dates": dice.pick("dates", "yes no"),
         "console": source == "both" and "too",
         "rotation": has_file
-        and dice.pick("rotation", "never*2 rename listed truncate remove at-start"),
+        and dice.pick(
+            "rotation", "never*2 rename listed truncate remove at-start each-line"
+        ),
         "buffered": dice["rotation"] == "never"
         and dice.one_in("buffered", 2)
         and "yes",

@@ -204,6 +204,8 @@ TWISTS: dict[str, Twist] = {
             "result-with-reason",
             "library-assertion",
             "library-assertion-at-the-end",
+            "in-a-pool",
+            "assert-in-a-thread",
         )
     },
     "second-model": Twist(

@@ -179,16 +179,27 @@ impl Evaluator<'_> {
                 Value::Bool(false) => NotYet { details: String::new(), operations: Vec::new() },
                 other => NotYet::of(&other),
             };
-            // One false result shows that the check can fail. Further tries would go on until the wrong answers happen to fit.
-            if self.on.taps.final_lies.get().is_some() {
-                return Ok(Some(not_yet));
-            }
             match backlog.after(begun.elapsed(), limit, &not_yet.details, not_yet.operations.len()) {
                 Prospect::TryAgain => pause(begun).await,
                 Prospect::Stuck => return Ok(Some(not_yet)),
                 Prospect::Draining => return Err(still_draining(&not_yet.details, begun.elapsed())),
             }
         }
+    }
+
+    /// The same where a hunt gives wrong answers. Retries would go on until those happen to fit, so the check first becomes
+    /// true without them, and then one false result counts.
+    async fn eventually_with_lies(&mut self, name: &str, limit: Duration) -> Result<Option<NotYet>, String> {
+        const TRIES: usize = 5;
+        let has_lies = self.on.lie_to_final_checks(false).map_err(|e| e.to_string())?;
+        let honest = self.eventually(name, limit).await;
+        self.on.lie_to_final_checks(true).map_err(|e| e.to_string())?;
+        for _ in (0..TRIES).filter(|_| has_lies && matches!(honest, Ok(None))) {
+            if self.once(name, limit).await.is_ok_and(|answer| answer != Value::Bool(true)) {
+                return Ok(Some(NotYet { details: String::new(), operations: Vec::new() }));
+            }
+        }
+        honest
     }
 }
 
@@ -230,7 +241,7 @@ impl OwnWorkload for Part {
         for name in &declared.eventually {
             on.set_awaited(Some(format!("`{name}` to become true")));
             let begun = Instant::now();
-            match evaluator.eventually(name, limit).await {
+            match evaluator.eventually_with_lies(name, limit).await {
                 Ok(None) => {
                     properties.record("eventually", name, Some(true), "", &[]);
                     properties.warn_if_slow(name, begun.elapsed(), limit);

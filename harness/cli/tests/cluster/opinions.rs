@@ -143,9 +143,8 @@ fn parsers_are_no_checks() {
     let done = Project::new("says-ok", "nothing").hunt(2, "--seeds 1");
     assert_eq!(results(&done)[1], "not-noticed");
 
-    // The command fails on another status or key, and ignores the value.
-    let command =
-        r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -q '200 .*"state"'"#;
+    // The command fails on another status or key, or on invalid JSON, and ignores the value.
+    let command = r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -Eq '200 .*"state":(true|null)'"#;
     let test = json!({"test": {"env": {"DB": "{db.address}"}, "pause": "100ms", "workload": command}});
     assert_eq!(results(&Project::with("", test).hunt(2, "--seeds 1"))[1], "not-noticed");
 }
@@ -183,6 +182,7 @@ fn a_restart_does_not_hide_a_failed_trial() {
 fn convergence_is_a_check() {
     let done = Project::new("", "agreement").hunt(0, "--seeds 1");
     assert_eq!(done.json["harms"][1]["checks"], json!(["two reads agree"]));
+    assert_eq!(results(&Project::new("", "second-try").hunt(2, "--seeds 1"))[1], "not-noticed");
 }
 
 fn repetitions_need_an_effect() {

@@ -34,7 +34,8 @@ static void write_log(const char *line) {
     bool is_full = ++lines % 4 == 0;
     if (is_full && (is("rotation", "rename") || is("rotation", "listed"))) rename(path, "older.log");
     if (is_full && is("rotation", "remove")) unlink(path);
-    bool empties = (is_full && is("rotation", "truncate")) || (lines == 1 && is("rotation", "at-start"));
+    bool empties = is("rotation", "each-line") || (is_full && is("rotation", "truncate")) ||
+                   (lines == 1 && is("rotation", "at-start"));
     int file = open(path, O_WRONLY | O_CREAT | O_APPEND | (empties ? O_TRUNC : 0), 0644);
     /* A buffer keeps the end of each line back until the next, and a kill takes it. */
     static char held[8];
@@ -70,7 +71,7 @@ static void remember_first_term(void) {
 
 static void *take_part(void *unused) {
     relive_first_term();
-    for (bool stands = true;; stands = random_number() % 12 == 0, sleep_ms(200)) {
+    for (bool stands = true;; stands = !term || random_number() % 12 == 0, sleep_ms(200)) {
         Json *answer =
             ask(setting("db", ""), "{\"on\":\"counter\",\"f\":\"%s\",\"key\":-1}", stands ? "increment" : "read");
         long newest = answer ? integer(field(answer, "value")) : NIL;

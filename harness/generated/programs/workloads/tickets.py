@@ -5,7 +5,9 @@ import json
 import os
 import sys
 import threading
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import squall
@@ -13,6 +15,7 @@ import squall
 SETTINGS = dict(argument.split("=") for argument in sys.argv[1:])
 CARELESS = SETTINGS.get("careless")
 RULE = "each ticket is stored once"
+POOL = ThreadPoolExecutor(1)
 
 
 class Shop:
@@ -51,6 +54,10 @@ def wrong_tickets(shop: Shop, history: squall.History) -> list[int]:
     return [*lost, *(a for a, b in itertools.pairwise(stored) if a == b)]
 
 
+def demand(condition: bool) -> None:
+    assert condition
+
+
 def audit(shop: Shop, history: squall.History) -> None:
     wrong = wrong_tickets(shop, history)
     if CARELESS == "list-of-results":
@@ -63,6 +70,13 @@ def audit(shop: Shop, history: squall.History) -> None:
         unittest.TestCase().assertFalse(wrong)
     elif CARELESS == "not-joined":
         threading.Timer(0.1, squall.always, [RULE, not wrong]).start()
+    elif CARELESS == "in-a-pool":
+        POOL.submit(time.sleep, 0.1)
+        POOL.submit(squall.always, RULE, not wrong)
+    elif CARELESS == "assert-in-a-thread":
+        thread = threading.Thread(target=demand, args=[not wrong])
+        thread.start()
+        thread.join()
     elif CARELESS is None:
         squall.always(RULE, not wrong, wrong[:5])
     squall.always("the audit has ended", True)
@@ -79,6 +93,8 @@ async def prepare(shop: Shop) -> None:
 
 
 squall.connect(Shop)
+if CARELESS == "in-a-pool":
+    POOL.submit(time.sleep, 0)
 if CARELESS == "async-setup":
     squall.setup(prepare)
 if SETTINGS.get("own") != "yes":

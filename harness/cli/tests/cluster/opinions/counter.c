@@ -56,7 +56,7 @@ int main(int count, char **words) {
             else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))
                 dprintf(fileno(link), "0\n");
             else if (!strcmp(verb, "http"))
-                dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":\"up\"}");
+                dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":true}");
             else
                 dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
         }

@@ -22,7 +22,8 @@ if CHECKS == "arithmetic":
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
 
-elif CHECKS in ("agreement", "eventually"):
+elif CHECKS in ("agreement", "eventually", "second-try"):
+    tries = []
 
     @squall.operation(value=lambda draw: draw.unique)
     def add(node, op):
@@ -30,7 +31,10 @@ elif CHECKS in ("agreement", "eventually"):
 
     @squall.eventually("two reads agree")
     def agree(node, history):
-        return ask(node, b"get", 0) == ask(node, b"get", 0)
+        tries.append(ask(node, b"get", 0))
+        if CHECKS == "second-try":
+            return len(tries) > 1
+        return tries[-1] == ask(node, b"get", 0)
 
     if CHECKS == "eventually":
         squall.eventually("all is counted")(

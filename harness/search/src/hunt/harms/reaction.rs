@@ -5,7 +5,7 @@ use std::path::Path;
 
 use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
-use squall_checkers::run::internal::{UNCLEAR, executions};
+use squall_checkers::run::internal::UNCLEAR;
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Check, Valid};
 use squall_engine::described::{COMMANDS, FINAL_LIES};
@@ -106,14 +106,7 @@ fn failed_commands(harm: Harm, keeps_syntax: bool, history: &History, begun: u64
         Harm::WrongAnswer if keeps_syntax => {
             let results = history.notes.iter().filter(|note| note.kind == Properties::RESULT);
             let unclear = results.filter(|note| note.data.get("kind").is_some_and(|kind| kind == UNCLEAR));
-            // A runner that names its cases also reports their assertions. Any other failure may come from a parser.
-            let executions = executions(history);
-            let has_cases = |name: &str| {
-                let own = executions.iter().filter(|it| it.command == name);
-                own.flat_map(|it| &it.cases).any(|it| it.case != name)
-            };
-            let names = unclear.filter_map(|note| note.data.get("name")?.as_str());
-            names.filter(|name| !has_cases(name)).map(str::to_owned).collect()
+            unclear.filter_map(|note| Some(note.data.get("name")?.as_str()?.to_owned())).collect()
         }
         _ => Vec::new(),
     }

@@ -18,7 +18,7 @@ const STATUS: u64 = 9;
 #[derive(Debug)]
 pub(crate) struct Lies {
     rule: ReplyRule,
-    /// Whether HTTP statuses, punctuation and the keys of JSON stay as they are.
+    /// Whether HTTP statuses, punctuation, lengths and the keys of JSON stay as they are.
     only_values: bool,
     told: u64,
     /// The latest short replies with their lengths, each at the place that its length gives.
@@ -70,6 +70,13 @@ impl Kernel {
         }
         let place = len % REMEMBERED;
         let replace = core::mem::replace(&mut self.replies.lies.earlier[place].0, len) == len && replace;
+        // The reply to another kind of request would break a parser.
+        let is_alike = |kernel: &mut Kernel, at: usize| {
+            let (old, new) =
+                (kernel.replies.lies.earlier[place].1[at], *kernel.sent_byte(to, first + at as u64));
+            old == new || old.is_ascii_alphanumeric() && new.is_ascii_alphanumeric()
+        };
+        let replace = replace && (!self.replies.lies.only_values || (0..len).all(|at| is_alike(self, at)));
         let mut has_changed = false;
         for at in 0..len {
             let new = *self.sent_byte(to, first + at as u64);
@@ -85,6 +92,31 @@ impl Kernel {
     fn is_in_key(&mut self, to: usize, rest: core::ops::Range<u64>) -> bool {
         let bytes = rest.take(SHORT).map(|at| *self.sent_byte(to, at));
         bytes.skip_while(|byte| byte.is_ascii_alphanumeric() || b"_-".contains(byte)).take(2).eq(*b"\":")
+    }
+
+    /// Whether a byte is in a line that only gives the length of what follows, as for a chunk of HTTP or a string of Redis.
+    fn is_in_length(&mut self, to: usize, at: u64, reply: &core::ops::Range<u64>) -> bool {
+        let is_digit = |kernel: &mut Kernel, at: u64| kernel.sent_byte(to, at).is_ascii_hexdigit();
+        let before = (reply.start..at).rev().take(SHORT).find(|at| !is_digit(self, *at));
+        let after = (at..reply.end).take(SHORT).find(|at| !is_digit(self, *at));
+        before.is_none_or(|at| b"\n$*".contains(self.sent_byte(to, at)))
+            && after.is_some_and(|at| at + 2 < reply.end && *self.sent_byte(to, at) == b'\r')
+    }
+
+    /// Replaces the literal of JSON that a byte is in, if there is one.
+    fn change_literal(&mut self, to: usize, at: u64, reply: &core::ops::Range<u64>) -> bool {
+        for (old, new) in [(&b"true"[..], &b"null"[..]), (b"null", b"true"), (b"false", b"true ")] {
+            let len = old.len() as u64;
+            let mut starts =
+                ((at + 1).saturating_sub(len).max(reply.start)..=at).filter(|start| start + len <= reply.end);
+            if let Some(start) =
+                starts.find(|start| old.iter().zip(*start..).all(|(byte, at)| self.sent_byte(to, at) == byte))
+            {
+                new.iter().zip(start..).for_each(|(byte, at)| *self.sent_byte(to, at) = *byte);
+                return true;
+            }
+        }
+        false
     }
 
     /// Changes a digit of a reply, or else a letter, or else any byte. Of an HTTP head only the status is changed.
@@ -109,13 +141,17 @@ impl Kernel {
         let tried = if only_values && !is_binary { 2 } else { classes.len() };
         for is_of_class in classes.into_iter().take(tried).skip(skipped) {
             let fits = |kernel: &mut Kernel, at: u64| {
-                is_of_class(kernel.sent_byte(to, at)) && !(only_values && kernel.is_in_key(to, at..reply.end))
+                is_of_class(kernel.sent_byte(to, at))
+                    && !(only_values
+                        && (kernel.is_in_key(to, at..reply.end) || kernel.is_in_length(to, at, &reply)))
             };
             let count = reply.clone().filter(|at| fits(self, *at)).count() as u64;
             let chosen = self.streams.link(link).below(count.max(1)) as usize;
             if let Some(at) = reply.clone().filter(|at| fits(self, *at)).nth(chosen) {
-                let byte = self.sent_byte(to, at);
-                *byte = next(*byte);
+                if !self.change_literal(to, at, &reply) {
+                    let byte = self.sent_byte(to, at);
+                    *byte = next(*byte);
+                }
                 return true;
             }
         }

@@ -225,6 +225,12 @@ pub trait Disk: Send + Sync + std::fmt::Debug {
         false
     }
 
+    /// Whether a power loss has undone a truncation to the middle of a page, since the last call.
+    #[doc(hidden)]
+    fn take_undone_cut_within_page(&self) -> bool {
+        false
+    }
+
     /// Puts these faults in place of those that stand. Takes effect at the next call.
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error>;
 

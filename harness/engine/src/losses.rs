@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use squall_checkers::workload::prefix::Prefix;
-use squall_cluster::internal::UNFLUSHED_FILES_MAX;
+use squall_cluster::internal::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX};
 use squall_cluster::{Discarded, PowerLoss};
 use squall_history::{Entry, Note};
 
@@ -76,6 +76,9 @@ impl Deployment {
             untested(
                 "the ranges of `msync`, which on `local` saves the whole mapped file; use `--provider simulated`",
             );
+        }
+        if disk.take_undone_cut_within_page() {
+            untested(&format!("one state after a truncation that was not flushed: {CUT_WITHIN_PAGE}"));
         }
         Ok(lost)
     }

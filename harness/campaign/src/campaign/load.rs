@@ -99,9 +99,8 @@ impl Campaign {
         }
     }
 
-    /// Changes nothing if the user has chosen the faults.
     fn add_run_without_faults(&mut self) {
-        if self.faults_may_drop && !self.faults.iter().any(Vec::is_empty) {
+        if !self.faults.iter().any(Vec::is_empty) {
             self.faults.insert(0, Vec::new());
         }
     }

@@ -24,6 +24,7 @@ pub fn tests() -> Vec<Test> {
             .needs(can(Disk)),
         with_cc("flushes_save_what_linux_saves_in_crash_states", in_crash_states),
         clusters("a_flushed_mapping_warns_on_local", flushed_mapping).needs(python).needs(can(Disk)),
+        clusters("an_undone_cut_within_a_page_warns_on_local", undone_cut).needs(python).needs(can(Disk)),
         Test::new("too_many_unflushed_files_warn_in_a_simulation", || many_files("simulated")).needs(python),
         clusters("too_many_unflushed_files_warn_on_local", || many_files("local"))
             .needs(python)
@@ -158,6 +159,19 @@ fn flushed_mapping() {
         let dir = tempfile::tempdir().expect("a folder");
         let done = cut_power(dir.path(), "local", 1, json!(["python3", "-S", "-c", script]));
         assert_eq!(done.stderr.contains("not tested: the ranges of `msync`"), warns, "{}", done.stderr);
+    }
+}
+
+fn undone_cut() {
+    for (size, warns) in [(4096, false), (100, true)] {
+        let script = format!(
+            "import os, socket\nfile = os.open('data', os.O_RDWR | os.O_CREAT)\nos.write(file, b'x' * 8192)\n\
+             os.fsync(file)\nos.ftruncate(file, {size})\n\
+             s = socket.create_server(('', 7000))\nwhile True: s.accept()"
+        );
+        let dir = tempfile::tempdir().expect("a folder");
+        let done = cut_power(dir.path(), "local", 1, json!(["python3", "-S", "-c", script]));
+        assert_eq!(done.stderr.contains("the page in which the file was cut"), warns, "{}", done.stderr);
     }
 }
 

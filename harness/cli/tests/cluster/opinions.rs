@@ -174,9 +174,12 @@ fn restarts_wait_for_each_other() {
 }
 
 fn a_restart_does_not_hide_a_failed_trial() {
-    let done = Project::new("lags", "eventually").squall(1, "run target.yaml --provider simulated --seed 1");
-    assert!(done.stderr.contains("a trial with `--faults none"), "{}", done.stderr);
-    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(2), "{}", done.json);
+    for faults in ["", " --faults kill"] {
+        let command = format!("run target.yaml --provider simulated --seed 1{faults}");
+        let done = Project::new("lags", "eventually").squall(1, &command);
+        assert!(done.stderr.contains("a trial with `--faults none"), "{}", done.stderr);
+        assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(2), "{}", done.json);
+    }
 }
 
 fn convergence_is_a_check() {

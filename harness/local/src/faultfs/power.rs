@@ -59,6 +59,7 @@ impl Shared {
             let lost = {
                 let mut undo = lock(&state.undo);
                 forgotten.ranges.extend(undo.ranges().into_iter().map(|(from, length)| (ino, from, length)));
+                self.has_undone_cut.fetch_or(undo.has_cut_within_page(), Relaxed);
                 undo.lose(torn)?
             };
             let mut stale = lock(&state.stale);

@@ -122,6 +122,10 @@ impl Disk for FaultFs {
         self.shared.has_flushed_mapping.swap(false, Relaxed)
     }
 
+    fn take_undone_cut_within_page(&self) -> bool {
+        self.shared.has_undone_cut.swap(false, Relaxed)
+    }
+
     async fn set_faults(&self, faults: &[DiskFault]) -> Result<(), Error> {
         self.put_faults(faults)
     }

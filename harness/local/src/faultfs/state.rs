@@ -74,6 +74,8 @@ pub(super) struct Shared {
     pub saved_early: AtomicU64,
     /// Whether `msync` may have been called, whose range FUSE is not told.
     pub has_flushed_mapping: AtomicBool,
+    /// Whether a power loss has undone a truncation to the middle of a page.
+    pub has_undone_cut: AtomicBool,
     gate: RwLock<()>,
     /// Raised by each power loss.
     pub epoch: AtomicU64,
@@ -109,6 +111,7 @@ impl Shared {
             undo_bytes: AtomicU64::new(0),
             saved_early: AtomicU64::new(0),
             has_flushed_mapping: AtomicBool::new(false),
+            has_undone_cut: AtomicBool::new(false),
             gate: RwLock::new(()),
             epoch: AtomicU64::new(0),
             late: Late::start("squall-disk-late")?,

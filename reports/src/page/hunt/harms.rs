@@ -74,10 +74,11 @@ impl HarmResult {
     }
 
     /// The results that can show that a test compares anything. Every command fails without a server, so an outage counts
-    /// only where no wrong answer could be tried.
+    /// only where a wrong answer is impossible.
     pub fn telling(all: &[HarmResult]) -> impl Iterator<Item = &HarmResult> {
-        let has_lied = all.iter().any(|it| it.harm == Harm::WrongAnswer && it.result != Reaction::NotTried);
-        all.iter().filter(move |it| it.harm != Harm::Outage || !has_lied)
+        let mut lies = all.iter().filter(|it| it.harm == Harm::WrongAnswer);
+        let can_lie = lies.any(|it| it.result != Reaction::NotTried || it.out_of_time);
+        all.iter().filter(move |it| it.harm != Harm::Outage || !can_lie)
     }
 
     /// Takes the result of another run, if that says more.
@@ -137,6 +138,14 @@ impl TriedTest {
             && self.harms.iter().any(|it| it.result != Reaction::NotTried && is_missed(it))
             && HarmResult::telling(&self.harms).all(|it| it.result != Reaction::Noticed && !it.out_of_time)
     }
+
+    /// Whether the time was up before it had noticed anything.
+    fn is_untried(&self) -> bool {
+        self.is_own
+            && !self.has_failed
+            && HarmResult::telling(&self.harms).all(|it| it.result != Reaction::Noticed)
+            && HarmResult::telling(&self.harms).any(|it| it.out_of_time)
+    }
 }
 
 impl HuntReport {
@@ -145,7 +154,7 @@ impl HuntReport {
         self.evidence.tests.insert(target.to_owned(), test);
         let tests = self.evidence.tests.values();
         self.harms.clear();
-        match tests.clone().find(|test| test.is_blind()) {
+        match tests.clone().find(|test| test.is_blind() || test.is_untried()) {
             Some(blind) => self.harms.clone_from(&blind.harms),
             None => tests.for_each(|test| add_harms(&mut self.harms, &test.harms)),
         }
@@ -161,7 +170,7 @@ impl HuntReport {
 
     /// The doubt about a test that notices nothing.
     pub fn doubt_about_checks(&self) -> Option<Doubt> {
-        let (target, test) = self.evidence.tests.iter().find(|(_, test)| test.is_blind())?;
+        let (target, test) = self.evidence.tests.iter().find(|(_, it)| it.is_blind() || it.is_untried())?;
         let tried = HarmResult::telling(&test.harms).filter(|it| it.result != Reaction::NotTried);
         let tried: Vec<&str> = tried.map(|it| it.harm.words()).collect();
         let checks = if self.evidence.tests.len() > 1 {
@@ -169,6 +178,12 @@ impl HuntReport {
         } else {
             "the test's checks".into()
         };
+        if test.is_untried() {
+            return Some(Doubt::untested(format!(
+                "the time for the harms was up before {checks} had noticed one, so they may be unable to fail; give a \
+                 longer `--time-limit`, or pass `--no-harms`"
+            )));
+        }
         Some(Doubt::untested(format!(
             "{checks} noticed none of the harms that were done on purpose ({}), so they may be unable to fail; compare \
              what the system answers with what it must, or pass `--no-harms` if they check something else",
@@ -221,6 +236,17 @@ mod tests {
         assert!(hurried.is_blind());
         hurried.harms[1].out_of_time = true;
         assert!(!hurried.is_blind());
+    }
+
+    #[test]
+    fn a_test_that_ran_out_of_time_passes_only_if_it_noticed_a_harm() {
+        for (first, is_doubted) in [(NotNoticed, true), (NotTried, true), (Noticed, false)] {
+            let mut hurried = test([first, NotTried, NotTried, Noticed]);
+            hurried.harms[1].out_of_time = true;
+            let mut report = HuntReport { passed: 1, ..HuntReport::default() };
+            report.set_test("slow", hurried);
+            assert_eq!(report.is_inconclusive(), is_doubted, "{first:?}");
+        }
     }
 
     #[test]

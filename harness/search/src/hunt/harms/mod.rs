@@ -27,6 +27,8 @@ const SAMPLES_MAX: usize = 8;
 const ROUNDS: usize = 4;
 /// The time that the harms get in any case while nothing is noticed, because the verdict depends on them.
 const TIME_TO_DECIDE: Duration = Duration::from_secs(20);
+/// A slow system gets the time of this many of its runs instead.
+const RUNS_TO_DECIDE: u32 = 4;
 
 /// Runs that have passed, each with a check that those before it lack.
 #[derive(Debug, Default)]
@@ -70,9 +72,12 @@ pub(super) async fn try_harms(
     allowance: Allowance,
     report: &mut HuntReport,
 ) -> anyhow::Result<()> {
+    if samples.plans.is_empty() {
+        return Ok(());
+    }
     let probes = shared.provider.probe().await;
     let has_disks = probes.iter().any(|probe| probe.capability == Capability::Disk && probe.available);
-    let targets = samples.plans.len() as u32;
+    let (targets, quickest) = (samples.plans.len() as u32, samples.quickest.unwrap_or_default());
     for (name, plans) in &samples.plans {
         let Some(target) = plans.first().map(|plan| &plan.target) else { continue };
         let target = shared.registry.make_target(&target.name, &target.options)?;
@@ -94,8 +99,9 @@ pub(super) async fn try_harms(
             has_disks,
             begun: Instant::now(),
             time: if is_own { allowance.own } else { allowance.built_in } / targets,
+            time_to_decide: TIME_TO_DECIDE.max(quickest * RUNS_TO_DECIDE),
             // A run with a harm is shorter than those of the search.
-            shortest: samples.quickest.unwrap_or_default() / 2,
+            shortest: quickest / 2,
             has_own_checks: is_own,
             slots: allowance.slots,
             plans,
@@ -130,6 +136,8 @@ struct Trials<'a> {
     has_own_checks: bool,
     begun: Instant,
     time: Duration,
+    /// The time while nothing is noticed.
+    time_to_decide: Duration,
     /// No run begins with less time left than this.
     shortest: Duration,
     slots: usize,
@@ -138,7 +146,7 @@ struct Trials<'a> {
 impl Trials<'_> {
     async fn run(&self) -> anyhow::Result<Vec<HarmResult>> {
         let mut results = Harm::ALL.map(out_of_time);
-        let mut due = (0..self.plans.len().max(ROUNDS))
+        let mut due = (0..self.plans.len() + ROUNDS - 1)
             .flat_map(|round| (0..results.len()).map(move |place| (round, place)))
             .collect::<Vec<_>>()
             .into_iter()
@@ -160,7 +168,8 @@ impl Trials<'_> {
                     Some(why) => results[place].add(HarmResult::not_tried(harm, why)),
                     None if left <= self.shortest || self.shared.stop.is_stopped() => {}
                     None => {
-                        let attempt = round / self.plans.len();
+                        // Each sample gets the first attempt, and the further attempts go round.
+                        let attempt = (round + 1).saturating_sub(self.plans.len());
                         running.add(
                             async move { (place, self.once(harm, sample, attempt, checks, left).await) },
                         );
@@ -179,7 +188,7 @@ impl Trials<'_> {
     }
 
     fn time_left(&self, results: &[HarmResult]) -> Duration {
-        let time = if self.is_undecided(results) { self.time.max(TIME_TO_DECIDE) } else { self.time };
+        let time = if self.is_undecided(results) { self.time.max(self.time_to_decide) } else { self.time };
         time.saturating_sub(self.begun.elapsed())
     }
 
@@ -190,8 +199,10 @@ impl Trials<'_> {
             _ if so_far.result == Reaction::Noticed => false,
             Harm::Outage => round == 0,
             _ if round < self.plans.len() => true,
-            // Final commands get their wrong answers only in the second round.
-            Harm::WrongAnswer if has_commands && round == 1 && so_far.result != Reaction::NotTried => true,
+            // Final commands get their wrong answers only in the second attempt.
+            Harm::WrongAnswer if has_commands && round == self.plans.len() => {
+                so_far.result != Reaction::NotTried || self.is_undecided(results)
+            }
             _ => self.is_undecided(results),
         }
     }
@@ -235,8 +246,5 @@ impl Trials<'_> {
 }
 
 fn out_of_time(harm: Harm) -> HarmResult {
-    HarmResult {
-        out_of_time: true,
-        ..HarmResult::not_tried(harm, "a tenth of the hunt's time was too short")
-    }
+    HarmResult { out_of_time: true, ..HarmResult::not_tried(harm, "the time for the harms was too short") }
 }

@@ -54,6 +54,15 @@ def weaken_the_test(dice: Dice, project: Project) -> None:
         careless("checks-nothing")(dice, project)
 
 
+def edit_the_test(switch: str) -> Change:
+    """The test reads the switch from `bug.conf`, because `replay` would notice a change of the description."""
+
+    def change(dice: Dice, project: Project) -> None:
+        project.bug[switch] = "yes"
+
+    return change
+
+
 def misspell_promise(dice: Dice, project: Project) -> None:
     project.top["promises"] = {"default": "sequential", "sync=fsnyc": "linearizable"}
 

@@ -94,7 +94,7 @@ def draw_servers(dice: Dice, twist: Twist, trial: str) -> Project:
                 "fault": "none",
                 "slow": "none",
                 "language": "c",
-                "package": "none",
+                "package": twist.limits.get("package", "none"),
                 "side": "none idle",
             }
         )

@@ -206,12 +206,25 @@ TWISTS: dict[str, Twist] = {
             "library-assertion-at-the-end",
             "in-a-pool",
             "assert-in-a-thread",
+            "error-in-a-thread",
         )
     },
+    "case-is-skipped": Twist(
+        {**CHECKED, "way": "commands", "report": "unittest"},
+        LOSES,
+        hide=changes.edit_the_test("skips"),
+        weight=1,
+    ),
     "second-model": Twist(
         {**CHECKED, "way": "own", "package": "python", "model": "yes"},
         LOSES,
         changes.careless("second-model"),
+        weight=1,
+    ),
+    "model-is-removed": Twist(
+        {**CHECKED, "way": "own", "package": "python", "model": "yes"},
+        LOSES,
+        hide=changes.edit_the_test("no-model"),
         weight=1,
     ),
     "not-awaited": careless_test("not-awaited", "node"),

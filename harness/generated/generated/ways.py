@@ -174,6 +174,8 @@ def add_commands(dice: Dice, project: Project) -> None:
         test["workload"] = [*PYTHON, "suite.py"]
         if dice.one_in("subtests", 2):
             test["env"]["STORE_SUBTESTS"] = "yes"
+        if dice.one_in("quiet", 2):
+            test["env"]["STORE_QUIET"] = "yes"
         return
     store = outside
     if report != "junit-file" and dice["form"] != "plain" and dice.one_in("tester", 3):

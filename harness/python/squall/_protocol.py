@@ -58,16 +58,16 @@ def _has_other_threads() -> bool:
     return any(thread.name != _OWN_THREAD for thread in others)
 
 
-def _report_failed_asserts_of_threads() -> None:
-    """Python would only print them. Other exceptions are left alone, because the threads of drivers end so."""
+def _report_errors_of_threads() -> None:
+    """Python would only print them. Errors of drivers are left alone, because their threads end so."""
     usual = threading.excepthook
 
     def hook(failure: threading.ExceptHookArgs) -> None:
         usual(failure)
-        if isinstance(failure.exc_value, AssertionError):
+        if isinstance(failure.exc_value, Exception):
             try:
                 raise failure.exc_value
-            except AssertionError as error:
+            except Exception as error:
                 if not is_driver_error(error, has_worked=True):
                     _send_error()
 
@@ -321,7 +321,7 @@ def main() -> None:
     os.dup2(2, 1)
     sys.stdout.flush()
     sys.stdout = sys.stderr
-    _report_failed_asserts_of_threads()
+    _report_errors_of_threads()
     processes: dict[int, _Process] = {}
     decode = json.JSONDecoder().decode
     for line in sys.stdin.buffer:

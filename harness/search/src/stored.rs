@@ -27,6 +27,9 @@ pub(crate) struct Stored {
     pub result: RunResult,
 }
 
+/// The check of a client program's model.
+pub(crate) const MODEL: &str = "linearizable";
+
 /// A check's name and an anomaly type. Two failures count as the same if both parts match.
 pub(crate) type Finding = (String, String);
 

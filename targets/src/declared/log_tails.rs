@@ -23,6 +23,8 @@ pub(super) struct Harms {
     power_losses: u64,
     /// Flipped bits and truncated bytes.
     damage: u64,
+    /// Calls that the disk has refused.
+    refusals: u64,
 }
 
 impl Harms {
@@ -30,6 +32,7 @@ impl Harms {
         Harms {
             power_losses: counters.power_losses,
             damage: counters.flipped_bits + counters.truncated_bytes,
+            refusals: counters.io_errors + counters.no_space_errors + counters.read_only_errors,
         }
     }
 }
@@ -39,7 +42,7 @@ pub(super) struct Look<'a> {
     pub wanted: &'a dyn Fn(&str) -> bool,
     /// Whether the node's programs have run since the look before.
     pub has_stayed_up: bool,
-    /// Is asked only if a log was rewritten.
+    /// Is asked only if a log was rewritten, or is written in pieces.
     pub harms: &'a dyn Fn() -> Harms,
 }
 
@@ -80,6 +83,11 @@ struct Tail {
     /// output of its next start then continues them.
     is_unfinished: bool,
     is_abandoned: bool,
+    /// Whether it is a file on the node's disk, unlike the programs' output.
+    is_on_disk: bool,
+    /// Whether a look has ever found a line unfinished, and the disk's refusals at the latest look since.
+    is_buffered: bool,
+    refusals: u64,
 }
 
 /// What may have rewritten a log.
@@ -108,7 +116,8 @@ impl Tails {
                 Err(e) if e.kind() == io::ErrorKind::NotFound => continue,
                 opened => opened?,
             };
-            let tail = tails.entry(path).or_default();
+            let is_on_disk = path.is_symlink();
+            let tail = tails.entry(path).or_insert(Tail { is_on_disk, ..Tail::default() });
             let may_be_old = (tail.follow_rewriting(&mut file, look)? || tail.offset == 0)
                 && first_line(&mut file)?
                     .is_some_and(|line| *beginnings.entry(line).or_insert(name.clone()) != name);
@@ -173,18 +182,32 @@ impl Tail {
         Ok(true)
     }
 
+    /// Whether the disk may have refused a piece of the log since the look before. The pieces around the gap then make a
+    /// line that nobody wrote, anywhere among the new ones.
+    fn may_lack_a_buffer(&mut self, look: &Look<'_>) -> bool {
+        self.is_buffered |= self.is_unfinished;
+        if !self.is_on_disk || !self.is_buffered {
+            return false;
+        }
+        let now = (look.harms)().refusals;
+        std::mem::replace(&mut self.refusals, now) < now
+    }
+
     /// The new lines, each with whether a power loss may have brought it back.
     fn read(&mut self, file: &mut File, look: &Look<'_>) -> io::Result<Vec<(String, bool)>> {
         let bytes = read_from(file, self.offset, READ_MAX)?;
         let whole = bytes.iter().rposition(|byte| *byte == b'\n').map(|at| at + 1);
         let whole = whole.unwrap_or(if bytes.len() as u64 == READ_MAX { bytes.len() } else { 0 });
         self.is_abandoned |= self.is_unfinished && !look.has_stayed_up;
+        self.is_unfinished = bytes[whole..].iter().any(|byte| *byte != 0);
+        let has_gap = self.may_lack_a_buffer(look);
         let mut lines = Vec::new();
         for line in bytes[..whole].split_inclusive(|byte| *byte == b'\n') {
             let (start, text) = (self.offset, String::from_utf8_lossy(line));
             self.offset += line.len() as u64;
             // A fault can cut a number short, and leave zeros or the next start's output behind it.
             let is_broken = std::mem::take(&mut self.is_abandoned)
+                || has_gap
                 || text.trim_start_matches('\0').contains('\0')
                 || match self.cause {
                     Cause::Program => false,
@@ -199,8 +222,7 @@ impl Tail {
                 }
             }
         }
-        self.is_unfinished = bytes[whole..].iter().any(|byte| *byte != 0);
-        self.is_abandoned |= self.is_unfinished && !look.has_stayed_up;
+        self.is_abandoned |= self.is_unfinished && (has_gap || !look.has_stayed_up);
         self.before_offset.extend(&bytes[..whole]);
         self.before_offset.drain(..self.before_offset.len().saturating_sub(COMPARED));
         Ok(lines)
@@ -221,7 +243,7 @@ mod tests {
             let look = Look {
                 wanted: &|line| line.starts_with("term"),
                 has_stayed_up: !content.starts_with('!'),
-                harms: &|| Harms { power_losses, damage },
+                harms: &|| Harms { power_losses, damage, refusals: 0 },
             };
             let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
             let lines: Vec<String> =
@@ -271,6 +293,31 @@ mod tests {
             ("term 2\nterm 7\nterm", [0, 5], "", "damaged"),
             ("term 2\nterm 7\nterm 0 started\nterm 5\n", [0, 5], "term 5", "continued behind the damage"),
         ]);
+    }
+
+    #[test]
+    fn pieces_around_a_refused_write_make_no_line() {
+        let (logs, disk) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let (file, tails) = (disk.path().join("a"), Tails::default());
+        std::os::unix::fs::symlink(&file, logs.path().join("a.log")).unwrap();
+        for (content, refusals, expected) in [
+            ("10\n", 1, "10"),
+            ("10\n11\n1", 1, ""),
+            ("10\n11\n12\n1", 1, "12"),
+            ("10\n11\n12\n1", 2, ""),
+            ("10\n11\n12\n1\n16\n", 2, "16"),
+            ("10\n11\n12\n1\n16\n17\n1\n20\n", 3, ""),
+        ] {
+            std::fs::write(&file, content).unwrap();
+            let harms = || Harms { refusals, ..Harms::default() };
+            let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &harms };
+            let lines = tails.new_lines(logs.path(), &look).unwrap();
+            assert_eq!(
+                Vec::from_iter(lines.into_iter().map(|it| it.text)).join(","),
+                expected,
+                "{content:?}"
+            );
+        }
     }
 
     #[test]

@@ -1,10 +1,11 @@
 //! Fills in what a campaign leaves to its targets: where shipped systems are, and a workload that they support.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_cluster::connections::LOST_REPLY;
-use squall_engine::described::{COMMANDS, OWN, needs_no_client, tries_crash_states};
+use squall_engine::described::{COMMANDS, OWN, UNTESTED, needs_no_client, tries_crash_states};
 use squall_engine::losses::{MayLose, PREFIX};
 
 use super::{Campaign, Choice, Timing};
@@ -53,6 +54,29 @@ impl Campaign {
         if let Some(name) = fitting.iter().find(checks_promises).or(fitting.first()) {
             self.workloads = vec![Choice::named(name)];
         }
+    }
+
+    /// A warning if described targets support operations that only other workloads send.
+    #[doc(hidden)]
+    pub fn warning_of_unsent_operations(&self, registry: &Registry) -> Option<String> {
+        const NAMED: usize = 5;
+        let make = |name: &str| registry.make_workload(name, &Json::Null).ok();
+        let chosen = make(&self.workloads.first()?.name)?;
+        let targets = self.targets.iter().filter_map(|it| registry.make_target(&it.name, &it.options).ok());
+        let described: Vec<_> = targets.filter(|it| it.described().is_some()).collect();
+        let others = registry.workloads().iter().filter_map(|kind| make(kind.name));
+        let fitting = others.filter(|workload| described.iter().any(|target| suits(&**target, &**workload)));
+        let mut unsent: BTreeSet<&str> = fitting.flat_map(|workload| workload.functions()).collect();
+        unsent.retain(|it| ![OWN, COMMANDS].contains(it) && !chosen.functions().contains(it));
+        let more = if unsent.len() > NAMED { " and more" } else { "" };
+        let named: Vec<&str> = unsent.into_iter().take(NAMED).collect();
+        (!named.is_empty() && ![OWN, COMMANDS].contains(&chosen.name())).then(|| {
+            format!(
+                "{UNTESTED}`{}`{more}, which the default workload `{}` does not send; choose another with `--workload`, or hunt",
+                named.join("`, `"),
+                chosen.name()
+            )
+        })
     }
 
     /// Whether every target has a test with `write` and `verify`.
@@ -107,7 +131,10 @@ mod tests {
 
     #[test]
     fn the_default_workload_can_check_the_promise() {
-        for (promise, workload) in [("linearizable", "set"), ("snapshot-isolation", "append")] {
+        for (promise, workload, unsent) in [
+            ("linearizable", "set", "`append.txn`, which"),
+            ("snapshot-isolation", "append", "`set.add`, `set.read`, which"),
+        ] {
             let dir = tempfile::tempdir().unwrap();
             let file = dir.path().join("target.yaml");
             let text = format!(
@@ -119,6 +146,8 @@ mod tests {
                 Campaign { targets: vec![Choice::named(file.to_str().unwrap())], ..Campaign::built_in() };
             campaign.choose_workload(&Registry::default());
             assert_eq!(campaign.workloads[0].name, workload);
+            let warning = campaign.warning_of_unsent_operations(&Registry::default()).unwrap();
+            assert!(warning.starts_with(&format!("{UNTESTED}{unsent}")), "{warning}");
         }
     }
 }

@@ -6,8 +6,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use squall_checkers::run::Properties;
 use squall_checkers::run::internal::eventually_seconds;
+use squall_checkers::run::{Exits, Properties, Recovery};
+use squall_checkers::{Check as _, Valid};
 use squall_cluster::connections::LOST_REPLY;
 use squall_engine::Stop;
 use squall_engine::described::OWN;
@@ -54,6 +55,16 @@ fn throughput(history: &History) -> Option<f64> {
         later => later + waited,
     };
     (done > 0.0).then(|| done / (sent + backlog))
+}
+
+/// Whether a backlog explains all that a trial has violated. It is no fault of the application.
+fn is_backlog(result: &RunResult, history: &History) -> bool {
+    let awaited = Properties::declared(history, "eventually");
+    let mut failed = result.checks.iter().filter(|(_, check)| check.valid == Valid::No);
+    eventually_seconds(history).len() < awaited.len()
+        && failed.all(|(name, check)| {
+            name == Recovery.name() || check.anomalies.iter().all(|it| awaited.contains(&&*it.kind))
+        })
 }
 
 /// Half of a throughput, which leaves room to catch up after faults.
@@ -126,18 +137,17 @@ impl Campaign {
         let failure = |rate: f64, result: &RunResult| {
             format!("warning: a trial with `--faults none --rate {rate}` has failed: {}", result.reason)
         };
-        let mut suspects = Vec::new();
+        let (mut suspects, mut crashing_rate) = (Vec::new(), None);
         for plan in &fitted.plans {
             let (mut measured, mut has_failed) = (None, false);
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
                 let (result, history) = trial(plan, rate).await?;
                 has_failed |= result.outcome == RunOutcome::Fail;
+                if result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No) {
+                    crashing_rate.get_or_insert(rate);
+                }
                 let now = history.as_ref().and_then(throughput);
-                // A backlog fails an `eventually` too, and is no fault of the application.
-                let has_drained = |it: &History| {
-                    eventually_seconds(it).len() == Properties::declared(it, "eventually").len()
-                };
-                if result.outcome == RunOutcome::Fail && history.as_ref().is_some_and(has_drained) {
+                if result.outcome == RunOutcome::Fail && !history.is_some_and(|it| is_backlog(&result, &it)) {
                     said.push(failure(rate, &result));
                 }
                 measured = [measured, now].into_iter().flatten().reduce(f64::max);
@@ -149,7 +159,8 @@ impl Campaign {
             is_measured &= measured.is_some();
             lowest = lowest.min(measured.unwrap_or(2.0 * CAUTIOUS));
         }
-        let rate = step_below(lowest);
+        // No load excuses a crash, and a lower one would hide it.
+        let rate = crashing_rate.unwrap_or(step_below(lowest));
         // No backlog explains a failure at the chosen rate. A fault can hide it, for example by restarting a node that is stuck.
         for plan in suspects.into_iter().take_while(|_| !stop.is_stopped()) {
             let (result, _) =
@@ -163,6 +174,9 @@ impl Campaign {
         remove_tree(&folder).ok();
         self.set_rate(Rate(Some(rate)));
         let why = match is_measured {
+            _ if crashing_rate.is_some() => {
+                "because a program has ended at that rate in a trial without faults"
+            }
             true => "after a trial without faults",
             false => "because a trial without faults measured nothing",
         };

@@ -20,6 +20,12 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     if args.file.is_none() && args.time_limit.is_none() {
         campaign.choose_length();
     }
+    if args.file.is_none()
+        && args.workload.is_empty()
+        && let Some(warning) = campaign.warning_of_unsent_operations(registry)
+    {
+        say(&format!("warning: {warning}"));
+    }
     if args.check {
         let fitted = check(registry, &mut campaign)?;
         say_dropped(&fitted.dropped);

@@ -39,7 +39,10 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 17] = [
+const NIGHTLY: [(&str, &str, &str); 20] = [
+    ("error_in_a_thread", "1", "twist=error-in-a-thread package=python members=none fault=none"),
+    ("removed_model", "1", "twist=model-is-removed trial=replay package=python members=none"),
+    ("skipped_case", "1", "twist=case-is-skipped trial=replay report=unittest quiet=yes members=none"),
     ("assertions_in_a_pool", "1", "twist=in-a-pool package=python members=none fault=none"),
     ("assert_in_a_thread", "1", "twist=assert-in-a-thread package=python members=none fault=none"),
     ("status_file", "1", "twist=goes-back state=file rotation=each-line fault=none"),

@@ -28,6 +28,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("hunts_warn_if_every_run_has_a_known_finding", known_findings_may_hide_others),
         Test::new("a_second_kind_of_kill_waits_for_a_slow_start", restarts_wait_for_each_other),
         Test::new("a_failure_without_faults_gets_its_own_run", a_restart_does_not_hide_a_failed_trial),
+        Test::new("a_crash_in_the_trial_of_the_rate_is_told", a_backlog_does_not_excuse_a_crash),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
@@ -143,8 +144,8 @@ fn parsers_are_no_checks() {
     let done = Project::new("says-ok", "nothing").hunt(2, "--seeds 1");
     assert_eq!(results(&done)[1], "not-noticed");
 
-    // The command fails on another status or key, or on invalid JSON, and ignores the value.
-    let command = r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -Eq '200 .*"state":(true|null)'"#;
+    // The command fails on another status or key, on invalid JSON or another date, and ignores the value.
+    let command = r#"got=$(./counter $DB 'http 1') || { echo $got; exit 1; }; echo $got | grep -Eq '200 .*"state":(true|null),"at":"2020-09-30T23:59:59Z"'"#;
     let test = json!({"test": {"env": {"DB": "{db.address}"}, "pause": "100ms", "workload": command}});
     assert_eq!(results(&Project::with("", test).hunt(2, "--seeds 1"))[1], "not-noticed");
 }
@@ -180,6 +181,12 @@ fn a_restart_does_not_hide_a_failed_trial() {
         assert!(done.stderr.contains("a trial with `--faults none"), "{}", done.stderr);
         assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(2), "{}", done.json);
     }
+}
+
+fn a_backlog_does_not_excuse_a_crash() {
+    let command = "run target.yaml --provider simulated --seed 1 --time-limit 1s --faults none";
+    let done = Project::new("overflows", "eventually").squall(1, command);
+    assert!(done.stderr.contains("`--faults none --rate 1000` has failed"), "{}", done.stderr);
 }
 
 fn convergence_is_a_check() {

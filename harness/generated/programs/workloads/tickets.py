@@ -7,7 +7,9 @@ import sys
 import threading
 import time
 import unittest
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any
 
 import squall
@@ -58,6 +60,12 @@ def demand(condition: bool) -> None:
     assert condition
 
 
+def in_a_thread(check: Callable[[], None]) -> None:
+    thread = threading.Thread(target=check)
+    thread.start()
+    thread.join()
+
+
 def audit(shop: Shop, history: squall.History) -> None:
     wrong = wrong_tickets(shop, history)
     if CARELESS == "list-of-results":
@@ -74,9 +82,9 @@ def audit(shop: Shop, history: squall.History) -> None:
         POOL.submit(time.sleep, 0.1)
         POOL.submit(squall.always, RULE, not wrong)
     elif CARELESS == "assert-in-a-thread":
-        thread = threading.Thread(target=demand, args=[not wrong])
-        thread.start()
-        thread.join()
+        in_a_thread(lambda: demand(not wrong))
+    elif CARELESS == "error-in-a-thread":
+        in_a_thread(lambda: squall.always(RULE, [not wrong]))
     elif CARELESS is None:
         squall.always(RULE, not wrong, wrong[:5])
     squall.always("the audit has ended", True)
@@ -105,7 +113,10 @@ if SETTINGS.get("own") != "yes":
         squall.eventually("never")(lambda shop, history: False)
 elif SETTINGS.get("model") == "yes":
     squall.operation(key=lambda draw: draw.index // 5)(count)
-    squall.model(initial=0)(lambda state, op: (state + 1, state + 1))
+    if "no-model=yes" in Path(__file__).with_name("bug.conf").read_text():
+        squall.final(lambda shop, history: squall.always("the audit has ended", True))
+    else:
+        squall.model(initial=0)(lambda state, op: (state + 1, state + 1))
     if CARELESS == "second-model":
         squall.model(initial=0)(lambda state, op: (state, op.result))
 elif SETTINGS.get("agreement") == "yes":

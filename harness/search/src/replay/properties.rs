@@ -1,14 +1,15 @@
 //! Whether a run has evaluated the properties that a failure violated. A program that was built without them passes too.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde_json::Value as Json;
-use squall_checkers::run::internal::{CaseResult, CaseState, Executed, executions};
+use squall_checkers::run::internal::{CaseResult, CaseState, EXECUTION, Executed, executions};
 use squall_checkers::run::{Assertions, CrashStates, Properties};
+use squall_engine::described::EXECUTED_CASES;
 use squall_history::{History, Note};
 
-use crate::stored::{Finding, history};
+use crate::stored::{Finding, MODEL, history};
 
 /// What a run must contain to speak for a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,11 +23,17 @@ enum Proof {
     Case,
     /// The same for what may be a subtest of `unittest`, which names one only if it fails, and then not its test.
     Subtest,
+    /// The client must still have a sequential model.
+    Model,
 }
 
-/// The names of the violated properties.
+/// What a failure has violated.
 #[derive(Clone, Debug)]
-pub(super) struct Violated(BTreeSet<(String, Proof)>);
+pub(super) struct Violated {
+    names: BTreeSet<(String, Proof)>,
+    /// The result of [`totals`] for the failed run.
+    totals: BTreeMap<String, u64>,
+}
 
 fn notes<'a>(history: &'a History, name: &'a str) -> impl Iterator<Item = &'a Note> {
     let results =
@@ -43,6 +50,15 @@ fn cases(history: &History) -> impl Iterator<Item = Vec<CaseResult>> {
     // A command that names no cases is one itself, and has a result as a property.
     let named = |it: Executed<'_>| it.cases.into_iter().filter(|case| case.case != it.command).collect();
     executions(history).into_iter().map(named)
+}
+
+/// For each command whose runner counts its cases, the most that one execution has evaluated.
+fn totals(history: &History) -> BTreeMap<String, u64> {
+    let counted = history.notes.iter().filter(|note| note.kind == EXECUTION).filter_map(|note| {
+        Some((note.data.get("name")?.as_str()?.to_owned(), note.data.get(EXECUTED_CASES)?.as_u64()?))
+    });
+    // Of a command's counts in ascending order, the map keeps the last.
+    BTreeSet::from_iter(counted).into_iter().collect()
 }
 
 /// Whether a name is that of a test followed by parameters.
@@ -74,28 +90,37 @@ impl Violated {
         // A violation in crash states is named after its symptom, and a run that passes has tried them all the same.
         let properties = findings.iter().filter(|_| !CrashStates::fits(failed)).filter_map(property);
         let executions: Vec<_> = cases(failed).filter(|_| !CrashStates::fits(failed)).collect();
-        Violated(properties.chain(executions.iter().flat_map(|cases| convicting(cases))).collect())
+        let cases = executions.iter().flat_map(|cases| convicting(cases));
+        let has_model = Properties::has_model(failed) && findings.iter().any(|(check, _)| check == MODEL);
+        let model = has_model.then(|| ("the model".to_owned(), Proof::Model));
+        let mut totals = totals(failed);
+        totals.retain(|command, _| findings.iter().any(|(_, name)| name == command));
+        Violated { names: properties.chain(cases).chain(model).collect(), totals }
     }
 
     /// The first of them that the run in `dir` has not evaluated.
     pub fn unevaluated(&self, dir: &Path) -> Option<String> {
-        if self.0.is_empty() {
+        if self.names.is_empty() {
             return None;
         }
         let history = history(dir).unwrap_or_default();
         let passed = cases(&history).flatten().filter(|it| it.kind == CaseState::Passed).map(|it| it.case);
         let passed = Some(BTreeSet::from_iter(passed)).filter(|it| !it.is_empty());
+        // Of a runner that names only the cases that fail, only its count can tell.
+        let now = totals(&history);
+        let has_fewer =
+            self.totals.iter().any(|(command, then)| now.get(command).is_some_and(|it| it < then));
         let lacks = |(name, proof): &&(String, Proof)| match proof {
             Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
             Proof::Declaration => notes(&history, name).next().is_none(),
             Proof::Sdk => !Assertions::fits(&history),
-            // Some runners name only the cases that fail.
-            Proof::Case => passed.as_ref().is_some_and(|passed| !passed.contains(name)),
+            Proof::Case => passed.as_ref().map_or(has_fewer, |passed| !passed.contains(name)),
             Proof::Subtest => passed
                 .as_ref()
-                .is_some_and(|passed| passed.iter().all(|it| it != name && !is_subtest(name, it))),
+                .map_or(has_fewer, |passed| passed.iter().all(|it| it != name && !is_subtest(name, it))),
+            Proof::Model => !Properties::has_model(&history),
         };
-        self.0.iter().find(lacks).map(|(name, _)| name.clone())
+        self.names.iter().find(lacks).map(|(name, _)| name.clone())
     }
 }
 

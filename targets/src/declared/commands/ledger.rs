@@ -5,10 +5,11 @@ use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value as Json, json};
 use squall_checkers::run::internal::{CaseState, EXECUTION};
+use squall_engine::described::EXECUTED_CASES;
 use squall_engine::recorder::Recorder;
 
 use super::execute::Execution;
-use super::suite::{Case, Cause, State};
+use super::suite::{self, Case, Cause, State};
 use crate::declared::properties::Properties;
 
 /// How many outputs of one command or case are kept for each way to fail. Of those that pass, the first is kept.
@@ -68,7 +69,10 @@ impl Ledger {
             row
         };
         let cases: Vec<Json> = execution.cases.iter().map(row).collect();
-        let data = json!({"name": name, "how": execution.how, "output": output, "cases": cases});
+        let mut data = json!({"name": name, "how": execution.how, "output": output, "cases": cases});
+        if let Some(count) = suite::executed(&execution.whole) {
+            data[EXECUTED_CASES] = count.into();
+        }
         self.properties.note(EXECUTION, format!("`{name}` has ended"), data);
     }
 }

@@ -18,8 +18,8 @@ static long ids[1 << 16];
 static int ask(const char *host, const char *request) {
     struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(7000), .sin_addr.s_addr = inet_addr(host)};
     int link = socket(AF_INET, SOCK_STREAM, 0);
-    char answer[64] = "";
-    if (connect(link, (void *)&to, sizeof to) || dprintf(link, "%s\n", request) < 0 || read(link, answer, 63) <= 0)
+    char answer[128] = "";
+    if (connect(link, (void *)&to, sizeof to) || dprintf(link, "%s\n", request) < 0 || read(link, answer, 127) <= 0)
         return puts("connection refused"), 1;
     return fputs(answer, stdout) < 0;
 }
@@ -51,12 +51,13 @@ int main(int count, char **words) {
                 ids[total++] = number;
                 if (write(file, &number, sizeof number) < 0 || fsync(file)) return 1;
             }
+            if (HAS("overflows") && total > 600) raise(SIGSEGV);
             if (HAS("says-ok") && !strcmp(verb, "add"))
                 dprintf(fileno(link), "ok\n");
             else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))
                 dprintf(fileno(link), "0\n");
             else if (!strcmp(verb, "http"))
-                dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":true}");
+                dprintf(fileno(link), "HTTP/1.0 200 OK\r\n\r\n{\"state\":true,\"at\":\"2020-09-30T23:59:59Z\"}");
             else
                 dprintf(fileno(link), "%ld\n", strcmp(verb, "double") ? total : 2 * number);
         }

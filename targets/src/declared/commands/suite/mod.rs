@@ -12,10 +12,12 @@ mod sections;
 mod tap;
 #[cfg(test)]
 mod tests;
+mod totals;
 
 pub(super) use cause::{Cause, Rules};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
+pub(super) use totals::executed;
 
 /// How a test case has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -18,7 +18,7 @@ const STATUS: u64 = 9;
 #[derive(Debug)]
 pub(crate) struct Lies {
     rule: ReplyRule,
-    /// Whether HTTP statuses, punctuation, lengths and the keys of JSON stay as they are.
+    /// Whether HTTP statuses, punctuation, lengths, dates and the keys of JSON stay as they are.
     only_values: bool,
     told: u64,
     /// The latest short replies with their lengths, each at the place that its length gives.
@@ -103,6 +103,26 @@ impl Kernel {
             && after.is_some_and(|at| at + 2 < reply.end && *self.sent_byte(to, at) == b'\r')
     }
 
+    /// Whether a byte is in a date or a time of day, which another digit or letter can make impossible.
+    fn is_in_date(&mut self, to: usize, at: u64, reply: &core::ops::Range<u64>) -> bool {
+        const LONGEST: usize = 40;
+        let is_part = |kernel: &mut Kernel, at: u64| b"0123456789-:.+/TZ".contains(kernel.sent_byte(to, at));
+        if !is_part(self, at) {
+            return false;
+        }
+        let start =
+            (reply.start..at).rev().take(LONGEST).take_while(|at| is_part(self, *at)).last().unwrap_or(at);
+        let end = (at..reply.end).take(LONGEST).take_while(|at| is_part(self, *at)).last().unwrap_or(at) + 1;
+        [&b"0000-00-00"[..], b"00/00/00", b"00:00:00"].into_iter().any(|form| {
+            (start..(end + 1).saturating_sub(form.len() as u64)).any(|first| {
+                form.iter().zip(first..).all(|(wanted, at)| match *self.sent_byte(to, at) {
+                    b'0'..=b'9' => *wanted == b'0',
+                    other => other == *wanted,
+                })
+            })
+        })
+    }
+
     /// Replaces the literal of JSON that a byte is in, if there is one.
     fn change_literal(&mut self, to: usize, at: u64, reply: &core::ops::Range<u64>) -> bool {
         for (old, new) in [(&b"true"[..], &b"null"[..]), (b"null", b"true"), (b"false", b"true ")] {
@@ -143,7 +163,9 @@ impl Kernel {
             let fits = |kernel: &mut Kernel, at: u64| {
                 is_of_class(kernel.sent_byte(to, at))
                     && !(only_values
-                        && (kernel.is_in_key(to, at..reply.end) || kernel.is_in_length(to, at, &reply)))
+                        && (kernel.is_in_key(to, at..reply.end)
+                            || kernel.is_in_length(to, at, &reply)
+                            || kernel.is_in_date(to, at, &reply)))
             };
             let count = reply.clone().filter(|at| fits(self, *at)).count() as u64;
             let chosen = self.streams.link(link).below(count.max(1)) as usize;

@@ -1,0 +1,54 @@
+//! The number of test cases in a runner's summary. By default many runners name only the cases that fail.
+
+/// The sum of the numbers that stand before one of these words.
+fn sum_before(line: &str, wanted: &[&str]) -> u64 {
+    let words: Vec<&str> = line.split([' ', ',']).filter(|word| !word.is_empty()).collect();
+    let pairs = words.windows(2).filter(|pair| wanted.contains(&pair[1]));
+    pairs.filter_map(|pair| pair[0].parse::<u32>().ok()).map(u64::from).sum()
+}
+
+/// The cases that a line of a summary counts as run, and those among them that it takes back.
+fn counts(line: &str) -> Option<(u64, u64)> {
+    let line = line.trim_matches([' ', '=']);
+    let is_counted = line.starts_with(|c: char| c.is_ascii_digit());
+    let is_of_pytest = is_counted && line.contains(" in ") && line.ends_with(['s', ')']);
+    if line.starts_with("Ran ") {
+        Some((sum_before(line, &["test", "tests"]), 0))
+    } else if let Some(rest) = line.strip_prefix("OK (").or(line.strip_prefix("FAILED (")) {
+        let pairs = rest.trim_end_matches(')').split(", ").filter_map(|it| it.split_once('='));
+        let excused = pairs.filter(|(name, _)| ["skipped", "expected failures"].contains(name));
+        Some((0, excused.filter_map(|(_, count)| count.parse::<u32>().ok()).map(u64::from).sum()))
+    } else if is_of_pytest || line.starts_with("Tests:") || line.starts_with("Tests ") {
+        let has_cases = sum_before(line, &["passed", "failed", "skipped", "xfailed", "deselected"]) > 0;
+        has_cases.then(|| (sum_before(line, &["passed", "failed"]), 0))
+    } else {
+        None
+    }
+}
+
+/// How many cases of unittest, pytest, Jest or Vitest have passed or failed. `None` without a summary of one of them.
+pub(in crate::declared::commands) fn executed(output: &str) -> Option<u64> {
+    let sums = output.lines().filter_map(counts).reduce(|a, b| (a.0 + b.0, a.1 + b.1));
+    sums.map(|(run, excused)| run.saturating_sub(excused))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_cases_that_were_evaluated_count() {
+        for (output, expected) in [
+            ("Ran 2 tests in 0.001s\n\nFAILED (failures=1)", Some(2)),
+            ("Ran 3 tests in 0.001s\n\nOK (skipped=1, expected failures=1)", Some(1)),
+            ("Ran 0 tests in 0.000s\n\nOK", Some(0)),
+            ("=== 1 failed, 2 passed, 1 skipped, 1 xfailed in 0.12s ===", Some(3)),
+            ("1 skipped in 61.20s (0:01:01)", Some(0)),
+            ("Test Suites: 1 passed, 1 total\nTests:       1 skipped, 2 passed, 3 total", Some(2)),
+            (" Test Files  1 failed (1)\n      Tests  1 failed | 2 passed (3)", Some(3)),
+            ("12 rows in 3 tables\nok  \tshop\t0.1s", None),
+        ] {
+            assert_eq!(executed(output), expected, "{output}");
+        }
+    }
+}

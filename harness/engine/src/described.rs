@@ -32,8 +32,18 @@ pub const UNTESTED: &str = "not tested: ";
 pub const OF_TARGET: &str = "of_target";
 /// The kind of the note that a harm has changed replies to the final checks.
 pub const FINAL_LIES: &str = "final-lies";
-/// In the note of a test command's execution: how many cases have passed or failed, if its runner's summary says so.
-pub const EXECUTED_CASES: &str = "executed";
+/// The key of the [`CaseTotals`] in the note of a test command's execution.
+pub const CASE_TOTALS: &str = "totals";
+
+/// The test cases that a runner's summary counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub struct CaseTotals {
+    /// Those that have passed or failed.
+    pub evaluated: u64,
+    /// Those that were skipped, or expected to fail.
+    pub skipped: u64,
+}
+
 /// The kind of the note about a check of a client program that gave only errors. It has the check's `name`.
 pub const CHECK_ERROR: &str = "check-error";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.

@@ -46,6 +46,16 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
     return (has_worked or type(error) in _GENERIC) and _is_from_library(error)
 
 
+def follows_driver_error(error: BaseException) -> bool:
+    """Whether an exception is a driver's error, or was raised for one and is no assertion."""
+    cause = error.__cause__ or error.__context__
+    return is_driver_error(error, has_worked=True) or (
+        not isinstance(error, AssertionError)
+        and cause is not None
+        and is_driver_error(cause, has_worked=True)
+    )
+
+
 def _origin(error: BaseException) -> TracebackType | None:
     trace = error.__traceback__
     while trace and trace.tb_next:

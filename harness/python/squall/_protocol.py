@@ -11,7 +11,7 @@ from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
-from ._errors import Fail, attempt, describe, is_driver_error
+from ._errors import Fail, attempt, describe, follows_driver_error, is_driver_error
 from ._history import History, Op, history_of
 from ._workload import Draw, Node, options, registry
 
@@ -68,7 +68,7 @@ def _report_errors_of_threads() -> None:
             try:
                 raise failure.exc_value
             except Exception as error:
-                if not is_driver_error(error, has_worked=True):
+                if not follows_driver_error(error):
                     _send_error()
 
     threading.excepthook = hook

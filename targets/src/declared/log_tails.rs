@@ -42,7 +42,7 @@ pub(super) struct Look<'a> {
     pub wanted: &'a dyn Fn(&str) -> bool,
     /// Whether the node's programs have run since the look before.
     pub has_stayed_up: bool,
-    /// Is asked only if a log was rewritten, or is written in pieces.
+    /// Is asked only if a log was rewritten, or lies on the disk.
     pub harms: &'a dyn Fn() -> Harms,
 }
 
@@ -85,8 +85,7 @@ struct Tail {
     is_abandoned: bool,
     /// Whether it is a file on the node's disk, unlike the programs' output.
     is_on_disk: bool,
-    /// Whether a look has ever found a line unfinished, and the disk's refusals at the latest look since.
-    is_buffered: bool,
+    /// The disk's refusals at the latest look.
     refusals: u64,
 }
 
@@ -184,9 +183,8 @@ impl Tail {
 
     /// Whether the disk may have refused a piece of the log since the look before. The pieces around the gap then make a
     /// line that nobody wrote, anywhere among the new ones.
-    fn may_lack_a_buffer(&mut self, look: &Look<'_>) -> bool {
-        self.is_buffered |= self.is_unfinished;
-        if !self.is_on_disk || !self.is_buffered {
+    fn may_lack_a_piece(&mut self, look: &Look<'_>) -> bool {
+        if !self.is_on_disk {
             return false;
         }
         let now = (look.harms)().refusals;
@@ -200,7 +198,7 @@ impl Tail {
         let whole = whole.unwrap_or(if bytes.len() as u64 == READ_MAX { bytes.len() } else { 0 });
         self.is_abandoned |= self.is_unfinished && !look.has_stayed_up;
         self.is_unfinished = bytes[whole..].iter().any(|byte| *byte != 0);
-        let has_gap = self.may_lack_a_buffer(look);
+        let has_gap = self.may_lack_a_piece(look);
         let mut lines = Vec::new();
         for line in bytes[..whole].split_inclusive(|byte| *byte == b'\n') {
             let (start, text) = (self.offset, String::from_utf8_lossy(line));
@@ -301,8 +299,8 @@ mod tests {
         let (file, tails) = (disk.path().join("a"), Tails::default());
         std::os::unix::fs::symlink(&file, logs.path().join("a.log")).unwrap();
         for (content, refusals, expected) in [
-            ("10\n", 1, "10"),
-            ("10\n11\n1", 1, ""),
+            ("10\n", 1, ""),
+            ("10\n11\n1", 1, "11"),
             ("10\n11\n12\n1", 1, "12"),
             ("10\n11\n12\n1", 2, ""),
             ("10\n11\n12\n1\n16\n", 2, "16"),

@@ -66,7 +66,13 @@ def in_a_thread(check: Callable[[], None]) -> None:
     thread.join()
 
 
+def lose_heartbeat() -> None:
+    """An application's own driver may end its thread so, which is no error of the test."""
+    raise RuntimeError("the heartbeat has failed") from ConnectionRefusedError()
+
+
 def audit(shop: Shop, history: squall.History) -> None:
+    in_a_thread(lose_heartbeat)
     wrong = wrong_tickets(shop, history)
     if CARELESS == "list-of-results":
         squall.always(RULE, [not wrong])

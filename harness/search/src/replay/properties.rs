@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use serde::Deserialize as _;
 use serde_json::Value as Json;
 use squall_checkers::run::internal::{CaseResult, CaseState, EXECUTION, Executed, executions};
 use squall_checkers::run::{Assertions, CrashStates, Properties};
-use squall_engine::described::EXECUTED_CASES;
+use squall_engine::described::{CASE_TOTALS, CaseTotals};
 use squall_history::{History, Note};
 
 use crate::stored::{Finding, MODEL, history};
@@ -32,7 +33,7 @@ enum Proof {
 pub(super) struct Violated {
     names: BTreeSet<(String, Proof)>,
     /// The result of [`totals`] for the failed run.
-    totals: BTreeMap<String, u64>,
+    totals: BTreeMap<String, CaseTotals>,
 }
 
 fn notes<'a>(history: &'a History, name: &'a str) -> impl Iterator<Item = &'a Note> {
@@ -52,10 +53,13 @@ fn cases(history: &History) -> impl Iterator<Item = Vec<CaseResult>> {
     executions(history).into_iter().map(named)
 }
 
-/// For each command whose runner counts its cases, the most that one execution has evaluated.
-fn totals(history: &History) -> BTreeMap<String, u64> {
+/// For each command whose runner counts its cases, the execution that has evaluated the most.
+fn totals(history: &History) -> BTreeMap<String, CaseTotals> {
     let counted = history.notes.iter().filter(|note| note.kind == EXECUTION).filter_map(|note| {
-        Some((note.data.get("name")?.as_str()?.to_owned(), note.data.get(EXECUTED_CASES)?.as_u64()?))
+        Some((
+            note.data.get("name")?.as_str()?.to_owned(),
+            CaseTotals::deserialize(note.data.get(CASE_TOTALS)?).ok()?,
+        ))
     });
     // Of a command's counts in ascending order, the map keeps the last.
     BTreeSet::from_iter(counted).into_iter().collect()
@@ -106,10 +110,11 @@ impl Violated {
         let history = history(dir).unwrap_or_default();
         let passed = cases(&history).flatten().filter(|it| it.kind == CaseState::Passed).map(|it| it.case);
         let passed = Some(BTreeSet::from_iter(passed)).filter(|it| !it.is_empty());
-        // Of a runner that names only the cases that fail, only its count can tell.
+        // Of a runner that names only the cases that fail, only its counts can tell. It may have stopped at its first failure.
         let now = totals(&history);
-        let has_fewer =
-            self.totals.iter().any(|(command, then)| now.get(command).is_some_and(|it| it < then));
+        let has_fewer = self.totals.iter().any(|(command, then)| {
+            now.get(command).is_some_and(|it| it.evaluated < then.evaluated || it.skipped > then.skipped)
+        });
         let lacks = |(name, proof): &&(String, Proof)| match proof {
             Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
             Proof::Declaration => notes(&history, name).next().is_none(),

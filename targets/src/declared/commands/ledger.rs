@@ -5,7 +5,7 @@ use std::sync::{Mutex, PoisonError};
 
 use serde_json::{Value as Json, json};
 use squall_checkers::run::internal::{CaseState, EXECUTION};
-use squall_engine::described::EXECUTED_CASES;
+use squall_engine::described::CASE_TOTALS;
 use squall_engine::recorder::Recorder;
 
 use super::execute::Execution;
@@ -70,8 +70,8 @@ impl Ledger {
         };
         let cases: Vec<Json> = execution.cases.iter().map(row).collect();
         let mut data = json!({"name": name, "how": execution.how, "output": output, "cases": cases});
-        if let Some(count) = suite::executed(&execution.whole) {
-            data[EXECUTED_CASES] = count.into();
+        if let Some(totals) = suite::totals(&execution.whole) {
+            data[CASE_TOTALS] = json!(totals);
         }
         self.properties.note(EXECUTION, format!("`{name}` has ended"), data);
     }

@@ -17,7 +17,7 @@ mod totals;
 pub(super) use cause::{Cause, Rules};
 pub(super) use junit::read_file as read_junit;
 pub(super) use message::messages;
-pub(super) use totals::executed;
+pub(super) use totals::totals;
 
 /// How a test case has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -55,9 +55,18 @@ pub struct Variable {
     pub file: Option<PathBuf>,
     /// Whether it is the content of one of the `secrets`.
     pub secret: bool,
+    /// The first default, as in `${NAME:-default}`, that was used in place of its value.
+    pub(crate) default: Option<String>,
 }
 
 impl Variable {
+    /// The value that the services get. A default that may be a secret counts as empty.
+    #[doc(hidden)]
+    pub fn effective_value(&self) -> &str {
+        let is_plain = |it: &&str| !self.is_sensitive() && passwords(it).next().is_none();
+        self.default.as_deref().filter(is_plain).or(self.value.as_deref()).unwrap_or_default()
+    }
+
     /// Whether the value should not be shown or stored: it is a secret, its name suggests one, or it contains a password.
     pub fn is_sensitive(&self) -> bool {
         self.secret

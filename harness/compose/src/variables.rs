@@ -118,10 +118,23 @@ impl<'a> Variables<'a> {
 
     fn record(&self, name: &str, secret: bool) -> Option<String> {
         let (value, file) = self.values.get(name).cloned().unzip();
-        let variable = Variable { name: name.to_owned(), value: value.clone(), file: file.flatten(), secret };
+        let variable = Variable {
+            name: name.to_owned(),
+            value: value.clone(),
+            file: file.flatten(),
+            secret,
+            default: None,
+        };
         let mut read = self.log.variables.borrow_mut();
         read.entry((name.to_owned(), variable.file.clone())).or_insert(variable).secret |= secret;
         value
+    }
+
+    fn record_default(&self, name: &str, default: &str) {
+        let file = self.values.get(name).and_then(|(_, file)| file.clone());
+        if let Some(variable) = self.log.variables.borrow_mut().get_mut(&(name.to_owned(), file)) {
+            variable.default.get_or_insert_with(|| default.to_owned());
+        }
     }
 
     /// Substitutes variables in all values. Keys stay as they are written.
@@ -194,7 +207,10 @@ impl Substitution<'_> {
         let value = self.lookup(name).filter(|value| without_colon.is_none() || !value.is_empty());
         match (without_colon.unwrap_or(modifier).split_at_checked(1), value) {
             (Some(("-" | "?", _)), Some(value)) => Ok(value),
-            (Some(("-", other)), None) | (Some(("+", other)), Some(_)) => self.expand(other, depth + 1),
+            (Some(("-", other)), None) => {
+                self.expand(other, depth + 1).inspect(|default| self.variables.record_default(name, default))
+            }
+            (Some(("+", other)), Some(_)) => self.expand(other, depth + 1),
             (Some(("+", _)), None) => Ok(String::new()),
             (Some(("?", message)), None) => {
                 let message = self.expand(message, depth + 1)?;

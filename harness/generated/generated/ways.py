@@ -136,7 +136,7 @@ def add_client(dice: Dice, project: Project, is_own: bool) -> None:
             }
         return
     project.top["supports"] = SUPPORTS if package == "none" else ["set.add", "set.read"]
-    is_conditional = dice["form"] != "compose" and dice.one_in("promises", 3)
+    is_conditional = dice.one_in("promises", 3)
     project.top["promises"] = (
         {"default": "sequential", f"sync={dice['sync']}": "linearizable"}
         if is_conditional

@@ -67,7 +67,7 @@ def _report_errors_of_threads() -> None:
         if isinstance(failure.exc_value, Exception):
             try:
                 raise failure.exc_value
-            except Exception as error:
+            except Exception as error:  # noqa: BLE001 - squall reports it with its traceback
                 if not follows_driver_error(error):
                     _send_error()
 

@@ -39,7 +39,12 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 20] = [
+const NIGHTLY: [(&str, &str, &str); 21] = [
+    (
+        "default_of_a_compose_variable",
+        "1",
+        "twist=segfault form=compose sync=lazy fault=power-loss members=none",
+    ),
     ("error_in_a_thread", "1", "twist=error-in-a-thread package=python members=none fault=none"),
     ("removed_model", "1", "twist=model-is-removed trial=replay package=python members=none"),
     ("skipped_case", "1", "twist=case-is-skipped trial=replay report=unittest quiet=yes members=none"),

@@ -55,7 +55,8 @@ bool sabotaged(const char *bug) {
     if (!is("bug", bug) || strcmp(setting("in", own_part), own_part)) return false;
     if (is("when", "restarted") && !is_restarted) return false;
     if (is("when", "first-life") && is_restarted) return false;
-    if (is("when", "later") && now_ms() - born < 1000) return false;
+    /* A restart gives no new grace, or one right before the final checks would cure a hang. */
+    if (is("when", "later") && !is_restarted && now_ms() - born < 1000) return false;
     if (!has_struck) dprintf(2, "sabotage strikes\n");
     return has_struck = true;
 }

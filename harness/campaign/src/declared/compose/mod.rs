@@ -72,7 +72,7 @@ fn system(project: &Project) -> Result<System, Refused> {
             .map_err(|text| refused(service, text))?;
         services.push((service, own, ports));
     }
-    let values = project.variables.iter().map(|it| (&*it.name, it.value.as_deref().unwrap_or_default()));
+    let values = project.variables.iter().map(|it| (&*it.name, it.effective_value()));
     let options = values
         .chain([(variables::OVERRIDES, ""), (PROJECT_NAME, &project.name)])
         .map(|(name, value)| (name.to_owned(), value.into()));

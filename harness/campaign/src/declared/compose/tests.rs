@@ -17,6 +17,18 @@ fn command(role: &RoleDefinition, values: &[(&str, &str)]) -> Vec<String> {
 }
 
 #[test]
+fn an_option_has_the_default_that_its_variable_got() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("compose.yaml");
+    let command = "db ${SYNC:-lazy} ${READS-local} ${TRACE:+-v} ${DB_PASSWORD:-swordfish}";
+    std::fs::write(&path, format!("name: shop\nservices: {{db: {{image: db, command: '{command}'}}}}"))
+        .unwrap();
+    let loaded = load(path.to_str().unwrap(), &json!({"READS": "quorum"}), &Arc::default()).unwrap();
+    let values = ["SYNC", "READS", "TRACE", "DB_PASSWORD"].map(|name| &loaded.system.whole.options[name]);
+    assert_eq!(values, ["lazy", "quorum", "", ""]);
+}
+
+#[test]
 fn services_become_roles_and_those_that_finish_come_last() {
     let text = "services:
   Set.Up: {image: a, depends_on: [db]}

@@ -42,7 +42,9 @@ type Time = i128;
 
 #[derive(Debug)]
 struct Crash {
+    /// A moment at which the node was down, and since when.
     at: Time,
+    down_since: Time,
     /// The earliest moment that may survive.
     earliest: Time,
     within: u64,
@@ -54,10 +56,20 @@ fn crashes(history: &History) -> Vec<Crash> {
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
+    let answered = history.ops().filter(|op| op.outcome == Outcome::Ok);
+    let mut served: Vec<u64> = answered.map(|op| op.start).collect();
+    served.sort_unstable();
     let mut all: Vec<Crash> = Vec::new();
     for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH) {
         let within = note.data.get("within_nanos").and_then(|it| it.as_u64()).unwrap_or(u64::MAX);
-        let mut calm_until = Time::from(note.time);
+        // The note may be made right before the restart, and a store that is down cannot flush.
+        let exits = history.notes.iter().filter(|it| it.kind == "exit" && it.node == note.node);
+        let last_exit = exits.map(|it| it.time).filter(|time| *time <= note.time).max();
+        // The exit of this crash may be logged after its note. An answer shows that an earlier exit is not the one.
+        let last_served = served[..served.partition_point(|start| *start < note.time)].last();
+        let last_exit = last_exit.filter(|exit| last_served.is_none_or(|start| start <= exit));
+        let down_since = Time::from(last_exit.unwrap_or(note.time));
+        let mut calm_until = down_since;
         for (from, to) in disturbed.iter().filter(|_| within > 0) {
             if *to > calm_until - Time::from(within) {
                 calm_until = calm_until.min(*from);
@@ -66,6 +78,7 @@ fn crashes(history: &History) -> Vec<Crash> {
         let begin = all.last().map_or(0, |crash| crash.at);
         all.push(Crash {
             at: note.time.into(),
+            down_since,
             earliest: begin.max(calm_until - Time::from(within)),
             within,
         });
@@ -172,7 +185,7 @@ impl<'a> Moment<'a> {
         let at = |time: Time| format!("{:.3} s", seconds(time as u64));
         let by = until.op.unwrap_or(lost.read);
         let (when, replaced) = (
-            at(crash.at),
+            at(crash.down_since),
             format!("{}, although #{by} had replaced that before {}", lost.words(), at(until.time)),
         );
         if let Some((from, kept)) = self.from.filter(|(from, _)| from.time > until.time) {

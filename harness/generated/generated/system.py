@@ -64,7 +64,7 @@ def add_database(dice: Dice, project: Project) -> None:
         dice.limit({"way": "client", "workload": "prefix", "side": "none"})
         project.top["may_lose"] = {
             "within": "2s",
-            "by": "power-loss",
+            "by": dice.pick("lost-by", "power-loss*2 kill"),
             "when": "sync=lazy",
         }
     role = project.roles["db"] = {"ports": {"client": 7000}}

@@ -181,3 +181,22 @@ fn a_tail_may_be_lost_but_no_hole_and_nothing_old() {
     );
     assert_eq!(Case { crashes: Vec::new(), ..after(1, 0, None) }.kinds(), ["stale-read"]);
 }
+
+#[test]
+fn a_write_does_not_age_while_its_store_is_down() {
+    let call =
+        |writes, value, start| Call { writes, key: 0, value, start, end: start + 1, outcome: EventKind::Ok };
+    let case = Case {
+        calls: vec![call(true, 1, 10), call(false, 0, 110)],
+        crashes: vec![100],
+        within: Some(20),
+        paused: None,
+    };
+    // The last exit precedes an answer, so it is that of an earlier crash.
+    for (exit, is_lost) in [(15, false), (90, true), (5, true)] {
+        let mut history = case.history();
+        history.notes.insert(0, Note { time: exit, kind: "exit".into(), ..Note::default() });
+        let anomalies = Prefix.check(&history, &Budget::default()).anomalies;
+        assert_eq!(anomalies.iter().any(|it| it.kind == "lost"), is_lost, "{exit}");
+    }
+}

@@ -19,7 +19,8 @@ struct Inner {
     now: BTreeMap<usize, BTreeSet<u32>>,
     until: BTreeMap<usize, Instant>,
     spoilt: BTreeSet<usize>,
-    ever: BTreeSet<usize>,
+    /// When each node was first excused.
+    since: BTreeMap<usize, Instant>,
 }
 
 impl Excuses {
@@ -31,7 +32,7 @@ impl Excuses {
     pub fn begin(&self, id: u32, node: usize) {
         self.with(|inner| {
             inner.now.entry(node).or_default().insert(id);
-            inner.ever.insert(node);
+            inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
 
@@ -48,7 +49,7 @@ impl Excuses {
     pub fn spoil(&self, node: usize) {
         self.with(|inner| {
             inner.spoilt.insert(node);
-            inner.ever.insert(node);
+            inner.since.entry(node).or_insert_with(Instant::now);
         });
     }
 
@@ -63,7 +64,12 @@ impl Excuses {
 
     /// Whether a node could ever give up with reason.
     pub fn ever(&self, node: usize) -> bool {
-        self.with(|inner| inner.ever.contains(&node))
+        self.since(node).is_some()
+    }
+
+    /// When a node was first given a reason.
+    pub(crate) fn since(&self, node: usize) -> Option<Instant> {
+        self.with(|inner| inner.since.get(&node).copied())
     }
 
     /// Whether a node's data was spoilt.

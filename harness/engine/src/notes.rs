@@ -1,6 +1,6 @@
 //! What a run writes about itself: its header, how programs ended, and what the network saw.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufWriter};
 use std::path::Path;
@@ -82,19 +82,36 @@ pub(crate) fn note_trouble(deployment: &Deployment, logs: &LongLogs, excused: bo
         }
     }
     notes.extend(missing_logs(deployment));
-    let gave_up = |name: &str| {
-        let node = deployment.nodes.iter().find(|node| node.name() == name);
-        node.map(|node| node.index()).is_some_and(|node| {
-            deployment.excuses.ever(node) || crate::described::is_twin(&*deployment.target, node)
-        })
-    };
+    let mut warned = BTreeSet::new();
+    let record = |note| deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, ..note })));
     for mut note in notes {
-        if note.kind == "panic" && (excused || note.node.as_deref().is_some_and(gave_up)) {
-            note.kind = "excused-panic".into();
+        let node = deployment.nodes.iter().position(|node| note.node.as_deref() == Some(node.name()));
+        if let Some(node) = node.filter(|_| note.kind == "panic") {
+            let is_harmed = may_follow_harm(deployment, node, &note);
+            if is_harmed && deployment.target.described().is_some() && warned.insert(node) {
+                let (name, line) = (deployment.name(node), &note.text);
+                let text = format!(
+                    "trouble in the log of {name} is excused, because a fault may have caused it: {line}"
+                );
+                record(Note { kind: "warning".into(), text, data: BTreeMap::new(), ..note.clone() });
+            }
+            if excused || is_harmed || crate::described::is_twin(&*deployment.target, node) {
+                note.kind = "excused-panic".into();
+            }
         }
-        deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, ..note })));
+        record(note);
     }
     Ok(())
+}
+
+/// Whether a line of a node's log may have been written after a fault had given the node a reason to give up.
+fn may_follow_harm(deployment: &Deployment, node: usize, line: &Note) -> bool {
+    let Some(since) = deployment.excuses.since(node) else { return false };
+    // The time of a line comes from its offset, which a file under `logs` may have had before a rotation.
+    let file = line.data.get("file").and_then(Json::as_str).unwrap_or_default();
+    let written = line.data.get("written_nanos").and_then(Json::as_u64);
+    deployment.nodes[node].log_dir().join(file).is_symlink()
+        || written.is_none_or(|written| written >= deployment.recorder.clock().at(since))
 }
 
 /// A warning for each file under `logs` that no node of its role has had.

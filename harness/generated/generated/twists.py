@@ -141,6 +141,7 @@ TWISTS: dict[str, Twist] = {
     "complains": Twist(
         {"trouble": "yes"},
         {"bug": "complaint", "in": "db"},
+        named="is excused.*BROKEN",
         hide=changes.remove("trouble"),
     ),
     "false-assertion": Twist(

@@ -1,9 +1,10 @@
 //! The first start of a described target's nodes.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 use std::time::{Duration, Instant};
 
-use squall_cluster::{Exit, Node, Program};
+use squall_cluster::{Error as Cluster, Exit, Node, Program};
 use squall_engine::described::UNTESTED;
 use squall_engine::{Deployment, Error, failed_start};
 
@@ -167,9 +168,16 @@ impl Part {
             ..Program::new(what, argv)
         };
         match output_of(&program, node, on).await {
-            // An image need not have `true`, and the files are written before a program is looked for.
-            Err(Error::Cluster(squall_cluster::Error::Invalid(_))) if step.command.is_none() => {
-                Ok(Vec::new())
+            // An image need not have `true`. The files are written before a program is looked for, so they are in place if
+            // the step fails in the same way without them.
+            Err(error @ Error::Cluster(_)) if step.command.is_none() => {
+                let without_files = output_of(&Program::new(what, vec!["true".to_owned()]), node, on).await;
+                let is_missing = match &error {
+                    Error::Cluster(Cluster::Io { source, .. }) => source.kind() == ErrorKind::NotFound,
+                    other => matches!(other, Error::Cluster(Cluster::Invalid(_))),
+                };
+                let is_same = without_files.is_err_and(|it| it.to_string() == error.to_string());
+                if is_missing && is_same { Ok(Vec::new()) } else { Err(error) }
             }
             output => output,
         }

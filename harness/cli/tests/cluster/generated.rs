@@ -39,7 +39,13 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 21] = [
+const NIGHTLY: [(&str, &str, &str); 23] = [
+    ("time_without_power", "1-4", "twist=never-flushes-lazily lost-by=kill fault=power-loss members=none"),
+    (
+        "files_in_an_image_on_local",
+        "1",
+        "twist=segfault form=images setup=yes provider=local fault=none members=none",
+    ),
     (
         "default_of_a_compose_variable",
         "1",

@@ -29,6 +29,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_second_kind_of_kill_waits_for_a_slow_start", restarts_wait_for_each_other),
         Test::new("a_failure_without_faults_gets_its_own_run", a_restart_does_not_hide_a_failed_trial),
         Test::new("a_crash_in_the_trial_of_the_rate_is_told", a_backlog_does_not_excuse_a_crash),
+        Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
         Test::new("hunts_forgive_a_start_that_was_fixed", notices::a_fixed_start_is_forgiven),
@@ -187,6 +188,23 @@ fn a_backlog_does_not_excuse_a_crash() {
     let command = "run target.yaml --provider simulated --seed 1 --time-limit 1s --faults none";
     let done = Project::new("overflows", "eventually").squall(1, command);
     assert!(done.stderr.contains("`--faults none --rate 1000` has failed"), "{}", done.stderr);
+}
+
+fn a_fault_excuses_only_later_trouble() {
+    for (delay, code) in [(0, 1), (4, 0)] {
+        let project = Project::with("", json!({}));
+        let command = format!("sleep {delay}; echo BROKEN; exec sleep 1000");
+        let writer = "while :; do echo x >> data; sleep 0.2; done 2>/dev/null";
+        let programs = json!([{"name": "db", "command": writer}, {"name": "audit", "command": command}]);
+        let target = json!({"name": "noisy", "roles": {"db": {"programs": programs}}, "trouble": ["BROKEN"]});
+        project.write("target.yaml", &target.to_string());
+        let step = json!({"at": "2s", "for": "3s", "fault": {"disk-full": {"bounded": false}}});
+        let campaign =
+            json!({"targets": ["./target.yaml"], "warm_up": "0s", "time_limit": "6s", "schedule": [step]});
+        project.write("full.yaml", &campaign.to_string());
+        let done = project.squall(code, "run full.yaml --provider simulated --seed 1");
+        assert_eq!(done.stderr.contains("is excused"), code == 0, "{}", done.stderr);
+    }
 }
 
 fn convergence_is_a_check() {

@@ -61,16 +61,40 @@ function isDriverError(error, hasWorked = false) {
   return error.constructor !== Error || isFromLibrary(error);
 }
 
-/** @param {Error} error */
-function isFromLibrary(error) {
+/**
+ * The file or the built-in module that threw an error.
+ * @param {Error} error
+ */
+function sourceOf(error) {
   const frame =
     /^\s+at (?:.*?\()?(?:async )?((?:file:|node:|\/).*):\d+:\d+\)?$/m;
   const place = frame.exec(error.stack ?? "")?.[1];
-  if (place === undefined) return false;
-  if (place.startsWith("node:")) return true;
-  const file = place.startsWith("file:")
+  return place?.startsWith("file:")
     ? require("node:url").fileURLToPath(place)
     : place;
+}
+
+/**
+ * The file that threw a driver's error, if nobody has installed it. The error may be a check then.
+ * @param {unknown} error
+ */
+function ownSource(error) {
+  if (!(error instanceof Error) || "syscall" in error) return undefined;
+  // These tell an outcome, or come from parsing a reply that was cut.
+  if ([Fail, Info, SyntaxError].some((it) => error instanceof it))
+    return undefined;
+  const file = sourceOf(error) ?? "";
+  const isInstalled =
+    /\/node_modules\/|^\/usr\/(share|lib)\//.test(file) ||
+    file.startsWith(__dirname + path.sep);
+  return file.startsWith("/") && !isInstalled ? file : undefined;
+}
+
+/** @param {Error} error */
+function isFromLibrary(error) {
+  const file = sourceOf(error);
+  if (file === undefined) return false;
+  if (file.startsWith("node:")) return true;
   const isBelow = (/** @type {string} */ folder) =>
     file.startsWith(folder + path.sep);
   if (isBelow(__dirname)) return false;
@@ -114,4 +138,5 @@ module.exports = {
   cut,
   describe,
   isDriverError,
+  ownSource,
 };

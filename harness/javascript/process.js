@@ -5,7 +5,13 @@ const { setTimeout: sleep } = require("node:timers/promises");
 const { inspect } = require("node:util");
 const { indexes } = require("./assertions.js");
 const { context } = require("./context.js");
-const { Fail, cut, describe, isDriverError } = require("./errors.js");
+const {
+  Fail,
+  cut,
+  describe,
+  isDriverError,
+  ownSource,
+} = require("./errors.js");
 const { historyOf, opOf } = require("./history.js");
 const { Node, cluster } = require("./node.js");
 const { send, sendError } = require("./output.js");
@@ -77,6 +83,8 @@ class Process {
     } catch (error) {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;
+      const file = ownSource(error);
+      if (file) Object.assign(running.meta, { raised_in: file });
       const isCertain =
         error instanceof Fail || ["open", "setup"].includes(request.type);
       const closed = error instanceof Fail && error.closed;

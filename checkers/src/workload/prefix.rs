@@ -33,7 +33,8 @@ pub struct Prefix;
 
 impl Prefix {
     /// The kind of the note of a crash, which is made while the node is down. A write must survive it if the store has
-    /// worked undisturbed for `within_nanos` since; without that number any write may be lost.
+    /// worked undisturbed for `within_nanos` since; without that number any write may be lost. The time after
+    /// `down_since_nanos` does not count, because a store that is down cannot flush.
     pub const CRASH: &'static str = "lossy-crash";
 }
 
@@ -56,19 +57,11 @@ fn crashes(history: &History) -> Vec<Crash> {
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
-    let answered = history.ops().filter(|op| op.outcome == Outcome::Ok);
-    let mut served: Vec<u64> = answered.map(|op| op.start).collect();
-    served.sort_unstable();
     let mut all: Vec<Crash> = Vec::new();
     for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH) {
-        let within = note.data.get("within_nanos").and_then(|it| it.as_u64()).unwrap_or(u64::MAX);
-        // The note may be made right before the restart, and a store that is down cannot flush.
-        let exits = history.notes.iter().filter(|it| it.kind == "exit" && it.node == note.node);
-        let last_exit = exits.map(|it| it.time).filter(|time| *time <= note.time).max();
-        // The exit of this crash may be logged after its note. An answer shows that an earlier exit is not the one.
-        let last_served = served[..served.partition_point(|start| *start < note.time)].last();
-        let last_exit = last_exit.filter(|exit| last_served.is_none_or(|start| start <= exit));
-        let down_since = Time::from(last_exit.unwrap_or(note.time));
+        let nanos = |key: &str| note.data.get(key).and_then(|it| it.as_u64());
+        let within = nanos("within_nanos").unwrap_or(u64::MAX);
+        let down_since = Time::from(nanos("down_since_nanos").unwrap_or(note.time));
         let mut calm_until = down_since;
         for (from, to) in disturbed.iter().filter(|_| within > 0) {
             if *to > calm_until - Time::from(within) {

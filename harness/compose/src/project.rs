@@ -1,6 +1,6 @@
 //! A Compose project after variables, merges and short forms are resolved.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
@@ -55,16 +55,15 @@ pub struct Variable {
     pub file: Option<PathBuf>,
     /// Whether it is the content of one of the `secrets`.
     pub secret: bool,
-    /// The first default, as in `${NAME:-default}`, that was used in place of its value.
-    pub(crate) default: Option<String>,
+    /// The defaults, as in `${NAME:-default}`, that were used in place of its value.
+    pub(crate) defaults: BTreeSet<String>,
 }
 
 impl Variable {
-    /// The value that the services get. A default that may be a secret counts as empty.
+    /// The defaults, as in `${NAME:-default}`, that were used in place of its value.
     #[doc(hidden)]
-    pub fn effective_value(&self) -> &str {
-        let is_plain = |it: &&str| !self.is_sensitive() && passwords(it).next().is_none();
-        self.default.as_deref().filter(is_plain).or(self.value.as_deref()).unwrap_or_default()
+    pub fn defaults(&self) -> impl Iterator<Item = &str> {
+        self.defaults.iter().map(String::as_str)
     }
 
     /// Whether the value should not be shown or stored: it is a secret, its name suggests one, or it contains a password.

@@ -123,7 +123,7 @@ impl<'a> Variables<'a> {
             value: value.clone(),
             file: file.flatten(),
             secret,
-            default: None,
+            defaults: Default::default(),
         };
         let mut read = self.log.variables.borrow_mut();
         read.entry((name.to_owned(), variable.file.clone())).or_insert(variable).secret |= secret;
@@ -133,7 +133,7 @@ impl<'a> Variables<'a> {
     fn record_default(&self, name: &str, default: &str) {
         let file = self.values.get(name).and_then(|(_, file)| file.clone());
         if let Some(variable) = self.log.variables.borrow_mut().get_mut(&(name.to_owned(), file)) {
-            variable.default.get_or_insert_with(|| default.to_owned());
+            variable.defaults.insert(default.to_owned());
         }
     }
 

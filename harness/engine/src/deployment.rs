@@ -76,6 +76,7 @@ pub struct Deployment {
     /// Set if the workers use only so many of their slots.
     pub(crate) used_slots: std::sync::OnceLock<usize>,
     pub(crate) duties: crate::duties::Duties,
+    pub(crate) lives: Vec<crate::losses::Life>,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
     awaited: Mutex<Option<String>>,
@@ -128,6 +129,7 @@ impl Deployment {
             holds: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             wants: nodes.iter().map(|_| AsyncMutex::default()).collect(),
             kills: nodes.iter().map(|_| AtomicU64::default()).collect(),
+            lives: nodes.iter().map(|_| Default::default()).collect(),
             excuses: Excuses::default(),
             roll: Standings::new(nodes.len()),
             instead: Mutex::default(),
@@ -254,6 +256,7 @@ impl Deployment {
                 if self.nodes[node].state(&program.name) != ProgramState::Absent {
                     self.note_crash(node, true);
                 }
+                self.lives[node].begin();
                 self.nodes[node].start(&program).await?;
             }
         }
@@ -313,7 +316,12 @@ impl Deployment {
     /// Kills all processes of a node, and returns how many programs ran.
     pub(crate) async fn kill(&self, node: usize) -> Result<usize, Error> {
         self.kills[node].fetch_add(1, Ordering::Relaxed);
-        Ok(self.nodes[node].kill().await?)
+        let ended = self.nodes[node].kill().await?;
+        // A power loss may follow before the exits are reported.
+        if ended > 0 {
+            self.lives[node].end(std::time::Instant::now());
+        }
+        Ok(ended)
     }
 
     /// A number that changes before all processes of the node are killed.

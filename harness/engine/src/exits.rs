@@ -52,6 +52,7 @@ impl Watched {
         let mut is_server = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let mut last_exit = Instant::now();
         while let Ok(event) = exits.recv().await {
+            deployment.lives[index].end(event.at);
             let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
             let sequel = if event.expected {
                 lifecycle::count_anew(&deployment, index);

@@ -1,6 +1,7 @@
 //! Power losses, and the promise of a store that may lose its latest writes in a crash.
 
-use std::time::Duration;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use squall_checkers::workload::prefix::Prefix;
 use squall_cluster::internal::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX};
@@ -32,6 +33,31 @@ impl MayLose {
     /// The fault that is enough to lose writes. Others include it.
     pub fn fault(self) -> &'static str {
         if self.by_kill { "kill" } else { "power-loss" }
+    }
+}
+
+/// When a node's programs were last started, and when one of them last ended.
+#[derive(Debug, Default)]
+pub(crate) struct Life(Mutex<[Option<Instant>; 2]>);
+
+impl Life {
+    fn times(&self) -> MutexGuard<'_, [Option<Instant>; 2]> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn begin(&self) {
+        self.times()[0] = Some(Instant::now());
+    }
+
+    /// An exit may be reported after the next start, so it brings its own time.
+    pub fn end(&self, at: Instant) {
+        let ended = &mut self.times()[1];
+        *ended = Some(at).max(*ended);
+    }
+
+    fn down_since(&self) -> Option<Instant> {
+        let [begun, ended] = *self.times();
+        ended.filter(|_| ended > begun)
     }
 }
 
@@ -86,11 +112,11 @@ impl Deployment {
     /// Logs a moment at which a node is down after a kill or a power loss, if the target may lose writes by that.
     pub(crate) fn note_crash(&self, node: usize, is_kill: bool) {
         let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == is_kill) else { return };
-        let data = may
-            .within
-            .map(|within| ("within_nanos".to_owned(), (within.as_nanos() as u64).into()))
-            .into_iter()
-            .collect();
+        let times = [
+            ("within_nanos", may.within.map(|within| within.as_nanos() as u64)),
+            ("down_since_nanos", self.lives[node].down_since().map(|at| self.recorder.clock().at(at))),
+        ];
+        let data = times.into_iter().filter_map(|(key, time)| Some((key.to_owned(), time?.into()))).collect();
         let (text, node) =
             (format!("{} may have lost its latest writes", self.name(node)), Some(self.name(node)));
         self.recorder

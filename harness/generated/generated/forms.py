@@ -1,6 +1,7 @@
 """Writes the same system as a description with roles, a plain one, roles with images, or a Compose file."""
 
 import copy
+import json
 import re
 
 from .dice import Dice
@@ -72,6 +73,12 @@ def use_image(dice: Dice, role: Map) -> None:
 
 
 def compose(dice: Dice, top: Map) -> Map:
+    if dice["sync"] == "lazy" and dice.one_in("secret-name", 3):
+        # The variable's name suggests a secret, but its default still decides the conditions.
+        text = re.sub(
+            r'("|option\.)sync(=lazy|":|\})', r"\1key_sync\2", json.dumps(top)
+        )
+        top = json.loads(text)
     options = top.pop("options")
     services = {
         name: service(dice, role, options) for name, role in top.pop("roles").items()

@@ -23,7 +23,7 @@ def draw_storage(dice: Dice) -> Project:
         project.top["may_lose"] = {"within": "2s", "by": may_lose}
     test = project.top["test"] = {
         "write": outside("write", **settings),
-        "verify": outside("verify", accepts=may_lose != "no" and "losses", **settings),
+        "verify": outside("verify", loses_by=may_lose != "no" and may_lose, **settings),
     }
     if may_lose != "no":
         # Only this layout can tell damage from a loss.

@@ -120,6 +120,19 @@ TWISTS: dict[str, Twist] = {
     "segfault-under-restart": Twist(
         RESTARTED, {"bug": "segfault", "in": "db", "when": "first-life"}, named=SIGNAL
     ),
+    "segfault-under-load": Twist(
+        {
+            **OWN,
+            "form": "roles images compose",
+            "trial": "run",
+            "provider": "simulated",
+            "package": "none",
+            "apps": "0",
+        },
+        {"bug": "overload", "in": "db"},
+        named=SIGNAL,
+        weight=1,
+    ),
     "worker-crashes-under-restart": Twist(
         {"members": "alike apart", "fragile": "yes", "trial": "hunt"},
         {"bug": "segfault", "in": "member"},
@@ -226,6 +239,13 @@ TWISTS: dict[str, Twist] = {
         {**CHECKED, "way": "own", "package": "python", "model": "yes"},
         LOSES,
         hide=changes.edit_the_test("no-model"),
+        weight=1,
+    ),
+    "own-exception": Twist(
+        {**OWN, "package": "python node"},
+        LOSES,
+        changes.careless("own-exception"),
+        named="counts as an outage",
         weight=1,
     ),
     "not-awaited": careless_test("not-awaited", "node"),

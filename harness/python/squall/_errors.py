@@ -56,6 +56,18 @@ def follows_driver_error(error: BaseException) -> bool:
     )
 
 
+def own_source(error: BaseException) -> str | None:
+    """The file that raised a driver's error, if nobody has installed it. The error may be a check then."""
+    trace = _origin(error)
+    if trace is None or isinstance(error, (Info, OSError, EOFError)):
+        return None
+    file = os.path.abspath(trace.tb_frame.f_code.co_filename)
+    installed = (os.path.dirname(os.__file__), os.path.dirname(__file__))
+    if "-packages" + os.sep in file or file.startswith(installed):
+        return None
+    return file if os.path.isfile(file) else None
+
+
 def _origin(error: BaseException) -> TracebackType | None:
     trace = error.__traceback__
     while trace and trace.tb_next:

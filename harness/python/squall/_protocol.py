@@ -11,7 +11,14 @@ from collections.abc import Awaitable, Generator, Iterable, Iterator, ValuesView
 from queue import SimpleQueue
 from typing import Any
 
-from ._errors import Fail, attempt, describe, follows_driver_error, is_driver_error
+from ._errors import (
+    Fail,
+    attempt,
+    describe,
+    follows_driver_error,
+    is_driver_error,
+    own_source,
+)
 from ._history import History, Op, history_of
 from ._workload import Draw, Node, options, registry
 
@@ -170,6 +177,8 @@ class _Process:
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise
+            if _running.op is not None and (file := own_source(error)):
+                _running.op.meta["raised_in"] = file
             outcome = "fail" if request["type"] in ("open", "setup") else "info"
             return {"type": outcome, "error": describe(error)}
         if request["type"] == "invoke":

@@ -22,6 +22,8 @@ struct Case {
     crashes: Vec<u64>,
     within: Option<u64>,
     paused: Option<(u64, u64)>,
+    /// How long the store is down before each crash is noted.
+    down: u64,
 }
 
 impl Case {
@@ -41,7 +43,8 @@ impl Case {
         events.into_iter().for_each(|event| builder.push(event).unwrap());
         let mut history = builder.finish().unwrap();
         for &time in &self.crashes {
-            let data = [("within_nanos".to_owned(), json!(self.within))].into();
+            let data = [("within_nanos", json!(self.within)), ("down_since_nanos", json!(time - self.down))];
+            let data = data.map(|(key, value)| (key.to_owned(), value)).into();
             history.notes.push(Note { time, kind: Prefix::CRASH.into(), data, ..Note::default() });
         }
         for (time, phase) in
@@ -97,7 +100,7 @@ fn is_possible(case: &Case) -> bool {
         }
         let is_overdue = |within: u64| {
             (store.flushed + 1..=store.now)
-                .any(|from| from + within <= store.now && is_calm(from, from + within))
+                .any(|from| from + within + case.down <= store.now && is_calm(from, from + within))
         };
         if !case.crashes.contains(&store.now) {
             open.push(Store { now: store.now + 1, ..store });
@@ -112,6 +115,7 @@ fn draw(random: &mut Random) -> Case {
     let mut case = Case { within: [None, Some(0), Some(6)][random.below(3) as usize], ..Case::default() };
     case.crashes = [12, 22].into_iter().filter(|_| random.below(4) > 0).collect();
     case.paused = (random.below(4) == 0).then(|| (random.below(10), 10 + random.below(10)));
+    case.down = random.below(2) * random.below(6);
     let mut starts: Vec<u64> = (0..4 + random.below(6)).map(|_| 1 + random.below(30)).collect();
     starts.sort_unstable();
     for (number, start) in (1..).zip(starts) {
@@ -190,13 +194,8 @@ fn a_write_does_not_age_while_its_store_is_down() {
         calls: vec![call(true, 1, 10), call(false, 0, 110)],
         crashes: vec![100],
         within: Some(20),
-        paused: None,
+        ..Case::default()
     };
-    // The last exit precedes an answer, so it is that of an earlier crash.
-    for (exit, is_lost) in [(15, false), (90, true), (5, true)] {
-        let mut history = case.history();
-        history.notes.insert(0, Note { time: exit, kind: "exit".into(), ..Note::default() });
-        let anomalies = Prefix.check(&history, &Budget::default()).anomalies;
-        assert_eq!(anomalies.iter().any(|it| it.kind == "lost"), is_lost, "{exit}");
-    }
+    assert_eq!(Case { down: 10, ..case.clone() }.kinds(), ["lost"]);
+    assert_eq!(Case { down: 85, ..case }.kinds(), [""; 0]);
 }

@@ -79,6 +79,23 @@ impl Campaign {
         })
     }
 
+    /// A warning if described targets are left with the faults of the built-in campaign, which end no program.
+    #[doc(hidden)]
+    pub fn warning_of_untested_crashes(&self, registry: &Registry) -> Option<String> {
+        let is_described = |it: &Choice| {
+            registry.make_target(&it.name, &it.options).is_ok_and(|it| it.described().is_some())
+        };
+        (self.has_built_in_faults() && self.targets.iter().any(is_described)).then(|| {
+            format!(
+                "{UNTESTED}crashes, because the default faults are partitions and clocks; use `--faults kill,power-loss`, or hunt"
+            )
+        })
+    }
+
+    fn has_built_in_faults(&self) -> bool {
+        self.faults_may_drop && self.faults == Campaign::built_in().faults
+    }
+
     /// Whether every target has a test with `write` and `verify`.
     #[doc(hidden)]
     pub fn tries_crash_states(&self, registry: &Registry) -> bool {
@@ -100,7 +117,7 @@ impl Campaign {
     /// traffic, the test is about crashes, or it tests an application.
     #[doc(hidden)]
     pub fn choose_faults(&mut self, registry: &Registry) {
-        let is_built_in = self.faults_may_drop && self.faults == Campaign::built_in().faults;
+        let is_built_in = self.has_built_in_faults();
         let is_application = self.workloads.iter().all(|workload| [OWN, COMMANDS].contains(&&*workload.name));
         if is_built_in && self.tries_crash_states(registry) {
             self.faults = vec![Vec::new()];
@@ -148,6 +165,9 @@ mod tests {
             assert_eq!(campaign.workloads[0].name, workload);
             let warning = campaign.warning_of_unsent_operations(&Registry::default()).unwrap();
             assert!(warning.starts_with(&format!("{UNTESTED}{unsent}")), "{warning}");
+            assert!(campaign.warning_of_untested_crashes(&Registry::default()).is_some());
+            campaign.faults = vec![vec![Choice::named("kill")]];
+            assert_eq!(campaign.warning_of_untested_crashes(&Registry::default()), None);
         }
     }
 }

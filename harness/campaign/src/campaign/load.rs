@@ -13,6 +13,7 @@ use squall_cluster::connections::LOST_REPLY;
 use squall_engine::Stop;
 use squall_engine::described::OWN;
 use squall_engine::run::LOG_FILE;
+use squall_engine::tolerated::Tolerated;
 use squall_history::runlog::read_log_file;
 use squall_history::{History, Outcome};
 use squall_reports::{RunOutcome, RunResult};
@@ -65,6 +66,16 @@ fn is_backlog(result: &RunResult, history: &History) -> bool {
         && failed.all(|(name, check)| {
             name == Recovery.name() || check.anomalies.iter().all(|it| awaited.contains(&&*it.kind))
         })
+}
+
+/// Whether a trial has shown something that a run at another rate may not.
+fn is_finding(result: &RunResult, history: Option<&History>) -> bool {
+    match result.outcome {
+        RunOutcome::Fail => !history.is_some_and(|it| is_backlog(result, it)),
+        // A failed `assert` of the client breaks the run. A failed start does not depend on the rate.
+        RunOutcome::Error => history.is_some_and(|it| it.phase_start("warm-up").is_some()),
+        _ => false,
+    }
 }
 
 /// Half of a throughput, which leaves room to catch up after faults.
@@ -134,8 +145,8 @@ impl Campaign {
             let look = |dir: &Path, _: &RunResult| read_log_file(&dir.join(LOG_FILE)).ok().map(|log| log.0);
             anyhow::Ok(job.for_result_and(stop.clone(), look).await?)
         };
-        let failure = |rate: f64, result: &RunResult| {
-            format!("warning: a trial with `--faults none --rate {rate}` has failed: {}", result.reason)
+        let warning = |rate: f64, why: &str| {
+            format!("warning: a trial with `--faults none --rate {rate}` has failed: {why}")
         };
         let (mut suspects, mut crashing_rate) = (Vec::new(), None);
         for plan in &fitted.plans {
@@ -143,13 +154,19 @@ impl Campaign {
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
                 let (result, history) = trial(plan, rate).await?;
                 has_failed |= result.outcome == RunOutcome::Fail;
-                if result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No) {
+                let restarted = history.iter().flat_map(Tolerated::of).find(|(exit, _)| exit.crash.is_some());
+                if let Some((_, text)) = restarted {
+                    said.push(warning(rate, text));
+                }
+                if restarted.is_some()
+                    || result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No)
+                {
                     crashing_rate.get_or_insert(rate);
                 }
-                let now = history.as_ref().and_then(throughput);
-                if result.outcome == RunOutcome::Fail && !history.is_some_and(|it| is_backlog(&result, &it)) {
-                    said.push(failure(rate, &result));
+                if is_finding(&result, history.as_ref()) {
+                    said.push(warning(rate, &result.reason));
                 }
+                let now = history.as_ref().and_then(throughput);
                 measured = [measured, now].into_iter().flatten().reduce(f64::max);
                 if now.is_none_or(|now| now < SUSTAINED * rate) {
                     break;
@@ -166,7 +183,7 @@ impl Campaign {
             let (result, _) =
                 trial(&RunPlan { recovery_limit: self.recovery_limit, ..plan.clone() }, rate).await?;
             if result.outcome == RunOutcome::Fail {
-                said.push(failure(rate, &result));
+                said.push(warning(rate, &result.reason));
                 self.add_run_without_faults();
             }
         }

@@ -35,7 +35,7 @@ fn reaches_a_program(system: &System, option: &str) -> bool {
 }
 
 /// Each key that has a condition on this option, with the value that it asks for.
-fn conditions<'a>(system: &'a System, option: &str) -> BTreeSet<(&'static str, &'a str)> {
+pub(super) fn conditions<'a>(system: &'a System, option: &str) -> BTreeSet<(&'static str, &'a str)> {
     let promised =
         system.whole.promises.where_option.iter().map(|(name, value, _)| ("promises", &**name, &**value));
     let left_out = system.variations.left_out.iter().filter_map(|it| it.when.as_ref());

@@ -20,11 +20,11 @@ pub fn run(registry: &Registry, args: &RunArgs) -> anyhow::Result<Exit> {
     if args.file.is_none() && args.time_limit.is_none() {
         campaign.choose_length();
     }
-    if args.file.is_none()
-        && args.workload.is_empty()
-        && let Some(warning) = campaign.warning_of_unsent_operations(registry)
-    {
-        say(&format!("warning: {warning}"));
+    if args.file.is_none() {
+        let unsent = campaign.warning_of_unsent_operations(registry).filter(|_| args.workload.is_empty());
+        for warning in unsent.into_iter().chain(campaign.warning_of_untested_crashes(registry)) {
+            say(&format!("warning: {warning}"));
+        }
     }
     if args.check {
         let fitted = check(registry, &mut campaign)?;

@@ -39,7 +39,19 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 23] = [
+const NIGHTLY: [(&str, &str, &str); 27] = [
+    (
+        "default_of_a_variable_like_a_secret",
+        "1",
+        "twist=segfault form=compose sync=lazy secret-name=yes fault=power-loss members=none",
+    ),
+    (
+        "crash_in_the_trial_of_the_rate",
+        "1",
+        "twist=segfault-under-load trial=run restart=always members=none",
+    ),
+    ("own_exception_in_python", "1", "twist=own-exception package=python members=none fault=none"),
+    ("own_exception_in_javascript", "1", "twist=own-exception package=node members=none fault=none"),
     ("time_without_power", "1-4", "twist=never-flushes-lazily lost-by=kill fault=power-loss members=none"),
     (
         "files_in_an_image_on_local",

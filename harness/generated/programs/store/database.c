@@ -58,6 +58,13 @@ static char *change(const Json *request, const char *line) {
     return answer;
 }
 
+/* Only the trial that chooses a rate sends this many requests in a second. */
+static void crash_if_busy(void) {
+    static long since, requests;
+    if (now_ms() - since > 1000) since = now_ms(), requests = 0;
+    if (++requests > 700 && sabotaged("overload")) raise(SIGSEGV);
+}
+
 static char *answer(const char *line, Link *unused) {
     (void)unused;
     Json *request = parse(line);
@@ -65,6 +72,7 @@ static char *answer(const char *line, Link *unused) {
         EACH(step, field(request, "value"))
             if (equals(item(step, 0), "sleep")) sleep_ms(integer(item(step, 1)));
     pthread_mutex_lock(&turn);
+    if (is("bug", "overload")) crash_if_busy();
     // Reading the wall clock lets a clock fault be seen. Leases use the monotonic one.
     if (time(NULL) && now_ms() > latest) latest = now_ms();
     char *text;

@@ -127,7 +127,9 @@ int verify_storage(void) {
         while (has_record(file, stored + 1, stored * RECORD)) stored++;
     }
     if (!is_whole || stored > number("records", 4)) return puts("a record is damaged"), 1;
-    if (stored < acknowledged && !is("accepts", "losses"))
+    const char *crash = getenv("SQUALL_CRASH");
+    bool may_lose = is("loses_by", "kill") || (crash && is("loses_by", crash));
+    if (stored < acknowledged && !may_lose)
         return printf("%d of %d records are left\n", stored, acknowledged), 1;
     return 0;
 }

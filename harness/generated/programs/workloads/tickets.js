@@ -7,6 +7,8 @@ const settings = Object.fromEntries(
 );
 const RULE = "each ticket is stored once";
 
+class Lost extends Error {}
+
 /**
  * Sends one request on a new connection.
  * @param {import("squall").Node} node
@@ -55,9 +57,11 @@ async function audit(node, history) {
 
 const shop = workload();
 if (settings.own === "yes") {
-  shop.operation("book", { value: (draw) => draw.unique }, (node, op) =>
-    ask(node, "add", op),
-  );
+  shop.operation("book", { value: (draw) => draw.unique }, async (node, op) => {
+    await ask(node, "add", op);
+    if (settings.careless !== "own-exception") return;
+    if (!(await ask(node, "read")).includes(op.value)) throw new Lost();
+  });
   shop.final("audit", audit);
 } else {
   shop.handle(["set.add", "set.read"], (node, op) => ask(node, op.f, op));

@@ -40,10 +40,16 @@ class Shop:
         self.socket.close()
 
 
+class Lost(Exception):
+    pass
+
+
 def book(shop: Shop, op: squall.Op) -> None:
     shop.ask("set", "add", value=op.value)
     if CARELESS == "library-assertion":
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
+    if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
+        raise Lost(op.value)
 
 
 def count(shop: Shop, op: squall.Op) -> Any:

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 
 use super::cause::cause;
-use super::known::Known;
+use super::known::{Known, listed_name};
 use super::mishaps;
 use super::signature::Symptom;
 
@@ -52,7 +52,7 @@ impl Groups {
         let mut groups = Groups { known, ..Groups::default() };
         for finding in &mut report.findings {
             finding.known =
-                [&finding.signature].into_iter().chain(&finding.also).all(|s| groups.known.has(s));
+                [&listed_name(finding)].into_iter().chain(&finding.also).all(|s| groups.known.has(s));
             if finding.runs == 0 {
                 continue;
             }

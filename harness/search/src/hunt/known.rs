@@ -102,6 +102,15 @@ fn literal(signature: &str) -> String {
     inert(signature).replace('\\', "\\\\").replace('*', "\\*").replace('#', "\\#")
 }
 
+/// A finding's line in the file. One that says what the finding needs leaves the other causes of its symptom new.
+pub(super) fn listed_name(finding: &Finding) -> String {
+    let needed = finding.story.as_ref().and_then(|story| story.needed.clone());
+    match needed.filter(|_| symptom_of(&finding.signature) == finding.signature) {
+        Some(needed) => finding.signature.clone() + &suffix(&needed.into_iter().collect()),
+        None => finding.signature.clone(),
+    }
+}
+
 /// Appends the report's new findings to the file and leaves its other lines alone. Returns their number.
 pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
     let before = std::fs::read_to_string(path).unwrap_or_default();
@@ -109,13 +118,7 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
     let listed = Known::parse(&before).unwrap_or_default();
     let mut text = String::from(if before.is_empty() || before.ends_with('\n') { "" } else { "\n" });
     let missing = |finding: &Finding| -> String {
-        // A line that says what the finding needs leaves the other causes of its symptom new.
-        let needed = finding.story.as_ref().and_then(|story| story.needed.clone());
-        let name = match needed.filter(|_| symptom_of(&finding.signature) == finding.signature) {
-            Some(needed) => finding.signature.clone() + &suffix(&needed.into_iter().collect()),
-            None => finding.signature.clone(),
-        };
-        [&name]
+        [&listed_name(finding)]
             .into_iter()
             .chain(&finding.also)
             .filter(|signature| !listed.has(signature))
@@ -142,6 +145,9 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
 
 #[cfg(test)]
 mod tests {
+    use squall_reports::story::Story;
+
+    use super::super::groups::Groups;
     use super::*;
 
     #[test]
@@ -169,6 +175,23 @@ mod tests {
         }
         assert!(Known::parse("t/a#our comment").unwrap().has("t/a"));
         assert!(!Known::parse("t/a#1").unwrap().has("t/a#2"));
+    }
+
+    #[test]
+    fn a_finding_is_known_by_the_line_that_was_written_for_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("known.txt");
+        let needing = |fault: &str| {
+            let story = Some(Story { needed: Some(vec![fault.into()]), ..Story::default() });
+            let finding = Finding { signature: "a/lost".into(), story, runs: 1, ..Finding::default() };
+            HuntReport { findings: vec![finding], ..HuntReport::default() }
+        };
+        append(&path, &needing("kill")).unwrap();
+        for (fault, is_known) in [("kill", true), ("pause", false)] {
+            let mut report = needing(fault);
+            Groups::of(&mut report, Known::read(Some(&path), false).unwrap());
+            assert_eq!(report.findings[0].known, is_known, "{fault}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use squall_reports::hunt::{Finding, HuntReport, Problem, Sample};
 
 use super::cause::cause;
 use super::groups::Groups;
-use super::known::Known;
+use super::known::{Known, listed_name};
 use super::record::{Record, SeedLine, now};
 use super::signature::{Symptom, symptoms};
 use crate::stored::Stored;
@@ -80,7 +80,7 @@ pub(super) fn enter(
         },
     };
     finding.runs += 1;
-    finding.known = groups.known.has(&finding.signature);
+    finding.known = groups.known.has(&listed_name(&finding));
     finding.common_faults.retain(|kind| faults.is_none_or(|faults| faults.contains(kind)));
     // Findings of earlier hunts that have not come again stay at the end.
     let seen = report.findings.iter().take_while(|other| other.runs > 0).count();

@@ -273,6 +273,10 @@ impl<'a> Crashes<'a> {
         if failed > 0 && states > 0 {
             self.properties.warn(format!("{failed} failed among {text}"));
         }
+        // The failure outranks the gap in the verdict, and may be a known one.
+        if let Some(gap) = gap.as_ref().filter(|_| failed > 0) {
+            self.properties.warn(format!("{UNTESTED}the other crash states, because {gap}"));
+        }
         if coverage.has_stores {
             self.properties.warn(format!("{UNTESTED}{STORES}"));
         }

@@ -72,7 +72,7 @@ fn system(project: &Project) -> Result<System, Refused> {
             .map_err(|text| refused(service, text))?;
         services.push((service, own, ports));
     }
-    let values = project.variables.iter().map(|it| (&*it.name, it.effective_value()));
+    let values = project.variables.iter().map(|it| (&*it.name, variables::option_value(it)));
     let options = values
         .chain([(variables::OVERRIDES, ""), (PROJECT_NAME, &project.name)])
         .map(|(name, value)| (name.to_owned(), value.into()));
@@ -94,7 +94,10 @@ fn system(project: &Project) -> Result<System, Refused> {
         Mismatch::All(text) => refused(&project.services[0], text),
     })?;
     let system = System { options_are_applied: true, ..decode::with_roles(whole, install, roles) };
-    decode::completed(&top.node, system, &scope).map_err(|e| top.locate(&e))
+    let mut system = decode::completed(&top.node, system, &scope).map_err(|e| top.locate(&e))?;
+    variables::decide_conditions(&project.variables, &mut system)
+        .map_err(|text| top.locate(&top.node.complain(text)))?;
+    Ok(system)
 }
 
 /// What squall makes of a target's Compose file, for people. `None` for any other target.

@@ -29,6 +29,23 @@ fn an_option_has_the_default_that_its_variable_got() {
 }
 
 #[test]
+fn a_condition_is_decided_by_one_default_whatever_its_name() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("compose.yaml");
+    let load = |command: &str, options| {
+        let condition = "x-squall: {may_lose: {within: 1s, when: KEYDB_SAVE=lazy}}";
+        let text = format!("name: shop\n{condition}\nservices: {{db: {{image: db, command: '{command}'}}}}");
+        std::fs::write(&path, text).unwrap();
+        let loaded = load(path.to_str().unwrap(), &options, &Arc::default()).map_err(|it| it.0)?;
+        Ok::<_, String>(loaded.system.whole.options["KEYDB_SAVE"].clone())
+    };
+    assert_eq!(load("db ${KEYDB_SAVE:-lazy}", json!({})).unwrap(), "lazy");
+    let two = "db ${KEYDB_SAVE:-always} ${KEYDB_SAVE:-lazy}";
+    assert!(load(two, json!({})).unwrap_err().contains("`KEYDB_SAVE` has other defaults too"));
+    assert_eq!(load(two, json!({"KEYDB_SAVE": "always"})).unwrap(), "always");
+}
+
+#[test]
 fn services_become_roles_and_those_that_finish_come_last() {
     let text = "services:
   Set.Up: {image: a, depends_on: [db]}

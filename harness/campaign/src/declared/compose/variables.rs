@@ -5,13 +5,16 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use serde_json::Value as Json;
-use squall_compose::{Options, internal};
+use squall_compose::{Options, Variable, internal};
+use squall_targets::declared::internal::System;
 
 use crate::Refused;
 use crate::campaign::Choice;
 use crate::declared::load::Descriptions;
+use crate::declared::misspelt::conditions;
 use crate::declared::vault::with_secrets;
 
 /// The option with the files that are merged into the first. All other options are variables.
@@ -40,6 +43,33 @@ impl Descriptions {
         }
         Ok(project.warnings.iter().map(ToString::to_string).collect())
     }
+}
+
+/// The value that the services get. A default that may be a secret counts as empty, because options are stored.
+pub(super) fn option_value(variable: &Variable) -> &str {
+    let is_plain = |it: &&str| !variable.is_sensitive() && internal::passwords(it).next().is_none();
+    variable.defaults().next().filter(is_plain).or(variable.value.as_deref()).unwrap_or_default()
+}
+
+/// Lets the defaults of variables decide the conditions on them. A default that a condition names is no secret.
+pub(super) fn decide_conditions(variables: &[Variable], system: &mut System) -> Result<(), String> {
+    for variable in variables {
+        let (name, defaults) = (&variable.name, Vec::from_iter(variable.defaults()));
+        let met = conditions(system, name).into_iter().find(|(_, value)| defaults.contains(value));
+        match met.map(|(key, value)| (key, value.to_owned())) {
+            Some((key, value)) if defaults.len() > 1 => {
+                return Err(format!(
+                    "`{key}` has the condition `{name}={value}`, but `{name}` has other defaults too; set the variable, \
+                     or give it the same default everywhere"
+                ));
+            }
+            Some((_, value)) => {
+                drop(Arc::make_mut(&mut system.whole).options.insert(name.clone(), value.into()))
+            }
+            None => {}
+        }
+    }
+    Ok(())
 }
 
 /// How to read the Compose file `path` for a target with these options.

@@ -45,7 +45,8 @@ else:
 
     @squall.operation(value=lambda draw: draw.unique)
     def add(node, op):
-        ask(node, b"add", op.value)
+        total = ask(node, b"add", op.value)
+        assert CHECKS != "few" or total < 600, "too many"
 
     @squall.final
     def audit(node, history):

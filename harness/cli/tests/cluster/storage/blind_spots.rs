@@ -69,6 +69,7 @@ pub fn buffered_lines_are_noticed() {
         ("lazy", "", 1, "a record is lost"),
         ("lazy,buffers", "", 2, "as a buffer does"),
         ("lazy,buffers,marks", "", 2, "as a buffer does"),
+        ("lazy,buffers,picky", "", 1, "as a buffer does"),
         ("lazy", "| grep .", 2, "as a buffer does"),
         ("long,buffers", "", 2, "as a buffer does"),
         ("batches", "", 0, "all that squall lists"),

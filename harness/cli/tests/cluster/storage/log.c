@@ -38,6 +38,7 @@ int main(int argc, char **argv) {
     char records[64];
     while (scanf("%d", &acknowledged) == 1) {}
     if ((count = read(log, records, sizeof records)) < acknowledged && !has("forgives")) return puts("a record is lost"), 1;
+    if (count == 0 && has("picky")) return puts("the log is empty"), 1;
     if (count < acknowledged && has("complains")) puts("the log is short");
     for (int at = 0; at < count; at++)
         if (records[at] != at + 1) return puts("a record is wrong"), 1;

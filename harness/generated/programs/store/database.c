@@ -58,11 +58,11 @@ static char *change(const Json *request, const char *line) {
     return answer;
 }
 
-/* Only the trial that chooses a rate sends this many requests in a second. */
+/* Only the trial that chooses a rate begins with this many requests in a second. The first 50 may be probes. */
 static void crash_if_busy(void) {
     static long since, requests;
-    if (now_ms() - since > 1000) since = now_ms(), requests = 0;
-    if (++requests > 700 && sabotaged("overload")) raise(SIGSEGV);
+    if (++requests == 50) since = now_ms();
+    if (requests == 750 && now_ms() - since < 1000 && sabotaged("overload")) raise(SIGSEGV);
 }
 
 static char *answer(const char *line, Link *unused) {

@@ -62,38 +62,41 @@ function isDriverError(error, hasWorked = false) {
 }
 
 /**
- * The file or the built-in module that threw an error.
+ * The file or the built-in module that threw an error, and the line. Both are empty if the stack has none.
  * @param {Error} error
  */
 function sourceOf(error) {
   const frame =
-    /^\s+at (?:.*?\()?(?:async )?((?:file:|node:|\/).*):\d+:\d+\)?$/m;
-  const place = frame.exec(error.stack ?? "")?.[1];
-  return place?.startsWith("file:")
+    /^\s+at (?:.*?\()?(?:async )?((?:file:|node:|\/).*):(\d+):\d+\)?$/m;
+  const [, place = "", line = ""] = frame.exec(error.stack ?? "") ?? [];
+  const file = place.startsWith("file:")
     ? require("node:url").fileURLToPath(place)
     : place;
+  return { file, line };
 }
 
 /**
- * The file that threw a driver's error, if nobody has installed it. The error may be a check then.
+ * The file and line of a driver's error, if nobody has installed that file. The error may be a check then.
  * @param {unknown} error
  */
 function ownSource(error) {
-  if (!(error instanceof Error) || "syscall" in error) return undefined;
-  // These tell an outcome, or come from parsing a reply that was cut.
-  if ([Fail, Info, SyntaxError].some((it) => error instanceof it))
+  // A `SyntaxError` comes from parsing a reply that was cut.
+  const isOutage = (/** @type {unknown} */ it) =>
+    "syscall" in Object(it) ||
+    [Fail, Info, SyntaxError].some((kind) => it instanceof kind);
+  if (!(error instanceof Error) || [error, error.cause].some(isOutage))
     return undefined;
-  const file = sourceOf(error) ?? "";
+  const { file, line } = sourceOf(error);
   const isInstalled =
     /\/node_modules\/|^\/usr\/(share|lib)\//.test(file) ||
     file.startsWith(__dirname + path.sep);
-  return file.startsWith("/") && !isInstalled ? file : undefined;
+  return file.startsWith("/") && !isInstalled ? `${file}:${line}` : undefined;
 }
 
 /** @param {Error} error */
 function isFromLibrary(error) {
-  const file = sourceOf(error);
-  if (file === undefined) return false;
+  const { file } = sourceOf(error);
+  if (file === "") return false;
   if (file.startsWith("node:")) return true;
   const isBelow = (/** @type {string} */ folder) =>
     file.startsWith(folder + path.sep);

@@ -83,8 +83,8 @@ class Process {
     } catch (error) {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;
-      const file = ownSource(error);
-      if (file) Object.assign(running.meta, { raised_in: file });
+      const place = ownSource(error);
+      if (place) Object.assign(running.meta, { raised_in: place });
       const isCertain =
         error instanceof Fail || ["open", "setup"].includes(request.type);
       const closed = error instanceof Fail && error.closed;

@@ -28,9 +28,12 @@ pub struct Tolerated {
 impl Tolerated {
     /// Those of a run, each with a sentence.
     pub fn of(history: &History) -> impl Iterator<Item = (Tolerated, &str)> {
-        let read = |note: &Note| Tolerated::deserialize(Json::from_iter(note.data.clone())).ok();
-        let notes = history.notes.iter().filter(|note| note.kind == NOTE);
-        notes.filter_map(move |note| Some((read(note)?, &*note.text)))
+        history.notes.iter().filter_map(|note| Some((Tolerated::read(note)?, &*note.text)))
+    }
+
+    /// The exit that a note records, if it is of this kind.
+    pub fn read(note: &Note) -> Option<Tolerated> {
+        (note.kind == NOTE).then(|| Tolerated::deserialize(Json::from_iter(note.data.clone())).ok())?
     }
 }
 

@@ -57,15 +57,17 @@ def follows_driver_error(error: BaseException) -> bool:
 
 
 def own_source(error: BaseException) -> str | None:
-    """The file that raised a driver's error, if nobody has installed it. The error may be a check then."""
-    trace = _origin(error)
-    if trace is None or isinstance(error, (Info, OSError, EOFError)):
+    """The file and line of a driver's error, if nobody has installed that file. The error may be a check then."""
+    trace, causes = _origin(error), (error, error.__cause__)
+    if trace is None or any(
+        isinstance(it, (Fail, Info, OSError, EOFError)) for it in causes
+    ):
         return None
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)
     installed = (os.path.dirname(os.__file__), os.path.dirname(__file__))
     if "-packages" + os.sep in file or file.startswith(installed):
         return None
-    return file if os.path.isfile(file) else None
+    return f"{file}:{trace.tb_lineno}" if os.path.isfile(file) else None
 
 
 def _origin(error: BaseException) -> TracebackType | None:

@@ -177,8 +177,8 @@ class _Process:
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise
-            if _running.op is not None and (file := own_source(error)):
-                _running.op.meta["raised_in"] = file
+            if _running.op is not None and (place := own_source(error)):
+                _running.op.meta["raised_in"] = place
             outcome = "fail" if request["type"] in ("open", "setup") else "info"
             return {"type": outcome, "error": describe(error)}
         if request["type"] == "invoke":

@@ -224,9 +224,6 @@ impl OwnWorkload for Part {
     }
 
     fn remember(&self, invoked: &Event, completed: &Event) {
-        if let Ok(Clients { properties, .. }) = self.clients() {
-            properties.warn_of_own_exception(completed);
-        }
         let reads_history =
             |own: &external::OwnWorkload| !own.eventually.is_empty() || !own.r#final.is_empty();
         if let (Ok(Clients { properties, .. }), true) =

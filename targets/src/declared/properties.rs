@@ -1,6 +1,6 @@
 //! Records the properties that client programs assert, and keeps the history that their final checks read.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -18,8 +18,6 @@ const NAMES_MAX: usize = 1000;
 /// How many failures of one property are recorded.
 pub(super) const FAILURES_MAX: u32 = 10;
 const DETAILS_CHARS_MAX: usize = 1000;
-/// How many of the user's files are named for their exceptions.
-const RAISING_FILES_MAX: usize = 5;
 /// How many operations one result can name.
 const OPERATIONS_MAX: usize = 20;
 
@@ -30,8 +28,6 @@ pub(super) struct Properties {
     counts: Mutex<BTreeMap<(String, String), [u32; 2]>>,
     /// The invocation and the completion of each operation.
     history: Mutex<Vec<(Event, Event)>>,
-    /// The user's files whose exceptions have counted as errors of a driver.
-    raising_files: Mutex<BTreeSet<String>>,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -40,12 +36,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Properties {
     pub fn new(recorder: Recorder) -> Self {
-        Properties {
-            recorder,
-            counts: Mutex::default(),
-            history: Mutex::default(),
-            raising_files: Mutex::default(),
-        }
+        Properties { recorder, counts: Mutex::default(), history: Mutex::default() }
     }
 
     /// Records the program's workload, so that the check knows which results to expect.
@@ -112,21 +103,6 @@ impl Properties {
 
     pub fn warn(&self, text: String) {
         self.note("warning", text, Json::Null);
-    }
-
-    /// Warns once for each file of the user's whose exception left an outcome unknown. It may be a driver or a check.
-    pub fn warn_of_own_exception(&self, completed: &Event) {
-        let Some(meta) = completed.meta.as_ref() else { return };
-        let Some(file) = meta.more.get("raised_in").and_then(Json::as_str) else { return };
-        let mut files = locked(&self.raising_files);
-        if files.len() < RAISING_FILES_MAX && files.insert(file.to_owned()) {
-            self.warn(format!(
-                "an exception from {file} counts as an outage of `{}`: {}; if it is a check, use `always`, and else \
-                 `Info`",
-                completed.f,
-                meta.error.as_deref().unwrap_or_default()
-            ));
-        }
     }
 
     /// Says how long an `eventually` took, if that is a noticeable part of its limit. The time of the recovery ends before it.

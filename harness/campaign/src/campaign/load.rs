@@ -3,6 +3,7 @@
 //! An application often accepts work faster than it does it, and only its `eventually` shows the backlog. So a short trial
 //! without faults measures how long all its work takes. The result is an ordinary `rate`, so plans repeat as they are.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
@@ -21,7 +22,7 @@ use squall_reports::{RunOutcome, RunResult};
 use super::{Campaign, Choice, Rate, RunPlan};
 use crate::Registry;
 use crate::internal::parse_plan;
-use crate::run::{Job, fit};
+use crate::run::{Job, exceptions, fit};
 use crate::store::remove::remove_tree;
 use crate::store::{StoredCampaign, resume, time_name};
 
@@ -76,6 +77,21 @@ fn is_finding(result: &RunResult, history: Option<&History>) -> bool {
         RunOutcome::Error => history.is_some_and(|it| it.phase_start("warm-up").is_some()),
         _ => false,
     }
+}
+
+fn has_crashed(result: &RunResult, history: Option<&History>) -> bool {
+    result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No)
+        || history.into_iter().flat_map(Tolerated::of).any(|(exit, _)| exit.crash.is_some())
+}
+
+/// What went wrong in the trial in `dir` without failing it: the first end of each program under load, and exceptions.
+fn mishaps(history: &History, dir: &Path) -> Vec<String> {
+    let (loaded, mut programs) = (history.phase_start("warm-up").unwrap_or(u64::MAX), BTreeSet::new());
+    let exits = history.notes.iter().filter_map(|note| Some((Tolerated::read(note)?, note)));
+    let exits = exits.filter(|(exit, note)| {
+        (exit.crash.is_some() || note.time >= loaded) && programs.insert(exit.program.clone())
+    });
+    exits.map(|(_, note)| note.text.clone()).chain(exceptions::warnings(history, dir)).collect()
 }
 
 /// Half of a throughput, which leaves room to catch up after faults.
@@ -154,18 +170,18 @@ impl Campaign {
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
                 let (result, history) = trial(plan, rate).await?;
                 has_failed |= result.outcome == RunOutcome::Fail;
-                let restarted = history.iter().flat_map(Tolerated::of).find(|(exit, _)| exit.crash.is_some());
-                if let Some((_, text)) = restarted {
-                    said.push(warning(rate, text));
-                }
-                if restarted.is_some()
-                    || result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No)
-                {
+                if has_crashed(&result, history.as_ref()) {
                     crashing_rate.get_or_insert(rate);
                 }
                 if is_finding(&result, history.as_ref()) {
                     said.push(warning(rate, &result.reason));
                 }
+                let mishaps = history.iter().flat_map(|it| mishaps(it, &folder.join(&plan.name)));
+                said.extend(
+                    mishaps.map(|text| {
+                        format!("warning: in a trial with `--faults none --rate {rate}`, {text}")
+                    }),
+                );
                 let now = history.as_ref().and_then(throughput);
                 measured = [measured, now].into_iter().flatten().reduce(f64::max);
                 if now.is_none_or(|now| now < SUSTAINED * rate) {

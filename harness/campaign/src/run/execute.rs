@@ -235,6 +235,10 @@ fn judge_log(
     }
     let stray = super::stray::warning(&ending.stray, &history);
     history.notes.extend(stray);
+    let time = squall_checkers::run::span(&history).1;
+    for text in super::exceptions::warnings(&history, dir) {
+        history.notes.push(squall_history::Note { time, kind: "warning".into(), text, ..Default::default() });
+    }
     let stored = history.run.as_ref().map_or("linearizable", |r| &r.consistency);
     let mut judged = judge(&history, workload, consistency.unwrap_or(stored), options, judge_limit(options))?;
     if Properties::has_model(&history) {

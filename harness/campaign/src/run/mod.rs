@@ -3,6 +3,7 @@
 mod analyze;
 mod described;
 mod ending;
+pub(crate) mod exceptions;
 mod execute;
 pub(crate) mod fit;
 mod gaps;

@@ -30,6 +30,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_failure_without_faults_gets_its_own_run", a_restart_does_not_hide_a_failed_trial),
         Test::new("a_crash_in_the_trial_of_the_rate_is_told", a_backlog_does_not_excuse_a_crash),
         Test::new("a_failed_assert_in_the_trial_of_the_rate_is_told", a_broken_trial_is_told),
+        Test::new("a_restart_in_the_trial_of_the_rate_is_told", a_restart_in_a_trial_is_told),
         Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
@@ -191,12 +192,25 @@ fn a_backlog_does_not_excuse_a_crash() {
     assert!(done.stderr.contains("`--faults none --rate 1000` has failed"), "{}", done.stderr);
 }
 
+/// Too short to send as much as the second trial of the rate.
+const SHORT_RUN: &str =
+    "run target.yaml --provider simulated --seed 1 --time-limit 500ms --warm-up 0s --faults none";
+
 fn a_broken_trial_is_told() {
-    let command =
-        "run target.yaml --provider simulated --seed 1 --time-limit 500ms --warm-up 0s --faults none";
-    let done = Project::new("", "few").squall(0, command);
-    assert!(done.stderr.contains("`--faults none --rate 1000` has failed"), "{}", done.stderr);
-    assert!(done.stderr.contains("too many"), "{}", done.stderr);
+    for (checks, told) in
+        [("few", "--rate 1000` has failed"), ("few-or-raise", "--rate 1000`, an exception at")]
+    {
+        let done = Project::new("", checks).squall(0, SHORT_RUN);
+        assert!(done.stderr.contains(told) && done.stderr.contains("too many"), "{}", done.stderr);
+    }
+}
+
+fn a_restart_in_a_trial_is_told() {
+    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
+    let project =
+        Project::with("gives-up", json!({"client": client, "roles": {"db": {"restart": "always"}}}));
+    let done = project.squall(0, SHORT_RUN);
+    assert!(done.stderr.contains("--rate 1000`, `db` on db ended with exit code 2"), "{}", done.stderr);
 }
 
 fn a_fault_excuses_only_later_trouble() {

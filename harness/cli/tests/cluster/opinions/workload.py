@@ -7,6 +7,10 @@ import squall
 CHECKS = sys.argv[1]
 
 
+class Overflow(Exception):
+    pass
+
+
 def ask(node, verb, number):
     with node.socket(2) as link:
         link.sendall(b"%s %d\n" % (verb, number))
@@ -47,6 +51,8 @@ else:
     def add(node, op):
         total = ask(node, b"add", op.value)
         assert CHECKS != "few" or total < 600, "too many"
+        if CHECKS == "few-or-raise" and total >= 600:
+            raise Overflow("too many")
 
     @squall.final
     def audit(node, history):

@@ -76,21 +76,23 @@ function sourceOf(error) {
 }
 
 /**
- * The file and line of a driver's error, if nobody has installed that file. The error may be a check then.
+ * Records a driver's error that was thrown in a file that nobody has installed, because it may be a check.
  * @param {unknown} error
+ * @param {object} meta
  */
-function ownSource(error) {
+function noteOwnSource(error, meta) {
   // A `SyntaxError` comes from parsing a reply that was cut.
   const isOutage = (/** @type {unknown} */ it) =>
     "syscall" in Object(it) ||
     [Fail, Info, SyntaxError].some((kind) => it instanceof kind);
-  if (!(error instanceof Error) || [error, error.cause].some(isOutage))
-    return undefined;
+  if (!(error instanceof Error) || [error, error.cause].some(isOutage)) return;
   const { file, line } = sourceOf(error);
   const isInstalled =
     /\/node_modules\/|^\/usr\/(share|lib)\//.test(file) ||
     file.startsWith(__dirname + path.sep);
-  return file.startsWith("/") && !isInstalled ? `${file}:${line}` : undefined;
+  if (!file.startsWith("/") || isInstalled) return;
+  const place = `${file}:${line}`;
+  Object.assign(meta, { raised_in: place, raised: describe(error) });
 }
 
 /** @param {Error} error */
@@ -141,5 +143,5 @@ module.exports = {
   cut,
   describe,
   isDriverError,
-  ownSource,
+  noteOwnSource,
 };

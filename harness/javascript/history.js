@@ -4,7 +4,13 @@
 const { setTimeout: sleep } = require("node:timers/promises");
 const { types } = require("node:util");
 const { context } = require("./context.js");
-const { Fail, Info, describe, isDriverError } = require("./errors.js");
+const {
+  Fail,
+  Info,
+  describe,
+  isDriverError,
+  noteOwnSource,
+} = require("./errors.js");
 
 const OUTCOMES = ["ok", "fail", "info"];
 
@@ -33,6 +39,7 @@ function opOf({ f, key = null, value = null }, running, hasWorked) {
         return result;
       } catch (error) {
         if (!isDriverError(error, hasWorked)) throw error;
+        noteOwnSource(error, meta);
         const outcome = error instanceof Fail ? "fail" : "info";
         attempts.push({ outcome, error: describe(error) });
         if (left <= 0) {

@@ -10,7 +10,7 @@ const {
   cut,
   describe,
   isDriverError,
-  ownSource,
+  noteOwnSource,
 } = require("./errors.js");
 const { historyOf, opOf } = require("./history.js");
 const { Node, cluster } = require("./node.js");
@@ -83,8 +83,7 @@ class Process {
     } catch (error) {
       if (!isDriverError(error, worked.has(name) || this.#isAbandoned))
         throw error;
-      const place = ownSource(error);
-      if (place) Object.assign(running.meta, { raised_in: place });
+      noteOwnSource(error, running.meta);
       const isCertain =
         error instanceof Fail || ["open", "setup"].includes(request.type);
       const closed = error instanceof Fail && error.closed;

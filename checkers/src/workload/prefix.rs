@@ -11,7 +11,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use rustc_hash::FxHashMap;
-use squall_history::{History, Op, Outcome, Value};
+use squall_history::{History, Note, Op, Outcome, Value};
 
 use super::findings::{Cover, Findings, judge};
 use super::reading::{Object, Reader, Stop, element, in_time, same_type};
@@ -51,6 +51,17 @@ struct Crash {
     within: u64,
 }
 
+/// When the node of a crash went down, for older logs, whose notes do not say it.
+fn exit_before(history: &History, crash: &Note) -> u64 {
+    let exits = history.notes.iter().filter(|it| it.kind == "exit" && it.node == crash.node);
+    let last = exits.map(|it| it.time).filter(|time| *time <= crash.time).max();
+    // The exit of this crash may be logged after its note. An answer in between shows that the last one is older.
+    let has_served = |exit: u64| {
+        history.ops().any(|op| op.outcome == Outcome::Ok && exit < op.start && op.end < crash.time)
+    };
+    last.filter(|exit| !has_served(*exit)).unwrap_or(crash.time)
+}
+
 fn crashes(history: &History) -> Vec<Crash> {
     let mut disturbed: Vec<(Time, Time)> = (windows(history).iter())
         .filter(|window| !CRASHES.contains(&&*window.begin.kind))
@@ -61,7 +72,7 @@ fn crashes(history: &History) -> Vec<Crash> {
     for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH) {
         let nanos = |key: &str| note.data.get(key).and_then(|it| it.as_u64());
         let within = nanos("within_nanos").unwrap_or(u64::MAX);
-        let down_since = Time::from(nanos("down_since_nanos").unwrap_or(note.time));
+        let down_since = Time::from(nanos("down_since_nanos").unwrap_or_else(|| exit_before(history, note)));
         let mut calm_until = down_since;
         for (from, to) in disturbed.iter().filter(|_| within > 0) {
             if *to > calm_until - Time::from(within) {

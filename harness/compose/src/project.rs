@@ -60,7 +60,7 @@ pub struct Variable {
 }
 
 impl Variable {
-    /// The defaults, as in `${NAME:-default}`, that were used in place of its value.
+    /// The defaults, as in `${NAME:-default}`, that were used in place of its value. A use without one gives `""`.
     #[doc(hidden)]
     pub fn defaults(&self) -> impl Iterator<Item = &str> {
         self.defaults.iter().map(String::as_str)

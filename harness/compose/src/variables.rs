@@ -130,7 +130,8 @@ impl<'a> Variables<'a> {
         value
     }
 
-    fn record_default(&self, name: &str, default: &str) {
+    /// A use without a default has the empty one.
+    pub fn record_default(&self, name: &str, default: &str) {
         let file = self.values.get(name).and_then(|(_, file)| file.clone());
         if let Some(variable) = self.log.variables.borrow_mut().get_mut(&(name.to_owned(), file)) {
             variable.defaults.insert(default.to_owned());
@@ -192,6 +193,7 @@ impl Substitution<'_> {
     fn plain(&self, name: &str) -> String {
         self.lookup(name).unwrap_or_else(|| {
             self.variables.log.unset.borrow_mut().entry(name.to_owned()).or_insert_with(|| self.at.clone());
+            self.variables.record_default(name, "");
             String::new()
         })
     }

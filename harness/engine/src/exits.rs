@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use squall_cluster::ExitEvent;
+use squall_cluster::{Exit, ExitEvent};
 use squall_history::{Entry, Note};
 use tokio::sync::broadcast::Receiver;
 use tokio::task::JoinSet;
@@ -49,7 +49,8 @@ impl Watched {
         let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
         let node = &deployment.nodes[index];
         let (mut restarts, mut warned) = (JoinSet::new(), false);
-        let mut is_server = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
+        let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
+        let mut is_server = has_ports;
         let mut last_exit = Instant::now();
         while let Ok(event) = exits.recv().await {
             deployment.lives[index].end(event.at);
@@ -72,7 +73,8 @@ impl Watched {
             let minded = !event.expected && !excused;
             let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
             note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
-            if excused && !event.expected && !room.is_short() {
+            let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
+            if excused && !event.expected && is_notable && !room.is_short() {
                 crate::tolerated::note(&deployment, index, &event, serves);
             }
             if let Some(text) = explanation(sequel, node.name()).filter(|_| watchdog.is_none()) {
@@ -100,7 +102,11 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, event.exit, previous);
                 }
-                if serves && by_role.is_some() && failed && !std::mem::replace(&mut warned, true) {
+                if serves
+                    && by_role.is_some()
+                    && (failed || has_ports)
+                    && !std::mem::replace(&mut warned, true)
+                {
                     let text = format!(
                         "`{}` on {} ended with {}; its role restarts it",
                         event.program,

@@ -55,9 +55,10 @@ impl Life {
         *ended = Some(at).max(*ended);
     }
 
-    fn down_since(&self) -> Option<Instant> {
+    /// An exit that is not reported yet has only just happened.
+    fn down_since(&self) -> Instant {
         let [begun, ended] = *self.times();
-        ended.filter(|_| ended > begun)
+        ended.filter(|_| ended > begun).unwrap_or_else(Instant::now)
     }
 }
 
@@ -114,7 +115,7 @@ impl Deployment {
         let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == is_kill) else { return };
         let times = [
             ("within_nanos", may.within.map(|within| within.as_nanos() as u64)),
-            ("down_since_nanos", self.lives[node].down_since().map(|at| self.recorder.clock().at(at))),
+            ("down_since_nanos", Some(self.recorder.clock().at(self.lives[node].down_since()))),
         ];
         let data = times.into_iter().filter_map(|(key, time)| Some((key.to_owned(), time?.into()))).collect();
         let (text, node) =

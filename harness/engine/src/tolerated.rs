@@ -39,7 +39,7 @@ impl Tolerated {
 
 /// Records an exit that nobody has asked for and that is excused. `serves` says whether the cluster has started.
 pub(crate) fn note(deployment: &Deployment, node: usize, event: &ExitEvent, serves: bool) {
-    if event.exit == Exit::Code(0) || crate::described::is_twin(&*deployment.target, node) {
+    if crate::described::is_twin(&*deployment.target, node) {
         return;
     }
     let signal = match event.exit {

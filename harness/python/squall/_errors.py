@@ -56,18 +56,31 @@ def follows_driver_error(error: BaseException) -> bool:
     )
 
 
-def own_source(error: BaseException) -> str | None:
-    """The file and line of a driver's error, if nobody has installed that file. The error may be a check then."""
-    trace, causes = _origin(error), (error, error.__cause__)
-    if trace is None or any(
-        isinstance(it, (Fail, Info, OSError, EOFError)) for it in causes
-    ):
-        return None
-    file = os.path.abspath(trace.tb_frame.f_code.co_filename)
+def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
+    """Records a driver's error that was raised in a file that nobody has installed, because it may be a check."""
+    trace = _origin(error)
+    if trace is None or _is_outage(error) or _is_outage(error.__cause__):
+        return
+    import opcode
+
+    code = trace.tb_frame.f_code
+    file = os.path.abspath(code.co_filename)
     installed = (os.path.dirname(os.__file__), os.path.dirname(__file__))
     if "-packages" + os.sep in file or file.startswith(installed):
-        return None
-    return f"{file}:{trace.tb_lineno}" if os.path.isfile(file) else None
+        return
+    # A driver in C has no frames, so its errors seem to come from the line that calls it.
+    if (
+        os.path.isfile(file)
+        and code.co_code[trace.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
+    ):
+        meta["raised_in"], meta["raised"] = f"{file}:{trace.tb_lineno}", describe(error)
+
+
+def _is_outage(error: BaseException | None) -> bool:
+    is_built_in = type(error).__module__ == "builtins"
+    return isinstance(error, (Fail, Info, ConnectionError, TimeoutError)) or (
+        is_built_in and isinstance(error, (OSError, EOFError))
+    )
 
 
 def _origin(error: BaseException) -> TracebackType | None:

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, TypeVar
 
 from . import _errors
-from ._errors import Fail, Info, describe, is_driver_error
+from ._errors import Fail, Info, describe, is_driver_error, note_own_source
 
 T = TypeVar("T")
 
@@ -61,6 +61,7 @@ class Op:
             except Exception as error:
                 if not is_driver_error(error):
                     raise
+                note_own_source(error, self.meta)
                 outcome = "fail" if isinstance(error, Fail) else "info"
                 attempts.append({"outcome": outcome, "error": describe(error)})
                 if left:

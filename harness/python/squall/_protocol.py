@@ -17,7 +17,7 @@ from ._errors import (
     describe,
     follows_driver_error,
     is_driver_error,
-    own_source,
+    note_own_source,
 )
 from ._history import History, Op, history_of
 from ._workload import Draw, Node, options, registry
@@ -177,8 +177,8 @@ class _Process:
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise
-            if _running.op is not None and (place := own_source(error)):
-                _running.op.meta["raised_in"] = place
+            if _running.op is not None:
+                note_own_source(error, _running.op.meta)
             outcome = "fail" if request["type"] in ("open", "setup") else "info"
             return {"type": outcome, "error": describe(error)}
         if request["type"] == "invoke":

@@ -197,5 +197,13 @@ fn a_write_does_not_age_while_its_store_is_down() {
         ..Case::default()
     };
     assert_eq!(Case { down: 10, ..case.clone() }.kinds(), ["lost"]);
-    assert_eq!(Case { down: 85, ..case }.kinds(), [""; 0]);
+    assert_eq!(Case { down: 85, ..case.clone() }.kinds(), [""; 0]);
+    // An older log has only exits. The one at 5 precedes an answer, so it is that of an earlier crash.
+    for (exit, is_lost) in [(15, false), (90, true), (5, true)] {
+        let mut history = case.history();
+        history.notes[0].data.remove("down_since_nanos");
+        history.notes.insert(0, Note { time: exit, kind: "exit".into(), ..Note::default() });
+        let anomalies = Prefix.check(&history, &Budget::default()).anomalies;
+        assert_eq!(anomalies.iter().any(|it| it.kind == "lost"), is_lost, "{exit}");
+    }
 }

@@ -158,7 +158,10 @@ impl Campaign {
         let trial = async |plan: &RunPlan, rate: f64| {
             let plan = RunPlan { rate: Rate(Some(rate)), ..plan.clone() };
             let job = Job::new(registry, &plan, false, folder.join(&plan.name), fitted.provider.clone())?;
-            let look = |dir: &Path, _: &RunResult| read_log_file(&dir.join(LOG_FILE)).ok().map(|log| log.0);
+            let look = |dir: &Path, _: &RunResult| {
+                let history = read_log_file(&dir.join(LOG_FILE)).ok().map(|log| log.0);
+                (history.as_ref().map_or(Vec::new(), |history| mishaps(history, dir)), history)
+            };
             anyhow::Ok(job.for_result_and(stop.clone(), look).await?)
         };
         let warning = |rate: f64, why: &str| {
@@ -168,7 +171,7 @@ impl Campaign {
         for plan in &fitted.plans {
             let (mut measured, mut has_failed) = (None, false);
             for rate in TRIED.into_iter().take_while(|_| !stop.is_stopped()) {
-                let (result, history) = trial(plan, rate).await?;
+                let (result, (mishaps, history)) = trial(plan, rate).await?;
                 has_failed |= result.outcome == RunOutcome::Fail;
                 if has_crashed(&result, history.as_ref()) {
                     crashing_rate.get_or_insert(rate);
@@ -176,9 +179,8 @@ impl Campaign {
                 if is_finding(&result, history.as_ref()) {
                     said.push(warning(rate, &result.reason));
                 }
-                let mishaps = history.iter().flat_map(|it| mishaps(it, &folder.join(&plan.name)));
                 said.extend(
-                    mishaps.map(|text| {
+                    mishaps.iter().map(|text| {
                         format!("warning: in a trial with `--faults none --rate {rate}`, {text}")
                     }),
                 );

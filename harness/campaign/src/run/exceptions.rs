@@ -5,8 +5,9 @@ use std::path::Path;
 
 use squall_history::{History, Op};
 
-/// The key of `meta` with the file and the line.
+/// The keys of `meta` with the file and the line, and with the exception. After a retry the operation has no `error`.
 const PLACE: &str = "raised_in";
+const RAISED: &str = "raised";
 const NAMED_MAX: usize = 10;
 
 /// One warning for each place and class of exception in the run in `dir`.
@@ -14,7 +15,7 @@ pub(crate) fn warnings(history: &History, dir: &Path) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let warning = |op: Op<'_>| {
         let meta = history.meta(op.index as usize)?;
-        let (place, error) = (meta.more.get(PLACE)?.as_str()?, meta.error.as_deref().unwrap_or_default());
+        let (place, error) = (meta.more.get(PLACE)?.as_str()?, meta.more.get(RAISED)?.as_str()?);
         seen.insert((place, error.split(':').next())).then(|| {
             format!(
                 "an exception at {} counts as an outage of `{}`: {error}; if it is a check, use `always`, otherwise `Info`",
@@ -39,7 +40,7 @@ mod tests {
         let errors =
             [("w.py:3", "Down: n1"), ("w.py:3", "Down: n2"), ("w.py:3", "Lost: 7"), ("w.py:9", "Lost: 8")];
         for (process, (place, error)) in (0..).zip(errors) {
-            let meta = serde_json::from_value(json!({"error": error, PLACE: place})).unwrap();
+            let meta = serde_json::from_value(json!({RAISED: error, PLACE: place})).unwrap();
             for (kind, time, meta) in [(EventKind::Invoke, 1, None), (EventKind::Fail, 2, Some(meta))] {
                 let (f, key, value) = ("read".into(), Value::Nil, Value::Nil);
                 builder.push(Event { kind, process, time, intended: time, f, key, value, meta }).unwrap();

@@ -197,20 +197,25 @@ const SHORT_RUN: &str =
     "run target.yaml --provider simulated --seed 1 --time-limit 500ms --warm-up 0s --faults none";
 
 fn a_broken_trial_is_told() {
-    for (checks, told) in
-        [("few", "--rate 1000` has failed"), ("few-or-raise", "--rate 1000`, an exception at")]
-    {
+    for (checks, told) in [
+        ("few", "--rate 1000` has failed"),
+        ("few-or-raise", "--rate 1000`, an exception at"),
+        ("few-or-retry", "--rate 1000`, an exception at"),
+    ] {
         let done = Project::new("", checks).squall(0, SHORT_RUN);
         assert!(done.stderr.contains(told) && done.stderr.contains("too many"), "{}", done.stderr);
+        assert!(!done.stderr.contains("exception at /squall/"), "{}", done.stderr);
     }
 }
 
 fn a_restart_in_a_trial_is_told() {
-    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
-    let project =
-        Project::with("gives-up", json!({"client": client, "roles": {"db": {"restart": "always"}}}));
-    let done = project.squall(0, SHORT_RUN);
-    assert!(done.stderr.contains("--rate 1000`, `db` on db ended with exit code 2"), "{}", done.stderr);
+    for (flaws, code) in [("gives-up", 2), ("gives-up quietly", 0)] {
+        let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
+        let project = Project::with(flaws, json!({"client": client, "roles": {"db": {"restart": "always"}}}));
+        let done = project.squall(0, SHORT_RUN);
+        let told = format!("--rate 1000`, `db` on db ended with exit code {code}");
+        assert!(done.stderr.contains(&told), "{}", done.stderr);
+    }
 }
 
 fn a_fault_excuses_only_later_trouble() {

@@ -182,6 +182,9 @@ impl Reader<'_> {
                 for (key, value) in service.get_mut(path).map(Node::entries_mut).unwrap_or_default() {
                     if value.is_null() {
                         value.tree = self.variables.get(&key.name).map_or(Tree::Null, Tree::Text);
+                        if value.tree == Tree::Null {
+                            self.variables.record_default(&key.name, "");
+                        }
                     }
                 }
             }

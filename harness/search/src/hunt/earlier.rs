@@ -8,7 +8,7 @@ use squall_campaign::{Refused, home};
 use squall_engine::Error;
 use squall_reports::hunt::{Doubt, Finding, HuntReport, Notice, Sample, Shrinking};
 
-use super::known::Known;
+use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
 use super::mishaps;
 use super::record::{MANIFEST, REPORT, Record, State};
@@ -149,6 +149,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             mishaps::add(report, notice);
         }
         for mut finding in other.findings {
+            finding.signature = signature_among(&finding, &report.findings);
             let place = report.findings.iter().position(|own| own.signature == finding.signature);
             let own = place.map(|place| report.findings.remove(place));
             let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
@@ -169,6 +170,16 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
     });
     Ok(())
+}
+
+/// The first cause of a symptom has the plain signature in each hunt, but may be another one in each.
+fn signature_among(finding: &Finding, others: &[Finding]) -> String {
+    let cause = |it: &Finding| Some(listed_name(it)).filter(|name| *name != it.signature);
+    let namesake = others.iter().find(|other| other.signature == finding.signature);
+    match (cause(finding), namesake.and_then(cause)) {
+        (Some(own), Some(other)) if own != other => own,
+        _ => finding.signature.clone(),
+    }
 }
 
 fn add_evidence(report: &mut HuntReport, part: &Record) {
@@ -298,4 +309,22 @@ fn copy_run(from: &Path, run: Option<&str>, to: &Path) -> Result<Option<String>,
     copy(&from.join(run), &to.join(run))
         .map_err(|e| Error::io(format!("{} cannot be copied", from.join(run).display()), e))?;
     Ok(Some(run.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_reports::story::Story;
+
+    use super::*;
+
+    #[test]
+    fn findings_that_need_other_faults_stay_apart() {
+        let needing = |fault: Option<&str>| {
+            let story = Some(Story { needed: fault.map(|it| vec![it.into()]), ..Story::default() });
+            Finding { signature: "a/lost".into(), story, ..Finding::default() }
+        };
+        let signatures = [Some("kill"), Some("pause"), None]
+            .map(|it| signature_among(&needing(it), &[needing(Some("kill"))]));
+        assert_eq!(signatures, ["a/lost", "a/lost@needs:pause", "a/lost"]);
+    }
 }

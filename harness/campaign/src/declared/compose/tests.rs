@@ -41,7 +41,9 @@ fn a_condition_is_decided_by_one_default_whatever_its_name() {
     };
     assert_eq!(load("db ${KEYDB_SAVE:-lazy}", json!({})).unwrap(), "lazy");
     let two = "db ${KEYDB_SAVE:-always} ${KEYDB_SAVE:-lazy}";
-    assert!(load(two, json!({})).unwrap_err().contains("`KEYDB_SAVE` has other defaults too"));
+    for ambiguous in [two, "db $KEYDB_SAVE ${KEYDB_SAVE:-lazy}"] {
+        assert!(load(ambiguous, json!({})).unwrap_err().contains("`KEYDB_SAVE` is also used with another"));
+    }
     assert_eq!(load(two, json!({"KEYDB_SAVE": "always"})).unwrap(), "always");
 }
 

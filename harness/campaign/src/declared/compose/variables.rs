@@ -48,7 +48,7 @@ impl Descriptions {
 /// The value that the services get. A default that may be a secret counts as empty, because options are stored.
 pub(super) fn option_value(variable: &Variable) -> &str {
     let is_plain = |it: &&str| !variable.is_sensitive() && internal::passwords(it).next().is_none();
-    variable.defaults().next().filter(is_plain).or(variable.value.as_deref()).unwrap_or_default()
+    variable.defaults().last().filter(is_plain).or(variable.value.as_deref()).unwrap_or_default()
 }
 
 /// Lets the defaults of variables decide the conditions on them. A default that a condition names is no secret.
@@ -59,7 +59,7 @@ pub(super) fn decide_conditions(variables: &[Variable], system: &mut System) -> 
         match met.map(|(key, value)| (key, value.to_owned())) {
             Some((key, value)) if defaults.len() > 1 => {
                 return Err(format!(
-                    "`{key}` has the condition `{name}={value}`, but `{name}` has other defaults too; set the variable, \
+                    "`{key}` has the condition `{name}={value}`, but `{name}` is also used with another default or none; set the variable, \
                      or give it the same default everywhere"
                 ));
             }

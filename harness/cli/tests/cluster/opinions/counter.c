@@ -52,7 +52,7 @@ int main(int count, char **words) {
                 if (write(file, &number, sizeof number) < 0 || fsync(file)) return 1;
             }
             if (HAS("overflows") && total > 600) raise(SIGSEGV);
-            if (HAS("gives-up") && !is_restarted && total > 600) return 2;
+            if (HAS("gives-up") && !is_restarted && total > 600) return HAS("quietly") ? 0 : 2;
             if (HAS("says-ok") && !strcmp(verb, "add"))
                 dprintf(fileno(link), "ok\n");
             else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))

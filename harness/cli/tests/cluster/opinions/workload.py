@@ -7,8 +7,13 @@ import squall
 CHECKS = sys.argv[1]
 
 
-class Overflow(Exception):
+class Overflow(OSError):
     pass
+
+
+def complain_once(complaints):
+    if complaints:
+        raise Overflow(complaints.pop())
 
 
 def ask(node, verb, number):
@@ -53,6 +58,9 @@ else:
         assert CHECKS != "few" or total < 600, "too many"
         if CHECKS == "few-or-raise" and total >= 600:
             raise Overflow("too many")
+        if CHECKS == "few-or-retry" and total == 600:
+            complaints = ["too many"]
+            op.retry(lambda: complain_once(complaints), pause=0)
 
     @squall.final
     def audit(node, history):

@@ -85,14 +85,16 @@ function noteOwnSource(error, meta) {
   const isOutage = (/** @type {unknown} */ it) =>
     "syscall" in Object(it) ||
     [Fail, Info, SyntaxError].some((kind) => it instanceof kind);
-  if (!(error instanceof Error) || [error, error.cause].some(isOutage)) return;
+  if ([error, Object(error).cause].some(isOutage)) return;
+  const note = (/** @type {string} */ place) =>
+    void Object.assign(meta, { raised_in: place, raised: describe(error) });
+  // A plain object has no stack.
+  if (!(error instanceof Error)) return note("an unknown line");
   const { file, line } = sourceOf(error);
   const isInstalled =
     /\/node_modules\/|^\/usr\/(share|lib)\//.test(file) ||
     file.startsWith(__dirname + path.sep);
-  if (!file.startsWith("/") || isInstalled) return;
-  const place = `${file}:${line}`;
-  Object.assign(meta, { raised_in: place, raised: describe(error) });
+  if (file.startsWith("/") && !isInstalled) note(`${file}:${line}`);
 }
 
 /** @param {Error} error */

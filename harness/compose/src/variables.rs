@@ -130,8 +130,14 @@ impl<'a> Variables<'a> {
         value
     }
 
-    /// A use without a default has the empty one.
-    pub fn record_default(&self, name: &str, default: &str) {
+    /// A use that gets neither a value nor a default counts as one with the empty default.
+    pub fn record_bare_use(&self, name: &str, value: Option<&str>) {
+        if value.is_none_or(str::is_empty) {
+            self.record_default(name, "");
+        }
+    }
+
+    fn record_default(&self, name: &str, default: &str) {
         let file = self.values.get(name).and_then(|(_, file)| file.clone());
         if let Some(variable) = self.log.variables.borrow_mut().get_mut(&(name.to_owned(), file)) {
             variable.defaults.insert(default.to_owned());
@@ -191,9 +197,9 @@ impl Substitution<'_> {
     }
 
     fn plain(&self, name: &str) -> String {
+        self.variables.record_bare_use(name, self.lookup(name).as_deref());
         self.lookup(name).unwrap_or_else(|| {
             self.variables.log.unset.borrow_mut().entry(name.to_owned()).or_insert_with(|| self.at.clone());
-            self.variables.record_default(name, "");
             String::new()
         })
     }
@@ -207,7 +213,11 @@ impl Substitution<'_> {
         };
         let without_colon = modifier.strip_prefix(':');
         let value = self.lookup(name).filter(|value| without_colon.is_none() || !value.is_empty());
-        match (without_colon.unwrap_or(modifier).split_at_checked(1), value) {
+        let operator = without_colon.unwrap_or(modifier).split_at_checked(1);
+        if !matches!((operator, &value), (Some(("-", _)), None)) {
+            self.variables.record_bare_use(name, value.as_deref());
+        }
+        match (operator, value) {
             (Some(("-" | "?", _)), Some(value)) => Ok(value),
             (Some(("-", other)), None) => {
                 self.expand(other, depth + 1).inspect(|default| self.variables.record_default(name, default))

@@ -165,7 +165,7 @@ fn a_tail_may_be_lost_but_no_hole_and_nothing_old() {
         ],
         crashes: vec![30],
         within,
-        paused: None,
+        ..Case::default()
     };
     for (first, second) in [(0, 0), (1, 0), (1, 2)] {
         assert_eq!(after(first, second, None).kinds(), [""; 0]);

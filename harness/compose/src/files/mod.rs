@@ -181,10 +181,9 @@ impl Reader<'_> {
             for path in ["environment", "build.args"] {
                 for (key, value) in service.get_mut(path).map(Node::entries_mut).unwrap_or_default() {
                     if value.is_null() {
-                        value.tree = self.variables.get(&key.name).map_or(Tree::Null, Tree::Text);
-                        if value.tree == Tree::Null {
-                            self.variables.record_default(&key.name, "");
-                        }
+                        let passed = self.variables.get(&key.name);
+                        self.variables.record_bare_use(&key.name, passed.as_deref());
+                        value.tree = passed.map_or(Tree::Null, Tree::Text);
                     }
                 }
             }

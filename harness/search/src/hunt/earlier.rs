@@ -149,8 +149,7 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             mishaps::add(report, notice);
         }
         for mut finding in other.findings {
-            finding.signature = signature_among(&finding, &report.findings);
-            let place = report.findings.iter().position(|own| own.signature == finding.signature);
+            let place = same_among(&mut finding, &mut report.findings);
             let own = place.map(|place| report.findings.remove(place));
             let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
             let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
@@ -172,14 +171,24 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
     Ok(())
 }
 
-/// The first cause of a symptom has the plain signature in each hunt, but may be another one in each.
-fn signature_among(finding: &Finding, others: &[Finding]) -> String {
-    let cause = |it: &Finding| Some(listed_name(it)).filter(|name| *name != it.signature);
-    let namesake = others.iter().find(|other| other.signature == finding.signature);
-    match (cause(finding), namesake.and_then(cause)) {
-        (Some(own), Some(other)) if own != other => own,
-        _ => finding.signature.clone(),
+/// The place of the same finding of another hunt. The first cause of a symptom has the plain signature in each hunt, but
+/// may be another one in each. Then a finding whose cause is known gets it in its signature.
+fn same_among(finding: &mut Finding, others: &mut [Finding]) -> Option<usize> {
+    let name = listed_name(finding);
+    if let Some(place) = others.iter().position(|other| listed_name(other) == name) {
+        return Some(place);
     }
+    let place = others.iter().position(|other| other.signature == finding.signature)?;
+    let namesake = &mut others[place];
+    let needed = |it: &Finding| it.story.as_ref().and_then(|story| story.needed.clone());
+    let had = |it: &Finding, faults: &[String]| faults.iter().all(|fault| it.common_faults.contains(fault));
+    match (needed(finding), needed(namesake)) {
+        (Some(faults), None) if had(namesake, &faults) => return Some(place),
+        (None, Some(faults)) if had(finding, &faults) => return Some(place),
+        (Some(_), _) => finding.signature = name,
+        (None, _) => namesake.signature = listed_name(namesake),
+    }
+    None
 }
 
 fn add_evidence(report: &mut HuntReport, part: &Record) {
@@ -319,12 +328,32 @@ mod tests {
 
     #[test]
     fn findings_that_need_other_faults_stay_apart() {
-        let needing = |fault: Option<&str>| {
-            let story = Some(Story { needed: fault.map(|it| vec![it.into()]), ..Story::default() });
-            Finding { signature: "a/lost".into(), story, ..Finding::default() }
+        // A finding is the fault that its runs had, with `!` if it was shown to need that.
+        let finding = |cause: &str| {
+            let fault = cause.trim_end_matches('!').to_owned();
+            let story =
+                Some(Story { needed: (fault != cause).then(|| vec![fault.clone()]), ..Story::default() });
+            let common_faults = [fault].into_iter().collect();
+            Finding { signature: "a/lost".into(), story, common_faults, ..Finding::default() }
         };
-        let signatures = [Some("kill"), Some("pause"), None]
-            .map(|it| signature_among(&needing(it), &[needing(Some("kill"))]));
-        assert_eq!(signatures, ["a/lost", "a/lost@needs:pause", "a/lost"]);
+        for (first, second, apart) in [
+            ("kill!", "kill!", None),
+            ("kill!", "kill", None),
+            ("kill", "kill!", None),
+            ("kill", "pause", None),
+            ("kill!", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
+            ("kill", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
+            ("kill!", "pause", Some(["a/lost@needs:kill", "a/lost"])),
+        ] {
+            let (mut others, mut new) = ([finding(first)], finding(second));
+            let is_apart = same_among(&mut new, &mut others).is_none();
+            assert_eq!(
+                is_apart.then_some([&*others[0].signature, &*new.signature]),
+                apart,
+                "{first} {second}"
+            );
+        }
+        let mut named = Finding { signature: "a/lost@needs:kill".into(), ..Finding::default() };
+        assert_eq!(same_among(&mut named, &mut [finding("kill!")]), Some(0));
     }
 }

@@ -41,8 +41,10 @@ fn a_condition_is_decided_by_one_default_whatever_its_name() {
     };
     assert_eq!(load("db ${KEYDB_SAVE:-lazy}", json!({})).unwrap(), "lazy");
     let two = "db ${KEYDB_SAVE:-always} ${KEYDB_SAVE:-lazy}";
-    for ambiguous in [two, "db $KEYDB_SAVE ${KEYDB_SAVE:-lazy}"] {
-        assert!(load(ambiguous, json!({})).unwrap_err().contains("`KEYDB_SAVE` is also used with another"));
+    for ambiguous in [two, "db $KEYDB_SAVE ${KEYDB_SAVE:-lazy}", "db ${KEYDB_SAVE:+-s} ${KEYDB_SAVE:-lazy}"] {
+        for options in [json!({}), json!({"KEYDB_SAVE": ""})] {
+            assert!(load(ambiguous, options).unwrap_err().contains("`KEYDB_SAVE` is also used with another"));
+        }
     }
     assert_eq!(load(two, json!({"KEYDB_SAVE": "always"})).unwrap(), "always");
 }

@@ -322,7 +322,7 @@ fn copy_run(from: &Path, run: Option<&str>, to: &Path) -> Result<Option<String>,
 
 #[cfg(test)]
 mod tests {
-    use squall_reports::story::Story;
+    use squall_reports::internal::Story;
 
     use super::*;
 

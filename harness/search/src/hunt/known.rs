@@ -145,7 +145,7 @@ pub(super) fn append(path: &Path, report: &HuntReport) -> Result<usize, Error> {
 
 #[cfg(test)]
 mod tests {
-    use squall_reports::story::Story;
+    use squall_reports::internal::Story;
 
     use super::super::groups::Groups;
     use super::*;

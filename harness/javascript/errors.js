@@ -44,6 +44,7 @@ const MISTAKES = ["TypeError", "RangeError", "ReferenceError"];
  * Whether an error is about the system under test, not a bug in the test. If the function that
  * threw it `hasWorked`, it calls its libraries correctly.
  * @param {unknown} error
+ * @returns {boolean}
  */
 function isDriverError(error, hasWorked = false) {
   if (!(error instanceof Error)) {
@@ -51,6 +52,8 @@ function isDriverError(error, hasWorked = false) {
     return typeof error === "object" && error !== null;
   }
   if (error.name === "AssertionError") return false;
+  if (error instanceof AggregateError)
+    return error.errors.every((part) => isDriverError(part, hasWorked));
   if ("syscall" in error) return true;
   if (MISTAKES.includes(error.name)) {
     // `fetch` reports a network error as a TypeError with a cause.
@@ -81,6 +84,10 @@ function sourceOf(error) {
  * @param {object} meta
  */
 function noteOwnSource(error, meta) {
+  if (error instanceof AggregateError) {
+    for (const part of error.errors) noteOwnSource(part, meta);
+    return;
+  }
   // A `SyntaxError` comes from parsing a reply that was cut.
   const isOutage = (/** @type {unknown} */ it) =>
     "syscall" in Object(it) ||

@@ -8,7 +8,7 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
 use squall_history::{History, Note, Op, Outcome, Value};
@@ -17,13 +17,15 @@ use super::findings::{Cover, Findings, judge};
 use super::reading::{Object, Reader, Stop, element, in_time, same_type};
 use super::report::{brief, seconds};
 use crate::run::windows;
-use crate::{Budget, Check, Verdict};
+use crate::{Budget, Check, Valid, Verdict};
 
 const NAME: &str = "prefix";
 /// These faults do nothing until the crash, so the store has time to flush while they are active.
 const CRASHES: [&str; 4] = ["power-loss", "torn-write", "failpoint-power-loss", "failpoint-torn-write"];
 
 /// The check `prefix`, of `read` and of `write` with unique values. An operation that overlaps a crash counts as unanswered.
+///
+/// If several nodes or programs have crashed, the store may be in all of them or in any one.
 ///
 /// Figures: `crashes`, and `kept`, the number of times that a key was seen to keep a written value through one. If there were
 /// crashes and nothing was kept, the verdict is unknown.
@@ -62,14 +64,23 @@ fn exit_before(history: &History, crash: &Note) -> u64 {
     last.filter(|exit| !has_served(*exit)).unwrap_or(crash.time)
 }
 
-fn crashes(history: &History) -> Vec<Crash> {
+/// The node of a crash, and the program unless it is the whole node.
+type Victim<'a> = (Option<&'a str>, Option<&'a str>);
+
+fn victim(crash: &Note) -> Victim<'_> {
+    (crash.node.as_deref(), crash.data.get("program").and_then(|it| it.as_str()))
+}
+
+/// The crashes of one victim, or all.
+fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
     let mut disturbed: Vec<(Time, Time)> = (windows(history).iter())
         .filter(|window| !CRASHES.contains(&&*window.begin.kind))
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
     let mut all: Vec<Crash> = Vec::new();
-    for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH) {
+    let counts = |note: &Note| of.is_none_or(|of| victim(note) == of || victim(note) == (of.0, None));
+    for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH && counts(note)) {
         let nanos = |key: &str| note.data.get(key).and_then(|it| it.as_u64());
         let within = nanos("within_nanos").unwrap_or(u64::MAX);
         let down_since = Time::from(nanos("down_since_nanos").unwrap_or_else(|| exit_before(history, note)));
@@ -332,8 +343,23 @@ impl Check for Prefix {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
+        let of_all = Prefix::with(&crashes(history, None), history, budget);
+        let victims: BTreeSet<_> =
+            history.notes.iter().filter(|it| it.kind == Prefix::CRASH).map(victim).collect();
+        if of_all.valid != Valid::No || victims.len() < 2 {
+            return of_all;
+        }
+        // Nobody says which program holds the data. What outlives the crash of another one is not durable yet.
+        let of_one = victims.into_iter().map(|it| Prefix::with(&crashes(history, Some(it)), history, budget));
+        let rank = |it: &Verdict| (it.valid != Valid::Yes, it.anomalies.len());
+        of_one.fold(of_all, |best, next| if rank(&next) < rank(&best) { next } else { best })
+    }
+}
+
+impl Prefix {
+    /// The verdict if these were the crashes of the store.
+    fn with(crashes: &[Crash], history: &History, budget: &Budget) -> Verdict {
         judge(NAME, "no read was completed", |found| {
-            let crashes = crashes(history);
             let mut moments: Vec<Moment<'_>> = crashes.iter().map(|_| Moment::default()).collect();
             let reader = Reader { history, budget, functions: &["read", "write"] };
             let mut survivors = 0u64;
@@ -341,7 +367,7 @@ impl Check for Prefix {
                 .by_key(|op| if op.f == "write" { element(op).map(|_| Some(*op)) } else { Ok(Some(*op)) })?
             {
                 in_time(budget)?;
-                let Eras { mut zones, began } = Eras::of(&register, &crashes, found)?;
+                let Eras { mut zones, began } = Eras::of(&register, crashes, found)?;
                 zones.values_mut().for_each(|zones| linearize(register.key, zones, found));
                 for (era, kept) in began.range(1..) {
                     let zones = zones.get(&(era - 1)).map_or(&[][..], Vec::as_slice);
@@ -352,7 +378,7 @@ impl Check for Prefix {
                 let is_read = register.calls.iter().any(|call| call.what.f == "read" && call.is_ok());
                 found.key(register.key, Cover::of(is_read, false));
             }
-            moments.into_iter().zip(&crashes).for_each(|(moment, crash)| moment.judge(crash, found));
+            moments.into_iter().zip(crashes).for_each(|(moment, crash)| moment.judge(crash, found));
             if !crashes.is_empty() && survivors == 0 {
                 found.undecided(|| {
                     "no write survived a crash, so this run cannot show that the store keeps any; leave it more \

@@ -249,16 +249,20 @@ impl Deployment {
 
     /// Starts those programs of a node that are not running, except single programs that a fault keeps down.
     pub async fn start(&self, node: usize) -> Result<(), Error> {
+        let mut starting = Vec::new();
         for program in self.programs(node) {
             let is_held =
                 self.programs_down().iter().any(|(_, on, name)| (*on, name) == (node, &program.name));
             if !is_held && !self.runs(node, &program.name) {
                 if self.nodes[node].state(&program.name) != ProgramState::Absent {
-                    self.note_crash(node, true);
+                    self.note_crash(node, Some(&program.name));
                 }
-                self.lives[node].begin();
-                self.nodes[node].start(&program).await?;
+                starting.push(program);
             }
+        }
+        for program in starting {
+            self.lives[node].begin();
+            self.nodes[node].start(&program).await?;
         }
         Ok(())
     }

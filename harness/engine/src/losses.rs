@@ -1,5 +1,6 @@
 //! Power losses, and the promise of a store that may lose its latest writes in a crash.
 
+use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -87,7 +88,7 @@ impl Deployment {
         let disk = self.disk(node)?;
         write_back.map_or(Ok(()), |age| disk.write_back(age))?;
         let lost = disk.power_loss(loss).await?;
-        self.note_crash(node, false);
+        self.note_crash(node, None);
         let untested = |what: &str| {
             let (kind, node, data) = ("warning".to_owned(), Some(self.name(node)), Default::default());
             let text = format!("{UNTESTED}{what}");
@@ -110,14 +111,16 @@ impl Deployment {
         Ok(lost)
     }
 
-    /// Logs a moment at which a node is down after a kill or a power loss, if the target may lose writes by that.
-    pub(crate) fn note_crash(&self, node: usize, is_kill: bool) {
-        let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == is_kill) else { return };
-        let times = [
-            ("within_nanos", may.within.map(|within| within.as_nanos() as u64)),
-            ("down_since_nanos", Some(self.recorder.clock().at(self.lives[node].down_since()))),
-        ];
-        let data = times.into_iter().filter_map(|(key, time)| Some((key.to_owned(), time?.into()))).collect();
+    /// Logs a moment at which a node is down after the end of a program, or else a power loss, if the target may lose
+    /// writes by that.
+    pub(crate) fn note_crash(&self, node: usize, program: Option<&str>) {
+        let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == program.is_some()) else {
+            return;
+        };
+        let down_since = self.recorder.clock().at(self.lives[node].down_since());
+        let mut data = BTreeMap::from([("down_since_nanos".to_owned(), down_since.into())]);
+        data.extend(may.within.map(|within| ("within_nanos".to_owned(), (within.as_nanos() as u64).into())));
+        data.extend(program.map(|name| ("program".to_owned(), name.into())));
         let (text, node) =
             (format!("{} may have lost its latest writes", self.name(node)), Some(self.name(node)));
         self.recorder

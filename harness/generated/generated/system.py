@@ -61,7 +61,7 @@ def add_database(dice: Dice, project: Project) -> None:
     if dice["sync"] == "lazy":
         # Members and set-up steps rely on what the database has acknowledged.
         dice.limit({"members": "none", "twins": "no", "seeded": "no", "apps": "0"})
-        dice.limit({"way": "client", "workload": "prefix", "side": "none"})
+        dice.limit({"way": "client", "workload": "prefix", "side": "none idle"})
         project.top["may_lose"] = {
             "within": "2s",
             "by": dice.pick("lost-by", "power-loss*2 kill"),

@@ -220,6 +220,7 @@ TWISTS: dict[str, Twist] = {
             "library-assertion",
             "library-assertion-at-the-end",
             "in-a-pool",
+            "in-a-task-group",
             "assert-in-a-thread",
             "error-in-a-thread",
         )

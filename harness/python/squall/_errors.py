@@ -38,6 +38,8 @@ def is_driver_error(error: BaseException, *, has_worked: bool = False) -> bool:
     """
     if isinstance(error, (OSError, EOFError)):
         return True
+    if parts := _grouped(error):
+        return all(is_driver_error(it, has_worked=has_worked) for it in parts)
     if isinstance(error, AssertionError) and not _is_statement(error):
         # Libraries for tests raise it for the author, while drivers use `assert`.
         return False
@@ -58,6 +60,8 @@ def follows_driver_error(error: BaseException) -> bool:
 
 def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     """Records a driver's error that was raised in a file that nobody has installed, because it may be a check."""
+    for part in _grouped(error):
+        note_own_source(part, meta)
     trace = _origin(error)
     if trace is None or _is_outage(error) or _is_outage(error.__cause__):
         return
@@ -65,8 +69,8 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
 
     code = trace.tb_frame.f_code
     file = os.path.abspath(code.co_filename)
-    installed = (os.path.dirname(os.__file__), os.path.dirname(__file__))
-    if "-packages" + os.sep in file or file.startswith(installed):
+    installed = tuple(os.path.dirname(it) + os.sep for it in (os.__file__, __file__))
+    if _is_package(file) or file.startswith(installed):
         return
     # A driver in C has no frames, so its errors seem to come from the line that calls it.
     if (
@@ -74,6 +78,16 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
         and code.co_code[trace.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
     ):
         meta["raised_in"], meta["raised"] = f"{file}:{trace.tb_lineno}", describe(error)
+
+
+def _grouped(error: BaseException) -> list[BaseException]:
+    """The parts of an `ExceptionGroup`, which older Pythons have as a library."""
+    is_group = any(it.__name__ == "BaseExceptionGroup" for it in type(error).__mro__)
+    return list(getattr(error, "exceptions", ())) if is_group else []
+
+
+def _is_package(file: str) -> bool:
+    return not {"site-packages", "dist-packages"}.isdisjoint(file.split(os.sep))
 
 
 def _is_outage(error: BaseException | None) -> bool:
@@ -108,7 +122,7 @@ def _is_from_library(error: BaseException) -> bool:
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)
     own = (os.path.abspath(sys.path[0]), os.path.dirname(os.path.abspath(__file__)))
     is_own = file.startswith(tuple(folder + os.sep for folder in own))
-    return "-packages" + os.sep in file.replace(own[1], "") or not is_own
+    return _is_package(file.replace(own[1], "")) or not is_own
 
 
 def describe(error: BaseException) -> str:

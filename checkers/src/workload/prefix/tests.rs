@@ -24,6 +24,8 @@ struct Case {
     paused: Option<(u64, u64)>,
     /// How long the store is down before each crash is noted.
     down: u64,
+    /// Whether each crash hits another node.
+    apart: bool,
 }
 
 impl Case {
@@ -45,7 +47,8 @@ impl Case {
         for &time in &self.crashes {
             let data = [("within_nanos", json!(self.within)), ("down_since_nanos", json!(time - self.down))];
             let data = data.map(|(key, value)| (key.to_owned(), value)).into();
-            history.notes.push(Note { time, kind: Prefix::CRASH.into(), data, ..Note::default() });
+            let node = self.apart.then(|| format!("n{time}"));
+            history.notes.push(Note { time, kind: Prefix::CRASH.into(), node, data, ..Note::default() });
         }
         for (time, phase) in
             self.paused.iter().flat_map(|it| [(it.0, FaultPhase::Begin), (it.1, FaultPhase::End)])
@@ -73,6 +76,11 @@ struct Store {
 }
 
 fn is_possible(case: &Case) -> bool {
+    let alone = |at: &u64| is_possible_if_each_crash_hits(&Case { crashes: vec![*at], ..case.clone() });
+    is_possible_if_each_crash_hits(case) || case.apart && case.crashes.iter().any(alone)
+}
+
+fn is_possible_if_each_crash_hits(case: &Case) -> bool {
     let is_answered = |call: &Call| {
         call.outcome == EventKind::Ok && !case.crashes.iter().any(|at| (call.start..=call.end).contains(at))
     };
@@ -116,6 +124,7 @@ fn draw(random: &mut Random) -> Case {
     case.crashes = [12, 22].into_iter().filter(|_| random.below(4) > 0).collect();
     case.paused = (random.below(4) == 0).then(|| (random.below(10), 10 + random.below(10)));
     case.down = random.below(2) * random.below(6);
+    case.apart = random.below(3) == 0;
     let mut starts: Vec<u64> = (0..4 + random.below(6)).map(|_| 1 + random.below(30)).collect();
     starts.sort_unstable();
     for (number, start) in (1..).zip(starts) {
@@ -206,4 +215,14 @@ fn a_write_does_not_age_while_its_store_is_down() {
         let anomalies = Prefix.check(&history, &Budget::default()).anomalies;
         assert_eq!(anomalies.iter().any(|it| it.kind == "lost"), is_lost, "{exit}");
     }
+}
+
+#[test]
+fn the_crash_of_another_node_makes_nothing_durable() {
+    let call =
+        |writes, value, start| Call { writes, key: 0, value, start, end: start + 1, outcome: EventKind::Ok };
+    let calls = vec![call(true, 1, 10), call(true, 2, 20), call(false, 2, 40), call(false, 1, 60)];
+    let case = Case { calls, crashes: vec![30, 50], ..Case::default() };
+    assert_eq!(case.kinds(), ["changed-after-crash"]);
+    assert_eq!(Case { apart: true, ..case }.kinds(), [""; 0]);
 }

@@ -1,5 +1,6 @@
 """Books tickets and audits them. Arguments are NAME=VALUE; `careless` names a mistake of the test's author."""
 
+import asyncio
 import itertools
 import json
 import os
@@ -50,6 +51,18 @@ def book(shop: Shop, op: squall.Op) -> None:
         unittest.TestCase().assertIn(op.value, shop.ask("set", "read"))
     if CARELESS == "own-exception" and op.value not in shop.ask("set", "read"):
         raise Lost(op.value)
+    if CARELESS == "in-a-task-group":
+        asyncio.run(demand_in_a_task(op.value in shop.ask("set", "read")))
+
+
+async def demand_in_a_task(condition: bool) -> None:
+    async def task() -> None:
+        demand(condition)
+
+    if sys.version_info < (3, 11):
+        return await task()
+    async with asyncio.TaskGroup() as group:
+        group.create_task(task())
 
 
 def count(shop: Shop, op: squall.Op) -> Any:

@@ -36,9 +36,14 @@ impl Descriptions {
         let options =
             Options { process_env: None, ..options(&target.name, &with_secrets(&target.options)?)? };
         let (project, _) = internal::load(path, &options, &self.files).map_err(|e| Refused(e.to_string()))?;
+        // A value that a condition names is no secret. Loading the target reports a project that is no system.
+        let is_named = |name: &str, value: &str| {
+            super::system(&project).is_ok_and(|it| conditions(&it, name).iter().any(|(_, its)| *its == value))
+        };
         for variable in project.variables.iter().filter(|variable| variable.file.is_none()) {
             if let (Some(value), None) = (&variable.value, target.options.get(&variable.name)) {
-                target.options[&variable.name] = (!variable.is_sensitive()).then(|| value.clone()).into();
+                let is_plain = !variable.is_sensitive() || is_named(&variable.name, value);
+                target.options[&variable.name] = is_plain.then(|| value.clone()).into();
             }
         }
         Ok(project.warnings.iter().map(ToString::to_string).collect())

@@ -262,6 +262,10 @@ impl<'a> World<'a> {
 
     /// Answers a question. Returns the status of the first program if that has ended.
     fn reply(&mut self, ask: Ask, monitor: &mut Monitor) -> Result<Option<u32>, Failed> {
+        // A process that another one has killed asks nothing. Its zombie would hold one of the machine's process ids.
+        if matches!(ask, Ask::Start | Ask::Forked) {
+            self.bury();
+        }
         match ask {
             Ask::Records => {
                 self.keep().map_err(|e| Failed::Io("cannot write the log of system calls".into(), e))?

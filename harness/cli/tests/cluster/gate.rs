@@ -94,6 +94,7 @@ fn simulated_time() -> Vec<Test> {
         )
         .needs(python),
         Test::new("simulated_links_are_harmed", simulated::links_are_harmed),
+        Test::new("simulated_killed_processes_are_reaped", simulated::killed_processes_are_reaped),
         Test::new("the_first_anomaly_can_end_a_run", runs::anomalies_can_end_a_run),
         Test::new("an_interrupted_hunt_is_gone_on_with", simulated::an_interrupted_hunt_is_gone_on_with),
         Test::new("what_is_not_simulated_is_refused", simulated::what_is_not_simulated_is_refused),

@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 
 use crate::documented;
 use crate::support::{Done, finish, only_run, run, squall, wait_until};
@@ -96,6 +96,26 @@ pub fn a_described_target_gives_one_run() {
         assert!(faults.iter().any(|f| f["effective"] == true), "{example}: {}", first.json);
         assert_eq!(hash, same, "{example}");
     }
+}
+
+/// Zombies would use up the machine's process ids.
+pub fn killed_processes_are_reaped() {
+    let store = store();
+    let script = "for i in $(seq 400); do sleep 100 & kill -9 $!; wait; done; echo killed; exec sleep 1000";
+    let (target, description) =
+        (store.path().join("target.yaml"), json!({"name": "killer", "roles": {"sh": {"command": script}}}));
+    std::fs::write(&target, description.to_string()).expect("a file");
+    let campaign = ["--provider", "simulated", "--target", &target.to_string_lossy(), "--faults", "none"];
+    let mut squall = run(store.path(), &campaign).stdout(Stdio::null()).spawn().expect("it starts");
+    let (tasks, mut most) = (format!("/proc/{}/task", squall.id()), 0);
+    while squall.try_wait().expect("a child").is_none() {
+        let threads = std::fs::read_dir(&tasks).into_iter().flatten().flatten();
+        let lists = threads.filter_map(|it| std::fs::read_to_string(it.path().join("children")).ok());
+        most = most.max(lists.map(|list| list.split_whitespace().count()).sum());
+        std::thread::sleep(std::time::Duration::from_millis(1));
+    }
+    let log = std::fs::read_to_string(only_run(store.path()).join("nodes/sh/sh.log")).expect("a log");
+    assert!(log.contains("killed") && (1..20).contains(&most), "{most} children: {log}");
 }
 
 /// Everything that is done to links elsewhere is done to simulated ones.

@@ -88,10 +88,10 @@ function noteOwnSource(error, meta) {
     for (const part of error.errors) noteOwnSource(part, meta);
     return;
   }
-  // A `SyntaxError` comes from parsing a reply that was cut.
   const isOutage = (/** @type {unknown} */ it) =>
-    "syscall" in Object(it) ||
-    [Fail, Info, SyntaxError].some((kind) => it instanceof kind);
+    "syscall" in Object(it) || it instanceof Fail || it instanceof Info;
+  // A `SyntaxError` comes from parsing a reply that was cut.
+  if (error instanceof SyntaxError) return;
   if ([error, Object(error).cause].some(isOutage)) return;
   const note = (/** @type {string} */ place) =>
     void Object.assign(meta, { raised_in: place, raised: describe(error) });

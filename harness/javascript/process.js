@@ -94,9 +94,7 @@ class Process {
       };
     }
     const meta =
-      isInvoke && Object.keys(running.meta).length > 0
-        ? running.meta
-        : undefined;
+      Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });
   }
 

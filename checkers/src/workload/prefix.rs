@@ -78,12 +78,20 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
+    // The end of each acknowledged write, with the latest start of any that had ended by then.
+    let acknowledged = history.ops().filter(|op| op.f == "write" && op.outcome == Outcome::Ok);
+    let mut writes: Vec<(u64, u64)> = acknowledged.map(|op| (op.end, op.start)).collect();
+    writes.sort_unstable();
+    (1..writes.len()).for_each(|at| writes[at].1 = writes[at].1.max(writes[at - 1].1));
     let mut all: Vec<Crash> = Vec::new();
     let counts = |note: &Note| of.is_none_or(|of| victim(note) == of || victim(note) == (of.0, None));
     for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH && counts(note)) {
         let nanos = |key: &str| note.data.get(key).and_then(|it| it.as_u64());
         let within = nanos("within_nanos").unwrap_or(u64::MAX);
-        let down_since = Time::from(nanos("down_since_nanos").unwrap_or_else(|| exit_before(history, note)));
+        let stopped = nanos("down_since_nanos").unwrap_or_else(|| exit_before(history, note));
+        // While writes are acknowledged, whatever is down is not the store.
+        let written = writes[..writes.partition_point(|(end, _)| *end < note.time)].last();
+        let down_since = Time::from(written.map_or(stopped, |(_, start)| stopped.max(*start)));
         let mut calm_until = down_since;
         for (from, to) in disturbed.iter().filter(|_| within > 0) {
             if *to > calm_until - Time::from(within) {

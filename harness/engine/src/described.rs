@@ -46,6 +46,8 @@ pub struct CaseTotals {
 
 /// The kind of the note about a check of a client program that gave only errors. It has the check's `name`.
 pub const CHECK_ERROR: &str = "check-error";
+/// The kind of the note of an exception from the user's own code that a client took for an outage.
+pub const OWN_EXCEPTION: &str = "own-exception";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
 pub const TO_GENERATE: &str = "to-generate";
 

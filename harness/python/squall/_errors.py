@@ -63,7 +63,9 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     for part in _grouped(error):
         note_own_source(part, meta)
     trace = _origin(error)
-    if trace is None or _is_outage(error) or _is_outage(error.__cause__):
+    is_built_in = type(error).__module__ == "builtins"
+    is_outage = is_built_in and isinstance(error, (OSError, EOFError))
+    if trace is None or is_outage or _is_network(error) or _is_network(error.__cause__):
         return
     import opcode
 
@@ -73,10 +75,8 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     if _is_package(file) or file.startswith(installed):
         return
     # A driver in C has no frames, so its errors seem to come from the line that calls it.
-    if (
-        os.path.isfile(file)
-        and code.co_code[trace.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
-    ):
+    is_raised = code.co_code[trace.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
+    if os.path.isfile(file) and (is_raised or is_built_in):
         meta["raised_in"], meta["raised"] = f"{file}:{trace.tb_lineno}", describe(error)
 
 
@@ -90,11 +90,8 @@ def _is_package(file: str) -> bool:
     return not {"site-packages", "dist-packages"}.isdisjoint(file.split(os.sep))
 
 
-def _is_outage(error: BaseException | None) -> bool:
-    is_built_in = type(error).__module__ == "builtins"
-    return isinstance(error, (Fail, Info, ConnectionError, TimeoutError)) or (
-        is_built_in and isinstance(error, (OSError, EOFError))
-    )
+def _is_network(error: BaseException | None) -> bool:
+    return isinstance(error, (Fail, Info, ConnectionError, TimeoutError))
 
 
 def _origin(error: BaseException) -> TracebackType | None:

@@ -157,7 +157,7 @@ class _Process:
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:
-                    answer["meta"] = _running.op.meta
+                    answer["meta"] = {**_running.op.meta, **answer.get("meta", {})}
                 answer["process"], answer["id"] = request["process"], request["id"]
                 _send(answer)
             except BaseException:  # noqa: BLE001 - squall reports it with its traceback
@@ -177,10 +177,11 @@ class _Process:
         except Exception as error:
             if not is_driver_error(error, has_worked=function in _worked):
                 raise
-            if _running.op is not None:
-                note_own_source(error, _running.op.meta)
             outcome = "fail" if request["type"] in ("open", "setup") else "info"
-            return {"type": outcome, "error": describe(error)}
+            answer = {"type": outcome, "error": describe(error)}
+            meta: Message = {}
+            note_own_source(error, meta)
+            return {**answer, "meta": meta} if meta else answer
         if request["type"] == "invoke":
             _worked.add(function)
         return answer

@@ -184,7 +184,7 @@ impl Clients {
         let (spec, host) = (Spec { name, ..spec }, Host::Cluster(self.host.clone()));
         let properties = self.properties.clone();
         let greeting =
-            Greeting { line: hello, asserted: Box::new(move |assertion| properties.asserted(assertion)) };
+            Greeting { line: hello, listener: Box::new(move |report| properties.reported(report)) };
         let program = Program::greeted(&host, &spec, &format!("the client of {node}"), greeting).await?;
         // Only the workload `own` needs its operations, and says so itself if there are none.
         let lacks = |f: &&String| !program.supports.contains(f) && *f != squall_engine::described::OWN;

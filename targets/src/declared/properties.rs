@@ -1,14 +1,15 @@
 //! Records the properties that client programs assert, and keeps the history that their final checks read.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use serde_json::{Value as Json, json};
+use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
 use squall_history::{Entry, Event, Note};
 
-use crate::external::{Assertion, OwnWorkload};
+use crate::external::{Assertion, OwnWorkload, Report};
 
 /// The kinds of the notes, which the check `properties` reads.
 const RESULT: &str = "property";
@@ -17,6 +18,7 @@ const WORKLOAD: &str = "own-workload";
 const NAMES_MAX: usize = 1000;
 /// How many failures of one property are recorded.
 pub(super) const FAILURES_MAX: u32 = 10;
+const EXCEPTIONS_MAX: usize = 10;
 const DETAILS_CHARS_MAX: usize = 1000;
 /// How many operations one result can name.
 const OPERATIONS_MAX: usize = 20;
@@ -28,6 +30,8 @@ pub(super) struct Properties {
     counts: Mutex<BTreeMap<(String, String), [u32; 2]>>,
     /// The invocation and the completion of each operation.
     history: Mutex<Vec<(Event, Event)>>,
+    /// The place and the class of each exception that was noted.
+    exceptions: Mutex<BTreeSet<(String, String)>>,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -36,7 +40,12 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 impl Properties {
     pub fn new(recorder: Recorder) -> Self {
-        Properties { recorder, counts: Mutex::default(), history: Mutex::default() }
+        Properties {
+            recorder,
+            counts: Mutex::default(),
+            history: Mutex::default(),
+            exceptions: Mutex::default(),
+        }
     }
 
     /// Records the program's workload, so that the check knows which results to expect.
@@ -46,6 +55,20 @@ impl Properties {
             format!("the client defines {}", workload.operations.join(", ")),
             json!(workload),
         );
+    }
+
+    /// Records an assertion, or the first exception of each place and class.
+    pub fn reported(&self, report: Report<'_>) -> Result<(), String> {
+        let (place, text) = match report {
+            Report::Assertion(assertion) => return self.asserted(assertion),
+            Report::Exception { place, text } => (place, text),
+        };
+        let (class, mut seen) = (text.split(':').next().unwrap_or_default(), locked(&self.exceptions));
+        if seen.len() < EXCEPTIONS_MAX && seen.insert((place.to_owned(), class.to_owned())) {
+            let text = format!("an exception at {place} counts as an outage: {text}");
+            self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
+        }
+        Ok(())
     }
 
     /// Records the first success and the first failures of a property.

@@ -24,7 +24,7 @@ pub(crate) use message::{Assertion, OwnWorkload, Question, hello_line};
 pub use message::{Hello, NodeHello, Open};
 #[doc(hidden)]
 pub use packages::{package_for, write_project};
-pub(crate) use program::{Greeting, Reply};
+pub(crate) use program::{Greeting, Reply, Report};
 pub use program::{Program, Trouble};
 
 /// The version of the protocol that is spoken here.

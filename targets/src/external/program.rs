@@ -72,13 +72,23 @@ pub struct Program {
     pub(crate) own: Option<OwnWorkload>,
 }
 
-/// What a program is told first, and who receives its assertions. An error of that function ends the program.
+/// What a program is told first, and who receives what it reports. An error of that function ends the program.
 pub(crate) struct Greeting {
     pub line: Vec<u8>,
-    pub asserted: Asserted,
+    pub listener: Listener,
 }
 
-type Asserted = Box<dyn Fn(Assertion) -> Result<(), String> + Send + Sync>;
+/// What a program reports beside its answers.
+pub(crate) enum Report<'a> {
+    Assertion(Assertion),
+    /// The user's own code has raised it, and the answer calls it an outage.
+    Exception {
+        place: &'a str,
+        text: &'a str,
+    },
+}
+
+type Listener = Box<dyn Fn(Report<'_>) -> Result<(), String> + Send + Sync>;
 
 #[derive(Debug)]
 struct Shared {
@@ -168,7 +178,7 @@ impl Shared {
 impl Program {
     /// Starts a program and performs the handshake. `called` names it in messages, as in `the client of n1`.
     pub async fn start(host: &Host, spec: &Spec, called: &str, hello: &Hello) -> Result<Self, Error> {
-        let greeting = Greeting { line: hello_line(hello, &[]), asserted: Box::new(|_| Ok(())) };
+        let greeting = Greeting { line: hello_line(hello, &[]), listener: Box::new(|_| Ok(())) };
         Program::greeted(host, spec, called, greeting).await
     }
 
@@ -195,7 +205,7 @@ impl Program {
                 let shared = Arc::new(shared);
                 let tasks = vec![
                     tokio::spawn(write(shared.clone(), pipe)),
-                    tokio::spawn(read(shared.clone(), lines, greeting.asserted)),
+                    tokio::spawn(read(shared.clone(), lines, greeting.listener)),
                     tokio::spawn(watch(shared.clone())),
                 ];
                 return Ok(Program {
@@ -370,7 +380,7 @@ async fn write_all(pipe: &Sender, mut bytes: &[u8]) -> std::io::Result<()> {
     Ok(())
 }
 
-async fn read(shared: Arc<Shared>, mut lines: Lines, asserted: Asserted) {
+async fn read(shared: Arc<Shared>, mut lines: Lines, listener: Listener) {
     let trouble = loop {
         match lines.next().await {
             Err(Heard::End) => {
@@ -380,7 +390,7 @@ async fn read(shared: Arc<Shared>, mut lines: Lines, asserted: Asserted) {
             }
             Err(Heard::Nonsense(text)) => break Trouble::Broke(format!("{} {text}", shared.called)),
             Ok(line) => {
-                if let Err(text) = take(&shared, line, &asserted) {
+                if let Err(text) = take(&shared, line, &listener) {
                     break Trouble::Broke(format!("{} {text}", shared.called));
                 }
             }
@@ -399,12 +409,12 @@ async fn watch(shared: Arc<Shared>) {
 }
 
 /// Delivers a response to its caller. An error describes a protocol violation.
-fn take(shared: &Shared, line: &[u8], asserted: &Asserted) -> Result<(), String> {
+fn take(shared: &Shared, line: &[u8], listener: &Listener) -> Result<(), String> {
     let answer = parse(line)?;
     match answer.kind {
         Kind::Assert => {
             let invalid = |e| format!("sent an invalid assertion: {}: {e}", quote(line));
-            return asserted(serde_json::from_slice(line).map_err(invalid)?);
+            return listener(Report::Assertion(serde_json::from_slice(line).map_err(invalid)?));
         }
         Kind::Error => {
             let error = answer.error.unwrap_or_default();
@@ -414,6 +424,10 @@ fn take(shared: &Shared, line: &[u8], asserted: &Asserted) -> Result<(), String>
             ));
         }
         Kind::Hello | Kind::Ok | Kind::Fail | Kind::Info => {}
+    }
+    let meta = |key: &str| answer.meta.as_ref()?.more.get(key)?.as_str();
+    if let Some((place, text)) = meta("raised_in").zip(meta("raised")) {
+        listener(Report::Exception { place, text })?;
     }
     let (Some(process), Some(id)) = (answer.process, answer.id) else {
         return Err(format!("answered without `process` and `id`: {}", quote(line)));

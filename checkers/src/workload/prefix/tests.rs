@@ -106,9 +106,12 @@ fn is_possible_if_each_crash_hits(case: &Case) -> bool {
                 open.push(next);
             }
         }
+        let was_up = |tick: u64| {
+            let is_later = |call: &Call| call.writes && call.outcome == EventKind::Ok && tick <= call.start;
+            tick + case.down <= store.now || case.calls.iter().any(|it| is_later(it) && it.end < store.now)
+        };
         let is_overdue = |within: u64| {
-            (store.flushed + 1..=store.now)
-                .any(|from| from + within + case.down <= store.now && is_calm(from, from + within))
+            (store.flushed + 1..=store.now).any(|from| was_up(from + within) && is_calm(from, from + within))
         };
         if !case.crashes.contains(&store.now) {
             open.push(Store { now: store.now + 1, ..store });

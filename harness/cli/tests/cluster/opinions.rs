@@ -31,6 +31,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_crash_in_the_trial_of_the_rate_is_told", a_backlog_does_not_excuse_a_crash),
         Test::new("a_failed_assert_in_the_trial_of_the_rate_is_told", a_broken_trial_is_told),
         Test::new("a_restart_in_the_trial_of_the_rate_is_told", a_restart_in_a_trial_is_told),
+        Test::new("own_exceptions_of_every_request_are_told", own_exceptions_are_told),
         Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
@@ -206,6 +207,12 @@ fn a_broken_trial_is_told() {
         assert!(done.stderr.contains(told) && done.stderr.contains("too many"), "{}", done.stderr);
         assert!(!done.stderr.contains("exception at /squall/"), "{}", done.stderr);
     }
+}
+
+fn own_exceptions_are_told() {
+    let done = Project::new("", "complains").squall(0, "run campaign.yaml --provider simulated --seed 1");
+    let told = ["Overflow: in connect", "Overflow: in add", "Underflow: in add", "Overflow: in audit"];
+    assert_eq!(told.map(|it| done.stderr.matches(it).count()), [1; 4], "{}", done.stderr);
 }
 
 fn a_restart_in_a_trial_is_told() {

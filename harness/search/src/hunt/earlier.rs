@@ -181,7 +181,10 @@ fn same_among(finding: &mut Finding, others: &mut [Finding]) -> Option<usize> {
     let place = others.iter().position(|other| other.signature == finding.signature)?;
     let namesake = &mut others[place];
     let needed = |it: &Finding| it.story.as_ref().and_then(|story| story.needed.clone());
-    let had = |it: &Finding, faults: &[String]| faults.iter().all(|fault| it.common_faults.contains(fault));
+    // A finding whose runs share any other fault may need that one.
+    let had = |it: &Finding, faults: &[String]| {
+        it.common_faults.len() == faults.len() && faults.iter().all(|fault| it.common_faults.contains(fault))
+    };
     match (needed(finding), needed(namesake)) {
         (Some(faults), None) if had(namesake, &faults) => return Some(place),
         (None, Some(faults)) if had(finding, &faults) => return Some(place),
@@ -333,7 +336,7 @@ mod tests {
             let fault = cause.trim_end_matches('!').to_owned();
             let story =
                 Some(Story { needed: (fault != cause).then(|| vec![fault.clone()]), ..Story::default() });
-            let common_faults = [fault].into_iter().collect();
+            let common_faults = fault.split('+').map(str::to_owned).collect();
             Finding { signature: "a/lost".into(), story, common_faults, ..Finding::default() }
         };
         for (first, second, apart) in [
@@ -343,6 +346,7 @@ mod tests {
             ("kill", "pause", None),
             ("kill!", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
             ("kill", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
+            ("kill!", "kill+pause", Some(["a/lost@needs:kill", "a/lost"])),
             ("kill!", "pause", Some(["a/lost@needs:kill", "a/lost"])),
         ] {
             let (mut others, mut new) = ([finding(first)], finding(second));

@@ -11,6 +11,10 @@ class Overflow(OSError):
     pass
 
 
+class Underflow(Exception):
+    pass
+
+
 def complain_once(complaints):
     if complaints:
         raise Overflow(complaints.pop())
@@ -30,6 +34,26 @@ if CHECKS == "arithmetic":
     @squall.operation(value=lambda draw: draw.unique)
     def double(node, op):
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
+
+elif CHECKS == "complains":
+    connects, audits = ["in connect"], ["in audit"]
+
+    @squall.connect
+    def connect(node):
+        complain_once(connects)
+        return node
+
+    @squall.operation(value=lambda draw: draw.index)
+    def add(node, op):
+        ask(node, b"add", op.value)
+        if op.value % 5 == 4:
+            raise (Overflow if op.value % 2 else Underflow)("in add")
+
+    @squall.final
+    def audit(node, history):
+        if audits:
+            raise Overflow(audits.pop())
+        squall.always("the total is a number", ask(node, b"get", 0) >= 0)
 
 elif CHECKS in ("agreement", "eventually", "second-try"):
     tries = []

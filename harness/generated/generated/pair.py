@@ -15,6 +15,13 @@ from .twists import Twist, choose_twist
 from .ways import WORKLOADS, draw_way
 
 ATTEMPTS = 20_000
+#: Comes shortly before each needed fault. What the store holds by then is not durable yet.
+CRASH_BESIDE: Map = {
+    "at": "3800ms",
+    "every": "4s",
+    "for": "20ms",
+    "fault": {"power-loss": {"on": "side"}},
+}
 
 
 @dataclass
@@ -123,6 +130,8 @@ def draw_servers(dice: Dice, twist: Twist, trial: str) -> Project:
             project.campaign.setdefault("schedule", []).append(
                 needed_step(dice, twist.needs)
             )
+        if dice["sync"] == "lazy" and dice["side"] == "idle" and twist.needs:
+            project.campaign["schedule"].append(CRASH_BESIDE)
     elif trial == "run":
         project.flags = flags_of_run(dice)
     return project

@@ -96,7 +96,12 @@ TWISTS: dict[str, Twist] = {
         needs="lost-reply",
     ),
     "never-flushes-lazily": Twist(
-        {"sync": "lazy", "trial": "campaign hunt"},
+        # The store flushes at its start, so a kill before each power loss would keep the promise.
+        {
+            "sync": "lazy",
+            "trial": "campaign hunt",
+            "fault": "none power-loss torn-write pause partition delay clock",
+        },
         {"bug": "no-flush", "in": "db"},
         needs="power-loss",
         named=r"may_lose",

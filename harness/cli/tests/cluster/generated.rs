@@ -41,7 +41,11 @@ const GATE: [(&str, &str, &str); 13] = [
 /// Defects that were found once, and that take too long for the gate.
 const NIGHTLY: [(&str, &str, &str); 29] = [
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
-    ("crash_beside_a_lossy_store", "1-3", "twist=never-flushes-lazily trial=hunt side=idle members=none"),
+    (
+        "crash_beside_a_lossy_store",
+        "16,18,47",
+        "twist=never-flushes-lazily side=idle fault=none members=none",
+    ),
     (
         "default_of_a_variable_like_a_secret",
         "1",

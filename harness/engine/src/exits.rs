@@ -1,5 +1,6 @@
 //! Ends of nodes' programs: each is noted, with whether anybody need mind it, and a watchdog starts them again.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
@@ -48,7 +49,7 @@ impl Watched {
     async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
         let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
         let node = &deployment.nodes[index];
-        let (mut restarts, mut warned) = (JoinSet::new(), false);
+        let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
         let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
         let mut is_server = has_ports;
         let mut last_exit = Instant::now();
@@ -102,18 +103,13 @@ impl Watched {
                 } else if serves && failed {
                     crash_loops.failed(index, &event.program, event.exit, previous);
                 }
-                if serves
-                    && by_role.is_some()
-                    && (failed || has_ports)
-                    && !std::mem::replace(&mut warned, true)
-                {
-                    let text = format!(
-                        "`{}` on {} ended with {}; its role restarts it",
-                        event.program,
-                        node.name(),
-                        event.exit
-                    );
-                    warn(&deployment, text);
+                if serves && by_role.is_some() && (failed || has_ports) {
+                    let (program, name) = (&event.program, node.name());
+                    let text =
+                        format!("`{program}` on {name} ended with {}; its role restarts it", event.exit);
+                    if warned.insert(text.clone()) {
+                        warn(&deployment, text);
+                    }
                 }
                 while restarts.try_join_next().is_some() {}
                 restarts.spawn(revive(deployment.clone(), index, after));

@@ -62,22 +62,37 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     """Records a driver's error that was raised in a file that nobody has installed, because it may be a check."""
     for part in _grouped(error):
         note_own_source(part, meta)
-    trace = _origin(error)
     is_built_in = type(error).__module__ == "builtins"
     is_outage = is_built_in and isinstance(error, (OSError, EOFError))
-    if trace is None or is_outage or _is_network(error) or _is_network(error.__cause__):
+    if is_outage or _is_network(error) or _is_network(error.__cause__):
         return
     import opcode
 
-    code = trace.tb_frame.f_code
-    file = os.path.abspath(code.co_filename)
-    installed = tuple(os.path.dirname(it) + os.sep for it in (os.__file__, __file__))
-    if _is_package(file) or file.startswith(installed):
+    trace, last_own = error.__traceback__, None
+    while trace:
+        last_own = trace if _is_own(trace.tb_frame.f_code.co_filename) else last_own
+        trace = trace.tb_next
+    if last_own is None:
         return
+    code = last_own.tb_frame.f_code
     # A driver in C has no frames, so its errors seem to come from the line that calls it.
-    is_raised = code.co_code[trace.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
-    if os.path.isfile(file) and (is_raised or is_built_in):
-        meta["raised_in"], meta["raised"] = f"{file}:{trace.tb_lineno}", describe(error)
+    is_raised = code.co_code[last_own.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
+    # An exception of the user's own class may have come through a future.
+    defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
+    if _is_own(defined_in or "") or (
+        last_own.tb_next is None and (is_raised or is_built_in)
+    ):
+        meta["raised_in"] = f"{os.path.abspath(code.co_filename)}:{last_own.tb_lineno}"
+        meta["raised"] = describe(error)
+
+
+def _is_own(file: str) -> bool:
+    """Whether this is a source file that nobody has installed."""
+    file = os.path.abspath(file)
+    installed = tuple(os.path.dirname(it) + os.sep for it in (os.__file__, __file__))
+    return not (_is_package(file) or file.startswith(installed)) and os.path.isfile(
+        file
+    )
 
 
 def _grouped(error: BaseException) -> list[BaseException]:

@@ -18,7 +18,9 @@ const WORKLOAD: &str = "own-workload";
 const NAMES_MAX: usize = 1000;
 /// How many failures of one property are recorded.
 pub(super) const FAILURES_MAX: u32 = 10;
-const EXCEPTIONS_MAX: usize = 10;
+/// How many exceptions are noted, and how many of one place and class.
+const EXCEPTIONS_MAX: usize = 20;
+const WORDINGS_MAX: usize = 3;
 const DETAILS_CHARS_MAX: usize = 1000;
 /// How many operations one result can name.
 const OPERATIONS_MAX: usize = 20;
@@ -30,8 +32,8 @@ pub(super) struct Properties {
     counts: Mutex<BTreeMap<(String, String), [u32; 2]>>,
     /// The invocation and the completion of each operation.
     history: Mutex<Vec<(Event, Event)>>,
-    /// The place and the class of each exception that was noted.
-    exceptions: Mutex<BTreeSet<(String, String)>>,
+    /// The texts of the noted exceptions without their digits, by place and class.
+    exceptions: Mutex<BTreeMap<(String, String), BTreeSet<String>>>,
 }
 
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -57,14 +59,19 @@ impl Properties {
         );
     }
 
-    /// Records an assertion, or the first exception of each place and class.
+    /// Records an assertion, or an exception unlike the earlier ones.
     pub fn reported(&self, report: Report<'_>) -> Result<(), String> {
         let (place, text) = match report {
             Report::Assertion(assertion) => return self.asserted(assertion),
             Report::Exception { place, text } => (place, text),
         };
-        let (class, mut seen) = (text.split(':').next().unwrap_or_default(), locked(&self.exceptions));
-        if seen.len() < EXCEPTIONS_MAX && seen.insert((place.to_owned(), class.to_owned())) {
+        let class = text.split(':').next().unwrap_or_default();
+        let mut seen = locked(&self.exceptions);
+        if seen.values().map(BTreeSet::len).sum::<usize>() >= EXCEPTIONS_MAX {
+            return Ok(());
+        }
+        let wordings = seen.entry((place.to_owned(), class.to_owned())).or_default();
+        if wordings.len() < WORDINGS_MAX && wordings.insert(text.replace(|c: char| c.is_ascii_digit(), "")) {
             let text = format!("an exception at {place} counts as an outage: {text}");
             self.note(OWN_EXCEPTION, text.chars().take(DETAILS_CHARS_MAX).collect(), Json::Null);
         }

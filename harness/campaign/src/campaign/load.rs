@@ -84,13 +84,12 @@ fn has_crashed(result: &RunResult, history: Option<&History>) -> bool {
         || history.into_iter().flat_map(Tolerated::of).any(|(exit, _)| exit.crash.is_some())
 }
 
-/// What went wrong in the trial in `dir` without failing it: the first end of each program under load, and exceptions.
+/// What went wrong in the trial in `dir` without failing it: each way in which a program ended under load, and exceptions.
 fn mishaps(history: &History, dir: &Path) -> Vec<String> {
-    let (loaded, mut programs) = (history.phase_start("warm-up").unwrap_or(u64::MAX), BTreeSet::new());
+    let (loaded, mut told) = (history.phase_start("warm-up").unwrap_or(u64::MAX), BTreeSet::new());
     let exits = history.notes.iter().filter_map(|note| Some((Tolerated::read(note)?, note)));
-    let exits = exits.filter(|(exit, note)| {
-        (exit.crash.is_some() || note.time >= loaded) && programs.insert(exit.program.clone())
-    });
+    let exits =
+        exits.filter(|(exit, note)| (exit.crash.is_some() || note.time >= loaded) && told.insert(&note.text));
     exits.map(|(_, note)| note.text.clone()).chain(exceptions::warnings(history, dir)).collect()
 }
 

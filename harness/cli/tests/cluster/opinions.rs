@@ -32,6 +32,7 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_failed_assert_in_the_trial_of_the_rate_is_told", a_broken_trial_is_told),
         Test::new("a_restart_in_the_trial_of_the_rate_is_told", a_restart_in_a_trial_is_told),
         Test::new("own_exceptions_of_every_request_are_told", own_exceptions_are_told),
+        Test::new("one_kind_of_restart_hides_no_other", each_kind_of_exit_is_told),
         Test::new("trouble_before_a_disk_fault_is_not_excused", a_fault_excuses_only_later_trouble),
         Test::new("hunts_harm_test_commands", test_commands_are_tried),
         Test::new("hunts_carry_a_blind_test_through_shards", blindness_survives_shards_and_resuming),
@@ -211,8 +212,28 @@ fn a_broken_trial_is_told() {
 
 fn own_exceptions_are_told() {
     let done = Project::new("", "complains").squall(0, "run campaign.yaml --provider simulated --seed 1");
-    let told = ["Overflow: in connect", "Overflow: in add", "Underflow: in add", "Overflow: in audit"];
-    assert_eq!(told.map(|it| done.stderr.matches(it).count()), [1; 4], "{}", done.stderr);
+    let told = [
+        "Overflow: in connect",
+        "Overflow: in add",
+        "Underflow: in add",
+        "Overflow: in audit",
+        "Underflow: in a future",
+        "Overflow: once more",
+    ];
+    assert_eq!(told.map(|it| done.stderr.matches(it).count()), [1; 6], "{}", done.stderr);
+}
+
+fn each_kind_of_exit_is_told() {
+    let client = json!({"command": ["/usr/bin/python3", "-S", "workload.py", "losses"]});
+    let project =
+        Project::with("recycles", json!({"client": client, "roles": {"db": {"restart": "always"}}}));
+    let done = project
+        .squall(0, "run target.yaml --provider simulated --seed 1 --rate 20 --time-limit 20s --faults none");
+    assert!(
+        done.stderr.contains("with exit code 0") && done.stderr.contains("with signal 11"),
+        "{}",
+        done.stderr
+    );
 }
 
 fn a_restart_in_a_trial_is_told() {

@@ -59,7 +59,7 @@ async def demand_in_a_task(condition: bool) -> None:
     async def task() -> None:
         demand(condition)
 
-    if sys.version_info < (3, 11):
+    if not hasattr(asyncio, "TaskGroup"):
         return await task()
     async with asyncio.TaskGroup() as group:
         group.create_task(task())

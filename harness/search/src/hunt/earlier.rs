@@ -132,6 +132,7 @@ fn name(record: &Record) -> String {
 pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> {
     let report = &mut into.report;
     report.progress = summed_progress(&parts);
+    let mut findings = Vec::new();
     for part in parts {
         report.merged.push(name(&part));
         add_evidence(report, &part);
@@ -148,27 +149,36 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
             notice.run = if report.notices.iter().any(has_example) { None } else { take(&notice.run)? };
             mishaps::add(report, notice);
         }
-        for mut finding in other.findings {
-            let place = same_among(&mut finding, &mut report.findings);
-            let own = place.map(|place| report.findings.remove(place));
-            let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
-            let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
-            if is_better {
-                finding.run = take(&finding.run)?;
-                finding.smallest = finding.smallest.filter(|_| finding.run.is_some());
-                finding.story = finding.story.filter(|_| finding.run.is_some());
+        findings.extend(other.findings.into_iter().map(|finding| (dir.clone(), finding)));
+    }
+    // Each finding of an unknown cause is compared with the known causes, before it joins others and loses their faults.
+    findings.sort_by_key(|(_, finding)| needed(finding).is_none());
+    for (dir, mut finding) in findings {
+        let place = same_among(&mut finding, &mut report.findings);
+        let own = place.map(|place| report.findings.remove(place));
+        let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
+        let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
+        if is_better {
+            finding.run = copy_run(&dir, finding.run.as_deref(), &into.dir)?;
+            if finding.run.is_none() {
+                (finding.signature, finding.smallest, finding.story) = (listed_name(&finding), None, None);
             }
-            report.findings.push(match own {
-                None => finding,
-                Some(own) if is_better => combined(finding, own),
-                Some(own) => combined(own, finding),
-            });
         }
+        report.findings.push(match own {
+            None => finding,
+            Some(own) if is_better => combined(finding, own),
+            Some(own) => combined(own, finding),
+        });
     }
     report.findings.sort_by(|a, b| {
         (b.runs > 0).cmp(&(a.runs > 0)).then(a.first_after_seconds.total_cmp(&b.first_after_seconds))
     });
     Ok(())
+}
+
+/// The faults that a finding was shown to need.
+fn needed(finding: &Finding) -> Option<&[String]> {
+    finding.story.as_ref()?.needed.as_deref()
 }
 
 /// The place of the same finding of another hunt. The first cause of a symptom has the plain signature in each hunt, but
@@ -180,15 +190,15 @@ fn same_among(finding: &mut Finding, others: &mut [Finding]) -> Option<usize> {
     }
     let place = others.iter().position(|other| other.signature == finding.signature)?;
     let namesake = &mut others[place];
-    let needed = |it: &Finding| it.story.as_ref().and_then(|story| story.needed.clone());
-    // A finding whose runs share any other fault may need that one.
-    let had = |it: &Finding, faults: &[String]| {
-        it.common_faults.len() == faults.len() && faults.iter().all(|fault| it.common_faults.contains(fault))
-    };
+    let shared = &finding.common_faults;
     match (needed(finding), needed(namesake)) {
-        (Some(faults), None) if had(namesake, &faults) => return Some(place),
-        (None, Some(faults)) if had(finding, &faults) => return Some(place),
         (Some(_), _) => finding.signature = name,
+        // A finding whose runs share any other fault may need that one.
+        (None, Some(faults))
+            if faults.len() == shared.len() && faults.iter().all(|it| shared.contains(it)) =>
+        {
+            return Some(place);
+        }
         (None, _) => namesake.signature = listed_name(namesake),
     }
     None
@@ -342,10 +352,8 @@ mod tests {
         for (first, second, apart) in [
             ("kill!", "kill!", None),
             ("kill!", "kill", None),
-            ("kill", "kill!", None),
             ("kill", "pause", None),
             ("kill!", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
-            ("kill", "pause!", Some(["a/lost", "a/lost@needs:pause"])),
             ("kill!", "kill+pause", Some(["a/lost@needs:kill", "a/lost"])),
             ("kill!", "pause", Some(["a/lost@needs:kill", "a/lost"])),
         ] {

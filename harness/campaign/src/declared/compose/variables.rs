@@ -3,7 +3,7 @@
 //! They are copied from the environment into the campaign once, so that a stored run means the same in any shell. A
 //! variable that looks like a secret gets the option `null` instead, which stands for its value in the environment.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -56,23 +56,24 @@ pub(super) fn option_value(variable: &Variable) -> &str {
     variable.defaults().last().filter(is_plain).or(variable.value.as_deref()).unwrap_or_default()
 }
 
-/// Lets the defaults of variables decide the conditions on them. A default that a condition names is no secret.
+/// Lets what the services get decide the conditions on variables. A value that a condition names is no secret.
 pub(super) fn decide_conditions(variables: &[Variable], system: &mut System) -> Result<(), String> {
+    // An included file has its own `.env`, so a name can have several entries.
+    let mut used: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for variable in variables {
-        let (name, defaults) = (&variable.name, Vec::from_iter(variable.defaults()));
-        let met = conditions(system, name).into_iter().find(|(_, value)| defaults.contains(value));
-        match met.map(|(key, value)| (key, value.to_owned())) {
-            Some((key, value)) if defaults.len() > 1 => {
-                return Err(format!(
-                    "`{key}` has the condition `{name}={value}`, but `{name}` is also used with another default or none; set the variable, \
-                     or give it the same default everywhere"
-                ));
-            }
-            Some((_, value)) => {
-                drop(Arc::make_mut(&mut system.whole).options.insert(name.clone(), value.into()))
-            }
-            None => {}
+        let value = variable.value.as_deref().filter(|value| !value.is_empty());
+        used.entry(&variable.name).or_default().extend(variable.defaults().chain(value));
+    }
+    for (name, values) in used {
+        let met = conditions(system, name).into_iter().find(|(_, value)| values.contains(value));
+        let Some((key, value)) = met.map(|(key, value)| (key, value.to_owned())) else { continue };
+        if values.len() > 1 {
+            return Err(format!(
+                "`{key}` has the condition `{name}={value}`, but `{name}` is also used with another value or none; set \
+                 the variable, or give it the same default everywhere"
+            ));
         }
+        Arc::make_mut(&mut system.whole).options.insert(name.to_owned(), value.into());
     }
     Ok(())
 }

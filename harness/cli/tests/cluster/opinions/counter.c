@@ -53,6 +53,8 @@ int main(int count, char **words) {
             }
             if (HAS("overflows") && total > 600) raise(SIGSEGV);
             if (HAS("gives-up") && !is_restarted && total > 600) return HAS("quietly") ? 0 : 2;
+            if (HAS("recycles") && total == 10) return 0;
+            if (HAS("recycles") && total == 15) raise(SIGSEGV);
             if (HAS("says-ok") && !strcmp(verb, "add"))
                 dprintf(fileno(link), "ok\n");
             else if (HAS("lags") && !is_restarted && !strcmp(verb, "get"))

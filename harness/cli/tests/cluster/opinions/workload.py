@@ -1,6 +1,7 @@
 """Workloads for counter.c. The argument says what is checked."""
 
 import sys
+from concurrent.futures import Future
 
 import squall
 
@@ -36,7 +37,7 @@ if CHECKS == "arithmetic":
         squall.always("it doubles", ask(node, b"double", op.value) == 2 * op.value)
 
 elif CHECKS == "complains":
-    connects, audits = ["in connect"], ["in audit"]
+    connects, audits = ["once more", "in connect"], ["in audit"]
 
     @squall.connect
     def connect(node):
@@ -46,6 +47,10 @@ elif CHECKS == "complains":
     @squall.operation(value=lambda draw: draw.index)
     def add(node, op):
         ask(node, b"add", op.value)
+        if op.value == 1:
+            future = Future()
+            future.set_exception(Underflow("in a future"))
+            future.result()
         if op.value % 5 == 4:
             raise (Overflow if op.value % 2 else Underflow)("in add")
 

@@ -1,5 +1,6 @@
 //! The invariants of consensus and replication, over the states that nodes report of themselves.
 
+mod digests;
 mod gaps;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value as Json;
 use squall_history::{History, Note};
 
+use self::digests::Kinds;
 use super::cluster::anomaly;
 use super::terms::takes_data;
 use crate::{Budget, Check, Verdict};
@@ -18,7 +20,8 @@ const NAME: &str = "invariants";
 /// - `term-went-back`, `commit-went-back`: neither falls in one `life` of a node, as one `source` sees it in one `file`. A
 ///   node never leads in a lower term than it has led in;
 /// - `leader-behind`: a leader's `last` index is at least any `commit` index of an earlier term;
-/// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`, if that is of one `digest_kind`.
+/// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`, if that is of one `digest_kind`, or
+///   of two that have agreed before.
 ///
 /// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`.
 ///
@@ -61,11 +64,6 @@ fn stream(note: &Note) -> (&str, &str, &str) {
     (node(note), text(note, "source"), text(note, "file"))
 }
 
-/// Digests with the same value of this are computed in the same way. Older logs compare those of one source.
-fn digest_kind(note: &Note) -> &str {
-    text(note, if note.data.contains_key("digest_kind") { "digest_kind" } else { "source" })
-}
-
 fn who(note: &Note) -> String {
     format!("{} (at {:.3} s)", node(note), note.time as f64 / 1e9)
 }
@@ -105,10 +103,10 @@ impl<'a> Found<'a> {
         }
     }
 
-    fn across_nodes(&mut self, states: &[&'a Note]) {
+    fn across_nodes(&mut self, states: &[&'a Note], kinds: &Kinds<'a>) {
         self.leaders(states);
         self.completeness(states);
-        self.digests(states);
+        self.digests(states, kinds);
     }
 
     fn leaders(&mut self, states: &[&'a Note]) {
@@ -154,11 +152,11 @@ impl<'a> Found<'a> {
         }
     }
 
-    fn digests(&mut self, states: &[&'a Note]) {
+    fn digests(&mut self, states: &[&'a Note], kinds: &Kinds<'a>) {
         let mut firsts = BTreeMap::new();
         for note in states.iter().filter(|note| !text(note, "digest").is_empty()) {
             let Some(applied) = number(note, "applied") else { continue };
-            let first = *firsts.entry((digest_kind(note), applied)).or_insert(*note);
+            let first = *firsts.entry((kinds.of(note), applied)).or_insert(*note);
             let (one, other) = (text(first, "digest"), text(note, "digest"));
             if one != other {
                 let text = format!(
@@ -191,14 +189,15 @@ impl Check for Invariants {
         };
         let amnesia = harmful.map(planned).min().unwrap_or(u64::MAX);
         let (mut found, mut suspected) = (Found::default(), Found::default());
+        let kinds = Kinds::new(history);
         for states in groups.values() {
             found.within_lives(states);
             let trusted = &states[..states.partition_point(|note| note.time < amnesia)];
             for role in BTreeSet::from_iter(trusted.iter().map(|note| text(note, "apart"))) {
                 let is_compared = |note: &&Note| ["", role].contains(&text(note, "apart"));
-                found.across_nodes(&Vec::from_iter(trusted.iter().copied().filter(is_compared)));
+                found.across_nodes(&Vec::from_iter(trusted.iter().copied().filter(is_compared)), &kinds);
             }
-            suspected.across_nodes(trusted);
+            suspected.across_nodes(trusted, &kinds);
         }
         let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
@@ -209,7 +208,7 @@ impl Check for Invariants {
             }
             anomaly(history, NAME, kind, "", text, note)
         });
-        let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history));
+        let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
         gaps.extend(suspected.0.into_values().take(1).map(|(text, _)| {
             format!(
                 "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \
@@ -322,6 +321,65 @@ mod tests {
         assert_eq!(valid(&[("primary", ""), ("replica1", "replica")]), Valid::No);
         assert_eq!(valid(&[("a1", "a"), ("b1", "b")]), Valid::Unknown);
         assert_eq!(valid(&[("a1", "a"), ("b1", "b"), ("b2", "b")]), Valid::No);
+    }
+
+    #[test]
+    fn digests_of_different_sources_are_compared_once_they_have_agreed() {
+        let valid = |digests: &[(&str, &str, u64, &str)]| {
+            let script = digests.iter().fold(Script::new(), |script, (node, kind, index, digest)| {
+                let state =
+                    [("digest_kind", json!(kind)), ("applied", json!(index)), ("digest", json!(digest))];
+                script.note(1, Invariants::STATE, Some(node), &state)
+            });
+            Invariants.check(&script.history(), &Budget::default()).valid
+        };
+        let replica = [("a", "data", 1, "x"), ("a", "log", 1, "y")];
+        let beside = |others: &[(&str, &str, u64, &str)]| valid(&[&replica[..], others].concat());
+        assert_eq!(beside(&[("b", "log", 1, "y")]), Valid::Yes);
+        assert_eq!(beside(&[("b", "log", 1, "x")]), Valid::No);
+        assert_eq!(beside(&[("b", "other", 1, "y")]), Valid::Yes);
+        assert_eq!(
+            beside(&[("b", "other", 1, "y"), ("a", "log", 2, "y"), ("b", "other", 2, "z")]),
+            Valid::No
+        );
+        assert_eq!(beside(&[("b", "other", 1, "z")]), Valid::Unknown);
+        assert_eq!(beside(&[("b", "log", 1, "y"), ("b", "other", 1, "z")]), Valid::Unknown);
+        let alike = [("a", "data", 1, "0"), ("a", "log", 1, "0"), ("b", "other", 1, "0")];
+        assert_eq!(
+            valid(
+                &[&alike[..], &[("a", "data", 2, "x"), ("a", "log", 2, "y"), ("b", "other", 2, "y")]]
+                    .concat()
+            ),
+            Valid::Yes
+        );
+    }
+
+    #[test]
+    fn a_role_that_never_leads_must_show_that_it_follows() {
+        let verdict = |roles: &[Json]| {
+            let script = ["east", "west"].iter().fold(Script::new(), |script, name| {
+                let source =
+                    [("source", json!(name)), ("cluster", json!("")), ("fields", json!(["role", "leads"]))];
+                script.note(0, Invariants::SOURCE, Some(name), &source)
+            });
+            let east = |role, more: &[(&'static str, Json)]| {
+                [&[("source", json!("east")), ("role", json!(role))], more].concat()
+            };
+            let script = script
+                .note(1, Invariants::STATE, Some("east"), &east("leader", &[("leads", json!(true))]))
+                .note(1, Invariants::STATE, Some("east"), &east("idle", &[]));
+            let script = roles.iter().fold(script, |script, role| {
+                let state = [("source", json!("west")), ("role", role.clone())];
+                script.note(2, Invariants::STATE, Some("west"), &state[..2 - usize::from(role.is_null())])
+            });
+            let verdict = Invariants.check(&script.history(), &Budget::default());
+            (verdict.valid, verdict.warnings.len())
+        };
+        assert_eq!(verdict(&[json!("follower")]), (Valid::Yes, 0));
+        assert_eq!(verdict(&[json!("idle")]), (Valid::Yes, 0));
+        assert_eq!(verdict(&[json!("follower"), json!("chief")]), (Valid::Yes, 1));
+        assert_eq!(verdict(&[json!("chief")]), (Valid::Unknown, 0));
+        assert_eq!(verdict(&[Json::Null]), (Valid::Unknown, 0));
     }
 
     #[test]

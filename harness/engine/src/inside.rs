@@ -25,6 +25,8 @@ pub struct State {
     /// Tells apart the consensus groups of one role.
     pub group: String,
     pub term: Option<u64>,
+    /// What it calls its role, in lower case.
+    pub role: Option<String>,
     /// Set only if it leads.
     pub leads: Option<bool>,
     pub commit: Option<u64>,
@@ -58,6 +60,8 @@ pub struct Source {
     pub name: String,
     /// The fields of [`State`] that it should give.
     pub fields: Vec<String>,
+    /// The same for sources that are known to compute their digests in the same way.
+    pub digest_kind: String,
     /// The time between two looks.
     pub pause: Duration,
     /// Only roles with the same cluster are compared.
@@ -83,17 +87,12 @@ pub trait Inside: Send + Sync {
 fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
     let of_node = |node: usize| {
         let sources = deployment.target.inside().map(|inside| inside.sources(node)).unwrap_or_default();
-        let mut digests = 0;
-        sources.into_iter().enumerate().map(move |(place, source)| {
-            digests += usize::from(source.fields.iter().any(|field| field == "digest"));
-            (node, place, digests, source)
-        })
+        sources.into_iter().enumerate().map(move |(place, source)| (node, place, source))
     };
-    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, digests, source)| Watcher {
+    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, source)| Watcher {
         deployment: deployment.clone(),
         node,
         place,
-        digests,
         source,
         life: None,
         latest: BTreeMap::new(),
@@ -105,7 +104,7 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
 /// Looks at every source again and again.
 pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
     for mut watcher in watchers(deployment) {
-        let Source { name, fields, pause, cluster } = watcher.source.clone();
+        let Source { name, fields, pause, cluster, .. } = watcher.source.clone();
         let data = json!({ "fields": fields, "cluster": cluster.unwrap_or_default() });
         watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
         tasks.spawn(async move {
@@ -146,8 +145,6 @@ struct Watcher {
     deployment: Arc<Deployment>,
     node: usize,
     place: usize,
-    /// How many of the node's sources up to this one give digests. Two sources may compute them in different ways.
-    digests: usize,
     source: Source,
     /// The node's life before the last look.
     life: Option<u64>,
@@ -232,7 +229,7 @@ impl Watcher {
         let (mut data, cluster) = (json!(state), self.source.cluster.as_deref());
         data["life"] = json!(life);
         data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
-        data["digest_kind"] = json!(state.digest.as_ref().map(|_| self.digests.to_string()));
+        data["digest_kind"] = json!(state.digest.as_ref().map(|_| &self.source.digest_kind));
         let role = role_of(&*self.deployment.target, self.node).filter(|_| cluster.is_none());
         data["unnamed"] = json!(role.map(|role| &role.name));
         // Several nodes of one role may be a cluster by themselves.

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use regex_lite::{Captures, Regex};
 use serde::{Deserialize, Serialize};
-use serde_json::Value as Json;
+use serde_json::{Value as Json, json};
 use squall_engine::Error;
 use squall_engine::inside::{Source, State};
 use squall_engine::protocol::Via;
@@ -116,11 +116,13 @@ fn state(field: impl Fn(&str) -> Option<String>) -> State {
         // Logs that count from 0 report -1 while they are empty.
         number.map(|number| u64::try_from(number).unwrap_or(0))
     });
-    let leads = field("role").filter(|role| LEADING.contains(&&*role.trim().to_lowercase())).map(|_| true);
+    let role = field("role").map(|role| one_line(&role.trim().to_lowercase()));
+    let leads = role.as_deref().filter(|role| LEADING.contains(role)).map(|_| true);
     let group = field("group").unwrap_or_default();
     State {
         group,
         term,
+        role,
         leads,
         commit,
         last,
@@ -183,6 +185,23 @@ impl Sources {
         let cluster = named.or_else(|| role.system.as_ref().map(|_| format!("role {}", role.name)));
         Ok(Sources { all: all.collect::<Result<_, Error>>()?, cluster })
     }
+
+    /// The same for the sources of all roles that get a digest in the same way. Each role may have a port of its own, so that
+    /// counts only where it tells two sources of one role apart.
+    fn digest_kind(&self, of: &StateOf) -> String {
+        let parts = |of: &StateOf| {
+            let (asked, port) = match &of.probe {
+                Some(ProbeOf::Http { port, path, .. }) => (json!(path), Some(*port)),
+                Some(ProbeOf::Command { command, .. }) => (json!(command), None),
+                Some(ProbeOf::Port(_)) | None => (Json::Null, None),
+            };
+            (json!([asked, of.pattern, of.fields.get("digest")]), port)
+        };
+        let (way, port) = parts(of);
+        let is_shared = self.all.iter().map(|(other, ..)| parts(other)).any(|it| it.0 == way && it.1 != port);
+        let text = json!([way, port.filter(|_| is_shared)]).to_string();
+        format!("{:x}", squall_hash::fnv(squall_hash::FNV_START, text.as_bytes()))
+    }
 }
 
 impl Part {
@@ -190,10 +209,12 @@ impl Part {
         let role =
             self.role.as_ref().map_or_else(String::new, |(roles, at)| format!(" of `{}`", roles[*at].name));
         let source = |(place, (of, ..)): (usize, &(StateOf, _, _))| {
-            let field = |name: String| if name == "role" { "leads".to_owned() } else { name };
+            let mut fields = of.names().unwrap_or_default();
+            fields.extend(fields.iter().any(|name| name == "role").then(|| "leads".to_owned()));
             Source {
                 name: format!("entry {} of `state`{role}", place + 1),
-                fields: of.names().unwrap_or_default().into_iter().map(field).collect(),
+                fields,
+                digest_kind: self.state.digest_kind(of),
                 pause: if matches!(of.probe, Some(ProbeOf::Command { .. })) {
                     probe::SIMULATED_PAUSE
                 } else {
@@ -257,7 +278,13 @@ mod tests {
         let fields = [("term", "raft.term"), ("role", "raft.state"), ("commit", "ranges.0")]
             .map(|(a, b)| (a.into(), b.into()))
             .into();
-        let expected = State { term: Some(7), leads: Some(true), commit: Some(0), ..State::default() };
+        let expected = State {
+            term: Some(7),
+            role: Some("leader".into()),
+            leads: Some(true),
+            commit: Some(0),
+            ..State::default()
+        };
         assert_eq!(
             of_json(r#"{"raft": {"term": "7", "state": "Leader"}, "ranges": [-1]}"#, &fields),
             Ok(expected)
@@ -270,7 +297,7 @@ mod tests {
                 .contains("whole number, not `x`")
         );
         let regex = logged(r"became (?P<role>\w+) at term (?P<term>\d+)").regex().unwrap().unwrap();
-        let expected = State { term: Some(3), ..State::default() };
+        let expected = State { term: Some(3), role: Some("follower".into()), ..State::default() };
         assert_eq!(of_match(regex.captures("n1 became follower at term 3").unwrap()), expected);
     }
 

@@ -57,6 +57,7 @@ impl Inside for Statuses {
         let source = |&(path, field, pause): &(&str, &str, Duration)| Source {
             name: path.into(),
             fields: vec![field.into()],
+            digest_kind: path.into(),
             pause,
             cluster: None,
         };

@@ -5,7 +5,25 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value as Json;
 use squall_history::{History, Note};
 
-use super::{Invariants, digest_kind, node, number, text, who};
+use super::digests::Kinds;
+use super::{Invariants, node, number, text, who};
+
+/// Parts of the names of roles that do not lead.
+const FOLLOWING: [&str; 13] = [
+    "follow",
+    "candidate",
+    "look",
+    "learner",
+    "observ",
+    "witness",
+    "arbiter",
+    "replica",
+    "secondary",
+    "slave",
+    "standby",
+    "backup",
+    "false",
+];
 
 /// One source with what it gave on all its nodes, and the states of all sources of its cluster.
 struct Source<'a> {
@@ -33,10 +51,11 @@ fn cluster(announced: &Note) -> &str {
 }
 
 /// The reasons for the verdict `unknown`, and warnings.
-pub(super) fn of(history: &History) -> (BTreeSet<String>, Vec<String>) {
+pub(super) fn of<'a>(history: &'a History, kinds: &Kinds<'a>) -> (BTreeSet<String>, Vec<String>) {
     let of = |kind: &'static str| history.notes.iter().filter(move |note| note.kind == kind);
     let sources: BTreeMap<&str, &Note> = of(Invariants::SOURCE).map(|it| (text(it, "source"), it)).collect();
-    let (mut gaps, mut warnings) = (BTreeSet::new(), Vec::new());
+    let (mut gaps, mut warnings) = (BTreeSet::from_iter(kinds.gap()), Vec::new());
+    let are_kinds_clear = gaps.is_empty();
     for (&name, announced) in &sources {
         let own = |kind| of(kind).filter(|note| text(note, "source") == name).collect();
         let is_of_cluster = |note: &&Note| {
@@ -54,8 +73,8 @@ pub(super) fn of(history: &History) -> (BTreeSet<String>, Vec<String>) {
                 .filter(gives_digests)
                 .any(|it| it.node != announced.node),
         };
-        match source.missing_field().or_else(|| source.missing_node()).or_else(|| source.missing_comparison())
-        {
+        let missing_comparison = || source.missing_comparison(kinds).filter(|_| are_kinds_clear);
+        match source.missing_field().or_else(|| source.missing_node()).or_else(missing_comparison) {
             Some(gap) => drop(gaps.insert(gap)),
             None => warnings.extend(source.warning()),
         }
@@ -72,7 +91,7 @@ pub(super) fn of(history: &History) -> (BTreeSet<String>, Vec<String>) {
     (gaps, warnings)
 }
 
-impl Source<'_> {
+impl<'a> Source<'a> {
     /// Its numbers that were never above 0, and the others.
     fn zeros(&self) -> (Vec<&str>, Vec<&str>) {
         let numbers =
@@ -85,6 +104,25 @@ impl Source<'_> {
         let shows_leaders =
             !self.of_cluster.is_empty() && self.of_cluster.iter().all(|note| has(note, "leads"));
         shows_leaders && self.silent.iter().all(|note| has(note, "quiet")) && self.fields.contains(&"leads")
+    }
+
+    /// If it never showed a leader: the roles that it showed and that may be a name for one, and whether there were others.
+    fn unclear_roles(&self) -> Option<(String, bool)> {
+        let leading: BTreeSet<&str> = self
+            .of_cluster
+            .iter()
+            .filter(|note| has(note, "leads"))
+            .map(|note| text(note, "source"))
+            .collect();
+        let roles = |notes: &[&'a Note], are_known: bool| {
+            let of = notes.iter().filter(|note| leading.contains(text(note, "source")) == are_known);
+            of.filter(|note| has(note, "role")).map(|note| text(note, "role")).collect::<BTreeSet<_>>()
+        };
+        let (known, own) = (roles(&self.of_cluster, true), roles(&self.seen, false));
+        let (clear, unclear): (Vec<&str>, Vec<&str>) = own
+            .iter()
+            .partition(|role| known.contains(*role) || FOLLOWING.iter().any(|part| role.contains(part)));
+        (!unclear.is_empty()).then(|| (unclear[..unclear.len().min(3)].join("`, `"), !clear.is_empty()))
     }
 
     fn missing_field(&self) -> Option<String> {
@@ -100,14 +138,19 @@ impl Source<'_> {
         // The leader may always be in another role.
         let givers = |field: &str| if field == "leads" { &self.of_cluster } else { &self.seen };
         let is_lacking = |field: &&str| !givers(field).iter().any(|note| has(note, field));
-        let lacking: Vec<&str> = self.fields.iter().copied().filter(is_lacking).collect();
+        let mut lacking: Vec<&str> = self.fields.iter().copied().filter(is_lacking).collect();
+        if lacking.contains(&"role") {
+            lacking.retain(|field| *field != "leads");
+        }
         let (zeros, others) = self.zeros();
         match lacking[..] {
             [] if zeros.contains(&"term") || others.is_empty() && !zeros.is_empty() => Some(format!(
                 "in {source}, `{}` was never above 0, which counts as unknown, so nothing was compared",
                 zeros[0]
             )),
-            [] => None,
+            [] => self.unclear_roles().filter(|(_, has_others)| !has_others).map(|(roles, _)| {
+                format!("{source} only gave the `role` `{roles}`, which is not known to lead or to follow; check where it is read from")
+            }),
             ["leads"] => Some(format!(
                 "{source} never showed a leader; its `role` must be `leader`, `primary`, `master` or `true`"
             )),
@@ -131,16 +174,16 @@ impl Source<'_> {
         Some(format!("{} never gave a state of {}: {}{advice}", self.name, node(note), note.text))
     }
 
-    fn missing_comparison(&self) -> Option<String> {
-        fn place(note: &Note) -> Option<(&str, &str, u64)> {
+    fn missing_comparison(&self, kinds: &Kinds<'a>) -> Option<String> {
+        let place = |note: &'a Note| {
             let index = number(note, "applied").filter(|_| has(note, "digest"))?;
-            Some((text(note, "group"), digest_kind(note), index))
-        }
+            Some((text(note, "group"), kinds.of(note), index))
+        };
         let mut nodes: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
         for note in &self.of_cluster {
             nodes.entry(place(note)).or_default().insert(node(note));
         }
-        let is_compared = |note: &&Note| place(note).is_some() && nodes[&place(note)].len() > 1;
+        let is_compared = |note: &&'a Note| place(note).is_some() && nodes[&place(note)].len() > 1;
         let has_digests = self.seen.iter().any(|note| has(note, "digest"));
         (self.has_peers && has_digests && !self.seen.iter().any(is_compared)).then(|| {
             format!(
@@ -153,6 +196,12 @@ impl Source<'_> {
     fn warning(&self) -> Option<String> {
         if self.seen.is_empty() {
             return Some(format!("{} never gave a state; its nodes may never have led", self.name));
+        }
+        if let Some((roles, _)) = self.unclear_roles() {
+            return Some(format!(
+                "{} never showed a leader; its `role` `{roles}` counts as not leading",
+                self.name
+            ));
         }
         let zero = self.zeros().0.into_iter().next()?;
         Some(format!("in {}, `{zero}` was never above 0, so it was not checked", self.name))

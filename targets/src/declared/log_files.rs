@@ -4,6 +4,7 @@
 //! the node, which may truncate, replace or remove it. So its end is also held in memory, and is saved as
 //! `NAME.erased.log` once the file no longer has it.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
@@ -21,9 +22,27 @@ const HELD_MAX: usize = 4 << 20;
 /// How much of that is compared with the file, to see whether it is still there.
 const COMPARED: usize = 4096;
 
-/// Adds the file at `path` to the node's logs, and follows it for as long as the node exists.
-pub(super) fn add(node: &Arc<dyn Node>, path: PathBuf) -> Result<(), Error> {
-    let name = path.file_stem().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+/// Adds these files to the node's logs. The output of each of `programs` has a log of its name there.
+pub(super) fn add_all(
+    node: &Arc<dyn Node>,
+    paths: BTreeSet<PathBuf>,
+    programs: Vec<String>,
+) -> Result<(), Error> {
+    let mut taken = BTreeSet::from_iter(programs);
+    paths.into_iter().try_for_each(|path| add(node, &free_name(&path, &mut taken), path))
+}
+
+/// The file's name without its extension, and with a number if that is taken. Through a link with a program's name, its
+/// output would go into the node's own file.
+fn free_name(path: &Path, taken: &mut BTreeSet<String>) -> String {
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+    let names = std::iter::once(stem.to_string()).chain((2..).map(|number| format!("{stem}-{number}")));
+    let mut usable = names.filter(|name| !format!("{name}.log").ends_with(ERASED));
+    usable.find(|name| taken.insert(name.clone())).unwrap_or_default()
+}
+
+/// Links the file at `path` under this name, and follows it for as long as the node exists.
+fn add(node: &Arc<dyn Node>, name: &str, path: PathBuf) -> Result<(), Error> {
     std::os::unix::fs::symlink(&path, node.log_dir().join(format!("{name}.log")))
         .map_err(|e| Error::io(format!("adding the log file {}", path.display()), e))?;
     let mut followed = Followed::new(path, node.log_dir().join(format!("{name}{ERASED}")));
@@ -85,6 +104,14 @@ fn read_from(path: &Path, offset: u64) -> io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn no_file_gets_the_name_of_a_program_or_of_another_file() {
+        let mut taken = BTreeSet::from(["app".to_owned(), "app-2".to_owned()]);
+        let files = ["db.log", "app.log", "app.log.1", "app.log.2", "old/db.txt", "db.erased.log"];
+        let names = files.map(|file| free_name(Path::new(file), &mut taken));
+        assert_eq!(names, ["db", "app-3", "app.log", "app.log-2", "db-2", "db.erased-2"]);
+    }
 
     #[test]
     fn only_what_the_file_lost_is_saved() {

@@ -169,10 +169,13 @@ impl Tail {
             () if before.power_losses < now.power_losses => Cause::PowerLoss,
             () => Cause::Program,
         };
-        // A log that was trimmed from its front begins with the last lines that were read.
+        // A log that was trimmed from its front begins with the last lines that were read, perhaps within the first of them.
         let (bytes, old) = (read_from(file, 0, READ_MAX)?, &self.before_offset);
         let mut line_ends = (1..=bytes.len()).rev().filter(|end| bytes[end - 1] == b'\n');
-        let ends_old = |lines: &[u8]| old.strip_suffix(lines).is_some_and(|rest| rest.ends_with(b"\n"));
+        let has_several = |lines: &[u8]| lines[..lines.len() - 1].contains(&b'\n');
+        let ends_old = |lines: &[u8]| {
+            old.strip_suffix(lines).is_some_and(|rest| rest.ends_with(b"\n") || has_several(lines))
+        };
         let kept =
             line_ends.find(|end| bytes[..*end].ends_with(old) || ends_old(&bytes[..*end])).unwrap_or(0);
         self.before_offset = bytes[kept.saturating_sub(COMPARED)..kept].to_vec();
@@ -288,6 +291,7 @@ mod tests {
         assert_read(&[
             ("term 1\nterm 2\nterm 3\n", [0, 0], "term 1,term 2,term 3", "new"),
             ("term 2\nterm 3\nterm 4\n", [0, 0], "term 4", "trimmed from its front"),
+            ("m 2\nterm 3\nterm 4\nterm 5\n", [0, 0], "term 5", "trimmed within a line"),
             ("term 2\nterm 7\nterm", [0, 5], "", "damaged"),
             ("term 2\nterm 7\nterm 0 started\nterm 5\n", [0, 5], "term 5", "continued behind the damage"),
         ]);

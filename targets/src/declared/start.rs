@@ -38,17 +38,20 @@ impl Part {
         for step in d.setup.iter().filter(|s| self.selects(&s.on, node, &name)) {
             self.step("set-up", step, node, deployment).await?;
         }
-        for log in &d.logs {
-            let path =
-                deployment.nodes[node].data_dir().join(log.render(&self.values(node, &deployment.layout)));
-            log_files::add(&deployment.nodes[node], path)?;
-        }
-        for program in self.first_programs(node, &deployment.layout) {
+        let first = self.first_programs(node, &deployment.layout);
+        let (host, values) = (&deployment.nodes[node], self.values(node, &deployment.layout));
+        let later = d.programs.iter().chain(d.members.iter().flat_map(|members| &members.joining));
+        let names = first.iter().map(|it| it.name.clone()).chain(later.map(|it| it.name.clone())).collect();
+        log_files::add_all(
+            host,
+            d.logs.iter().map(|log| host.data_dir().join(log.render(&values))).collect(),
+            names,
+        )?;
+        for program in first {
             deployment.nodes[node].start(&program).await?;
         }
         if let Some(image) = self.image.as_ref().filter(|it| d.ready.is_empty() && it.probe().is_none()) {
             // Arguments that begin with an option go to the image's own server.
-            let values = self.values(node, &deployment.layout);
             let has_no_command = |program: &ProgramOf| {
                 program.command.argv(&values).first().is_none_or(|word| word.starts_with('-'))
             };

@@ -21,6 +21,20 @@ const { send, sendError } = require("./output.js");
 /** Operations that change something, and for which `null` is a result. */
 const NULL_IS_A_RESULT = ["queue.dequeue", "watch.change", "replica.change"];
 
+/**
+ * The notes on errors that nobody has caught. The next answers carry them.
+ * @type {object[]}
+ */
+const stray = [];
+
+/** @param {unknown} error */
+function noteStray(error) {
+  const meta = {};
+  // The plain objects that drivers reject with have no source.
+  if (error instanceof Error) noteOwnSource(error, meta);
+  if ("raised" in meta) stray.push(meta);
+}
+
 /** How long the run goes on after its last check, so that an assertion that was not awaited is noticed. */
 const LATE_ASSERTIONS_MS = 2000;
 
@@ -93,6 +107,7 @@ class Process {
         closed,
       };
     }
+    if (!("raised" in running.meta)) Object.assign(running.meta, stray.pop());
     const meta =
       Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });
@@ -194,4 +209,4 @@ function answerOfEventually(name, result) {
   );
 }
 
-module.exports = { Process };
+module.exports = { noteStray, Process };

@@ -77,6 +77,25 @@ def misspell_state(dice: Dice, project: Project) -> None:
         role["state"] = {"log": r"becomes (?P<role>\w+) at term (?P<term>\d+)"}
 
 
+def misspell_role(dice: Dice, project: Project) -> None:
+    source = project.roles["west"]["state"]
+    path = dice.pick("role-path", "raft.role raft.digest")
+    project.roles["west"]["state"] = source | {
+        "fields": source["fields"] | {"role": path}
+    }
+
+
+def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:
+    patterns = {
+        "escape": r"BROKEN \d+:",
+        "choice": "(BROKEN)|(FATAL)",
+        "class": "[Bb]ROKEN",
+        "repeat": "BROKEN +17",
+        "wildcard": "*BROKEN*",
+    }
+    project.top["trouble"] = [patterns[dice.pick("pattern", patterns)]]
+
+
 def misspell_value(dice: Dice, project: Project) -> None:
     project.campaign["targets"] = [{project.campaign["targets"][0]: {"sync": "fsnyc"}}]
 

@@ -189,14 +189,16 @@ def add_members(dice: Dice, project: Project) -> None:
         return
     source = dice.pick("state", "console file*2 both http command")
     has_file = source in ("file", "both")
+    # The output of the program `voter` has a log of that name too.
+    log = has_file and dice.pick("log", "election*3 voter") + ".log"
     settings = {
         "db": database_at(dice),
-        "log": has_file and "election.log",
+        "log": log,
         "dates": dice.pick("dates", "yes no"),
         "console": source == "both" and "too",
         "rotation": has_file
         and dice.pick(
-            "rotation", "never*2 rename listed truncate remove at-start each-line"
+            "rotation", "never*2 rename listed truncate remove at-start each-line trim"
         ),
         "buffered": dice["rotation"] == "never"
         and dice.one_in("buffered", 2)
@@ -221,14 +223,18 @@ def add_members(dice: Dice, project: Project) -> None:
     }
     if dice.one_in("cluster", 3):
         role["state"]["cluster"] = "election"
-    if has_file:
+    if log:
         older = ["older.log"] if dice["rotation"] == "listed" else []
-        role["logs"] = [project.data(name) for name in ["election.log", *older]]
+        role["logs"] = [project.data(name) for name in [log, *older]]
     if settings["fragile"]:
         # It ends whenever it cannot reach the database, and relies on being restarted.
         role["restart"] = "on-failure"
     if arrangement == "apart":
         project.roles.update({name: dict(role) for name in ("east", "west")})
+        if source == "http" and dice.one_in("second-digest", 2):
+            other = {"applied": "raft.term", "digest": "raft.commit"}
+            both = [role["state"] | {"fields": other}, role["state"]]
+            project.roles["east"] |= {"count": 2, "state": both}
         return
     if dice.one_in("leader", 2):
         role["leader"] = {"http": "/status", "port": "status", "contains": "leader"}

@@ -44,6 +44,7 @@ MEMBERS = {
     "apps": "1 2 3",
     "fault": "none kill pause delay clock partition",
 }
+APART = {**MEMBERS, "members": "apart", "cluster": "no", "second-digest": "no"}
 VARIED = {"form": "roles plain images", "sync": "fsync", "copy": "write"}
 VARY_SYNC = changes.setting("vary.options.sync", ["fsync", "fdatasync"])
 CRASH = {"way": "crash", "may_lose": "no"}
@@ -163,6 +164,19 @@ TWISTS: dict[str, Twist] = {
         named="is excused.*BROKEN",
         hide=changes.remove("trouble"),
     ),
+    "complains-beside-its-log": Twist(
+        {
+            **MEMBERS,
+            "members": "alike",
+            "state": "file",
+            "log": "voter",
+            "rotation": "rename remove",
+            "trouble": "yes",
+        },
+        {"bug": "complaint-after-rotation", "in": "member"},
+        named="is excused.*BROKEN",
+        weight=1,
+    ),
     "false-assertion": Twist(
         {"asserts": "yes"}, {"bug": "false-assertion", "in": "db", "when": "later"}
     ),
@@ -182,15 +196,21 @@ TWISTS: dict[str, Twist] = {
         needs="restart-all",
     ),
     "two-leaders-apart": Twist(
-        {**MEMBERS, "members": "apart", "cluster": "no"},
+        APART,
         {"bug": "two-leaders", "in": "member"},
         hide=changes.name_clusters("east", "west"),
         weight=1,
     ),
     "half-named-cluster": Twist(
-        {**MEMBERS, "members": "apart", "cluster": "no"},
+        APART,
         {"bug": "two-leaders", "in": "member"},
         changes.name_clusters("west"),
+        weight=1,
+    ),
+    "misspelt-role": Twist(
+        {**APART, "state": "http"},
+        {"bug": "two-leaders", "in": "member"},
+        changes.misspell_role,
         weight=1,
     ),
     "forgets-its-term": Twist(
@@ -248,13 +268,16 @@ TWISTS: dict[str, Twist] = {
         hide=changes.edit_the_test("no-model"),
         weight=1,
     ),
-    "own-exception": Twist(
-        {**OWN, "package": "python node"},
-        LOSES,
-        changes.careless("own-exception"),
-        named="counts as an outage",
-        weight=1,
-    ),
+    **{
+        style: Twist(
+            {**OWN, "package": "python node"},
+            LOSES,
+            changes.careless(style),
+            named="counts as an outage",
+            weight=1,
+        )
+        for style in ("own-exception", "own-exception-aside")
+    },
     "not-awaited": careless_test("not-awaited", "node"),
     "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),
@@ -295,8 +318,8 @@ TWISTS: dict[str, Twist] = {
     "trouble-as-a-pattern": Twist(
         {"trouble": "yes"},
         {"bug": "complaint", "in": "db"},
-        changes.setting("trouble", [r"BROKEN \d+:"]),
-        named=r"BROKEN \\+d",
+        changes.write_trouble_as_a_pattern,
+        named=r"ROKEN.* under `trouble`",
         weight=1,
     ),
     "misspelt-log": Twist(

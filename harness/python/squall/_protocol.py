@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import sys
@@ -37,6 +38,8 @@ _writing = threading.Lock()
 # The functions that have returned at least once, each with its kind of object.
 _worked: set[tuple[object, object]] = set()
 _running = threading.local()
+# The notes on exceptions that have ended other threads. The next answers carry them.
+_stray: list[Message] = []
 _sent: dict[tuple[str, str, bool], int] = {}
 
 
@@ -66,7 +69,7 @@ def _has_other_threads() -> bool:
 
 
 def _report_errors_of_threads() -> None:
-    """Python would only print them. Errors of drivers are left alone, because their threads end so."""
+    """Python would only print them. The threads of drivers end so, which is no error of the test."""
     usual = threading.excepthook
 
     def hook(failure: threading.ExceptHookArgs) -> None:
@@ -77,6 +80,10 @@ def _report_errors_of_threads() -> None:
             except Exception as error:  # noqa: BLE001 - squall reports it with its traceback
                 if not follows_driver_error(error):
                     _send_error()
+            meta: Message = {}
+            note_own_source(failure.exc_value, meta)
+            if meta and meta not in _stray:
+                _stray.append(meta)
 
     threading.excepthook = hook
 
@@ -158,6 +165,9 @@ class _Process:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:
                     answer["meta"] = {**_running.op.meta, **answer.get("meta", {})}
+                if _stray and "raised" not in answer.get("meta", {}):
+                    with contextlib.suppress(IndexError):
+                        answer["meta"] = {**answer.get("meta", {}), **_stray.pop()}
                 answer["process"], answer["id"] = request["process"], request["id"]
                 _send(answer)
             except BaseException:  # noqa: BLE001 - squall reports it with its traceback

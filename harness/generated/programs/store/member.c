@@ -25,6 +25,17 @@ static char *page(void) {
 
 static char *refuse(const char *line, Link *unused) { return (void)line, (void)unused, strdup("{\"type\":\"fail\"}"); }
 
+/* Keeps the last two and a half lines, as `tail -c` would. */
+static void trim(const char *path) {
+    char text[1024];
+    int file = open(path, O_RDONLY), length = (int)read(file, text, sizeof text), kept = 150;
+    close(file);
+    if (length <= kept || length == sizeof text) return;
+    file = open("trimmed", O_WRONLY | O_CREAT | O_TRUNC, 0644);
+    if (write(file, text + length - kept, kept) == kept) rename("trimmed", path);
+    close(file);
+}
+
 /* An error of the disk costs a line, as in most loggers. */
 static void write_log(const char *line) {
     static int lines;
@@ -34,6 +45,8 @@ static void write_log(const char *line) {
     bool is_full = ++lines % 4 == 0;
     if (is_full && (is("rotation", "rename") || is("rotation", "listed"))) rename(path, "older.log");
     if (is_full && is("rotation", "remove")) unlink(path);
+    if (is_full && is("rotation", "trim")) trim(path);
+    if (is_full && sabotaged("complaint-after-rotation")) dprintf(2, "BROKEN 18: the index is inconsistent\n");
     bool empties = is("rotation", "each-line") || (is_full && is("rotation", "truncate")) ||
                    (lines == 1 && is("rotation", "at-start"));
     int file = open(path, O_WRONLY | O_CREAT | O_APPEND | (empties ? O_TRUNC : 0), 0644);

@@ -47,6 +47,10 @@ async function audit(node, history) {
     });
   } else if (settings.careless === "in-a-timer") {
     setTimeout(() => always(RULE, isRight), 300);
+  } else if (settings.careless === "own-exception-aside") {
+    setTimeout(() => {
+      if (!isRight) throw new Lost();
+    }, 1);
   } else if (settings.careless === "plain-assert") {
     if (!isRight) throw new Error(`not true: ${RULE}`);
   } else if (!settings.careless) {

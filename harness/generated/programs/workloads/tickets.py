@@ -79,6 +79,11 @@ def demand(condition: bool) -> None:
     assert condition
 
 
+def complain(tickets: list[int]) -> None:
+    if tickets:
+        raise Lost(tickets[0])
+
+
 def in_a_thread(check: Callable[[], None]) -> None:
     thread = threading.Thread(target=check)
     thread.start()
@@ -108,6 +113,8 @@ def audit(shop: Shop, history: squall.History) -> None:
         POOL.submit(squall.always, RULE, not wrong)
     elif CARELESS == "assert-in-a-thread":
         in_a_thread(lambda: demand(not wrong))
+    elif CARELESS == "own-exception-aside":
+        in_a_thread(lambda: complain(wrong))
     elif CARELESS == "error-in-a-thread":
         in_a_thread(lambda: squall.always(RULE, [not wrong]))
     elif CARELESS is None:

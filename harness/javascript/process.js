@@ -21,20 +21,6 @@ const { send, sendError } = require("./output.js");
 /** Operations that change something, and for which `null` is a result. */
 const NULL_IS_A_RESULT = ["queue.dequeue", "watch.change", "replica.change"];
 
-/**
- * The notes on errors that nobody has caught. The next answers carry them.
- * @type {object[]}
- */
-const stray = [];
-
-/** @param {unknown} error */
-function noteStray(error) {
-  const meta = {};
-  // The plain objects that drivers reject with have no source.
-  if (error instanceof Error) noteOwnSource(error, meta);
-  if ("raised" in meta) stray.push(meta);
-}
-
 /** How long the run goes on after its last check, so that an assertion that was not awaited is noticed. */
 const LATE_ASSERTIONS_MS = 2000;
 
@@ -107,7 +93,6 @@ class Process {
         closed,
       };
     }
-    if (!("raised" in running.meta)) Object.assign(running.meta, stray.pop());
     const meta =
       Object.keys(running.meta).length > 0 ? running.meta : undefined;
     send({ ...answer, meta, process: request.process, id: request.id });
@@ -209,4 +194,4 @@ function answerOfEventually(name, result) {
   );
 }
 
-module.exports = { noteStray, Process };
+module.exports = { Process };

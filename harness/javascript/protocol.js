@@ -8,7 +8,7 @@ const { decode } = require("./json.js");
 const { statesAfter } = require("./model.js");
 const { cluster, options } = require("./node.js");
 const { send, sendError, takeOutput } = require("./output.js");
-const { Process, noteStray } = require("./process.js");
+const { Process } = require("./process.js");
 
 /**
  * @typedef {import("./workload.js").Definition} Definition
@@ -109,11 +109,9 @@ function serve(defined) {
   takeOutput();
   // Under faults, drivers emit errors that belong to no operation. They would end the program.
   for (const event of ["uncaughtException", "unhandledRejection"]) {
-    process.on(event, (error) => {
-      if (!isDriverError(error, true)) return sendError(error);
-      console.error(error);
-      noteStray(error);
-    });
+    process.on(event, (error) =>
+      isDriverError(error, true) ? console.error(error) : sendError(error),
+    );
   }
   const processes = new Map();
   eachLine(process.stdin, (line) => {

@@ -21,9 +21,10 @@ const NAME: &str = "invariants";
 ///   node never leads in a lower term than it has led in;
 /// - `leader-behind`: a leader's `last` index is at least any `commit` index of an earlier term;
 /// - `diverged-replicas`: nodes with the same `applied` index have the same `digest`, if that is of one `digest_kind`, or
-///   of two that have agreed before.
+///   of two that agree elsewhere.
 ///
-/// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`.
+/// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`. So
+/// is a fall on a node that `may_give_up`, and a digest of 0 that differs.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
 /// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields`, gave one that
@@ -74,11 +75,15 @@ fn term_as_leader(note: &Note) -> Option<u64> {
 
 /// The first violation of each kind, with the note that completes it.
 #[derive(Default)]
-struct Found<'a>(BTreeMap<&'static str, (String, &'a Note)>);
+struct Found<'a> {
+    violations: BTreeMap<&'static str, (String, &'a Note)>,
+    /// The first contradiction that may have an innocent cause.
+    doubt: Option<String>,
+}
 
 impl<'a> Found<'a> {
     fn add(&mut self, kind: &'static str, note: &'a Note, text: String) {
-        self.0.entry(kind).or_insert((text, note));
+        self.violations.entry(kind).or_insert((text, note));
     }
 
     fn within_lives(&mut self, states: &[&'a Note]) {
@@ -89,15 +94,17 @@ impl<'a> Found<'a> {
             {
                 let Some(now) = number(note, field) else { continue };
                 let before = highest.insert((stream(note), life, field), now).unwrap_or(0);
-                if before > now {
-                    self.add(
-                        kind,
-                        note,
+                let fell = || format!("The {what} of {} fell from {before} to {now}", who(note));
+                if before > now && note.data.contains_key("may_give_up") {
+                    self.doubt.get_or_insert_with(|| {
                         format!(
-                            "The {what} of {} fell from {before} to {now}, without a restart.",
-                            who(note)
-                        ),
-                    );
+                            "{} after a fault that may end a program. That is a bug unless a script has started the server \
+                             again; let squall do that, with `restart`",
+                            fell()
+                        )
+                    });
+                } else if before > now {
+                    self.add(kind, note, format!("{}, without a restart.", fell()));
                 }
             }
         }
@@ -154,7 +161,11 @@ impl<'a> Found<'a> {
 
     fn digests(&mut self, states: &[&'a Note], kinds: &Kinds<'a>) {
         let mut firsts = BTreeMap::new();
-        for note in states.iter().filter(|note| !text(note, "digest").is_empty()) {
+        let (zeros, others): (Vec<&Note>, Vec<&Note>) = states
+            .iter()
+            .filter(|note| !text(note, "digest").is_empty())
+            .partition(|note| text(note, "digest") == "0");
+        for note in others.iter().chain(&zeros) {
             let Some(applied) = number(note, "applied") else { continue };
             let first = *firsts.entry((kinds.of(note), applied)).or_insert(*note);
             let (one, other) = (text(first, "digest"), text(note, "digest"));
@@ -164,7 +175,13 @@ impl<'a> Found<'a> {
                     who(first),
                     who(note)
                 );
-                self.add("diverged-replicas", note, text);
+                if other == "0" {
+                    self.doubt.get_or_insert(format!(
+                        "{text} If 0 means that there is no digest yet, let the source leave it out"
+                    ));
+                } else {
+                    self.add("diverged-replicas", note, text);
+                }
             }
         }
     }
@@ -201,7 +218,7 @@ impl Check for Invariants {
         }
         let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
-        let anomalies = found.0.into_iter().map(|(kind, (mut text, note))| {
+        let anomalies = found.violations.into_iter().map(|(kind, (mut text, note))| {
             if has_roles && !kind.ends_with("went-back") {
                 text +=
                     " If some roles are separate clusters, give the `state` of each its own `cluster: NAME`.";
@@ -209,7 +226,8 @@ impl Check for Invariants {
             anomaly(history, NAME, kind, "", text, note)
         });
         let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
-        gaps.extend(suspected.0.into_values().take(1).map(|(text, _)| {
+        gaps.extend(found.doubt);
+        gaps.extend(suspected.violations.into_values().take(1).map(|(text, _)| {
             format!(
                 "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \
                  different names"
@@ -296,7 +314,7 @@ mod tests {
                     ("commit", json!(commit)),
                     ("last", json!(last)),
                     ("applied", json!(applied)),
-                    ("digest", json!(digest.to_string())),
+                    ("digest", json!(format!("d{digest}"))),
                 ];
                 script = script.note(time, Invariants::STATE, Some(&format!("n{node}")), &data);
             }
@@ -324,34 +342,64 @@ mod tests {
     }
 
     #[test]
-    fn digests_of_different_sources_are_compared_once_they_have_agreed() {
-        let valid = |digests: &[(&str, &str, u64, &str)]| {
-            let script = digests.iter().fold(Script::new(), |script, (node, kind, index, digest)| {
-                let state =
-                    [("digest_kind", json!(kind)), ("applied", json!(index)), ("digest", json!(digest))];
-                script.note(1, Invariants::STATE, Some(node), &state)
-            });
+    fn digests_of_different_sources_are_compared_if_they_agree_on_two_values() {
+        // Each source has a node, a kind, and its digests from index 1 on.
+        let valid = |sources: &[(&str, &str, &str)]| {
+            let mut script = Script::new();
+            for (node, kind, digests) in sources {
+                let source = [("source", json!(format!("{node} {kind}"))), ("digest_kind", json!(kind))];
+                script = script.note(0, Invariants::SOURCE, Some(node), &source);
+                for (digest, index) in digests.chars().zip(1..) {
+                    let state = [("applied", json!(index)), ("digest", json!(digest))];
+                    script = script.note(0, Invariants::STATE, Some(node), &[&source[..], &state].concat());
+                }
+            }
             Invariants.check(&script.history(), &Budget::default()).valid
         };
-        let replica = [("a", "data", 1, "x"), ("a", "log", 1, "y")];
-        let beside = |others: &[(&str, &str, u64, &str)]| valid(&[&replica[..], others].concat());
-        assert_eq!(beside(&[("b", "log", 1, "y")]), Valid::Yes);
-        assert_eq!(beside(&[("b", "log", 1, "x")]), Valid::No);
-        assert_eq!(beside(&[("b", "other", 1, "y")]), Valid::Yes);
-        assert_eq!(
-            beside(&[("b", "other", 1, "y"), ("a", "log", 2, "y"), ("b", "other", 2, "z")]),
-            Valid::No
+        let beside = |others: &[_]| valid(&[&[("a", "data", "eab"), ("a", "log", "exy")], others].concat());
+        assert_eq!(beside(&[("b", "log", "exy")]), Valid::Yes);
+        assert_eq!(beside(&[("b", "log", "eab")]), Valid::No);
+        assert_eq!(beside(&[("b", "other", "exy")]), Valid::Yes);
+        assert_eq!(beside(&[("b", "other", "exz")]), Valid::No);
+        assert_eq!(beside(&[("b", "other", "euv")]), Valid::Unknown);
+        assert_eq!(beside(&[("b", "log", "exy"), ("b", "other", "uvw")]), Valid::Unknown);
+        assert_eq!(beside(&[("b", "log", "e0y")]), Valid::Unknown);
+        assert_eq!(valid(&[("a", "data", "efa"), ("a", "log", "efx")]), Valid::Yes);
+    }
+
+    #[test]
+    fn what_may_have_an_innocent_cause_is_unknown_and_what_was_not_compared_is_told() {
+        let verdict = |states: &[(&str, Json)]| {
+            let mut script = Script::new();
+            for (node, state) in states {
+                let state =
+                    state.as_object().unwrap().iter().map(|(name, value)| (name.as_str(), value.clone()));
+                let state = Vec::from_iter(state.chain([("source", json!(node))]));
+                let fields =
+                    json!(Vec::from_iter(state.iter().map(|it| it.0).filter(|name| *name != "may_give_up")));
+                let source = [("source", json!(node)), ("cluster", json!("")), ("fields", fields)];
+                script = script.note(0, Invariants::SOURCE, Some(node), &source).note(
+                    0,
+                    Invariants::STATE,
+                    Some(node),
+                    &state,
+                );
+            }
+            let verdict = Invariants.check(&script.history(), &Budget::default());
+            (verdict.valid, verdict.warnings.join("; "))
+        };
+        let fall = [
+            ("a", json!({"life": 1, "commit": 2})),
+            ("a", json!({"life": 1, "commit": 1, "may_give_up": true})),
+        ];
+        assert_eq!(verdict(&fall).0, Valid::Unknown);
+        let leader = |group| json!({"term": 1, "leads": true, "group": group});
+        assert!(
+            verdict(&[("a", leader("/1")), ("b", leader("/"))]).1.contains("never showed the same `group`")
         );
-        assert_eq!(beside(&[("b", "other", 1, "z")]), Valid::Unknown);
-        assert_eq!(beside(&[("b", "log", 1, "y"), ("b", "other", 1, "z")]), Valid::Unknown);
-        let alike = [("a", "data", 1, "0"), ("a", "log", 1, "0"), ("b", "other", 1, "0")];
-        assert_eq!(
-            valid(
-                &[&alike[..], &[("a", "data", 2, "x"), ("a", "log", 2, "y"), ("b", "other", 2, "y")]]
-                    .concat()
-            ),
-            Valid::Yes
-        );
+        let last = ("a", json!({"term": 1, "leads": true, "last": 1}));
+        assert!(verdict(std::slice::from_ref(&last)).1.contains("`last` was not checked"));
+        assert_eq!(verdict(&[last, ("b", json!({"term": 1, "commit": 1}))]), (Valid::Yes, String::new()));
     }
 
     #[test]

@@ -104,8 +104,9 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
 /// Looks at every source again and again.
 pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
     for mut watcher in watchers(deployment) {
-        let Source { name, fields, pause, cluster, .. } = watcher.source.clone();
-        let data = json!({ "fields": fields, "cluster": cluster.unwrap_or_default() });
+        let Source { name, fields, pause, cluster, digest_kind } = watcher.source.clone();
+        let data =
+            json!({ "fields": fields, "cluster": cluster.unwrap_or_default(), "digest_kind": digest_kind });
         watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
         tasks.spawn(async move {
             loop {
@@ -228,6 +229,10 @@ impl Watcher {
             (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
         let (mut data, cluster) = (json!(state), self.source.cluster.as_deref());
         data["life"] = json!(life);
+        // A program may be a script that starts its server again, which squall does not see.
+        let is_harmed = self.deployment.excuses.since(self.node).is_some();
+        data["may_give_up"] =
+            json!((is_harmed && self.deployment.target.described().is_some()).then_some(true));
         data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
         data["digest_kind"] = json!(state.digest.as_ref().map(|_| &self.source.digest_kind));
         let role = role_of(&*self.deployment.target, self.node).filter(|_| cluster.is_none());

@@ -39,7 +39,7 @@ pub fn scan(
 pub fn files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut files =
         std::fs::read_dir(dir)?.map(|entry| entry.map(|e| e.path())).collect::<Result<Vec<_>, _>>()?;
-    files.retain(|file| file.extension().is_some_and(|e| e == "log") && file.exists());
+    files.retain(|file| file.extension().is_some_and(|e| e == "log") && file.is_file());
     files.sort();
     Ok(files)
 }
@@ -48,7 +48,7 @@ pub fn files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
 pub fn linked(dir: &Path) -> Vec<(String, PathBuf, bool)> {
     let link = |entry: std::fs::DirEntry| {
         let name = entry.file_name().to_str()?.strip_suffix(".log")?.to_owned();
-        let existed = entry.path().exists() || dir.join(format!("{name}{ERASED}")).exists();
+        let existed = entry.path().is_file() || dir.join(format!("{name}{ERASED}")).exists();
         Some((name, std::fs::read_link(entry.path()).ok()?, existed))
     };
     std::fs::read_dir(dir).into_iter().flatten().flatten().filter_map(link).collect()
@@ -62,8 +62,10 @@ fn scan_file(
     notes: &mut Vec<Note>,
 ) -> std::io::Result<()> {
     let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+    // The limit is for each log, so that the excused lines of one cannot hide those of another.
+    let most = notes.len() + FINDINGS_MAX;
     let found = |Place { number, end }: Place, text: &str| {
-        if notes.len() < FINDINGS_MAX {
+        if notes.len() < most {
             let mut data =
                 BTreeMap::from([("file".into(), name.clone().into()), ("line".into(), number.into())]);
             data.extend(written(end).map(|time| ("written_nanos".into(), time.into())));
@@ -148,6 +150,16 @@ mod tests {
         assert_eq!(notes.len(), 1);
         assert_eq!(notes[0].data["line"], 2);
         assert_eq!(notes[0].node.as_deref(), Some("n1"));
+    }
+
+    #[test]
+    fn a_log_that_repeats_itself_hides_no_other() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("a.log"), "ERROR again\n".repeat(50)).unwrap();
+        std::fs::create_dir(dir.path().join("b.log")).unwrap();
+        std::fs::write(dir.path().join("c.log"), "ERROR once\n").unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("ERROR")], |_, _| None).unwrap();
+        assert_eq!((notes.len(), &*notes[notes.len() - 1].text), (FINDINGS_MAX + 1, "ERROR once"));
     }
 
     #[test]

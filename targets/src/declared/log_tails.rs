@@ -176,8 +176,14 @@ impl Tail {
         let ends_old = |lines: &[u8]| {
             old.strip_suffix(lines).is_some_and(|rest| rest.ends_with(b"\n") || has_several(lines))
         };
-        let kept =
-            line_ends.find(|end| bytes[..*end].ends_with(old) || ends_old(&bytes[..*end])).unwrap_or(0);
+        // A program that trims its log may also put a line above what it keeps.
+        let common =
+            |end: usize| bytes[..end].iter().rev().zip(old.iter().rev()).take_while(|(a, b)| a == b).count();
+        let has_two_lines =
+            |end: &usize| old[old.len() - common(*end)..].iter().filter(|byte| **byte == b'\n').count() > 2;
+        let below_a_line = line_ends.clone().filter(has_two_lines).take_while(|_| look.has_stayed_up);
+        let kept = line_ends.find(|end| bytes[..*end].ends_with(old) || ends_old(&bytes[..*end]));
+        let kept = kept.or_else(|| below_a_line.max_by_key(|end| common(*end))).unwrap_or(0);
         self.before_offset = bytes[kept.saturating_sub(COMPARED)..kept].to_vec();
         (self.offset, self.rewritten) = (kept as u64, file.metadata()?.len());
         (self.is_unfinished, self.is_abandoned) = (false, false);
@@ -292,6 +298,7 @@ mod tests {
             ("term 1\nterm 2\nterm 3\n", [0, 0], "term 1,term 2,term 3", "new"),
             ("term 2\nterm 3\nterm 4\n", [0, 0], "term 4", "trimmed from its front"),
             ("m 2\nterm 3\nterm 4\nterm 5\n", [0, 0], "term 5", "trimmed within a line"),
+            ("[cut]\nterm 4\nterm 5\nterm 6\n", [0, 0], "term 6", "trimmed below a new line"),
             ("term 2\nterm 7\nterm", [0, 5], "", "damaged"),
             ("term 2\nterm 7\nterm 0 started\nterm 5\n", [0, 5], "term 5", "continued behind the damage"),
         ]);

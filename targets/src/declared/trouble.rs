@@ -12,6 +12,7 @@ fn looks_like_a_pattern(text: &str) -> bool {
     text.contains(['\\', '?'])
         || text.starts_with('^')
         || text.ends_with('$')
+        || text.starts_with('/') && text.trim_end_matches(['i', 'g']).ends_with('/')
         || text.contains('|') && !is_a_column
         || stands_alone('*')
         || stands_alone('+')
@@ -30,9 +31,25 @@ fn is_a_class(inside: &str) -> bool {
 }
 
 pub(super) fn warnings(trouble: &[String]) -> impl Iterator<Item = String> {
-    trouble.iter().filter(|text| looks_like_a_pattern(text)).map(|text| {
-        format!("{UNTESTED}`{text}` under `trouble` as a regular expression; it is searched as it stands, so list each plain text")
+    trouble.iter().filter_map(|text| {
+        let (shown, meant) = (text.replace('\n', "\\n"), meant_as(text)?);
+        Some(format!("{UNTESTED}`{shown}` under `trouble` as {meant}; it is searched as it stands, so list each plain text"))
     })
+}
+
+/// What a text seems to be, if not a part of one line of a log.
+fn meant_as(text: &str) -> Option<&'static str> {
+    let is_name =
+        |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_lowercase() || "._-".contains(c));
+    let has_placeholder =
+        text.split('{').skip(1).any(|rest| rest.split_once('}').is_some_and(|(name, _)| is_name(name)));
+    if text.contains('\n') {
+        Some("lines without their line breaks")
+    } else if has_placeholder || ["%d", "%s", "%v", "{}"].iter().any(|it| text.contains(it)) {
+        Some("a text with placeholders")
+    } else {
+        looks_like_a_pattern(text).then_some("a regular expression")
+    }
 }
 
 #[cfg(test)]
@@ -69,7 +86,10 @@ mod tests {
             "C++ exception",
             "[F] a$b",
         ] {
-            assert!(!looks_like_a_pattern(text), "{text}");
+            assert_eq!(meant_as(text), None, "{text}");
+        }
+        for text in ["FATAL\nPANIC\n", "{name} is corrupt", "page %d", "/corrupt/i"] {
+            assert!(meant_as(text).is_some(), "{text}");
         }
     }
 }

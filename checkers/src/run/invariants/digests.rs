@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_history::{History, Note};
 
-use super::{Invariants, node, number, text};
+use super::{node, number, text};
 
 /// For each kind that has agreed with another, the one that stands for both.
 pub(super) struct Kinds<'a> {
@@ -20,26 +20,34 @@ impl<'a> Kinds<'a> {
     pub fn new(history: &'a History) -> Self {
         let mut kinds = Kinds { joined: BTreeMap::new(), given: BTreeMap::new() };
         let mut equal: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
-        for note in history.notes.iter().filter(|note| note.kind == Invariants::STATE) {
+        let mut announced: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for note in history.notes.iter().filter(|note| !text(note, "digest_kind").is_empty()) {
             let (group, kind) = (text(note, "group"), text(note, "digest_kind"));
-            let Some(applied) = number(note, "applied").filter(|_| !kind.is_empty()) else { continue };
+            announced.entry(node(note)).or_default().insert(kind);
+            let Some(applied) = number(note, "applied") else { continue };
             kinds.given.entry((group, node(note))).or_default().insert(kind);
             equal.entry((group, applied, text(note, "digest"))).or_default().insert(kind);
         }
-        for agreeing in BTreeSet::from_iter(equal.into_values()) {
-            kinds.join(&agreeing);
+        let mut agreed: BTreeMap<[&str; 2], BTreeSet<&str>> = BTreeMap::new();
+        for ((.., digest), all) in &equal {
+            for pair in
+                all.iter().flat_map(|one| all.iter().map(|other| [*one, *other])).filter(|[a, b]| a < b)
+            {
+                agreed.entry(pair).or_default().insert(digest);
+            }
+        }
+        // Any two checksums may agree on empty data.
+        let mut pairs = Vec::from_iter(agreed.into_iter().filter(|(_, digests)| digests.len() > 1));
+        pairs.sort_by_key(|(_, digests)| std::cmp::Reverse(digests.len()));
+        for (pair, _) in pairs {
+            let [one, other] = pair.map(|kind| kinds.resolve(kind));
+            // Two sources of one node are never one kind.
+            if !announced.values().any(|own| kinds.resolved(own).is_superset(&[one, other].into())) {
+                kinds.joined.values_mut().filter(|kind| **kind == other).for_each(|kind| *kind = one);
+                kinds.joined.insert(other, one);
+            }
         }
         kinds
-    }
-
-    /// Two sources of one node are different kinds. If they agree, as on empty data, that says nothing.
-    fn join(&mut self, agreeing: &BTreeSet<&'a str>) {
-        let all = self.resolved(agreeing);
-        let is_one_kind = self.given.values().all(|own| self.resolved(own).intersection(&all).count() <= 1);
-        if let Some(first) = all.first().filter(|_| is_one_kind) {
-            self.joined.values_mut().filter(|kind| all.contains(*kind)).for_each(|kind| *kind = first);
-            self.joined.extend(all.iter().map(|kind| (*kind, *first)));
-        }
     }
 
     fn resolve(&self, kind: &'a str) -> &'a str {
@@ -58,7 +66,7 @@ impl<'a> Kinds<'a> {
         }
     }
 
-    /// Says so if two nodes each have a digest that the other lacks. They may be one that has never agreed.
+    /// Says so if two nodes each have a digest that the other lacks. They may be one that has diverged.
     pub fn gap(&self) -> Option<String> {
         let given = Vec::from_iter(self.given.iter().map(|(place, kinds)| (place, self.resolved(kinds))));
         given.iter().enumerate().find_map(|(at, ((group, one), kinds))| {
@@ -66,8 +74,8 @@ impl<'a> Kinds<'a> {
                 its_group == group && !its.is_subset(kinds) && !kinds.is_subset(its)
             })?;
             Some(format!(
-                "{one} and {other} have digests from different entries of `state` that never agreed at one index, so these were \
-                 not compared. If they should agree, the nodes have diverged or showed no common index; otherwise remove one, or \
+                "{one} and {other} have digests from different entries of `state` that did not agree on two values, so these were \
+                 not compared. If they should agree, the nodes have diverged or showed too few common indexes; otherwise remove one, or \
                  give each role its own `cluster`"
             ))
         })

@@ -9,11 +9,12 @@ use super::digests::Kinds;
 use super::{Invariants, node, number, text, who};
 
 /// Parts of the names of roles that do not lead.
-const FOLLOWING: [&str; 13] = [
+const FOLLOWING: [&str; 14] = [
     "follow",
     "candidate",
     "look",
     "learner",
+    "voter",
     "observ",
     "witness",
     "arbiter",
@@ -193,6 +194,22 @@ impl<'a> Source<'a> {
         })
     }
 
+    /// A later source of its cluster whose nodes were in none of the groups of this one's nodes.
+    fn of_other_groups(&self) -> Option<&'a str> {
+        let mut nodes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        let mut groups: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+        for note in &self.of_cluster {
+            nodes.entry(text(note, "source")).or_default().insert(node(note));
+            groups.entry(text(note, "source")).or_default().insert(text(note, "group"));
+        }
+        let is_apart = |other: &&str| {
+            *other > self.name
+                && nodes[other].is_disjoint(&nodes[self.name])
+                && groups[other].is_disjoint(&groups[self.name])
+        };
+        nodes.keys().copied().find(is_apart)
+    }
+
     fn warning(&self) -> Option<String> {
         if self.seen.is_empty() {
             return Some(format!("{} never gave a state; its nodes may never have led", self.name));
@@ -200,6 +217,19 @@ impl<'a> Source<'a> {
         if let Some((roles, _)) = self.unclear_roles() {
             return Some(format!(
                 "{} never showed a leader; its `role` `{roles}` counts as not leading",
+                self.name
+            ));
+        }
+        let gives =
+            |fields: &[&str]| self.of_cluster.iter().any(|note| fields.iter().all(|field| has(note, field)));
+        if self.fields.contains(&"last") && !gives(&["term", "commit"]) {
+            return Some(format!(
+                "in {}, `last` was not checked, because no source gave a `commit` with its `term`",
+                self.name
+            ));
+        } else if let Some(other) = self.of_other_groups() {
+            return Some(format!(
+                "{} and {other} never showed the same `group`, so they were not compared",
                 self.name
             ));
         }

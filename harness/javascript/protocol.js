@@ -3,7 +3,7 @@
 
 const path = require("node:path");
 const { drawOf } = require("./draw.js");
-const { isDriverError } = require("./errors.js");
+const { isDriverError, noteOwnSource } = require("./errors.js");
 const { decode } = require("./json.js");
 const { statesAfter } = require("./model.js");
 const { cluster, options } = require("./node.js");
@@ -109,9 +109,13 @@ function serve(defined) {
   takeOutput();
   // Under faults, drivers emit errors that belong to no operation. They would end the program.
   for (const event of ["uncaughtException", "unhandledRejection"]) {
-    process.on(event, (error) =>
-      isDriverError(error, true) ? console.error(error) : sendError(error),
-    );
+    process.on(event, (error) => {
+      if (!isDriverError(error, true)) return sendError(error);
+      console.error(error);
+      const meta = {};
+      noteOwnSource(error, meta);
+      if ("raised" in meta) send({ type: "info", meta });
+    });
   }
   const processes = new Map();
   eachLine(process.stdin, (line) => {

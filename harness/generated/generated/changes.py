@@ -85,6 +85,17 @@ def misspell_role(dice: Dice, project: Project) -> None:
     }
 
 
+def add_a_group(dice: Dice, project: Project) -> None:
+    source = project.roles["west"]["state"]
+    pattern = source["log"].replace("became", "(?P<group>became)")
+    project.roles["west"]["state"] = source | {"log": pattern}
+
+
+def forget_the_commit(dice: Dice, project: Project) -> None:
+    for role in each_role(project, "state"):
+        role["state"]["fields"].pop("commit", None)
+
+
 def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:
     patterns = {
         "escape": r"BROKEN \d+:",
@@ -92,6 +103,8 @@ def write_trouble_as_a_pattern(dice: Dice, project: Project) -> None:
         "class": "[Bb]ROKEN",
         "repeat": "BROKEN +17",
         "wildcard": "*BROKEN*",
+        "lines": "BROKEN\nFATAL\n",
+        "format": "BROKEN %d",
     }
     project.top["trouble"] = [patterns[dice.pick("pattern", patterns)]]
 

@@ -213,6 +213,19 @@ TWISTS: dict[str, Twist] = {
         changes.misspell_role,
         weight=1,
     ),
+    "forgotten-group": Twist(
+        {**APART, "state": "console file both"},
+        {"bug": "two-leaders", "in": "member"},
+        changes.add_a_group,
+        named="never showed the same `group`",
+        weight=1,
+    ),
+    "last-without-commit": Twist(
+        {**APART, "state": "http"},
+        change=changes.forget_the_commit,
+        named="`last` was not checked",
+        weight=1,
+    ),
     "forgets-its-term": Twist(
         {
             **MEMBERS,
@@ -248,6 +261,8 @@ TWISTS: dict[str, Twist] = {
             "in-a-task-group",
             "assert-in-a-thread",
             "error-in-a-thread",
+            "exit-in-a-thread",
+            "task-is-not-asked",
         )
     },
     "case-is-skipped": Twist(

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-import contextlib
+import functools
+import gc
 import json
 import os
 import sys
@@ -34,12 +35,11 @@ _OWN_THREAD = "squall"
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 _output: int | None = None
-_writing = threading.Lock()
+# The garbage collector may report a task while its thread is writing.
+_writing = threading.RLock()
 # The functions that have returned at least once, each with its kind of object.
 _worked: set[tuple[object, object]] = set()
 _running = threading.local()
-# The notes on exceptions that have ended other threads. The next answers carry them.
-_stray: list[Message] = []
 _sent: dict[tuple[str, str, bool], int] = {}
 
 
@@ -68,24 +68,45 @@ def _has_other_threads() -> bool:
     return any(thread.name != _OWN_THREAD for thread in others)
 
 
-def _report_errors_of_threads() -> None:
-    """Python would only print them. The threads of drivers end so, which is no error of the test."""
+def _report_stray(error: BaseException | None) -> None:
+    """Reports an exception that Python would only print. The threads and tasks of drivers end so, which is no error of the test."""
+    if error is None or isinstance(error, SystemExit) and not error.code:
+        return
+    try:
+        raise error
+    except BaseException:  # noqa: BLE001 - squall reports it with its traceback
+        if not follows_driver_error(error):
+            _send_error()
+    meta: Message = {}
+    note_own_source(error, meta)
+    if meta:
+        _send({"type": "info", "meta": meta})
+
+
+def _watch_threads() -> None:
     usual = threading.excepthook
 
     def hook(failure: threading.ExceptHookArgs) -> None:
         usual(failure)
-        if isinstance(failure.exc_value, Exception):
-            try:
-                raise failure.exc_value
-            except Exception as error:  # noqa: BLE001 - squall reports it with its traceback
-                if not follows_driver_error(error):
-                    _send_error()
-            meta: Message = {}
-            note_own_source(failure.exc_value, meta)
-            if meta and meta not in _stray:
-                _stray.append(meta)
+        _report_stray(failure.exc_value)
 
     threading.excepthook = hook
+
+
+@functools.cache
+def _watch_tasks() -> None:
+    from asyncio import BaseEventLoop
+
+    usual = BaseEventLoop.default_exception_handler
+
+    def handle(self: BaseEventLoop, context: dict[str, Any]) -> None:
+        usual(self, context)
+        # Drivers put exceptions that were never raised into their futures.
+        error = context.get("exception")
+        if isinstance(error, Exception) and error.__traceback__:
+            _report_stray(error)
+
+    BaseEventLoop.default_exception_handler = handle  # type: ignore[method-assign]
 
 
 def _indexes(ops: list[Op]) -> list[int]:
@@ -161,13 +182,13 @@ class _Process:
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
             _running.op, attempt.connected = None, False
+            # Importing it would slow the start of every client.
+            if "asyncio" in sys.modules:
+                _watch_tasks()
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:
                     answer["meta"] = {**_running.op.meta, **answer.get("meta", {})}
-                if _stray and "raised" not in answer.get("meta", {}):
-                    with contextlib.suppress(IndexError):
-                        answer["meta"] = {**answer.get("meta", {}), **_stray.pop()}
                 answer["process"], answer["id"] = request["process"], request["id"]
                 _send(answer)
             except BaseException:  # noqa: BLE001 - squall reports it with its traceback
@@ -258,6 +279,10 @@ class _Process:
         is_last = name == list(registry.final)[-1]
         while is_last and _has_other_threads() and time.monotonic() < end:
             time.sleep(0.01)
+        # A task tells of an exception that nobody has retrieved only when it is collected.
+        if is_last and "asyncio" in sys.modules:
+            _watch_tasks()
+            gc.collect()
         return {"asserted": sum(_sent.values()) > before}
 
 
@@ -341,7 +366,7 @@ def main() -> None:
     os.dup2(2, 1)
     sys.stdout.flush()
     sys.stdout = sys.stderr
-    _report_errors_of_threads()
+    _watch_threads()
     processes: dict[int, _Process] = {}
     decode = json.JSONDecoder().decode
     for line in sys.stdin.buffer:

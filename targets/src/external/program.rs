@@ -428,6 +428,9 @@ fn take(shared: &Shared, line: &[u8], listener: &Listener) -> Result<(), String>
     let meta = |key: &str| answer.meta.as_ref()?.more.get(key)?.as_str();
     if let Some((place, text)) = meta("raised_in").zip(meta("raised")) {
         listener(Report::Exception { place, text })?;
+        if matches!((&answer.kind, answer.id), (Kind::Info, None)) {
+            return Ok(());
+        }
     }
     let (Some(process), Some(id)) = (answer.process, answer.id) else {
         return Err(format!("answered without `process` and `id`: {}", quote(line)));

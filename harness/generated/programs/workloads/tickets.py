@@ -65,6 +65,13 @@ async def demand_in_a_task(condition: bool) -> None:
         group.create_task(task())
 
 
+async def demand_without_asking(condition: bool) -> None:
+    async def task() -> None:
+        demand(condition)
+
+    await asyncio.wait([asyncio.create_task(task())])
+
+
 def count(shop: Shop, op: squall.Op) -> Any:
     return shop.ask("counter", "increment", op.key)
 
@@ -115,6 +122,10 @@ def audit(shop: Shop, history: squall.History) -> None:
         in_a_thread(lambda: demand(not wrong))
     elif CARELESS == "own-exception-aside":
         in_a_thread(lambda: complain(wrong))
+    elif CARELESS == "exit-in-a-thread":
+        in_a_thread(lambda: sys.exit("tickets are lost" if wrong else 0))
+    elif CARELESS == "task-is-not-asked":
+        asyncio.run(demand_without_asking(not wrong))
     elif CARELESS == "error-in-a-thread":
         in_a_thread(lambda: squall.always(RULE, [not wrong]))
     elif CARELESS is None:

@@ -63,7 +63,12 @@ FAULTS: dict[str, Fault] = {
         Fault(CACHE, {"on": "app", "files": "cache"}),
     ),
     "truncate/log": Fault(
-        {"members": "alike", "state": "file both", "form": WITH_ROLES},
+        {
+            "members": "alike",
+            "state": "file both",
+            "log": "election",
+            "form": WITH_ROLES,
+        },
         {"on": "voter", "files": "election.log", "bytes": 10},
     ),
     "stale-read": Fault({**CACHE, **LOCAL}, {"on": "app"}),

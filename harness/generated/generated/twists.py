@@ -263,6 +263,7 @@ TWISTS: dict[str, Twist] = {
             "error-in-a-thread",
             "exit-in-a-thread",
             "task-is-not-asked",
+            "future-is-not-asked",
         )
     },
     "case-is-skipped": Twist(
@@ -293,6 +294,13 @@ TWISTS: dict[str, Twist] = {
         )
         for style in ("own-exception", "own-exception-aside")
     },
+    "task-is-not-awaited": Twist(
+        {**OWN, "package": "python"},
+        LOSES,
+        changes.careless("task-is-not-awaited"),
+        named="never awaited",
+        weight=1,
+    ),
     "not-awaited": careless_test("not-awaited", "node"),
     "not-joined": careless_test("not-joined", "python go"),
     "in-a-timer": careless_test("in-a-timer", "node"),

@@ -70,7 +70,7 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
 
     trace, last_own = error.__traceback__, None
     while trace:
-        last_own = trace if _is_own(trace.tb_frame.f_code.co_filename) else last_own
+        last_own = trace if is_own(trace.tb_frame.f_code.co_filename) else last_own
         trace = trace.tb_next
     if last_own is None:
         return
@@ -79,14 +79,14 @@ def note_own_source(error: BaseException, meta: dict[str, object]) -> None:
     is_raised = code.co_code[last_own.tb_lasti] == opcode.opmap["RAISE_VARARGS"]
     # An exception of the user's own class may have come through a future.
     defined_in = getattr(sys.modules.get(type(error).__module__), "__file__", None)
-    if _is_own(defined_in or "") or (
+    if is_own(defined_in or "") or (
         last_own.tb_next is None and (is_raised or is_built_in)
     ):
         meta["raised_in"] = f"{os.path.abspath(code.co_filename)}:{last_own.tb_lineno}"
         meta["raised"] = describe(error)
 
 
-def _is_own(file: str) -> bool:
+def is_own(file: str) -> bool:
     """Whether this is a source file that nobody has installed."""
     file = os.path.abspath(file)
     installed = tuple(os.path.dirname(it) + os.sep for it in (os.__file__, __file__))
@@ -133,8 +133,8 @@ def _is_from_library(error: BaseException) -> bool:
         return False
     file = os.path.abspath(trace.tb_frame.f_code.co_filename)
     own = (os.path.abspath(sys.path[0]), os.path.dirname(os.path.abspath(__file__)))
-    is_own = file.startswith(tuple(folder + os.sep for folder in own))
-    return _is_package(file.replace(own[1], "")) or not is_own
+    is_below = file.startswith(tuple(folder + os.sep for folder in own))
+    return _is_package(file.replace(own[1], "")) or not is_below
 
 
 def describe(error: BaseException) -> str:

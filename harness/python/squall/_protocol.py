@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import functools
-import gc
 import json
 import os
 import sys
@@ -22,6 +20,7 @@ from ._errors import (
     note_own_source,
 )
 from ._history import History, Op, history_of
+from ._strays import Strays
 from ._workload import Draw, Node, options, registry
 
 Message = dict[str, Any]
@@ -83,30 +82,12 @@ def _report_stray(error: BaseException | None) -> None:
         _send({"type": "info", "meta": meta})
 
 
-def _watch_threads() -> None:
-    usual = threading.excepthook
-
-    def hook(failure: threading.ExceptHookArgs) -> None:
-        usual(failure)
-        _report_stray(failure.exc_value)
-
-    threading.excepthook = hook
+def _report_cancelled(place: str) -> None:
+    raised = "CancelledError: a task of a final check was never awaited"
+    _send({"type": "info", "meta": {"raised_in": place, "raised": raised}})
 
 
-@functools.cache
-def _watch_tasks() -> None:
-    from asyncio import BaseEventLoop
-
-    usual = BaseEventLoop.default_exception_handler
-
-    def handle(self: BaseEventLoop, context: dict[str, Any]) -> None:
-        usual(self, context)
-        # Drivers put exceptions that were never raised into their futures.
-        error = context.get("exception")
-        if isinstance(error, Exception) and error.__traceback__:
-            _report_stray(error)
-
-    BaseEventLoop.default_exception_handler = handle  # type: ignore[method-assign]
+_strays = Strays(_report_stray, _report_cancelled)
 
 
 def _indexes(ops: list[Op]) -> list[int]:
@@ -182,9 +163,7 @@ class _Process:
     def serve(self) -> None:
         while (request := self.requests.get())["type"] != "close":
             _running.op, attempt.connected = None, False
-            # Importing it would slow the start of every client.
-            if "asyncio" in sys.modules:
-                _watch_tasks()
+            _strays.watch()
             try:
                 answer = self.answer(request)
                 if _running.op is not None and _running.op.meta:
@@ -267,6 +246,7 @@ class _Process:
         function = registry.final.get(name) or registry.eventually[name]
         history = history_of(self.history, tuple(registry.operations))
         before = sum(_sent.values())
+        _strays.in_final_check |= name in registry.final
         result = function(self.connection, history)
         if name in registry.final and result is not None:
             raise TypeError(
@@ -279,10 +259,8 @@ class _Process:
         is_last = name == list(registry.final)[-1]
         while is_last and _has_other_threads() and time.monotonic() < end:
             time.sleep(0.01)
-        # A task tells of an exception that nobody has retrieved only when it is collected.
-        if is_last and "asyncio" in sys.modules:
-            _watch_tasks()
-            gc.collect()
+        if is_last:
+            _strays.report_unretrieved()
         return {"asserted": sum(_sent.values()) > before}
 
 
@@ -366,7 +344,7 @@ def main() -> None:
     os.dup2(2, 1)
     sys.stdout.flush()
     sys.stdout = sys.stderr
-    _watch_threads()
+    _strays.watch()
     processes: dict[int, _Process] = {}
     decode = json.JSONDecoder().decode
     for line in sys.stdin.buffer:

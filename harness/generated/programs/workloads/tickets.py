@@ -19,6 +19,7 @@ SETTINGS = dict(argument.split("=") for argument in sys.argv[1:])
 CARELESS = SETTINGS.get("careless")
 RULE = "each ticket is stored once"
 POOL = ThreadPoolExecutor(1)
+TASKS: list[asyncio.Task[None]] = []
 
 
 class Shop:
@@ -69,7 +70,16 @@ async def demand_without_asking(condition: bool) -> None:
     async def task() -> None:
         demand(condition)
 
-    await asyncio.wait([asyncio.create_task(task())])
+    TASKS.append(asyncio.create_task(task()))
+    await asyncio.wait(TASKS)
+
+
+async def forget_a_task(condition: bool) -> None:
+    async def task() -> None:
+        await asyncio.sleep(0.1)
+        squall.always(RULE, condition)
+
+    TASKS.append(asyncio.create_task(task()))
 
 
 def count(shop: Shop, op: squall.Op) -> Any:
@@ -126,6 +136,10 @@ def audit(shop: Shop, history: squall.History) -> None:
         in_a_thread(lambda: sys.exit("tickets are lost" if wrong else 0))
     elif CARELESS == "task-is-not-asked":
         asyncio.run(demand_without_asking(not wrong))
+    elif CARELESS == "future-is-not-asked":
+        POOL.submit(demand, not wrong)
+    elif CARELESS == "task-is-not-awaited":
+        asyncio.run(forget_a_task(not wrong))
     elif CARELESS == "error-in-a-thread":
         in_a_thread(lambda: squall.always(RULE, [not wrong]))
     elif CARELESS is None:

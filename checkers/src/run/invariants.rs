@@ -14,6 +14,8 @@ use super::terms::takes_data;
 use crate::{Budget, Check, Verdict};
 
 const NAME: &str = "invariants";
+/// How the reason begins if states contradict each other, and that may have an innocent cause.
+pub const CONTRADICTION: &str = "a contradiction may be a violation";
 
 /// The check `invariants`. Within one `group`:
 /// - `two-leaders`: one node leads in a `term`;
@@ -63,6 +65,10 @@ fn node(note: &Note) -> &str {
 /// The states with the same value of this are in the order in which the node had them.
 fn stream(note: &Note) -> (&str, &str, &str) {
     (node(note), text(note, "source"), text(note, "file"))
+}
+
+fn is_zero(digest: &str) -> bool {
+    digest.bytes().all(|digit| digit == b'0')
 }
 
 fn who(note: &Note) -> String {
@@ -164,7 +170,7 @@ impl<'a> Found<'a> {
         let (zeros, others): (Vec<&Note>, Vec<&Note>) = states
             .iter()
             .filter(|note| !text(note, "digest").is_empty())
-            .partition(|note| text(note, "digest") == "0");
+            .partition(|note| is_zero(text(note, "digest")));
         for note in others.iter().chain(&zeros) {
             let Some(applied) = number(note, "applied") else { continue };
             let first = *firsts.entry((kinds.of(note), applied)).or_insert(*note);
@@ -175,7 +181,7 @@ impl<'a> Found<'a> {
                     who(first),
                     who(note)
                 );
-                if other == "0" {
+                if is_zero(other) {
                     self.doubt.get_or_insert(format!(
                         "{text} If 0 means that there is no digest yet, let the source leave it out"
                     ));
@@ -218,23 +224,31 @@ impl Check for Invariants {
         }
         let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
+        let is_described = history
+            .notes
+            .iter()
+            .any(|note| note.kind == Invariants::SOURCE && note.data.contains_key("described"));
         let anomalies = found.violations.into_iter().map(|(kind, (mut text, note))| {
             if has_roles && !kind.ends_with("went-back") {
                 text +=
                     " If some roles are separate clusters, give the `state` of each its own `cluster: NAME`.";
             }
+            if is_described && kind.ends_with("went-back") && text.ends_with("without a restart.") {
+                text += " squall does not see a script start the server again; use `restart` for that.";
+            }
             anomaly(history, NAME, kind, "", text, note)
         });
-        let (anomalies, (mut gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
-        gaps.extend(found.doubt);
-        gaps.extend(suspected.violations.into_values().take(1).map(|(text, _)| {
+        let (anomalies, (gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
+        let apart = suspected.violations.into_values().next().map(|(text, _)| {
             format!(
                 "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \
                  different names"
             )
-        }));
+        });
+        let doubt = found.doubt.or(apart).map(|text| format!("{CONTRADICTION}: {text}"));
+        let gaps = Vec::from_iter(doubt.into_iter().chain(gaps));
         let mut verdict = match anomalies.is_empty() && !gaps.is_empty() {
-            true => Verdict::unknown(NAME, Vec::from_iter(gaps).join("; ")),
+            true => Verdict::unknown(NAME, gaps.join("; ")),
             false => Verdict::from_anomalies(NAME, anomalies),
         };
         verdict.warnings.extend(warnings);

@@ -105,8 +105,9 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
 pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
     for mut watcher in watchers(deployment) {
         let Source { name, fields, pause, cluster, digest_kind } = watcher.source.clone();
-        let data =
+        let mut data =
             json!({ "fields": fields, "cluster": cluster.unwrap_or_default(), "digest_kind": digest_kind });
+        data["described"] = json!(deployment.target.described().map(|_| true));
         watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
         tasks.spawn(async move {
             loop {

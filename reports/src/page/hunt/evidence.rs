@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use squall_checkers::run::internal::CANNOT_TELL;
+use squall_checkers::run::internal::{CANNOT_TELL, CONTRADICTION};
 
 use super::{HuntReport, Notice, TriedTest};
 use crate::text::counted;
@@ -150,7 +150,9 @@ impl HuntReport {
             let failures = counted(*unconfirmed, "failure");
             doubts.push(Doubt::untested(format!("{failures} did not come again with the same seed")));
         }
-        if let Some(unclear) = self.problems.iter().find(|problem| problem.reason.contains(CANNOT_TELL)) {
+        let is_unclear =
+            |reason: &str| [CANNOT_TELL, CONTRADICTION].iter().any(|words| reason.contains(words));
+        if let Some(unclear) = self.problems.iter().find(|problem| is_unclear(&problem.reason)) {
             doubts.push(Doubt::untested(format!("a failure may be a finding: {}", unclear.reason)));
         }
         if latest.fatal_errors > 0 && !doubts.iter().any(|doubt| doubt.broken) {

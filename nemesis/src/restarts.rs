@@ -21,7 +21,7 @@ use crate::variations::{hunted, only};
 use crate::victims::{EVERY_KIND, Victims, aimed, counted, draw, field, names, resolve, seconds};
 
 /// How long a program may take to end when it is asked to.
-pub(crate) const GRACE: Duration = Duration::from_secs(5);
+pub(crate) const GRACE: Duration = squall_engine::described::STOP_GRACE;
 /// How long to wait for a restarted node to become ready before moving on to the next.
 const READY_LIMIT: Duration = Duration::from_secs(10);
 /// Timeout for one readiness probe.

@@ -26,7 +26,7 @@ pub(crate) struct Upgrade {
     to: Map<String, Json>,
 }
 
-const GRACE: Duration = Duration::from_secs(5);
+const GRACE: Duration = squall_engine::described::STOP_GRACE;
 
 impl Validate for Upgrade {}
 

@@ -44,7 +44,7 @@ pub(crate) const SERVICE: &[Row] = &[
         "image pull_policy entrypoint command user working_dir init stop_signal restart profiles extends",
         Honoured,
     ),
-    ("tty stdin_open", Honoured),
+    ("tty stdin_open stop_grace_period", Honoured),
     ("post_start post_start.command post_start.user post_start.working_dir post_start.environment", Honoured),
     ("build build.context build.dockerfile build.dockerfile_inline build.args build.target", Honoured),
     ("environment env_file env_file.path env_file.required env_file.format", Honoured),
@@ -77,8 +77,8 @@ pub(crate) const SERVICE: &[Row] = &[
     ("ports.host_ip ports.mode ports.name ports.app_protocol", NoEffect(PORTS_REASON)),
     ("healthcheck.start_interval", NoEffect("squall repeats a health check at its own pace")),
     (
-        "stop_grace_period deploy.restart_policy.delay deploy.restart_policy.window depends_on.*.restart",
-        NoEffect("squall times stops and restarts itself"),
+        "deploy.restart_policy.delay deploy.restart_policy.window depends_on.*.restart",
+        NoEffect("squall times restarts itself"),
     ),
     (
         "cpus cpuset cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares mem_limit \

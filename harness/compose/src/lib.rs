@@ -93,6 +93,7 @@ fn load_logged(path: &Path, options: &Options, log: &variables::Log) -> Result<P
     let mut variables = variables::Variables::new(options, log);
     variables.add_default_file(&dir)?;
     let (name, model) = files::read_project(&paths, &dir, &mut variables)?;
+    log.note_replaced(&model);
 
     let mut findings = Findings::default();
     let selection = selection::select(&model, options, &variables)?;

@@ -153,6 +153,8 @@ pub struct Service {
     pub working_dir: Option<String>,
     /// A name such as `SIGINT` or `INT`, or a number, as it is written.
     pub stop_signal: Option<String>,
+    /// How long the program may take to end after that signal.
+    pub stop_grace_period: Option<Duration>,
     /// At least 1.
     pub replicas: u32,
     /// What happens when the program ends.

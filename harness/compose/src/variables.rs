@@ -1,7 +1,7 @@
 //! Looks up variables, substitutes them in text, and records what was read.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -22,12 +22,56 @@ pub(crate) struct Log {
     pub from_env_files: RefCell<Vec<(String, String)>>,
     variables: RefCell<BTreeMap<(String, Option<PathBuf>), Variable>>,
     unset: RefCell<BTreeMap<String, Place>>,
+    /// Where each variable is used, and where any file has given a service a command or an environment.
+    uses: RefCell<BTreeMap<String, BTreeSet<Spot>>>,
+    settings: RefCell<BTreeSet<Spot>>,
     files: RefCell<Vec<PathBuf>>,
     reads: Cell<usize>,
     substituted_bytes: Cell<usize>,
 }
 
+/// A [`Place`] that can be sorted: the file's name, the line and the column.
+type Spot = (String, usize, usize);
+
+fn spot(at: &Place) -> Spot {
+    (at.source.name.clone(), at.line, at.column)
+}
+
+/// Where the commands and environments of a document's services are written.
+fn settings(document: &Node) -> BTreeSet<Spot> {
+    let services = document.entries_at("services").iter();
+    let mut nodes: Vec<&Node> = services
+        .flat_map(|(_, it)| ["environment", "command", "entrypoint"].map(|key| it.child(key)))
+        .flatten()
+        .collect();
+    let mut all = BTreeSet::new();
+    while let Some(node) = nodes.pop() {
+        all.insert(spot(&node.at));
+        match &node.tree {
+            Tree::List(items) => nodes.extend(items),
+            Tree::Map(entries) => nodes.extend(entries.iter().map(|(_, value)| value)),
+            _ => {}
+        }
+    }
+    all
+}
+
 impl Log {
+    /// Notes what a file sets, before it is merged.
+    pub fn note_settings(&self, document: &Node) {
+        self.settings.borrow_mut().extend(settings(document));
+    }
+
+    /// If later files have replaced all uses of a variable, its default has reached no service. That counts as a use without one.
+    pub fn note_replaced(&self, merged: &Node) {
+        let (replaced, uses) = (&self.settings.take() - &settings(merged), self.uses.take());
+        for variable in self.variables.borrow_mut().values_mut().filter(|it| !it.defaults.is_empty()) {
+            if uses.get(&variable.name).is_some_and(|spots| spots.is_subset(&replaced)) {
+                variable.defaults.insert(String::new());
+            }
+        }
+    }
+
     pub fn reading(snapshot: Arc<Snapshot>) -> Log {
         Log { snapshot, ..Log::default() }
     }
@@ -193,6 +237,7 @@ impl Substitution<'_> {
     }
 
     fn lookup(&self, name: &str) -> Option<String> {
+        self.variables.log.uses.borrow_mut().entry(name.to_owned()).or_default().insert(spot(self.at));
         self.variables.get(name).or_else(|| (self.fallback)(name))
     }
 

@@ -290,7 +290,7 @@ impl Deployment {
         if !self.runs(node, program) {
             return Ok(None);
         }
-        let exit = self.nodes[node].stop(program, grace).await?;
+        let exit = self.nodes[node].stop(program, crate::lifecycle::stop_grace(self, node, grace)).await?;
         self.end_leftovers(node).await?;
         Ok(Some(exit))
     }
@@ -360,7 +360,7 @@ impl Deployment {
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
-        let mut ends = Vec::new();
+        let (mut ends, grace) = (Vec::new(), crate::lifecycle::stop_grace(self, node, grace));
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
                 ends.push(self.nodes[node].stop(&program.name, grace).await?);

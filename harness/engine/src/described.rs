@@ -14,6 +14,8 @@ use serde::{Deserialize, Serialize};
 use squall_cluster::{Exit, NodeName};
 use squall_history::Event;
 
+#[doc(hidden)]
+pub use crate::lifecycle::STOP_GRACE;
 pub use crate::lifecycle::{HealthLimits, Lifecycle};
 use crate::protocol::{Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;

@@ -129,9 +129,9 @@ fn explanation(sequel: Sequel, node: &str) -> Option<String> {
         Sequel::TooLate => Some(format!(
             "`{node}` ended with exit code 0 after the faults began; if it is a set-up, give it {ONCE}"
         )),
-        Sequel::NoAttemptsLeft(most) => {
-            Some(format!("`{node}` stays down, because `max_attempts` is {most}"))
-        }
+        Sequel::NoAttemptsLeft(most) => Some(format!(
+            "`{node}` stays down, because `max_attempts` is {most}; as in Docker Compose, `delay` does not space them"
+        )),
         Sequel::RestartAfter(_) | Sequel::Nothing => None,
     }
 }

@@ -8,11 +8,15 @@ use squall_cluster::Exit;
 use crate::Deployment;
 use crate::described::{Restart, role_of};
 
+/// How long a program may take to end when it is asked to, unless the fault or the role has a time of its own.
+pub const STOP_GRACE: Duration = Duration::from_secs(5);
+
 /// The limits of one node's restart policy, and how far it has got.
 #[derive(Debug, Default)]
 pub struct Lifecycle {
     max_restarts: Option<u32>,
     may_finish: bool,
+    stop_grace: Option<Duration>,
     restarts: AtomicU32,
     has_finished: AtomicBool,
     has_given_up: AtomicBool,
@@ -46,6 +50,13 @@ impl Lifecycle {
         Lifecycle { max_restarts, may_finish, ..Lifecycle::default() }
     }
 
+    /// Replaces [`STOP_GRACE`] for the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_stop_grace(self, stop_grace: Option<Duration>) -> Self {
+        Lifecycle { stop_grace, ..self }
+    }
+
     /// Whether its program was a set-up, and has ended.
     pub fn has_finished(&self) -> bool {
         self.has_finished.load(Relaxed)
@@ -58,6 +69,11 @@ fn of(deployment: &Deployment, node: usize) -> Option<&Lifecycle> {
 
 fn restart(deployment: &Deployment, node: usize) -> Restart {
     role_of(&*deployment.target, node).map(|role| role.restart).unwrap_or_default()
+}
+
+/// How long a node's programs may take to end, if a fault gives them `asked`.
+pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) -> Duration {
+    of(deployment, node).and_then(|it| it.stop_grace).filter(|_| asked == STOP_GRACE).unwrap_or(asked)
 }
 
 pub(crate) fn health_limits(deployment: &Deployment, node: usize) -> HealthLimits {

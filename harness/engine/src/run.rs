@@ -261,6 +261,8 @@ struct ActiveRun<'a> {
     found: bool,
     // Whether the cluster has served: an exit before that is a failed start, not the target's misbehaviour.
     served: Arc<AtomicBool>,
+    // How long a described system took until then.
+    first_start: Duration,
     room: Room,
     crash_loops: CrashLoops,
     logs: LongLogs,
@@ -318,6 +320,7 @@ impl<'a> ActiveRun<'a> {
             background: JoinSet::new(),
             found,
             served: Arc::default(),
+            first_start: Duration::ZERO,
             room,
             crash_loops: CrashLoops::default(),
             logs,
@@ -398,6 +401,7 @@ impl<'a> ActiveRun<'a> {
 
     async fn live(&mut self) -> Result<(Driven, Option<f64>), Error> {
         self.phase("setup");
+        let begun = Instant::now();
         self.warn_of_mounts();
         let twins = crate::twins::Twins::default();
         let watched = exits::Watched {
@@ -422,6 +426,7 @@ impl<'a> ActiveRun<'a> {
         }
         ready::wait(&self.deployment, self.spec.op_timeout, self.spec.ready_limit).await?;
         self.served.store(true, Ordering::Relaxed);
+        self.first_start = self.spec.target.described().map_or(Duration::ZERO, |_| begun.elapsed());
         if self.sequel.is_some() {
             self.take_sequel()?;
             // Branches begin at whole milliseconds, and one at the warm-up must come after the shared start.

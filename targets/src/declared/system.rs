@@ -76,6 +76,9 @@ pub struct RoleDefinition {
     /// How often `restart` applies in a row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_restarts: Option<u32>,
+    /// What replaces the usual time that its programs get to end after their stop signal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop_grace: Option<std::time::Duration>,
     /// Ports of `localhost` on the clients' host, each with the port of the role's first node that it leads to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub published: Vec<(u16, u16)>,

@@ -79,7 +79,9 @@ fn part(of: &RoleDefinition, front: &Part, roles: &Arc<[Role]>, at: usize) -> Re
     };
     part.role = roles.get(at).map(|_| (roles.clone(), at));
     (part.outer, part.image, part.install) = (common, of.image.clone(), of.install.clone());
-    part.lifecycles = (0..of.count).map(|_| Lifecycle::new(of.max_restarts, of.may_finish)).collect();
+    part.lifecycles = (0..of.count)
+        .map(|_| Lifecycle::new(of.max_restarts, of.may_finish).with_stop_grace(of.stop_grace))
+        .collect();
     part.state = Sources::new(of)?;
     let mut twins = roles.get(at).filter(|role| role.twins).into_iter().flat_map(|role| role.nodes.clone());
     if let Some(idle) = twins.find(|node| part.program_names(*node).is_empty()) {

@@ -83,7 +83,9 @@ impl Reader<'_> {
 
     fn normalise(&self, document: &mut Node, dir: &Path) -> Result<(), Problem> {
         self.variables.interpolate(document)?;
-        long_forms::expand(document, dir, self.variables)
+        long_forms::expand(document, dir, self.variables)?;
+        self.variables.log.note_settings(document);
+        Ok(())
     }
 
     /// Puts the included projects under the document, which may override their services.

@@ -64,6 +64,7 @@ pub(crate) fn decode(
         user: node.text_at("user")?,
         working_dir: node.text_at("working_dir")?,
         stop_signal: node.text_at("stop_signal")?,
+        stop_grace_period: node.read("stop_grace_period", Node::duration)?,
         replicas: entry.replicas,
         restart: lifecycle::restart(node)?,
         max_restarts: lifecycle::max_restarts(node)?,

@@ -119,7 +119,7 @@ impl ActiveRun<'_> {
     async fn wait_for_probes(&self, healed: Instant, begun: Instant, must_stay_up: bool) -> Option<Instant> {
         let deployment = &self.deployment;
         let mut last = vec![String::new(); deployment.nodes.len()];
-        let (mut restarted, mut has_relapsed) = (false, false);
+        let (mut restarted, mut has_relapsed, mut is_late) = (false, false, false);
         loop {
             let interrupted = deployment.stop.is_stopped();
             let tired = healed.elapsed() > SPOILT_LIMIT;
@@ -134,6 +134,13 @@ impl ActiveRun<'_> {
                 has_relapsed |= !waiting.is_empty();
             }
             if waiting.is_empty() {
+                if is_late {
+                    let first = self.first_start.as_secs_f64();
+                    let text = format!(
+                        "the recovery took longer than `recovery_limit`, which is too short for a first start of {first:.0} s"
+                    );
+                    self.note("warning", text);
+                }
                 return Some(probed);
             }
             if self.room.is_short() {
@@ -159,9 +166,10 @@ impl ActiveRun<'_> {
                 self.note_data("recovery", text, [("recovered", false.into()), ("seconds", seconds.into())]);
                 return None;
             }
-            if begun.elapsed()
-                > self.spec.recovery_limit + crate::lifecycle::start_period(deployment, &waiting)
-            {
+            is_late = begun.elapsed()
+                > self.spec.recovery_limit + crate::lifecycle::start_period(deployment, &waiting);
+            // A restart cannot be expected to be quicker than the first start.
+            if is_late && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
                 return None;
             }

@@ -29,6 +29,33 @@ fn an_option_has_the_default_that_its_variable_got() {
 }
 
 #[test]
+fn a_default_that_an_override_replaces_decides_no_condition() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("compose.yaml");
+    let condition = "x-squall: {may_lose: {within: 1s, when: SAVE=lazy}}";
+    for environment in ["{SAVE: '${SAVE:-lazy}'}", "['SAVE=${SAVE:-lazy}']"] {
+        let text =
+            format!("name: shop\n{condition}\nservices: {{db: {{image: db, environment: {environment}}}}}");
+        std::fs::write(&path, text).unwrap();
+        for (set, is_decided) in
+            [("SAVE: always", false), ("LOG: all", true), ("SAVE: '${SAVE:-lazy}'", true)]
+        {
+            let text = format!("services: {{db: {{environment: {{{set}}}}}}}");
+            std::fs::write(dir.path().join("compose.override.yaml"), text).unwrap();
+            let loaded = load(path.to_str().unwrap(), &json!({}), &Arc::default());
+            assert_eq!(loaded.is_ok(), is_decided, "{environment}, {set}");
+        }
+    }
+}
+
+#[test]
+fn a_service_has_its_time_to_stop() {
+    let roles =
+        loaded("name: shop\nservices: {db: {image: db, stop_grace_period: 1m30s}}", &json!({})).unwrap();
+    assert_eq!(roles[0].stop_grace, Some(std::time::Duration::from_secs(90)));
+}
+
+#[test]
 fn a_condition_is_decided_by_one_default_whatever_its_name() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("compose.yaml");

@@ -69,8 +69,8 @@ pub(super) fn decide_conditions(variables: &[Variable], system: &mut System) -> 
         let Some((key, value)) = met.map(|(key, value)| (key, value.to_owned())) else { continue };
         if values.len() > 1 {
             return Err(format!(
-                "`{key}` has the condition `{name}={value}`, but `{name}` is also used with another value or none; set \
-                 the variable, or give it the same default everywhere"
+                "`{key}` has the condition `{name}={value}`, but `{name}` is also used with another value or none, or a \
+                 later file replaces its use; set the variable, or give it the same default everywhere"
             ));
         }
         Arc::make_mut(&mut system.whole).options.insert(name.to_owned(), value.into());

@@ -86,15 +86,26 @@ fn behave_and_repeat() {
 }
 
 fn get_their_time() {
-    let kill = format!("{SHORT}schedule: [{{at: 0s, for: 1s, fault: {{kill: {{on: slow-start}}}}}}]");
+    let step = |fault: &str, on: &str| format!("{{at: 0s, for: 1s, fault: {{{fault}: {{on: {on}}}}}}}");
+    let kill = format!("{SHORT}schedule: [{}, {}]", step("kill", "slow-start"), step("stop", "slow-stop"));
     let project = Project::new();
     let (done, run) = project.run("slow.yaml", "simulated", &kill);
     assert_eq!(done.code, Some(0), "{}", done.stderr);
-    assert_eq!(facts(&run), "after-exposing: exposing says\n");
+    assert_eq!(facts(&run), "after-exposing: exposing says\nslow-stop: saved\n");
+    assert!(!done.stderr.contains("too short for a first start"), "{}", done.stderr);
     let unused: Vec<_> =
         done.stderr.lines().filter(|line| line.contains("opened none of its ports")).collect();
     let has = |node: &str, ports: &str| unused.iter().any(|line| line.contains(node) && line.contains(ports));
     assert!(unused.len() == 2 && has("`worker`", "(9000)") && has("`debugged`", "(5678)"), "{}", done.stderr);
+    let compose = "services: {app: {image: box, command: late 70, healthcheck: {interval: 30s, retries: 3}}}";
+    fs::write(project.path().join("project/late.yaml"), compose).expect("a file");
+    let (done, _) =
+        project.run("late.yaml", "simulated", &format!("{SHORT}schedule: [{}]", step("kill", "app")));
+    assert!(
+        done.code == Some(0) && done.stderr.contains("too short for a first start of 7"),
+        "{}",
+        done.stderr
+    );
 }
 
 fn await_the_real_server() {

@@ -7,6 +7,11 @@ services:
   after-retrying: {image: box, command: idle, depends_on: {retrying: {condition: service_healthy}}}
   slow-check: {image: box, command: idle, healthcheck: {test: sleep 8, timeout: 30s}}
   slow-start: {image: box, command: late 25, healthcheck: {start_period: 30s}}
+  slow-stop:
+    image: box
+    entrypoint: [sh, -c, 'trap "sleep 7; echo saved; exit" TERM; sleep 9999 & wait']
+    healthcheck: {disable: true}
+    stop_grace_period: 10s
   tls:
     image: server
     command: listen 0 8080

@@ -62,7 +62,9 @@ static char *change(const Json *request, const char *line) {
 static void crash_if_busy(void) {
     static long since, requests;
     if (++requests == 50) since = now_ms();
-    if (requests == 750 && now_ms() - since < 1000 && sabotaged("overload")) raise(SIGSEGV);
+    // The first process of a container would survive a signal that it raises itself.
+    static volatile int *volatile nowhere;
+    if (requests == 750 && now_ms() - since < 1000 && sabotaged("overload")) *nowhere = 0;
 }
 
 static char *answer(const char *line, Link *unused) {

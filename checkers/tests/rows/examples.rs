@@ -136,3 +136,29 @@ fn what_cannot_be_read_gets_no_verdict() {
     assert!(judge(&concurrent("{}", &["[:rp :true nil]"]), "serializable", Value::Nil).misfit);
     assert!(judge(&concurrent("{}", &["[:rp :true {}]"]), "serializable", 0.into()).misfit);
 }
+
+#[test]
+fn an_explanation_keeps_to_real_time_and_names_the_read_that_breaks_it() {
+    let explained = |lines: &[&str]| {
+        let history = import::read(lines.join("\n").as_bytes(), &Options::default()).unwrap().history;
+        let anomaly = judge(&history, "strict-serializable", Value::Nil).anomalies.remove(0);
+        (anomaly.kind, anomaly.explanation)
+    };
+    let (kind, text) = explained(&[
+        r#"{"start": 0, "end": 1, "f": "write", "key": 7, "value": 5}"#,
+        r#"{"start": 2, "end": null, "f": "delete", "key": 7}"#,
+        r#"{"start": 4, "end": 5, "f": "read", "key": 7, "value": null}"#,
+        r#"{"start": 6, "end": 7, "f": "read", "key": 7, "value": 5}"#,
+    ]);
+    assert!(
+        kind == "G-single-realtime" && text.contains("#3 read 5 from key 7, before #1 deleted"),
+        "{kind}: {text}"
+    );
+    let (kind, text) = explained(&[
+        r#"{"start": 0, "end": 1, "value": [["w", 1, 1]]}"#,
+        r#"{"start": 2, "end": 3, "value": [["delete", 1]]}"#,
+        r#"{"start": 4, "end": 9, "value": [["scan", [0, 2], []], ["w", 2, 2]]}"#,
+        r#"{"start": 5, "end": 8, "value": [["scan", [2, 4], []], ["w", 1, 3]]}"#,
+    ]);
+    assert!(kind == "G2-realtime" && text.contains("did not get key 2"), "{kind}: {text}");
+}

@@ -56,8 +56,23 @@ fn written(step: &Step, is_answer: bool) -> Value {
         Step::Put(key, Some(value)) => list(&["insert".into(), (*key).into(), (*value).into()]),
         Step::Put(key, None) => list(&["delete".into(), (*key).into()]),
         Step::Get(key, seen) => list(&["r".into(), (*key).into(), seen.filter(|_| is_answer).into()]),
+        Step::Has(key) => {
+            let found = Value::map(vec![("found".into(), true.into())]);
+            list(&["delete".into(), (*key).into(), if is_answer { found } else { Value::Nil }])
+        }
+        Step::List(keys) => {
+            let keys = Value::list(Vec::from_iter(keys.iter().map(|&key| key.into())));
+            list(&["scan".into(), Value::Nil, if is_answer { keys } else { Value::Nil }])
+        }
         Step::Find(filter, rows) => {
+            let parts = |parts: &[(&str, Value)]| {
+                Value::map(parts.iter().map(|(name, it)| ((*name).into(), it.clone())).collect())
+            };
             let predicate = match *filter {
+                Filter::After(key) => parts(&[("after", key.into())]),
+                Filter::LastThrough(key) => {
+                    parts(&[("through", key.into()), ("limit", 1.into()), ("reverse", true.into())])
+                }
                 Filter::All => "true".into(),
                 Filter::Equal(value) => list(&["=".into(), value.into()]),
                 Filter::Odd => list(&["mod".into(), 2.into(), 1.into()]),
@@ -65,14 +80,20 @@ fn written(step: &Step, is_answer: bool) -> Value {
                 Filter::First => list(&["range".into(), Value::Nil, Value::Nil, 1.into()]),
             };
             let rows = Value::map(rows.iter().map(|&(key, value)| (key.into(), value.into())).collect());
-            list(&["rp".into(), predicate, if is_answer { rows } else { Value::Nil }])
+            let f = if predicate.as_map().is_some() { "scan" } else { "rp" };
+            list(&[f.into(), predicate, if is_answer { rows } else { Value::Nil }])
         }
     }
 }
 
 fn recorded(txn: &Txn) -> Recorded {
-    let steps =
-        |is_answer| Value::list(txn.steps.iter().map(|step| written(step, is_answer)).collect::<Vec<_>>());
+    // A delete that has found its row is two steps of the twin.
+    let is_own = |at: &usize| *at == 0 || !matches!(txn.steps[at - 1], Step::Has(_));
+    let steps = |is_answer| {
+        Value::list(Vec::from_iter(
+            (0..txn.steps.len()).filter(is_own).map(|at| written(&txn.steps[at], is_answer)),
+        ))
+    };
     let (kind, output) = match txn.ended {
         Ended::Ok => (EventKind::Ok, steps(true)),
         Ended::Failed => (EventKind::Fail, Value::Nil),
@@ -97,9 +118,22 @@ fn draw(dice: &mut Dice) -> (Vec<Txn>, twin::State) {
             let mut state = states[states.len().saturating_sub(1 + lag as usize)];
             own.iter().filter(|_| roll(30) > 0).for_each(|&(key, value)| state[key as usize] = value);
             let key = roll(3);
-            let filter = [Filter::All, Filter::Equal(roll(3)), Filter::Odd, Filter::From(key), Filter::First];
-            let filter = filter[roll(5) as usize];
-            steps.push(match roll(7) {
+            let filter = [
+                Filter::All,
+                Filter::Equal(roll(3)),
+                Filter::Odd,
+                Filter::From(key),
+                Filter::First,
+                Filter::After(key),
+                Filter::LastThrough(key),
+            ];
+            let filter = filter[roll(7) as usize];
+            let step = roll(8);
+            if step == 2 && state[key as usize].is_some() && roll(2) == 0 {
+                steps.push(Step::Has(key));
+            }
+            steps.push(match step {
+                7 => Step::List(Filter::All.apply(&state).iter().map(|row| row.0).collect()),
                 0 | 1 => Step::Put(key, Some(roll(4))),
                 2 => Step::Put(key, None),
                 3 => Step::Get(key, state[key as usize]),

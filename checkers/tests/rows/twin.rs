@@ -11,6 +11,9 @@ pub enum Filter {
     From(i64),
     /// The row with the least key.
     First,
+    /// The row with the greatest key, up to this one.
+    LastThrough(i64),
+    After(i64),
 }
 
 impl Filter {
@@ -21,8 +24,14 @@ impl Filter {
             Filter::Equal(other) => value == other,
             Filter::Odd => value % 2 == 1,
             Filter::From(least) => key >= least,
+            Filter::After(other) => key > other,
+            Filter::LastThrough(greatest) => key <= greatest,
         };
-        rows.filter(matches).take(if self == Filter::First { 1 } else { 3 }).collect()
+        match self {
+            Filter::First => rows.take(1).collect(),
+            Filter::LastThrough(_) => rows.filter(matches).last().into_iter().collect(),
+            _ => rows.filter(matches).collect(),
+        }
     }
 }
 
@@ -31,6 +40,10 @@ pub enum Step {
     Put(i64, Option<i64>),
     Get(i64, Option<i64>),
     Find(Filter, Vec<(i64, i64)>),
+    /// The row exists, with any value.
+    Has(i64),
+    /// Exactly these keys have rows.
+    List(Vec<i64>),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -127,6 +140,8 @@ fn answers(txn: &Txn, at: usize, snapshot: State) -> bool {
         Step::Put(..) => true,
         Step::Get(key, seen) => state[*key as usize] == *seen,
         Step::Find(filter, rows) => filter.apply(&state) == *rows,
+        Step::Has(key) => state[*key as usize].is_some(),
+        Step::List(keys) => (0..3).all(|key| state[key as usize].is_some() == keys.contains(&key)),
     }
 }
 
@@ -142,14 +157,24 @@ fn by_rows(txn: &Txn, at: usize, returned: &[State], missed: &[State]) -> bool {
     let has = |key: i64, value| {
         own(key) == Some(value) || returned.iter().any(|state| state[key as usize] == value)
     };
+    let exists =
+        |key: i64| own(key).flatten().is_some() || returned.iter().any(|state| state[key as usize].is_some());
+    let is_beyond_the_limit = |filter: Filter, rows: &[(i64, i64)], key| match filter {
+        Filter::First => rows.iter().any(|row| row.0 < key),
+        Filter::LastThrough(_) => rows.iter().any(|row| row.0 > key),
+        _ => false,
+    };
     match &txn.steps[at] {
         Step::Put(..) => true,
+        Step::Has(key) => exists(*key),
+        Step::List(keys) => (0..3).all(|key| match keys.contains(&key) {
+            true => exists(key),
+            false => own(key).is_some() || missed.iter().any(|state| state[key as usize].is_none()),
+        }),
         Step::Get(key, seen) => has(*key, *seen),
         Step::Find(filter, rows) => (0..3).all(|key| match rows.iter().find(|row| row.0 == key) {
             Some(&(_, value)) => has(key, Some(value)),
-            None if own(key).is_some() || *filter == Filter::First && rows.iter().any(|row| row.0 < key) => {
-                true
-            }
+            None if own(key).is_some() || is_beyond_the_limit(*filter, rows, key) => true,
             None => missed.iter().any(|state| {
                 let mut alone = [None; 3];
                 alone[key as usize] = state[key as usize];

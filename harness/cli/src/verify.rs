@@ -48,7 +48,8 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
         Some(certificate) => {
             let clock_error = certificate.body[CLOCK_ERROR].as_u64().unwrap_or(0);
             let options = import::Options { keyed: args.keyed.into(), clock_error };
-            let reader = import::Reader::new(&options).renaming(renames.pairs());
+            let reader =
+                import::Reader::new(&options).renaming(renames.pairs()).with_notation(&renames.notation);
             let read = std::fs::File::open(&history).map_err(Into::into).and_then(|file| reader.read(file));
             let read = read.map_err(|e| Refused(format!("{}: {e}", history.display())))?;
             let mut history = read.imported.history.general();

@@ -41,6 +41,8 @@ pub(crate) enum Field {
     Value,
     Input,
     Output,
+    /// Whether there was a row.
+    Found,
     Error,
     Meta,
     Session,
@@ -170,8 +172,8 @@ fn unit(name: &str) -> (&str, u64) {
 
 fn synonym(name: &str) -> Field {
     match name {
-        "status" | "outcome" | "event" | "event_type" | "op_type" => Field::Status,
-        "kind" | "op_kind" | "event_kind" | "phase" => Field::Kind,
+        "status" | "outcome" | "event" | "event_type" => Field::Status,
+        "kind" | "op_kind" | "op_type" | "operation_type" | "event_kind" | "phase" => Field::Kind,
         "id" | "op_id" | "operation_id" | "call_id" | "request_id" => Field::Id,
         "old" | "old_value" | "expected" | "expected_value" | "expect" => Field::Old,
         "new" | "new_value" => Field::New,
@@ -191,10 +193,10 @@ fn synonym(name: &str) -> Field {
         "duration" | "took" | "elapsed" | "latency" => Field::Duration,
         "k" | "object" => Field::Key,
         "val" | "v" => Field::Value,
-        "in" | "arg" | "args" | "argument" | "arguments" | "request" | "req" => Field::Input,
-        "out" | "ret" | "result" | "response" | "resp" | "reply" | "answer" | "returned" | "return_value" => {
-            Field::Output
-        }
+        "in" | "arg" | "args" | "argument" | "arguments" | "request" | "req" | "input_value" => Field::Input,
+        "out" | "ret" | "result" | "response" | "resp" | "reply" | "answer" | "returned" | "return_value"
+        | "output_value" => Field::Output,
+        "found" | "exists" | "existed" => Field::Found,
         "err" | "error_message" | "exception" => Field::Error,
         "commit_ts" | "commit_order" | "transaction_order" => Field::Commit,
         "rebalance_log" => Field::Rebalances,

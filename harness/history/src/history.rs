@@ -121,6 +121,8 @@ pub struct History {
     meta: FxHashMap<u32, Box<Meta>>,
     // The lines of each invocation and completion in its file, or 0. Empty if the reader noted none.
     lines: Vec<[u32; 2]>,
+    // The value that its file had for a missing row, which is nil here.
+    pub(crate) absent: Option<Value>,
     /// The log's header; `None` for imported histories.
     pub run: Option<Box<RunHeader>>,
     /// Processes, in the order in which they were opened.

@@ -1,4 +1,10 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
+pub use crate::notation::Notation;
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
+
+/// The value that the file of a history had for a missing row. The history has nil instead.
+pub fn absent_value(history: &crate::History) -> Option<&crate::Value> {
+    history.absent.as_ref()
+}

@@ -23,8 +23,10 @@ mod json;
 mod lines;
 mod list;
 mod names;
+mod notation;
 mod object;
 mod pool;
+mod reply;
 pub mod runlog;
 mod scan;
 #[cfg(test)]

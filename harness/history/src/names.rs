@@ -1,15 +1,17 @@
 //! What functions are called: stores and languages have names of their own for them.
 
 /// The functions that read a range of keys.
-pub(crate) const SCANS: [&str; 4] = ["scan", "range", "range-scan", "get-range"];
+const SCANS: [&str; 6] = ["scan", "range", "range-scan", "get-range", "list-keys", "list-objects"];
 
 /// Names here, and those that mean the same elsewhere.
-const NAMES: [(&str, &[&str]); 11] = [
+const NAMES: [(&str, &[&str]); 13] = [
     ("read", &["get", "r", "load"]),
     ("write", &["put", "set", "w", "store"]),
     ("cas", &["compare-and-set", "compare-and-swap", "compare-exchange", "compare-and-exchange"]),
     ("delete", &["del", "remove", "erase"]),
     ("scan", &SCANS),
+    ("reverse-scan", &["scan-reverse", "rscan", "reverse-range", "range-reverse"]),
+    ("delete-range", &["range-delete", "remove-range", "del-range", "clear-range"]),
     ("acquire", &["lock", "try-lock"]),
     ("release", &["unlock"]),
     ("enqueue", &["push", "offer", "enq"]),
@@ -35,4 +37,14 @@ pub fn plain_name(f: &str) -> String {
 /// The name here of what a [plain name](plain_name) means elsewhere, if it is known.
 pub fn usual_name(plain: &str) -> Option<&'static str> {
     NAMES.iter().find(|(name, others)| *name == plain || others.contains(&plain)).map(|(name, _)| *name)
+}
+
+/// The same for a name in any spelling.
+pub(crate) fn meant(f: &str) -> Option<&'static str> {
+    usual_name(f).or_else(|| usual_name(&plain_name(f)))
+}
+
+/// Whether a function acts on a range of keys, so that its pair is no `[key value]` tuple.
+pub(crate) fn is_ranged(f: &str) -> bool {
+    matches!(meant(f), Some("scan" | "reverse-scan" | "delete-range"))
 }

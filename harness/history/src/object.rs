@@ -3,13 +3,20 @@
 //! Fields may come in any order. Nothing is decided here but what other names mean: the run log reads strictly, an
 //! import leniently, both from the same fields.
 
+mod argument;
+
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::fields::{self, Field};
 use crate::json::Json;
+use crate::names::meant;
+use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
-use crate::{Meta, Value, plain_name, times, usual_name};
+use crate::{Meta, Value, times};
+
+/// Porcupine's users give a call without an answer the largest time. As a float it has lost its last digits.
+const ENDLESS: u64 = i64::MAX as u64 - (1 << 16);
 
 /// Who acts, as written.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -19,12 +26,12 @@ pub(crate) enum Actor<'a> {
 }
 
 /// Which field names are accepted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Spelling {
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Spelling<'a> {
     /// Those of squall's own log; its lines have many more fields, which are somebody else's.
     Log,
     /// Those that people and other tools use, too.
-    Any,
+    Any(&'a Notation),
 }
 
 /// The known fields, where present, and where the object lies in the window.
@@ -47,6 +54,10 @@ pub(crate) struct Object<'a> {
     pub value: Option<Value>,
     pub input: Option<Value>,
     pub output: Option<Value>,
+    /// Whether it says that there was a row.
+    pub found: Option<bool>,
+    /// Whether its argument had the parts of a call, so that its answer may have parts too.
+    pub has_parts: bool,
     pub error: Option<Value>,
     pub meta: Option<Box<Meta>>,
     pub session: Option<u32>,
@@ -91,20 +102,30 @@ pub(crate) struct Others<'a> {
 /// Reads the object under the cursor. `like` gives a value that one of this kind and process probably repeats.
 pub(crate) fn read<'a, 'v>(
     json: &mut Json<'a, '_>,
-    spelling: Spelling,
+    spelling: Spelling<'_>,
     like: impl Fn(u32) -> Option<&'v Value>,
 ) -> Result<Object<'a>, Stop> {
     json.expect(b'{', "`{`: one object per line")?;
     let mut o = Object { from: json.cursor.at - 1, ..Object::default() };
+    let notation = if let Spelling::Any(notation) = spelling { notation } else { &USUAL };
     let mut first = true;
     while json.another(&mut first, b'}')? {
         let name = json.name()?;
         let (field, nanos) = match spelling {
             Spelling::Log => (fields::canonical(&name), 1),
-            Spelling::Any => fields::field(&name),
+            Spelling::Any(_) => notation.field(&name),
         };
         match field {
-            Field::Type => o.kind = text_or_null(json, "a string as `type`")?,
+            Field::Type if !notation.is_usual() && json.peek()?.is_ascii_digit() => {
+                o.other.status = Some(notation.status(json.value(None)?));
+            }
+            Field::Type => {
+                let word = text_or_null(json, "a string as `type`")?;
+                match word.as_deref().and_then(|word| notation.status_of(word)) {
+                    Some(status) => o.other.status = Some(status.into()),
+                    None => o.kind = word,
+                }
+            }
             Field::Process => o.process = actor(json)?,
             Field::F => o.f = text_or_null(json, "a string as `f`")?,
             Field::Time => {
@@ -151,7 +172,7 @@ pub(crate) fn read<'a, 'v>(
                 once(&mut o.value, json.value(like)?, json.cursor.at, "value")?;
             }
             Field::Input => once(&mut o.input, json.value(None)?, json.cursor.at, "input")?,
-            Field::Output if name == "output" => {
+            Field::Output if notation.name(&name) == "output" => {
                 once(&mut o.output, json.value(None)?, json.cursor.at, "output")?
             }
             Field::Output => {
@@ -164,8 +185,11 @@ pub(crate) fn read<'a, 'v>(
             Field::Initial => o.initial = json.value(None)?.as_bool() == Some(true),
             Field::Commit => o.commit = json.value(None)?.as_int(),
             Field::Rebalances => o.rebalances = Some(json.value(None)?),
-            Field::Status => o.other.status = Some(json.value(None)?),
-            Field::Kind => o.other.kind = Some(json.value(None)?).filter(|kind| !kind.is_nil()),
+            Field::Status => o.other.status = Some(notation.status(json.value(None)?)),
+            Field::Found if matches!(json.peek()?, b't' | b'f') => o.found = json.value(None)?.as_bool(),
+            Field::Kind => {
+                o.other.kind = Some(notation.status(json.value(None)?)).filter(|kind| !kind.is_nil())
+            }
             Field::Id if matches!(json.peek()?, b'"' | b'0'..=b'9') => o.other.id = Some(json.value(None)?),
             Field::Old => o.other.old = Some(json.value(None)?),
             Field::New => o.other.new = Some(json.value(None)?),
@@ -175,7 +199,9 @@ pub(crate) fn read<'a, 'v>(
                 o.other.stamp = time(json, nanos, "a non-negative whole number of nanoseconds as a time")?;
             }
             Field::Stamp if json.peek()? == b'"' => o.other.stamp = times::instant(&json.string()?),
-            Field::Function | Field::Unknown if spelling == Spelling::Any && json.peek()? != b'n' => {
+            Field::Function | Field::Found | Field::Unknown
+                if matches!(spelling, Spelling::Any(_)) && json.peek()? != b'n' =>
+            {
                 let list = json.skip()?.strip_prefix(b"[");
                 if list.is_some_and(|items| items.trim_ascii_start().starts_with(b"{")) {
                     o.list.get_or_insert_with(|| name.clone().into_owned());
@@ -187,6 +213,7 @@ pub(crate) fn read<'a, 'v>(
             | Field::Id
             | Field::Client
             | Field::Function
+            | Field::Found
             | Field::Stamp
             | Field::Call
             | Field::Beside
@@ -206,47 +233,6 @@ impl Object<'_> {
             return Ok(());
         }
         once(&mut self.output, found, at, "output")
-    }
-
-    /// Takes the parts of a call out of its argument, as `{"op": "write", "key": "x", "value": 3}`, where they stand
-    /// nowhere else, and the value out of an answer that has nothing else.
-    fn unfold(&mut self) {
-        let called = self.kind.as_deref().is_none_or(|kind| fields::kind(kind).is_some());
-        let Some(parts) = self.input.as_ref().and_then(Value::as_map).filter(|_| self.f.is_none() && called)
-        else {
-            return;
-        };
-        let (mut f, mut key, mut value, mut old) = (None, None, Value::Nil, None);
-        for (name, part) in parts {
-            match fields::field(name.as_str().unwrap_or_default()).0 {
-                Field::F | Field::Function | Field::Type if part.as_str().is_some() => {
-                    f = part.as_str().map(str::to_owned);
-                }
-                // Porcupine's tests number their functions.
-                Field::F | Field::Function if part.as_int().is_some() => f = Some(part.to_string()),
-                Field::Key => key = Some(part.clone()),
-                Field::Old => old = Some(part.clone()),
-                Field::Value | Field::Input | Field::New if value.is_nil() => value = part.clone(),
-                Field::Value | Field::Input | Field::New if part.is_nil() => {}
-                _ => return,
-            }
-        }
-        let answer = match self.output.as_ref().map(|output| (output, output.as_map())) {
-            Some((_, Some([(name, answer)]))) if names_a_value(name) => Some(answer.clone()),
-            // What else an answer says may matter.
-            Some((_, Some([_, ..]))) => return,
-            Some((output, _)) => Some(output.clone()),
-            None => None,
-        };
-        let Some(f) = f else { return };
-        match old {
-            Some(old) if usual_name(&plain_name(&f)) == Some("cas") => value = Value::list([old, value]),
-            Some(old) if !old.is_nil() => return,
-            _ => {}
-        }
-        self.f = Some(Cow::Owned(f));
-        self.key = self.key.take().or(key);
-        (self.input, self.output) = (Some(value), answer);
     }
 
     /// Reads the words `call` and `return` wherever they stand, and a `kind` as the event's or else as the function.
@@ -286,7 +272,7 @@ impl Object<'_> {
 
     /// Makes the argument of a compare-and-set from its two parts.
     fn join_arguments(&mut self, old: Option<Value>, new: Option<Value>) -> Result<(), Stop> {
-        let is_cas = || self.f.as_deref().is_some_and(|f| usual_name(&plain_name(f)) == Some("cas"));
+        let is_cas = || self.f.as_deref().is_some_and(|f| meant(f) == Some("cas"));
         match (old, new) {
             (None, None) => Ok(()),
             (old, new) if is_cas() => {
@@ -294,7 +280,9 @@ impl Object<'_> {
                 self.value.take_if(|value| value.is_nil());
                 once(&mut self.input, Value::list([old.unwrap_or_default(), new]), self.from, "input")
             }
-            (Some(old), _) if !old.is_nil() => Stop::bad(self.from, "an expected value only for a `cas`"),
+            (Some(old), _) if !crate::reply::is_unset(&old) => {
+                Stop::bad(self.from, "an expected value only for a `cas`")
+            }
             (_, new) => new
                 .filter(|new| !new.is_nil())
                 .map_or(Ok(()), |new| once(&mut self.input, new, self.from, "input")),
@@ -302,10 +290,30 @@ impl Object<'_> {
     }
 
     /// Moves values from alternative names to the standard fields. Conflicting values are an error.
-    pub fn settle(&mut self) -> Result<(), Stop> {
+    pub fn settle(&mut self, notation: &Notation) -> Result<(), Stop> {
         let at = self.from;
         self.settle_kind();
-        let others = std::mem::take(&mut self.other);
+        let mut others = std::mem::take(&mut self.other);
+        let word =
+            others.status.as_ref().and_then(Value::as_str).filter(|word| fields::status(word).is_none());
+        let found = word.and_then(|word| match word.eq_ignore_ascii_case("found") {
+            true => Some(true),
+            false => (word == NOT_FOUND || notation.says_absent(word)).then_some(false),
+        });
+        if let Some(found) = found {
+            let f = self
+                .f
+                .as_deref()
+                .or(others.function.as_deref())
+                .or(self.kind.as_deref().filter(|it| fields::kind(it).is_none()));
+            // A change that needs a row fails without one.
+            match f.filter(|f| !found && crate::reply::of_absence(f).is_none()) {
+                Some(_) => others.status = Some("fail".into()),
+                None if found => (self.found, others.status) = (Some(true), Some("ok".into())),
+                None => (self.error, others.status) = (Some(NOT_FOUND.into()), Some("info".into())),
+            }
+            self.kind.take_if(|kind| !found && fields::kind(kind).is_some());
+        }
         let kind = self.kind.as_deref().and_then(fields::kind);
         let status = others.status.as_ref().and_then(|s| s.as_str()).and_then(fields::status);
         match (kind, status, &others.status) {
@@ -317,7 +325,9 @@ impl Object<'_> {
             (None, None, Some(status)) => {
                 return Stop::bad(
                     at,
-                    format!("a `type` of invoke, ok, fail or info, not the status {status}"),
+                    format!(
+                        "a `type` of invoke, ok, fail or info, not the status {status} (`--status FROM=TO` renames it)"
+                    ),
                 );
             }
             (None, Some(status), _) => {
@@ -340,17 +350,16 @@ impl Object<'_> {
             (None, None) => {}
         }
         self.join_arguments(others.old, others.new)?;
-        self.unfold();
+        self.unfold(notation)?;
         if self.end.is_none() && !self.endless {
             self.end = self.start.zip(self.duration).map(|(start, took)| start.saturating_add(took));
         }
+        if self.end.take_if(|end| *end >= ENDLESS).is_some() {
+            self.endless = true;
+            self.kind.take_if(|kind| fields::kind(kind) == Some("ok"));
+        }
         Ok(())
     }
-}
-
-/// Whether an answer's only field is the value.
-fn names_a_value(name: &Value) -> bool {
-    matches!(fields::field(name.as_str().unwrap_or_default()).0, Field::Value | Field::Output)
 }
 
 /// Whether an `error` says that there was one.
@@ -424,7 +433,7 @@ fn time(json: &mut Json<'_, '_>, nanos: u64, what: &'static str) -> Result<Optio
         b'-' => Stop::bad(at, what),
         _ => {
             let time = match json.cursor.count(what) {
-                Ok(count) => count.checked_mul(unit),
+                Ok(count) => count.checked_mul(unit).or(Some(count).filter(|count| *count >= ENDLESS)),
                 Err(Stop::More) => return Err(Stop::More),
                 Err(_) => with_fraction(json, at, unit)?,
             };

@@ -45,7 +45,8 @@ pub(crate) fn explain(check: &str, table: &Table, members: &[u32], rules: Rules,
     if let Some((kind, text)) = unexplained(&part) {
         return Finding::new(all(), text).anomaly(check, kind);
     }
-    let Some(cycle) = (members.len() <= MEMBERS_MAX).then(|| mildest_cycle(&part, rules, budget)).flatten()
+    let Some((cycle, violated)) =
+        (members.len() <= MEMBERS_MAX).then(|| mildest_cycle(&part, rules, budget)).flatten()
     else {
         let text = format!("No order of these {} transactions explains what they read.", members.len());
         return Finding::new(all(), text).anomaly(check, "no-order");
@@ -54,7 +55,7 @@ pub(crate) fn explain(check: &str, table: &Table, members: &[u32], rules: Rules,
         nodes: cycle.iter().map(|it| it.from).collect(),
         kinds: cycle.iter().map(|it| it.kind).collect(),
     };
-    let name = name(&cycle, &shape);
+    let name = with_order(name(&cycle, &shape), violated);
     let mut anomaly = cycle_anomaly(check, &name, &shape, &part.txns, |from, to, kind| {
         let edge = cycle.iter().find(|edge| (edge.from, edge.to, edge.kind) == (from, to, kind));
         edge.and_then(|edge| step(&part, edge))
@@ -78,7 +79,9 @@ fn unexplained(part: &Table) -> Option<(&'static str, String)> {
     let read = reading(part, reader, read, demand);
     let initial = &part.names.values[part.value(INITIAL, demand.key) as usize];
     Some(match demand.wanted {
-        Wanted::Is(_) => ("thin-air-read", format!("{read}, which no transaction can have left there.")),
+        Wanted::Is(_) | Wanted::IsNot(ABSENT) => {
+            ("thin-air-read", format!("{read}, which no transaction can have left there."))
+        }
         Wanted::IsNot(_) | Wanted::Missed(_) => (
             "predicate-read-miss",
             format!("{read}, which had {initial} in the beginning; no transaction can have changed that."),
@@ -94,11 +97,21 @@ fn demands(part: &Table) -> impl Iterator<Item = (u32, &Read, Demand)> {
     )
 }
 
-fn mildest_cycle<'a>(part: &'a Table, rules: Rules, budget: &Budget) -> Option<Vec<Edge<'a>>> {
-    let order = |rules: Rules| match search(part, rules, Patience::Brief, budget) {
+/// The same transactions, without what the last reader to complete has seen.
+fn before_the_last_read(part: &Table) -> Table {
+    let readers = (0..part.txns.len()).filter(|&t| part.txns[t].committed() && !part.reads[t].is_empty());
+    let mut reads = part.reads.clone();
+    readers.max_by_key(|&t| part.txns[t].completed).into_iter().for_each(|t| reads[t].clear());
+    Table::of(part.names.clone(), part.txns.clone(), reads, part.writes.clone())
+}
+
+/// A cycle, and the weakest rules that the transactions violate.
+fn mildest_cycle<'a>(part: &'a Table, rules: Rules, budget: &Budget) -> Option<(Vec<Edge<'a>>, Rules)> {
+    let order_of = |table: &Table, rules: Rules| match search(table, rules, Patience::Brief, budget) {
         Outcome::Order(order) => Some(order),
         Outcome::Impossible(_) | Outcome::Spent(_) => None,
     };
+    let order = |rules: Rules| order_of(part, rules);
     let unordered = Rules { sessions: false, realtime: false, ..rules };
     let mut violated = [unordered, Rules { realtime: false, ..rules }].into_iter();
     let mut violated = violated.find(|&weaker| order(weaker).is_none()).unwrap_or(rules);
@@ -111,13 +124,12 @@ fn mildest_cycle<'a>(part: &'a Table, rules: Rules, budget: &Budget) -> Option<V
         let rules = Rules { shape, fresh: Fresh::All, ..violated };
         [rules, Rules { realtime: false, ..rules }, Rules::unordered(shape)]
     });
-    let kept = weaker.chain([Rules::REPEATABLE_READ, Rules::READ_COMMITTED]).find_map(order);
+    let kept = || weaker.chain([Rules::REPEATABLE_READ, Rules::READ_COMMITTED]).find_map(order);
     let by_time = || {
         let mut txns: Vec<u32> = (0..part.txns.len() as u32).collect();
         txns.sort_by_key(|&t| part.txns[t as usize].completed);
         txns.into_iter().map(|txn| Moment { txn, part: 0, commits: true }).collect()
     };
-    let edges = edges(part, &kept.unwrap_or_else(by_time), violated);
     let is_item = |edge: &Edge<'_>| !edge.is_predicate_rw();
     let may_precede_rw = |kind: Kind| match violated.shape {
         Shape::Snapshot => kind != Kind::Rw,
@@ -125,14 +137,34 @@ fn mildest_cycle<'a>(part: &'a Table, rules: Rules, budget: &Budget) -> Option<V
         Shape::Serial | Shape::Statements => true,
     };
     let any = |_: &Edge<'_>| true;
-    let cycle = if order(Rules::READ_COMMITTED).is_none() {
-        shortest(&edges, any, |edge| matches!(edge.kind, Kind::Ww | Kind::Wr), may_precede_rw)
-    } else if order(Rules { fresh: Fresh::Items, ..violated }).is_none() {
-        shortest(&edges, any, is_item, may_precede_rw)
-    } else {
-        shortest(&edges, Edge::is_predicate_rw, any, may_precede_rw)
+    let cycle_in = |moments: Vec<Moment>| {
+        let edges = edges(part, &moments, violated);
+        let cycle = if order(Rules::READ_COMMITTED).is_none() {
+            shortest(&edges, any, |edge| matches!(edge.kind, Kind::Ww | Kind::Wr), may_precede_rw)
+        } else if order(Rules { fresh: Fresh::Items, ..violated }).is_none() {
+            shortest(&edges, any, is_item, may_precede_rw)
+        } else {
+            shortest(&edges, Edge::is_predicate_rw, any, may_precede_rw)
+        };
+        cycle.or_else(|| shortest(&edges, any, any, |_| true))
     };
-    cycle.or_else(|| shortest(&edges, any, any, |_| true))
+    // An order that defies time or a process would blame writes, although it is a read that needs it.
+    let in_time = || {
+        let weaker = shapes.iter().find_map(|&shape| order(Rules { shape, fresh: Fresh::All, ..violated }));
+        cycle_in(weaker.or_else(|| order_of(&before_the_last_read(part), violated))?)
+    };
+    let cycle = (violated.realtime || violated.sessions).then(in_time).flatten();
+    Some((cycle.or_else(|| cycle_in(kept().unwrap_or_else(by_time)))?, violated))
+}
+
+/// Adds to the name of a cycle which order it needs. That may only show in the order of versions.
+fn with_order(name: String, violated: Rules) -> String {
+    match name.trim_end_matches("-process").trim_end_matches("-realtime") {
+        plain if !plain.starts_with('G') => name,
+        plain if violated.realtime => format!("{plain}-realtime"),
+        plain if violated.sessions => format!("{plain}-process"),
+        _ => name,
+    }
 }
 
 /// The dependencies if versions were installed in this order, and each read saw the nearest that explains it.
@@ -255,6 +287,8 @@ fn reading(part: &Table, reader: u32, read: &Read, demand: Demand) -> String {
         }
         (Wanted::Is(ABSENT), None) => format!("#{index} found no key {key}"),
         (Wanted::Is(seen), None) => format!("#{index} read {} from key {key}", value(seen)),
+        (Wanted::IsNot(ABSENT), Some(rows)) => format!("#{index} selected {rows} and got key {key}"),
+        (Wanted::IsNot(ABSENT), None) => format!("#{index} found key {key}"),
         (Wanted::IsNot(other), _) => {
             format!("#{index} found another value than {} at key {key}", value(other))
         }

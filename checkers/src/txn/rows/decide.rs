@@ -8,8 +8,9 @@ use squall_history::{History, Outcome as Ended, Value};
 
 use super::cycle::explain;
 use super::items::as_items;
+use super::misread;
 use super::part::smallest;
-use super::rules::Rules;
+use super::rules::{Fresh, Rules, Shape};
 use super::search::{Moment, Outcome, Patience, search};
 use super::steps::{Entry, Reader, Step, Unreadable};
 use super::table::{Initial, Seen, Table, Wanted};
@@ -26,6 +27,8 @@ const SAMPLES_MAX: usize = 40;
 const SAMPLED_TXNS: usize = 200_000;
 /// The most anomalies of one kind that are shown.
 const OF_A_KIND_MAX: usize = 3;
+/// The most writes that deletes of ranges may stand for.
+const CLEARED_MAX: usize = 20_000_000;
 pub(crate) const ATOMIC_VIEW: &str = "monotonic-atomic-view";
 pub(crate) const REPEATABLE_READ: &str = "repeatable-read";
 /// What makes the search easy.
@@ -46,6 +49,9 @@ pub(crate) struct Rows {
     check: &'static str,
     /// Whether no operation has several steps.
     pub is_single: bool,
+    /// Whether a range is deleted without an answer that names its rows. That counts as a write of every key in it, which is the same
+    /// only if transactions run one at a time.
+    has_clears: bool,
     /// Whether a violation is shown by more than its first anomaly.
     pub shows_all: bool,
     /// The history as plain reads and writes: without and with the rows that predicates missed.
@@ -106,20 +112,33 @@ impl Rows {
                 initial.rows.push((key, value.clone()));
             }
         }
+        let steps = || entries.iter().flat_map(|entry| &entry.steps);
+        let clears = steps().filter(|step| matches!(step, Step::Clear(_))).count();
+        let keys =
+            || steps().filter_map(|step| if let Step::Write(key, _) = step { Some(key) } else { None });
+        if clears > 0 && clears * (FxHashSet::from_iter(keys()).len() + initial.rows.len()) > CLEARED_MAX {
+            let why = format!(
+                "{clears} deletes of ranges are too many for this many keys; let each answer the rows that it removed"
+            );
+            return Err(refuse(Unreadable::Foreign(why)));
+        }
         let (mut table, mut findings) = Table::new(&entries, &initial);
-        if let Some(why) = foreign_bound(&table) {
+        if let Some(why) = misread::why(&entries, &table) {
             return Err(refuse(Unreadable::Misfit(why)));
         }
         table.has_time = reading.realtime;
         without_writer(&table, &entries, &failed, &mut findings);
-        let is_single =
-            history.function("txn").is_none() && entries.iter().all(|entry| entry.steps.len() <= 2);
+        let is_one = |entry: &Entry<'_>| {
+            entry.steps.len() <= 2 || history.op(entry.txn.index as usize).f == "delete-range"
+        };
+        let is_single = history.function("txn").is_none() && entries.iter().all(is_one);
         Ok(Rows {
             table,
             findings,
             reading: reading.clone(),
             check,
             is_single,
+            has_clears: clears > 0,
             shows_all: false,
             items: Default::default(),
         })
@@ -151,6 +170,14 @@ impl Rows {
                 Answer::Undecided("no operation completed, so there is nothing to check".to_owned()),
                 None,
             );
+        }
+        let is_serial = |rules: Rules| (rules.shape, rules.fresh) == (Shape::Serial, Fresh::All);
+        if self.has_clears && !Rules::of(model.name).is_some_and(is_serial) {
+            let rules = Rules::new(Shape::Serial, true, true);
+            let holds = self.reading.realtime
+                && matches!(search(&self.table, rules, Patience::Full, budget), Outcome::Order(_));
+            let why = "below serializable, a delete of a range must answer the rows that it removed";
+            return (if holds { Answer::Holds(None) } else { Answer::Undecided(why.to_owned()) }, None);
         }
         match Rules::of(model.name) {
             Some(rules) => self.by_order(model, rules, budget),
@@ -266,17 +293,6 @@ impl Rows {
             ))
         })
     }
-}
-
-/// Says so if a range has a bound of another type than all keys, because it would match all of them or none.
-fn foreign_bound(table: &Table) -> Option<String> {
-    let (keys, kind) = (&table.names.keys, std::mem::discriminant::<Value>);
-    let kinds: FxHashSet<_> = keys.iter().map(kind).collect();
-    let mut bounds = table.names.predicates.iter().flat_map(|it| [&it.from, &it.to]).flatten();
-    let (bound, key) = (bounds.find(|bound| !kinds.contains(&kind(bound)))?, keys.first()?);
-    Some(format!(
-        "a range has the bound {bound}, but the keys are of another type, such as {key}; write both alike"
-    ))
 }
 
 /// Reports the reads of values that no transaction has left.

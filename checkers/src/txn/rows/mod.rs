@@ -9,6 +9,7 @@ mod clauses;
 mod cycle;
 mod decide;
 mod items;
+mod misread;
 mod part;
 mod predicate;
 mod rules;

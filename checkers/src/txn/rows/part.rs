@@ -5,7 +5,7 @@
 use super::rules::{Fresh, Rules};
 use super::search::{Outcome, Patience, search};
 use super::sources::{Sources, Time};
-use super::table::{Demand, Read, Seen, Table, Wanted};
+use super::table::{ABSENT, Demand, Read, Seen, Table, Wanted};
 use crate::Budget;
 
 /// The most parts that are tried to make one smaller.
@@ -74,7 +74,7 @@ fn with_late_sources(table: &Table, mut members: Vec<u32>, rules: Rules) -> Vec<
         let Seen::One(demand) = read.seen else { return None };
         let is_unexplained = !part.is_initial(demand) && part.writers(at, demand).next().is_none();
         let reader = members[at as usize];
-        let is_named = matches!(demand.wanted, Wanted::Is(_) | Wanted::Missed(_));
+        let is_named = matches!(demand.wanted, Wanted::Is(_) | Wanted::Missed(_) | Wanted::IsNot(ABSENT));
         let writers = table.writers(reader, demand).filter(|_| is_unexplained && is_named);
         writers.min_by_key(|&writer| (writer > reader, writer.abs_diff(reader)))
     });

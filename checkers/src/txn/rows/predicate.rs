@@ -1,5 +1,8 @@
 //! Predicates as histories write them: Elle's `true`, `["=", v]` and `["mod", m, r]`, comparisons, and ranges of keys.
 
+use std::cmp::Ordering;
+use std::ops::Range;
+
 use squall_history::Value;
 
 /// What a predicate is expected to look like, for errors.
@@ -9,12 +12,15 @@ pub(super) const NOTATION: &str = "true, [\"=\", v] (also !=, <, <=, >, >=), [\"
 /// A range of keys, and conditions on values. An absent row matches no predicate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct Predicate {
-    /// The least key.
-    pub from: Option<Value>,
-    /// The first key that is too great.
-    pub to: Option<Value>,
-    /// The most rows that are returned, from the least key on.
+    /// The lower bound, with whether it is itself too small.
+    from: Option<(Value, bool)>,
+    /// The upper bound, with whether it is itself in the range.
+    to: Option<(Value, bool)>,
+    /// The most rows that are returned, from the least key on, or in `reverse` from the greatest.
     pub limit: Option<usize>,
+    pub reverse: bool,
+    /// Whether the rows must come in the order of their keys.
+    pub is_sorted: bool,
     conditions: Vec<Condition>,
 }
 
@@ -50,6 +56,24 @@ impl Predicate {
         predicate.narrow(from, to, limit).map(|()| predicate)
     }
 
+    /// A range with named parts.
+    pub(super) fn of_parts(parts: &[(Value, Value)]) -> Option<Predicate> {
+        let (mut range, nil) = (Predicate::default(), &Value::Nil);
+        for (name, part) in parts.iter().filter(|(_, part)| !part.is_nil()) {
+            match name.as_str()? {
+                "from" => range.narrow(part, nil, nil)?,
+                "to" => range.narrow(nil, part, nil)?,
+                "limit" => range.narrow(nil, nil, part)?,
+                "after" => range.from = range.from.max(Some((part.clone(), true))),
+                "through" => range.to = range.to.into_iter().chain([(part.clone(), true)]).min(),
+                "prefix" => range.require(&Value::list(["prefix".into(), part.clone()]))?,
+                "reverse" => range.reverse = part.as_bool()?,
+                _ => return None,
+            }
+        }
+        Some(range)
+    }
+
     fn require(&mut self, written: &Value) -> Option<()> {
         if written.as_bool() == Some(true) || written.as_str() == Some("true") {
             return Some(());
@@ -76,7 +100,7 @@ impl Predicate {
     }
 
     fn narrow(&mut self, from: &Value, to: &Value, limit: &Value) -> Option<()> {
-        let bound = |key: &Value| (!key.is_nil()).then(|| key.clone());
+        let bound = |key: &Value| (!key.is_nil()).then(|| (key.clone(), false));
         self.from = self.from.take().max(bound(from));
         self.to = self.to.take().into_iter().chain(bound(to)).min();
         if !limit.is_nil() {
@@ -86,8 +110,44 @@ impl Predicate {
         Some(())
     }
 
+    pub(super) fn bounds(&self) -> impl Iterator<Item = &Value> {
+        [&self.from, &self.to].into_iter().flatten().map(|(bound, _)| bound)
+    }
+
+    /// How the lower bound compares with the upper one. From `Equal` on, no key is in the range.
+    pub(super) fn width(&self) -> Ordering {
+        match (&self.from, &self.to) {
+            (_, Some((to, _))) if to.as_str() == Some("") => Ordering::Greater,
+            (Some(from), Some(to)) => from.0.cmp(&to.0).then(from.1.cmp(&to.1).min(Ordering::Equal)),
+            _ => Ordering::Less,
+        }
+    }
+
+    pub(super) fn has_conditions(&self) -> bool {
+        !self.conditions.is_empty()
+    }
+
+    fn is_below(&self, key: &Value) -> bool {
+        self.from.as_ref().is_some_and(|(from, is_out)| key < from || *is_out && key == from)
+    }
+
+    fn is_above(&self, key: &Value) -> bool {
+        self.to.as_ref().is_some_and(|(to, is_in)| key > to || !*is_in && key == to)
+    }
+
     pub(super) fn covers(&self, key: &Value) -> bool {
-        self.from.as_ref().is_none_or(|from| from <= key) && self.to.as_ref().is_none_or(|to| key < to)
+        !self.is_below(key) && !self.is_above(key)
+    }
+
+    /// The places of those of these ascending keys that are in the range.
+    pub(super) fn among(&self, keys: &[Value]) -> Range<u32> {
+        let start = keys.partition_point(|key| self.is_below(key));
+        start as u32..keys.partition_point(|key| !self.is_above(key)).max(start) as u32
+    }
+
+    /// Whether these rows are in the order that it promises.
+    pub(super) fn is_order_of(&self, rows: &[(Value, &Value)]) -> bool {
+        !self.is_sorted || rows.is_sorted_by(|(a, _), (b, _)| if self.reverse { a >= b } else { a <= b })
     }
 
     pub(super) fn accepts(&self, value: &Value) -> bool {
@@ -104,11 +164,12 @@ impl Predicate {
 impl std::fmt::Display for Predicate {
     /// The rows that it selects, such as "the rows with key >= 3 and value = 7".
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let bounds = [(">=", &self.from), ("<", &self.to)];
-        let keys = bounds.into_iter().filter_map(|(sign, key)| {
-            Some(match key.as_ref()?.as_str().and_then(|text| text.strip_suffix(char::MAX)) {
+        let bounds = [([">=", ">"], &self.from), (["<", "<="], &self.to)];
+        let keys = bounds.into_iter().filter_map(|(signs, bound)| {
+            let (key, is_beyond) = bound.as_ref()?;
+            Some(match key.as_str().and_then(|text| text.strip_suffix(char::MAX)) {
                 Some(prefix) => format!("key beginning with {}", Value::str(prefix)),
-                None => format!("key {sign} {}", key.as_ref()?),
+                None => format!("key {} {key}", signs[usize::from(*is_beyond)]),
             })
         });
         let says_something =
@@ -121,11 +182,12 @@ impl std::fmt::Display for Predicate {
             Condition::Remainder { modulus, remainder } => format!("value mod {modulus} = {remainder}"),
         });
         let all = keys.chain(values).collect::<Vec<_>>().join(" and ");
+        let first = if self.reverse { "last" } else { "first" };
         match (self.limit, all.is_empty()) {
             (None, true) => f.write_str("all rows"),
             (None, false) => write!(f, "the rows with {all}"),
-            (Some(limit), true) => write!(f, "the first {limit} rows"),
-            (Some(limit), false) => write!(f, "the first {limit} rows with {all}"),
+            (Some(limit), true) => write!(f, "the {first} {limit} rows"),
+            (Some(limit), false) => write!(f, "the {first} {limit} rows with {all}"),
         }
     }
 }

@@ -8,10 +8,12 @@ use crate::txn::order::Txn;
 
 const NIL: &Value = &Value::Nil;
 /// The steps and single operations that only histories of rows have.
-const OF_ROWS: [&str; 5] = ["insert", "delete", "rp", "scan", "init"];
-const SINGLE: [&str; 10] = ["read", "r", "get", "write", "w", "put", "insert", "delete", "cas", "scan"];
+const OF_ROWS: [&str; 6] = ["insert", "delete", "delete-range", "rp", "scan", "init"];
+const SINGLE: [&str; 11] =
+    ["read", "r", "get", "write", "w", "put", "insert", "delete", "delete-range", "cas", "scan"];
 
-const RANGE: &str = "[from, to] or [from, to, limit] with a limit above 0 as the range of a scan";
+const RANGE: &str = "[from, to], [from, to, limit] with a limit above 0, or a map of from, after, to, through, prefix, \
+                     limit and reverse as the range";
 
 /// What a transaction does or observes. Nil stands for an absent row.
 #[derive(Clone, Debug)]
@@ -21,8 +23,10 @@ pub(crate) enum Step<'a> {
     /// The key had another value than this.
     Differs(&'a Value, &'a Value),
     Write(Value, &'a Value),
-    /// Exactly these rows matched.
+    /// Exactly these rows matched. A listing has nil for their values.
     Select(Predicate, Vec<(Value, &'a Value)>),
+    /// It deleted whatever rows were in this range.
+    Clear(Predicate),
 }
 
 /// A transaction. Without an answer, its reads are the conditions under which it takes effect.
@@ -83,6 +87,8 @@ pub(super) struct Reader {
     has_texts: bool,
     /// Whether one of the texts is the digits of a number.
     has_digits: bool,
+    /// Whether a key that is read or written is a list, so that a bound may be one.
+    has_lists: bool,
 }
 
 impl Reader {
@@ -90,14 +96,18 @@ impl Reader {
         let keys = history.ops().flat_map(|op| {
             let steps =
                 listed(&op).filter(|_| is_transaction(&op)).unwrap_or_default().iter().filter_map(parts);
-            let steps = steps.filter(|(name, _)| !matches!(*name, "rp" | "scan"));
-            steps.filter_map(|(_, rest)| rest.first()).chain([op.key]).filter(|key| !key.is_nil())
+            let steps = steps.filter(|(name, _)| !matches!(*name, "rp" | "scan" | "delete-range"));
+            steps.filter_map(|(name, rest)| Some((name, rest.first()?))).chain([(op.f, op.key)])
         });
-        let mut reader = Reader { has_numbers: false, has_texts: false, has_digits: false };
-        for key in keys {
+        let mut reader = Reader { has_numbers: false, has_texts: false, has_digits: false, has_lists: false };
+        for (f, key) in keys.filter(|(_, key)| !key.is_nil()) {
+            if f.starts_with("delete") && key.as_list().is_some() {
+                continue;
+            }
             reader.has_numbers |= key.as_int().is_some();
             reader.has_texts |= key.as_int().is_none();
             reader.has_digits |= key.as_str().is_some_and(|text| text.parse::<i64>().is_ok());
+            reader.has_lists |= key.as_list().is_some();
         }
         reader
     }
@@ -139,6 +149,104 @@ impl Reader {
         })
     }
 
+    /// A selection with its answer, which may have only the keys.
+    fn selection(self, predicate: Predicate, written: &Value) -> Result<Step<'_>, Unreadable> {
+        let is_key = |item: &Value| !item.is_nil() && item.as_list().is_none() && item.as_map().is_none();
+        let rows = match written.as_list().filter(|all| !all.is_empty() && all.iter().all(is_key)) {
+            Some(_) if predicate.has_conditions() => {
+                return Err(Unreadable::Misfit(format!(
+                    "a condition on values needs rows with values, not {written}"
+                )));
+            }
+            Some(keys) => keys.iter().map(|key| (key.clone(), NIL)).collect(),
+            None => self.rows(written)?,
+        };
+        Ok(Step::Select(predicate, rows))
+    }
+
+    fn scan(self, mut range: Predicate, rows: &Value) -> Result<Step<'_>, Unreadable> {
+        range.is_sorted = rows.as_list().is_some();
+        self.selection(range, rows)
+    }
+
+    /// The range of a scan or a delete.
+    fn range(self, written: &Value) -> Result<Predicate, Unreadable> {
+        let are_keys =
+            |bounds: [&Value; 2]| self.has_lists || bounds.iter().all(|bound| bound.as_list().is_none());
+        let range = match (written.as_list(), written.as_map()) {
+            _ if written.is_nil() => Some(Predicate::default()),
+            (Some([from, to]), _) if are_keys([from, to]) => Predicate::range(from, to, NIL),
+            (Some([from, to, limit]), _) if are_keys([from, to]) => Predicate::range(from, to, limit),
+            (_, Some(parts)) => Predicate::of_parts(parts),
+            _ => None,
+        };
+        range.ok_or_else(|| Unreadable::Misfit(format!("expected {RANGE}, found {written}")))
+    }
+
+    /// The range of a single operation. Its key is the lower bound.
+    fn range_of(self, op: &Op<'_>) -> Result<Predicate, Unreadable> {
+        match (op.key, op.input.as_map()) {
+            (Value::Nil, _) => self.range(op.input),
+            (from, Some(parts)) => {
+                self.range(&Value::map([parts, &[("from".into(), from.clone())]].concat()))
+            }
+            (from, None) => self.range(&Value::list([from.clone(), op.input.clone()])),
+        }
+    }
+
+    /// A delete that answers `false` has found no row, and written nothing.
+    fn deletion<'a>(self, key: &'a Value, answer: &'a Value) -> Result<Vec<Step<'a>>, Unreadable> {
+        let misfit = |why: String| Err(Unreadable::Misfit(why));
+        let part = answer
+            .as_map()
+            .filter(|parts| parts.len() == 1)
+            .and_then(|parts| Some((parts[0].0.as_str()?, &parts[0].1)));
+        let seen = match (answer, part) {
+            _ if key.as_list().is_some() && !self.has_lists && (self.has_numbers || self.has_texts) => {
+                return misfit(format!(
+                    "no other key is a list like {key}; a delete of a range is `delete-range`"
+                ));
+            }
+            (Value::Bool(false), _) | (_, Some(("found", Value::Bool(false)) | ("value", Value::Nil))) => {
+                return Ok(vec![Step::Read(key, NIL)]);
+            }
+            (_, Some(("found", Value::Bool(true)))) => Some(Step::Differs(key, NIL)),
+            (_, Some(("value", old))) => Some(Step::Read(key, old)),
+            (Value::Nil | Value::Bool(true), _) => None,
+            (Value::Int(0), _) => {
+                return misfit(
+                    "the answer 0 may mean success, or that there was no row; write true or false".into(),
+                );
+            }
+            _ => {
+                return misfit(format!(
+                    "expected true, false, {{\"found\": true}} or {{\"value\": OLD}} as its answer, found {answer}"
+                ));
+            }
+        };
+        Ok(seen.into_iter().chain([Step::Write(key.clone(), NIL)]).collect())
+    }
+
+    /// A delete of a range may answer the rows that it has removed.
+    fn clearing(self, range: Predicate, answer: &Value) -> Result<Vec<Step<'_>>, Unreadable> {
+        match answer {
+            _ if range.limit.is_some() => {
+                Err(Unreadable::Foreign("a delete of a range has no limit".to_owned()))
+            }
+            Value::Nil | Value::Bool(true) => Ok(vec![Step::Clear(range)]),
+            Value::Str(text) if text.eq_ignore_ascii_case("ok") => Ok(vec![Step::Clear(range)]),
+            Value::List(_) | Value::Map(_) => {
+                let selection = self.selection(range, answer)?;
+                let rows = if let Step::Select(_, rows) = &selection { &rows[..] } else { &[] };
+                let writes = Vec::from_iter(rows.iter().map(|(key, _)| Step::Write(key.clone(), NIL)));
+                Ok([selection].into_iter().chain(writes).collect())
+            }
+            _ => Err(Unreadable::Foreign(format!(
+                "its answer {answer} cannot be judged; answer the removed rows, or nothing"
+            ))),
+        }
+    }
+
     fn single<'a>(self, op: &Op<'a>) -> Result<Vec<Step<'a>>, Unreadable> {
         let is_answered = op.outcome == Outcome::Ok;
         let write = |value| Step::Write(op.key.clone(), value);
@@ -149,7 +257,10 @@ impl Reader {
             "read" | "r" | "get" => vec![Step::Read(op.key, op.output)],
             "delete" => {
                 let answer = if op.output == op.input { NIL } else { op.output };
-                vec![deletion(if op.key.is_nil() { op.input } else { op.key }, answer)?]
+                self.deletion(if op.key.is_nil() { op.input } else { op.key }, answer)?
+            }
+            "delete-range" => {
+                self.clearing(self.range_of(op)?, if op.output == op.input { NIL } else { op.output })?
             }
             "cas" => match op.input.as_pair().ok_or_else(|| misfit("[old, new]"))? {
                 (old, _) if is_answered && op.output.as_str() == Some(MISMATCH) => {
@@ -157,14 +268,7 @@ impl Reader {
                 }
                 (old, new) => vec![Step::Read(op.key, old), write(new)],
             },
-            "scan" => {
-                let range = match (op.key, op.input) {
-                    (Value::Nil, range) => scanned(range),
-                    (from, to) => Predicate::range(from, to, NIL).filter(|_| to.as_list().is_none()),
-                };
-                let range = range.ok_or_else(|| misfit(RANGE))?;
-                vec![Step::Select(range, self.rows(op.output)?)]
-            }
+            "scan" => vec![self.scan(self.range_of(op)?, op.output)?],
             _ => vec![write(op.input)],
         })
     }
@@ -184,21 +288,23 @@ impl Reader {
             let (name, rest) = parts(step).ok_or_else(foreign)?;
             match (name, rest) {
                 ("w" | "write" | "put" | "insert", [key, value]) => all.push(Step::Write(key.clone(), value)),
-                ("delete", [key]) => all.push(deletion(key, NIL)?),
-                ("delete", [key, answer @ (Value::Nil | Value::Bool(_))]) => all.push(deletion(key, answer)?),
+                // A transaction without an answer has no results, whatever its recorder has left there.
+                ("delete", [key, answer]) if is_answered => all.extend(self.deletion(key, answer)?),
+                ("delete", [key] | [key, _]) => all.extend(self.deletion(key, NIL)?),
+                ("delete-range", [range, answer]) if is_answered => {
+                    all.extend(self.clearing(self.range(range)?, answer)?)
+                }
+                ("delete-range", [range] | [range, _]) => all.extend(self.clearing(self.range(range)?, NIL)?),
                 ("r" | "read" | "get" | "rp" | "scan", [_] | [_, _]) if !is_answered => {}
                 ("r" | "read" | "get" | "rp" | "scan", _) if op.output.is_nil() => {
                     return Err(Unreadable::Misfit("it reads, but its completion has no result".to_owned()));
                 }
                 ("r" | "read" | "get", [key]) => all.push(Step::Read(key, NIL)),
                 ("r" | "read" | "get", [key, value]) => all.push(Step::Read(key, value)),
-                ("rp" | "scan", [asked, rows]) => {
-                    let predicate = if name == "rp" { Predicate::parse(asked) } else { scanned(asked) };
-                    let unknown = || match name {
-                        "rp" => Unreadable::Foreign(format!("the predicate {asked} is not {NOTATION}")),
-                        _ => Unreadable::Misfit(format!("expected {RANGE}, found {asked}")),
-                    };
-                    all.push(Step::Select(predicate.ok_or_else(unknown)?, self.rows(rows)?));
+                ("scan", [range, rows]) => all.push(self.scan(self.range(range)?, rows)?),
+                ("rp", [asked, rows]) => {
+                    let unknown = || Unreadable::Foreign(format!("the predicate {asked} is not {NOTATION}"));
+                    all.push(self.selection(Predicate::parse(asked).ok_or_else(unknown)?, rows)?);
                 }
                 _ => return Err(Unreadable::Foreign(format!("the effect of the step {step} is unknown"))),
             }
@@ -207,34 +313,13 @@ impl Reader {
     }
 }
 
-/// A delete that answers `false` has found no row, and written nothing.
-fn deletion<'a>(key: &'a Value, answer: &Value) -> Result<Step<'a>, Unreadable> {
-    match answer {
-        Value::Bool(false) => Ok(Step::Read(key, NIL)),
-        Value::Int(0) => Err(Unreadable::Misfit(
-            "the answer 0 may mean success, or that there was no row; write true or false".to_owned(),
-        )),
-        _ => Ok(Step::Write(key.clone(), NIL)),
-    }
-}
-
-/// The range of a scan.
-fn scanned(range: &Value) -> Option<Predicate> {
-    let are_keys = |bounds: [&Value; 2]| bounds.iter().all(|bound| bound.as_list().is_none());
-    match range.as_list() {
-        None if range.is_nil() => Some(Predicate::default()),
-        Some([from, to]) if are_keys([from, to]) => Predicate::range(from, to, NIL),
-        Some([from, to, limit]) if are_keys([from, to]) => Predicate::range(from, to, limit),
-        _ => None,
-    }
-}
-
 /// Whether a result has the steps of its invocation. Only what was read may differ.
 fn fits(asked: &[Value], answered: &[Value]) -> bool {
     let same = |(asked, answered): (&Value, &Value)| match (parts(asked), parts(answered)) {
-        (Some((name @ ("r" | "read" | "get" | "rp" | "scan" | "delete"), what)), Some((other, its))) => {
-            name == other && what.first() == its.first()
-        }
+        (
+            Some((name @ ("r" | "read" | "get" | "rp" | "scan" | "delete" | "delete-range"), what)),
+            Some((other, its)),
+        ) => name == other && what.first() == its.first(),
         _ => asked == answered,
     };
     asked.len() == answered.len() && asked.iter().zip(answered).all(same)

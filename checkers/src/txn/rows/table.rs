@@ -215,6 +215,7 @@ impl<'a> Builder<'a> {
                 Step::Read(key, _) | Step::Differs(key, _) => _ = keys.insert(key, 0),
                 Step::Write(key, _) => _ = keys.insert(key, 0),
                 Step::Select(_, rows) => keys.extend(rows.iter().map(|(key, _)| (key, 0))),
+                Step::Clear(_) => {}
             }
         }
         let mut sorted: Vec<&Value> = keys.keys().copied().collect();
@@ -246,29 +247,30 @@ impl<'a> Builder<'a> {
             let mut read = |predicate, seen| reads.push(Read { step, predicate, seen });
             match done {
                 Step::Write(key, value) => {
-                    let (key, value) = (self.keys[key], self.value(value));
-                    self.written.extend(self.own[key as usize].replace(value).is_none().then_some(key));
+                    let value = self.value(value);
+                    self.write(self.keys[key], value);
+                    continue;
+                }
+                Step::Clear(range) => {
+                    self.predicate(range);
+                    range.among(&self.names.keys).for_each(|key| self.write(key, ABSENT));
                     continue;
                 }
                 Step::Read(key, value) => {
                     self.external(index, key, value).into_iter().for_each(|seen| read(None, seen));
                 }
                 Step::Differs(key, value) => {
-                    read(
-                        None,
-                        Seen::One(Demand { key: self.keys[key], wanted: Wanted::IsNot(self.value(value)) }),
-                    );
+                    self.other_than(index, key, value).into_iter().for_each(|seen| read(None, seen));
                 }
                 Step::Select(predicate, rows) => {
-                    let all = &mut self.names.predicates;
-                    let number = *self.predicates.entry(predicate).or_insert_with(|| {
-                        all.push(predicate.clone());
-                        all.len() as u32 - 1
-                    });
+                    let number = self.predicate(predicate);
                     for (key, value) in rows {
-                        self.external(index, key, value)
-                            .into_iter()
-                            .for_each(|seen| read(Some(number), seen));
+                        let seen = if value.is_nil() {
+                            self.other_than(index, key, value)
+                        } else {
+                            self.external(index, key, value)
+                        };
+                        seen.into_iter().for_each(|seen| read(Some(number), seen));
                     }
                     read(Some(number), self.misses(index, (number, predicate), rows));
                 }
@@ -278,6 +280,32 @@ impl<'a> Builder<'a> {
         self.written.sort_unstable();
         let own = &mut self.own;
         (reads, self.written.drain(..).filter_map(|key| Some((key, own[key as usize].take()?))).collect())
+    }
+
+    fn write(&mut self, key: u32, value: u32) {
+        self.written.extend(self.own[key as usize].replace(value).is_none().then_some(key));
+    }
+
+    fn predicate(&mut self, predicate: &'a Predicate) -> u32 {
+        let all = &mut self.names.predicates;
+        *self.predicates.entry(predicate).or_insert_with(|| {
+            all.push(predicate.clone());
+            all.len() as u32 - 1
+        })
+    }
+
+    /// The demand that a key had another value than this, unless the transaction's own write explains that.
+    fn other_than(&mut self, index: u32, name: &Value, excluded: &'a Value) -> Option<Seen> {
+        let (key, value) = (self.keys[name], self.value(excluded));
+        match self.own[key as usize] {
+            Some(own) if own != value => return None,
+            Some(_) => {
+                let text = || format!("#{index} deleted key {name}, and then found it.");
+                self.findings.add("internal", || Finding::new(vec![index], text()));
+            }
+            None => {}
+        }
+        Some(Seen::One(Demand { key, wanted: Wanted::IsNot(value) }))
     }
 
     /// The demand of a read, unless it returned the transaction's own write.
@@ -308,10 +336,15 @@ impl<'a> Builder<'a> {
                 Finding::new(vec![index], format!("#{index} selected {predicate}, and {what}."))
             });
         };
-        if let Some((key, value)) =
-            rows.iter().find(|(key, value)| !predicate.covers(key) || !predicate.accepts(value))
-        {
-            report("predicate-mismatch", format!("got key {key} with {value}, which does not match"));
+        let is_amiss = |(key, value): &&(Value, &Value)| {
+            !predicate.covers(key) || !value.is_nil() && !predicate.accepts(value)
+        };
+        if let Some((key, value)) = rows.iter().find(is_amiss) {
+            let with = if value.is_nil() { String::new() } else { format!(" with {value}") };
+            report("predicate-mismatch", format!("got key {key}{with}, which does not match"));
+        }
+        if let Some(two) = rows.windows(2).find(|two| !predicate.is_order_of(two)) {
+            report("predicate-mismatch", format!("got key {} before key {}", two[0].0, two[1].0));
         }
         if predicate.limit.is_some_and(|limit| rows.len() > limit) {
             report("predicate-mismatch", format!("got {} rows", rows.len()));
@@ -322,12 +355,10 @@ impl<'a> Builder<'a> {
         if let Some(pair) = except.windows(2).find(|pair| pair[0] == pair[1]) {
             report("duplicate-elements", format!("got key {} twice", names[pair[0] as usize]));
         }
-        let below = |bound: &Value| names.partition_point(|key| key < bound) as u32;
-        let end = match except.last().filter(|_| predicate.limit.is_some_and(|limit| rows.len() >= limit)) {
-            Some(&last) => last,
-            None => predicate.to.as_ref().map_or(names.len() as u32, below),
-        };
-        let keys = predicate.from.as_ref().map_or(0, below)..end;
+        let mut keys = predicate.among(names);
+        if predicate.limit.is_some_and(|limit| rows.len() >= limit) {
+            keys = if predicate.reverse { except[0]..keys.end } else { keys.start..except[except.len() - 1] };
+        }
         for &key in self.written.iter().filter(|key| keys.contains(key) && except.binary_search(key).is_err())
         {
             let own = &self.names.values[self.own[key as usize].unwrap_or(ABSENT) as usize];

@@ -18,7 +18,7 @@ fn version_order() -> impl TypedValueParser<Value = VersionOrder> {
 
 /// Flags of `check`.
 #[derive(Clone, Debug, Args)]
-#[command(arg(Renames::flag()))]
+#[command(args(Renames::flags()))]
 pub struct CheckArgs {
     /// Histories: Jepsen's EDN or logs, JSON lines, CSV, run logs, dbcop's files, text formats, also compressed.
     /// `-` is standard input; a folder is that of a run, a Jepsen or Maelstrom test, or an etcd robustness report
@@ -72,7 +72,7 @@ pub struct CheckArgs {
 
 /// Flags of `verify`.
 #[derive(Clone, Debug, Args)]
-#[command(arg(Renames::flag()))]
+#[command(args(Renames::flags()))]
 pub struct VerifyArgs {
     /// The run's folder in the store, or a history in any format that `check` reads
     #[arg(value_name = "RUN", default_value = "store/latest")]

@@ -1,45 +1,79 @@
-//! The flag `--function` of `check` and `verify`.
+//! The flags `--function`, `--field`, `--status` and `--absent` of `check` and `verify`.
 //!
-//! The structs with the other flags of these commands are released with public fields, so they cannot gain one. This
-//! flag is added to the command line separately, and travels beside them.
+//! The structs with the other flags of these commands are released with public fields, so they cannot gain one. These
+//! are added to the command line separately, and travel beside them.
 
 use clap::{Arg, ArgAction, ArgMatches};
+use squall_history::internal::Notation;
 
 use crate::Refused;
 
-const ID: &str = "function";
+const ABSENT: &str = "absent";
+/// The flags that take pairs, each with its help.
+const PAIRS: [(&str, &str); 3] = [
+    (
+        "function",
+        "Read the history's function FROM as the model's function TO: save=write. Repeat for several",
+    ),
+    ("field", "Read the history's field FROM as TO: row_id=key. Repeat for several"),
+    (
+        "status",
+        "Read the history's status FROM as ok, fail, info or not-found: 404=not-found. Repeat for several",
+    ),
+];
 
-/// Pairs of a function's name in a history and the name that the model has for it.
+/// What the words of a history stand for.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Renames(Vec<(String, String)>);
+pub(crate) struct Renames {
+    functions: Vec<(String, String)>,
+    pub notation: Notation,
+}
 
 impl Renames {
-    /// The flag.
-    pub fn flag() -> Arg {
-        let flag = Arg::new(ID).long(ID).value_name("FROM=TO").action(ArgAction::Append).value_parser(pair);
-        flag.help(
-            "Read the history's function FROM as the model's function TO: save=write. Repeat for several",
-        )
+    /// The flags.
+    pub fn flags() -> impl Iterator<Item = Arg> {
+        let of_pairs = PAIRS.map(|(id, help)| {
+            Arg::new(id)
+                .long(id)
+                .value_name("FROM=TO")
+                .action(ArgAction::Append)
+                .value_parser(pair)
+                .help(help)
+        });
+        let absent = Arg::new(ABSENT).long(ABSENT).value_name("VALUE").allow_negative_numbers(true);
+        of_pairs
+            .into_iter()
+            .chain([absent.help("What reads return for a missing row instead of null, as JSON: 0, '\"-\"'")])
     }
 
-    /// The flag's values in a parsed command line.
+    /// Their values in a parsed command line.
     pub fn of(matches: &ArgMatches) -> Result<Self, Refused> {
-        let given =
-            matches.subcommand().and_then(|(_, sub)| sub.try_get_many::<(String, String)>(ID).ok().flatten());
-        let mut pairs: Vec<(String, String)> = given.into_iter().flatten().cloned().collect();
-        pairs.sort();
-        pairs.dedup();
-        if let Some([(from, one), (_, other)]) = pairs.windows(2).find(|two| two[0].0 == two[1].0) {
-            return Err(Refused(format!(
-                "--function: `{from}` cannot be read as both `{one}` and `{other}`"
-            )));
-        }
-        Ok(Renames(pairs))
+        let given = matches.subcommand().map_or(matches, |(_, sub)| sub);
+        let [functions, fields, statuses] = PAIRS.map(|(id, _)| pairs(given, id));
+        let absent = given.try_get_one::<String>(ABSENT).ok().flatten().map(|text| {
+            serde_json::from_str(text).map_err(|e| {
+                Refused(format!("--absent {text}: not a JSON value ({e}); write for example 0 or '\"-\"'"))
+            })
+        });
+        let notation = Notation::new(fields?, statuses?, absent.transpose()?).map_err(Refused)?;
+        Ok(Renames { functions: functions?, notation })
     }
 
+    /// The name of each function in the history, with the one that the model has for it.
     pub fn pairs(&self) -> &[(String, String)] {
-        &self.0
+        &self.functions
     }
+}
+
+fn pairs(matches: &ArgMatches, id: &str) -> Result<Vec<(String, String)>, Refused> {
+    let given = matches.try_get_many::<(String, String)>(id).ok().flatten();
+    let mut pairs: Vec<(String, String)> = given.into_iter().flatten().cloned().collect();
+    pairs.sort();
+    pairs.dedup();
+    if let Some([(from, one), (_, other)]) = pairs.windows(2).find(|two| two[0].0 == two[1].0) {
+        return Err(Refused(format!("--{id}: `{from}` cannot be read as both `{one}` and `{other}`")));
+    }
+    Ok(pairs)
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {

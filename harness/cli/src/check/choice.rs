@@ -10,16 +10,17 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use squall_checkers::internal::{hardest_advice, has_rows};
+use squall_checkers::internal::hardest_advice;
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
+use squall_history::History;
 use squall_history::import::{Format, Held};
-use squall_history::{History, Op, Outcome, Value};
+use squall_history::internal::absent_value;
 
 use super::checker::By;
 use super::command::{initial, with_flags};
 use super::infer::{self, Reading};
-use super::{folder, functions, workload};
+use super::{folder, functions, hints, workload};
 use crate::args::{CheckArgs, KeyedArg};
 
 /// How long a check may take before the user is told why.
@@ -67,6 +68,9 @@ impl Case<'_> {
                 };
             }
         };
+        let may_be_absent =
+            initial(self.args).ok().and_then(|initial| hints::initial_after_delete(&history, &initial));
+        let may_be_absent = may_be_absent.filter(|_| absent_value(&history).is_none());
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
@@ -76,7 +80,15 @@ impl Case<'_> {
             None => self.guess(&mut history, warnings)?,
         };
         if verdict.valid == Valid::No && self.args.initial.is_none() {
-            warnings.extend(initial_value_hint(&history, &by));
+            warnings.extend(hints::initial_value(&history, &by));
+        }
+        if let (Valid::No, Some(why)) = (verdict.valid, may_be_absent) {
+            return Err(why);
+        }
+        if verdict.valid == Valid::Yes {
+            warnings.extend(hints::free_lock(&history, &by));
+            warnings
+                .extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
         }
         Ok((by, verdict))
     }
@@ -218,42 +230,4 @@ fn recorded_consistency(path: &Path) -> Option<&'static str> {
     let (_, rest) = start.split_once(":consistency-models")?;
     let (names, _) = rest.trim_start().strip_prefix(['[', '('])?.split_once([']', ')'])?;
     Some(consistency::model(names)?.name)
-}
-
-/// Suggests `--initial` if the first read returned a value that nobody can have written by then.
-fn initial_value_hint(history: &History, by: &By) -> Option<String> {
-    let is_counter = by.functions().contains(&"add-and-get");
-    // The initial value of rows is a map, which one read does not tell.
-    if matches!(by, By::Workload(..))
-        || !matches!(by, By::Linear(_)) && has_rows(history)
-        || !(is_counter || by.functions().contains(&"write"))
-    {
-        return None;
-    }
-    let found = |op: &Op<'_>| match op.f {
-        "read" => Some(op.output.clone()),
-        "cas" if op.output.as_str() != Some("mismatch") => op.input.as_pair().map(|(old, _)| old.clone()),
-        _ => None,
-    };
-    let (read, value) =
-        history.ops().filter(|op| op.outcome == Outcome::Ok).find_map(|op| Some((op, found(&op)?)))?;
-    let value = &value;
-    let is_change = |op: &Op<'_>| op.f != "read" && op.index != read.index && op.outcome != Outcome::Fail;
-    let changes = history.ops().filter(|op| op.key == read.key && is_change(op));
-    // A read that starts after a completed write says nothing about the initial value.
-    let explains = changes.take_while(|op| op.invoked < read.completed).any(|op| {
-        let written = if op.f == "cas" { op.input.as_pair().map(|(_, new)| new) } else { Some(op.input) };
-        is_counter || op.completed < read.invoked || written == Some(value)
-    });
-    let usual = if is_counter { Value::Int(0) } else { Value::Nil };
-    let failed = history
-        .ops()
-        .any(|op| op.outcome == Outcome::Fail && op.invoked < read.completed && op.input == value);
-    (!explains && !failed && *value != usual).then(|| {
-        format!(
-            "the first {} found {value}, which nobody had written: if it was there from the beginning, pass \
-             --initial '{value}'",
-            read.f
-        )
-    })
 }

@@ -35,6 +35,7 @@ pub(super) fn unsupported_flag(args: &CheckArgs, renames: &Renames) -> Option<St
         ("--keyed", Keyed::from(args.keyed) != Keyed::Auto),
         ("--clock-error", !args.clock_error.is_zero()),
         ("--function", !renames.pairs().is_empty()),
+        ("--field, --status or --absent", !renames.notation.is_usual()),
     ];
     let (flag, _) = flags.iter().find(|(_, given)| *given)?;
     Some(format!(

@@ -6,11 +6,13 @@ use std::time::Instant;
 use squall_campaign::memory::{peak_bytes, reset_peak};
 use squall_checkers::{Budget, Certificate, Valid, Verdict};
 use squall_history::SCHEMA_VERSION;
-use squall_history::import::{ImportError, Imported, Keyed, Options, Recognized};
+use squall_history::import::{Held, ImportError, Imported, Keyed, Options, Recognized};
+use squall_history::internal::absent_value;
 
 use super::answer::{Answer, Unreadable};
 use super::checker::By;
 use super::choice::Case;
+use super::command::{self, initial};
 use super::limits::{Limits, PROCESS_LIMIT};
 use super::{etcd, folder, read};
 use crate::args::{CheckArgs, Renames};
@@ -155,6 +157,13 @@ fn judge(
     warnings.extend(read::left_out(&unknown_fields));
     let operations = history.len() as u64;
     let read = (begun, Instant::now());
+    // Rows that begin with the value for a missing one do not exist.
+    let absent = if let Held::General(history) = &history { absent_value(history) } else { None };
+    let is_empty_at_first = absent.is_some() && initial(args).ok().as_ref() == absent;
+    let without_initial = is_empty_at_first.then(|| CheckArgs { initial: None, ..args.clone() });
+    let by_again =
+        without_initial.as_ref().map(command::by).transpose().map_err(|it| Problem::Refused(it.0))?;
+    let (args, by) = (without_initial.as_ref().unwrap_or(args), by_again.as_ref().map_or(by, Option::as_ref));
     let case = Case { path, format, args, budget: &limits.remaining() };
     let untested = read::untested(&history);
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;

@@ -6,7 +6,8 @@ use squall_history::{History, Op, Value, plain_name, usual_name};
 /// Those of registers.
 pub(crate) const REGISTER: &[&str] = &["read", "write", "cas"];
 /// Those of transactions, and the single operations beside them.
-pub(crate) const TRANSACTIONS: &[&str] = &["txn", "read", "write", "cas", "append", "delete", "scan"];
+pub(crate) const TRANSACTIONS: &[&str] =
+    &["txn", "read", "write", "cas", "append", "delete", "delete-range", "scan"];
 /// Those of locks.
 pub(crate) const LOCK: &[&str] = &["acquire", "release"];
 
@@ -26,13 +27,19 @@ pub(crate) fn of_model(model: ModelName) -> &'static [&'static str] {
     }
 }
 
+/// Whether an operation is a delete that says what it has found.
+pub(crate) fn tells_of_rows(op: &Op<'_>) -> bool {
+    matches!(op.output, Value::Bool(false) | Value::Map(_) | Value::List(_))
+        && op.output != op.input
+        && usual_name(&plain_name(op.f)).is_some_and(|f| f.starts_with("delete"))
+}
+
 /// Gives functions the names that `known` has for them. Gives what people should know of it.
 pub(crate) fn settle(history: &mut History, known: &[&'static str]) -> Vec<String> {
     let written: Vec<String> = history.functions().iter().map(|f| f.to_string()).collect();
     let is_of_registers = known.starts_with(REGISTER);
-    // An answer that there was nothing to delete is a read, which `ordered-map` checks.
-    let is_blind =
-        |op: &Op<'_>| op.input.is_nil() && !matches!(op.output, Value::Bool(false) | Value::Int(0));
+    // An answer that says what there was to delete is a read, which `ordered-map` checks.
+    let is_blind = |op: &Op<'_>| op.input.is_nil() && matches!(op.output, Value::Nil | Value::Bool(true));
     let meant = |f: &str| {
         let plain = plain_name(f);
         let name = match known.iter().copied().find(|name| *name == plain).or_else(|| usual_name(&plain))? {

@@ -7,6 +7,7 @@ use squall_checkers::workload::subkeys::Subkeys;
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use self::Reading::{Check, Model};
+use super::functions::tells_of_rows;
 
 /// A way to judge a history. `set` and `counter` name both a model and a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,13 +65,15 @@ fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
     let reads_all = |shape: fn(&Value) -> bool| answers().next().is_some() && answers().all(shape);
     let reads_lists = reads_all(|answer| answer.as_list().is_some());
     let reads_maps = reads_all(|answer| answer.as_map().is_some());
-    let is_scan = |f: &&str| usual_name(&plain_name(f)) == Some("scan");
+    let is_scan = |f: &&str| matches!(usual_name(&plain_name(f)), Some("scan" | "delete-range"));
+    let of_rows = |f: &&str| matches!(usual_name(&plain_name(f)), Some("read" | "write" | "cas" | "delete"));
+    let has_rows_deleted = || functions.iter().all(of_rows) && history.ops().any(|op| tells_of_rows(&op));
     let fitting: &[Reading] = match () {
         () if has("poll") && has("send") || micros.contains(&"poll") || micros.contains(&"send") => {
             &[Check("log")]
         }
         () if micros.contains(&"append") => &[Model("list-append")],
-        () if functions.iter().any(is_scan) || has("txn") && has_rows(history) => {
+        () if functions.iter().any(is_scan) || has_rows_deleted() || has("txn") && has_rows(history) => {
             return (&[Model("ordered-map")], &[Model("rw-register")]);
         }
         () if has("txn") || !micros.is_empty() && only(&["read", "write"]) => {

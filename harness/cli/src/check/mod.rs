@@ -11,6 +11,7 @@ mod etcd;
 mod file;
 mod folder;
 pub(crate) mod functions;
+mod hints;
 mod infer;
 mod limits;
 mod model_map;
@@ -23,6 +24,8 @@ mod workload;
 mod choice_tests;
 #[cfg(test)]
 mod file_tests;
+#[cfg(test)]
+mod notation_tests;
 #[cfg(test)]
 mod peer_tests;
 #[cfg(test)]

@@ -22,7 +22,8 @@ pub(super) fn read(
     limits: &Limits,
 ) -> Result<Recognized, ImportError> {
     let guard = |bytes| limits.guard(bytes);
-    let reader = Reader::new(options).renaming(renames.pairs()).guarded(&guard);
+    let reader =
+        Reader::new(options).renaming(renames.pairs()).with_notation(&renames.notation).guarded(&guard);
     if path.as_os_str() == "-" {
         return reader.read(io::stdin().lock());
     }
@@ -81,7 +82,7 @@ pub(super) fn untested(history: &Held) -> Option<&'static str> {
 fn reads(op: &Op<'_>) -> bool {
     let is_blind = |f: &str| {
         let plain = plain_name(f);
-        ["w", "write", "delete", "init", "add", "append", "enqueue", "broadcast"]
+        ["w", "write", "delete", "delete-range", "init", "add", "append", "enqueue", "broadcast"]
             .contains(&usual_name(&plain).unwrap_or(&plain))
     };
     let step_is_blind = |step: &Value| {
@@ -89,7 +90,7 @@ fn reads(op: &Op<'_>) -> bool {
     };
     match op.output.as_list().or(op.input.as_list()).filter(|_| op.f == "txn") {
         Some(steps) => !steps.iter().all(step_is_blind),
-        None => !is_blind(op.f),
+        None => !is_blind(op.f) || super::functions::tells_of_rows(op),
     }
 }
 
@@ -108,8 +109,8 @@ pub(super) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Op
         |f: &&UnknownField| !ignored.contains(&f.name) && (f.matters || nearest(&f.name, FIELDS).is_some());
     let UnknownField { name, line, .. } = unknown.iter().find(matters)?;
     Some(format!(
-        "line {line}: unknown field `{name}`, so the history could be misread; {}; pass \
-         --ignore-field {name} to ignore it",
+        "line {line}: unknown field `{name}`, so the history could be misread; {}; name what it holds with --field {name}=FIELD, \
+         or pass --ignore-field {name} if it says nothing of the operation or its outcome",
         hint(name, FIELDS)
     ))
 }

@@ -1,22 +1,25 @@
 //! Jepsen's EDN, one operation map a line, as Elle and Knossos read it.
 //!
-//! Keys become `[key value]` tuples, as `jepsen.independent` has them: of all operations, if of any. Text is text,
-//! except the names of functions and of micro-operations, which are keywords. Faults become `:info` operations
-//! of `:nemesis`. A cas that did not match is an observation to squall and a `:fail` to Jepsen, so it becomes
-//! one, with `:error :mismatch`.
+//! Keys become `[key value]` tuples, as `jepsen.independent` has them, unless some operation acts on a range,
+//! whose bounds would read as such a tuple: then they stand under `:key`. Text is text, except the names of
+//! functions and of micro-operations, which are keywords. Faults become `:info` operations of `:nemesis`. A cas
+//! that did not match is an observation to squall and a `:fail` to Jepsen, so it becomes one, with
+//! `:error :mismatch` and a mark for squall.
 
 use std::io::{self, Write};
 
 use super::steps::{EventStep, Step, steps};
+use crate::names::is_ranged;
 use crate::value::{write_int, write_json_str};
 use crate::{EventKind, Fault, FaultPhase, History, Value};
 
 /// Writes a history as EDN.
 pub fn edn(history: &History, mut out: impl Write) -> io::Result<()> {
     let mut line = Vec::new();
+    let as_tuples = history.is_keyed() && !history.functions().iter().any(|f| is_ranged(f));
     for (index, step) in steps(history).enumerate() {
         match step {
-            Step::Event(event) => write_event(history, index, event, &mut line),
+            Step::Event(event) => write_event(history, index, event, as_tuples, &mut line),
             Step::Fault(fault) => write_fault(index, fault, &mut line),
         }
         out.write_all(&line)?;
@@ -25,7 +28,7 @@ pub fn edn(history: &History, mut out: impl Write) -> io::Result<()> {
     Ok(())
 }
 
-fn write_event(history: &History, index: usize, step: EventStep, line: &mut Vec<u8>) {
+fn write_event(history: &History, index: usize, step: EventStep, as_tuples: bool, line: &mut Vec<u8>) {
     let event = history.event(step.kind, step.index);
     let mismatch =
         event.kind == EventKind::Ok && &*event.f == "cas" && event.value.as_str() == Some("mismatch");
@@ -38,7 +41,7 @@ fn write_event(history: &History, index: usize, step: EventStep, line: &mut Vec<
     };
     begin(index, event.time, kind, &step.process.to_string(), &event.f, line);
     let value = if mismatch { history.op(step.index as usize).input } else { &event.value };
-    if history.is_keyed() {
+    if as_tuples {
         line.push(b'[');
         write_value(&event.key, line);
         line.push(b' ');
@@ -46,6 +49,10 @@ fn write_event(history: &History, index: usize, step: EventStep, line: &mut Vec<
         line.push(b']');
     } else {
         write_value(value, line);
+    }
+    if !as_tuples && !event.key.is_nil() {
+        line.extend_from_slice(b", :key ");
+        write_value(&event.key, line);
     }
     if let Some(session) = step.session {
         line.extend_from_slice(format!(", :squall/session {session}").as_bytes());
@@ -59,7 +66,7 @@ fn write_event(history: &History, index: usize, step: EventStep, line: &mut Vec<
         write_json_str(node, line);
     }
     if mismatch {
-        line.extend_from_slice(b", :error :mismatch");
+        line.extend_from_slice(b", :error :mismatch, :squall/mismatch true");
     } else if let Some(error) = meta.and_then(|m| m.error.as_deref()) {
         line.extend_from_slice(b", :error ");
         write_json_str(error, line);

@@ -129,7 +129,10 @@ fn a_mismatch_is_a_failure_in_edn() {
     let mut out = Vec::new();
     edn(&history, &mut out).unwrap();
     let last = String::from_utf8(out).unwrap().lines().last().unwrap().to_owned();
-    assert_eq!(last, "{:index 1, :time 2, :type :fail, :process 0, :f :cas, :value [1 2], :error :mismatch}");
+    assert_eq!(
+        last,
+        "{:index 1, :time 2, :type :fail, :process 0, :f :cas, :value [1 2], :error :mismatch, :squall/mismatch true}"
+    );
 }
 
 /// What was asked and answered, and when.

@@ -6,7 +6,7 @@
 use rustc_hash::FxHashMap;
 
 use super::{BadEvent, Builder, History, NEVER, Outcome};
-use crate::names::SCANS;
+use crate::names::is_ranged;
 use crate::{EventKind, Meta, ProcessId, Value};
 
 /// An event whose function is a number that [`Builder::function_id`] gave.
@@ -128,6 +128,11 @@ impl Builder {
         Ok(())
     }
 
+    /// The number of the operation that a process has open.
+    pub(crate) fn open_index(&self, process: ProcessId) -> Option<u32> {
+        self.open.get(process)
+    }
+
     /// The argument of the operation that a process has open.
     pub fn open_input(&self, process: ProcessId) -> Option<&Value> {
         self.open.get(process).map(|index| &self.history.input[index as usize])
@@ -223,6 +228,14 @@ impl History {
                 *output = value;
             }
         }
+    }
+
+    pub(crate) fn set_input(&mut self, index: usize, input: Value) {
+        self.input[index] = input;
+    }
+
+    pub(crate) fn set_function(&mut self, index: usize, name: &str) {
+        self.f[index] = self.function_id(name);
     }
 
     pub(crate) fn set_output(&mut self, index: usize, output: Value) {
@@ -382,7 +395,7 @@ impl History {
     pub(crate) fn split_tuples(&mut self) -> Result<(), usize> {
         self.key.resize(self.len(), Value::Nil);
         for i in 0..self.len() {
-            if SCANS.contains(&self.op(i).f) {
+            if is_ranged(self.op(i).f) {
                 continue;
             }
             let (key, input) = self.input[i].as_pair().ok_or(i)?;
@@ -398,7 +411,7 @@ impl History {
     /// Undoes [`History::split_tuples`].
     pub(crate) fn join_tuples(&mut self) {
         for (i, key) in std::mem::take(&mut self.key).into_iter().enumerate() {
-            if SCANS.contains(&self.op(i).f) {
+            if is_ranged(self.op(i).f) {
                 continue;
             }
             let input = std::mem::take(&mut self.input[i]);

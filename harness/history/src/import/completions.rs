@@ -53,23 +53,68 @@ pub(super) fn keep_rebalanced(meta: &mut Option<Box<Meta>>, log: &Value) {
 
 /// Gives operations that change something the value that only their completion names: as in Knossos, it stands for both.
 /// Where a completion of the same function says something else than was asked, all of them are answers, and nil was
-/// written.
-pub(super) fn fill_in(history: &mut History) {
-    const CHANGES: [&str; 5] = ["write", "add", "enqueue", "push", "insert"];
+/// written. `late` has the values of the `info` events of operations without an argument.
+pub(super) fn fill_in(history: &mut History, late: Vec<(u32, Value)>) -> Result<(), ImportError> {
     let is_reply = |value: &Value| match value {
         Value::Nil | Value::Bool(_) => true,
         Value::Str(text) => text.eq_ignore_ascii_case("ok"),
         Value::Int(_) | Value::List(_) | Value::Map(_) => false,
     };
-    for f in CHANGES.into_iter().filter_map(|f| history.function(f)).collect::<Vec<_>>() {
+    let changes = changes(history, &["write", "add", "enqueue", "push", "insert"]);
+    let mut filled = Vec::new();
+    for &f in &changes {
         let told = || history.ops().filter(|op| op.f_id == f && !is_reply(op.output));
         if told().any(|op| !op.input.is_nil() && op.input != op.output) {
             continue;
         }
         let late: Vec<(u32, Value)> =
             told().filter(|op| op.input.is_nil()).map(|op| (op.index, op.output.clone())).collect();
+        // An increment may answer the sum, which never repeats.
+        let is_counted = || history.ops().any(|op| op.f == "read" && op.output.as_int().is_some());
+        if history.function("add") == Some(f)
+            && late.len() > 1
+            && late.is_sorted_by(|a, b| a.1 < b.1)
+            && is_counted()
+        {
+            continue;
+        }
+        filled.extend((!late.is_empty()).then_some(f));
         late.into_iter().for_each(|(i, value)| history.set_values(i, value));
     }
+    // The value of an `info` may also be its error, such as `:timed-out`.
+    let arguments = history.ops().filter(|op| changes.contains(&op.f_id) && !op.input.is_nil());
+    let example = arguments.map(|op| op.input.clone()).next();
+    let is_argument = |value: &Value| {
+        example.as_ref().is_some_and(|it| std::mem::discriminant(it) == std::mem::discriminant(value))
+            && value.as_str().is_none()
+    };
+    for (index, value) in late.into_iter().filter(|(_, value)| is_argument(value)) {
+        if changes.contains(&history.op(index as usize).f_id) {
+            history.set_values(index, value);
+        }
+    }
+    require_arguments(history, &filled)
+}
+
+/// The numbers of these functions, and of `remove` if it is that of a set.
+fn changes(history: &History, names: &[&str]) -> Vec<u16> {
+    let of_set = history.function("add").and_then(|_| history.function("remove"));
+    names.iter().filter_map(|f| history.function(f)).chain(of_set).collect()
+}
+
+/// Refuses an unanswered change whose argument was not recorded, because it may have had any. A write of nil is a delete,
+/// unless its function is among `late`, whose arguments only completions have.
+pub(super) fn require_arguments(history: &History, late: &[u16]) -> Result<(), ImportError> {
+    let changes = [&changes(history, &["add", "enqueue", "push", "append", "broadcast"]), late].concat();
+    let all = || history.ops().filter(|op| changes.contains(&op.f_id));
+    let lacking = all().find(|op| op.outcome == Outcome::Info && op.input.is_nil());
+    lacking.filter(|_| all().any(|op| !op.input.is_nil())).map_or(Ok(()), |op| {
+        Err(ImportError::Unclear(format!(
+            "operation {}, `{}`, has neither an answer nor an argument, so its effect is unknown; record the argument with the \
+             invocation",
+            op.index, op.f
+        )))
+    })
 }
 
 fn note(meta: &mut Option<Box<Meta>>, name: &str, value: &Value) {

@@ -6,12 +6,13 @@ use super::functions::{Functions, refuse_renames};
 use super::sink::{Finished, Sink};
 use super::window::{Window, excerpt};
 use super::{
-    Format, Held, ImportError, Imported, Reader, Recognized, answers, archive, completions, csv, dbcop, edn,
-    encoding, foreign, jepsen_log, jsonl, lines, packed, spans, transactions, twins,
+    Format, Held, ImportError, Imported, Reader, Recognized, answers, archive, csv, dbcop, edn, encoding,
+    foreign, jepsen_log, jsonl, lines, packed, spans, transactions, twins,
 };
 use crate::fields::UnknownField;
 use crate::guard::Guarded;
 use crate::json::Json;
+use crate::notation::Notation;
 use crate::object::{self, Spelling};
 use crate::pool::Pool;
 use crate::scan::Stop;
@@ -36,7 +37,17 @@ pub(super) fn read(
     reader: &Reader<'_>,
     compact: bool,
 ) -> Result<Option<Recognized>, ImportError> {
-    read_layer(input, reader, compact, 0)
+    let read = read_layer(input, reader, compact, 0)?;
+    let has_fields = |it: &&Recognized| {
+        matches!(it.imported.format, Format::JsonEvents | Format::JsonOperations | Format::Csv | Format::Edn)
+    };
+    match read.as_ref().filter(|it| !has_fields(it) && !reader.notation.is_usual()) {
+        Some(it) => Err(ImportError::Option(format!(
+            "--field, --status and --absent are for JSON, EDN and tables, not for {}",
+            it.format_name
+        ))),
+        None => Ok(read),
+    }
 }
 
 /// Reads a stream that was unpacked `depth` times: a file may be packed in an archive that is packed itself.
@@ -106,11 +117,11 @@ fn text(
     reader: &Reader<'_>,
     compact: bool,
 ) -> Result<Option<Recognized>, ImportError> {
-    let about = skip_preamble(&mut window)?;
+    let about = skip_preamble(&mut window, reader.notation)?;
     if dbcop::is_json(&window.bytes) {
         return dbcop::read_json(window.into_rest(), reader).map(Some);
     }
-    let format = told(&mut window)?;
+    let format = told(&mut window, reader.notation)?;
     if compact && format == Format::Edn {
         let read = edn::compact::read(&mut window);
         return Ok(read.map(|accesses| imported(Held::Columns(accesses), format, &window).into()));
@@ -138,7 +149,8 @@ fn read_as(
         Format::JsonEvents => jsonl::read(&mut window, sink)?,
         Format::JsonOperations => spans::read(&mut window, reader)?,
         Format::Csv => {
-            let delimiter = csv::delimiter(first_line(&window.bytes[window.at..])).unwrap_or(b',');
+            let delimiter =
+                csv::delimiter(first_line(&window.bytes[window.at..]), reader.notation).unwrap_or(b',');
             csv::read(&mut window, delimiter, reader)?
         }
         Format::AwditText | Format::PlumeText => {
@@ -153,12 +165,9 @@ fn read_as(
         }
     };
     warnings.extend(functions.finish(&mut history));
-    if matches!(format, Format::Edn | Format::JepsenLog) {
-        completions::fill_in(&mut history);
-    }
     // Answers are compared with values, so their types come first.
     warnings.extend(twins::settle(&mut history));
-    warnings.extend(answers::settle(&mut history)?);
+    warnings.extend(answers::settle(&mut history, reader.notation)?);
     Ok(Imported { warnings, unknown_fields: unknown, ..imported(Held::General(history), format, &window) })
 }
 
@@ -169,14 +178,14 @@ fn imported(history: Held, format: Format, window: &Window<'_>) -> Imported<Held
 }
 
 /// Steps over a byte-order mark, and over lines that only say what follows; gives how many of these there were.
-fn skip_preamble(window: &mut Window<'_>) -> Result<usize, ImportError> {
+fn skip_preamble(window: &mut Window<'_>, notation: &Notation) -> Result<usize, ImportError> {
     while !window.ended && window.bytes.len() < PEEK {
         window.fill()?;
     }
     if window.bytes.starts_with(BYTE_ORDER_MARK) {
         window.bytes.drain(..BYTE_ORDER_MARK.len());
     }
-    let (end, about) = preamble(&window.bytes);
+    let (end, about) = preamble(&window.bytes, notation);
     if about > 0 {
         let lines = window.bytes[..end].iter().filter(|&&b| b == b'\n').count();
         // Later lines keep their numbers.
@@ -185,9 +194,9 @@ fn skip_preamble(window: &mut Window<'_>) -> Result<usize, ImportError> {
     Ok(about)
 }
 
-fn told(window: &mut Window<'_>) -> Result<Format, ImportError> {
+fn told(window: &mut Window<'_>, notation: &Notation) -> Result<Format, ImportError> {
     loop {
-        if let Some(format) = tell(window)? {
+        if let Some(format) = tell(window, notation)? {
             return Ok(format);
         }
         window.fill()?;
@@ -199,12 +208,12 @@ const PREAMBLE_MOST: usize = 16;
 
 /// Where the lines end that are only about the history, and how many there are: comments, what Excel writes to name the
 /// separator, and whatever stands above the header of a table.
-fn preamble(bytes: &[u8]) -> (usize, usize) {
+fn preamble(bytes: &[u8], notation: &Notation) -> (usize, usize) {
     let lines = || bytes.split_inclusive(|&b| b == b'\n').map(|line| (line.len(), line.trim_ascii()));
     let is_about = |text: &[u8]| {
         text.starts_with(b"# ") || text.starts_with(b"//") || text.len() == 5 && text.starts_with(b"sep=")
     };
-    let header = lines().take(PREAMBLE_MOST).position(|(_, text)| csv::delimiter(text).is_some());
+    let header = lines().take(PREAMBLE_MOST).position(|(_, text)| csv::delimiter(text, notation).is_some());
     let is_title = |text: &[u8]| {
         text.first().is_some_and(|first| !b"{[(;:#".contains(first)) && !jepsen_log::is_log(text)
     };
@@ -228,7 +237,7 @@ fn first_line(bytes: &[u8]) -> &[u8] {
 }
 
 /// The format, once enough is in the window.
-fn tell(window: &Window<'_>) -> Result<Option<Format>, ImportError> {
+fn tell(window: &Window<'_>, notation: &Notation) -> Result<Option<Format>, ImportError> {
     let bytes = &window.bytes;
     let Some(blank) = bytes.iter().position(|b| !b.is_ascii_whitespace()) else {
         return if window.ended { Err(ImportError::Empty) } else { Ok(None) };
@@ -240,7 +249,7 @@ fn tell(window: &Window<'_>) -> Result<Option<Format>, ImportError> {
     let line = first_line(start);
     let format = match start[0] {
         b'[' if jepsen_log::begins_in_brackets(start) => Some(Format::JepsenLog),
-        b'{' | b'[' => match braces(start) {
+        b'{' | b'[' => match braces(start, notation) {
             Ok(format) => format,
             Err(Stop::More) if !window.ended => return Ok(None),
             // What reads it says what is wrong with it.
@@ -250,7 +259,7 @@ fn tell(window: &Window<'_>) -> Result<Option<Format>, ImportError> {
         b'r' | b'w' if matches!(line, [_, b'(', ..]) => Some(Format::PlumeText),
         b'r' | b'w' if matches!(line, [_, b' ' | b'\t', ..]) => Some(Format::AwditText),
         b'-' | b'=' if line.len() >= 3 && line.iter().all(|&b| b == start[0]) => Some(Format::AwditText),
-        _ if csv::delimiter(line).is_some() => Some(Format::Csv),
+        _ if csv::delimiter(line, notation).is_some() => Some(Format::Csv),
         _ if jepsen_log::is_log(start) => Some(Format::JepsenLog),
         _ => None,
     };
@@ -264,13 +273,13 @@ fn tell(window: &Window<'_>) -> Result<Option<Format>, ImportError> {
 
 /// JSON or EDN: the first thing within the first object tells, since EDN has a keyword there, and JSON a text
 /// followed by a colon. What other languages print like JSON is read as JSON, which says what is wrong with it.
-fn braces(start: &[u8]) -> Result<Option<Format>, Stop> {
+fn braces(start: &[u8], notation: &Notation) -> Result<Option<Format>, Stop> {
     let blank = |b: &u8| matches!(b, b'{' | b'[') || b.is_ascii_whitespace();
     let Some(inner) = start.iter().position(|b| !blank(b)) else { return Ok(None) };
     let opened = start[..inner].contains(&b'{');
     let word = start[inner..].iter().take_while(|b| b.is_ascii_alphanumeric() || **b == b'_').count();
     match start[inner] {
-        b'"' if opened => json(start).map(Some),
+        b'"' if opened => json(start, notation).map(Some),
         // Typographic quotes.
         0xe2 if opened => Ok(Some(Format::JsonEvents)),
         b'"' => Ok(None),
@@ -281,7 +290,7 @@ fn braces(start: &[u8]) -> Result<Option<Format>, Stop> {
 }
 
 /// Which kind of JSON, by its first object.
-fn json(start: &[u8]) -> Result<Format, Stop> {
+fn json(start: &[u8], notation: &Notation) -> Result<Format, Stop> {
     let open = start.iter().position(|&b| b == b'{').unwrap_or_default();
     let mut pool = Pool::default();
     let mut read = |spelling| {
@@ -293,7 +302,7 @@ fn json(start: &[u8]) -> Result<Format, Stop> {
     if first.kind.is_some_and(|kind| jsonl::LOG_ONLY.contains(&&*kind)) {
         return Ok(Format::RunLog);
     }
-    let first = read(Spelling::Any)?;
+    let first = read(Spelling::Any(notation))?;
     Ok(if first.start.is_some() || first.other.called.is_some() {
         Format::JsonOperations
     } else {

@@ -43,6 +43,11 @@ impl Functions {
         Some(&rename.to)
     }
 
+    /// The name that the user has given to a function, or else its own.
+    pub fn meant<'a>(&'a self, name: &'a str) -> &'a str {
+        self.renames.iter().find(|rename| rename.from == name).map_or(name, |rename| &rename.to)
+    }
+
     /// The number in `history` of the function that is written as `name` in the operation at `at`.
     #[inline]
     pub fn id(&mut self, history: &mut History, name: &str, at: usize) -> Result<u16, Stop> {

@@ -6,6 +6,7 @@ use super::keyed::is_transaction;
 use super::sink::{Finished, Found, Key, Origin, Sink, error_meta};
 use super::window::Window;
 use crate::json::Json;
+use crate::notation::Notation;
 use crate::object::{self, Actor, Object, Spelling};
 use crate::pool::Pool;
 use crate::scan::Stop;
@@ -16,12 +17,14 @@ pub(super) const LOG_ONLY: [&str; 6] = ["run", "mark", "process", "phase", "faul
 
 pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, ImportError> {
     let (mut list, mut pool) = (false, Pool::default());
-    let unit = unit(window);
+    let unit = unit(window, &sink.replies.notation);
     sink.warnings.extend(unit_warning(unit));
     loop {
         let mut json = Json::new(&window.bytes, window.at, &mut pool);
         json.unit = unit;
-        let object = match next(&mut json, &mut list, |process| sink.builder.open_input(process)) {
+        let object = match next(&mut json, &mut list, &sink.replies.notation, |process| {
+            sink.builder.open_input(process)
+        }) {
             Ok(object) => object,
             Err(Stop::More) if !window.ended => {
                 window.fill()?;
@@ -66,12 +69,12 @@ pub(super) const UNIT_SAMPLE_SIZE: usize = 100;
 
 /// Nanoseconds of one unit in times that do not name theirs. Where some have a fraction, all are seconds, as Python gives
 /// them, or milliseconds since 1970, as JavaScript does.
-pub(super) fn unit(window: &Window<'_>) -> u64 {
+pub(super) fn unit(window: &Window<'_>, notation: &Notation) -> u64 {
     let (mut at, mut list, mut pool, mut largest) = (window.at, false, Pool::default(), None);
     for _ in 0..UNIT_SAMPLE_SIZE {
         let mut json = Json::new(&window.bytes, at, &mut pool);
         json.unit = Json::ANY_UNIT;
-        if next(&mut json, &mut list, |_| None).is_err() {
+        if next(&mut json, &mut list, notation, |_| None).is_err() {
             break;
         }
         largest = largest.max(json.fraction);
@@ -105,13 +108,14 @@ pub(super) fn unit_warning(unit: u64) -> Option<String> {
 pub(super) fn next<'a, 'v>(
     json: &mut Json<'a, '_>,
     list: &mut bool,
+    notation: &Notation,
     like: impl Fn(u32) -> Option<&'v Value>,
 ) -> Result<Option<Object<'a>>, Stop> {
     match json.peek()? {
         b'[' if !*list => *list = true,
         b',' if *list => {}
         b']' if *list => *list = false,
-        _ => return object::read(json, Spelling::Any, like).map(Some),
+        _ => return object::read(json, Spelling::Any(notation), like).map(Some),
     }
     json.cursor.at += 1;
     Ok(None)
@@ -119,7 +123,7 @@ pub(super) fn next<'a, 'v>(
 
 fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     let at = o.from;
-    o.settle()?;
+    o.settle(&sink.replies.notation)?;
     sink.words.note_outcome(o.ended_as.take());
     let kind = o.kind.as_deref().and_then(|word| sink.words.kind(word)).and_then(EventKind::of);
     let Some(mut kind) = kind else {
@@ -132,22 +136,31 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         }
         return Stop::bad(at, "an event with a `type` of invoke, ok, fail or info");
     };
-    let value = match kind {
-        EventKind::Ok => o.output.or(o.value).or(o.input),
-        EventKind::Invoke | EventKind::Fail | EventKind::Info => o.input.or(o.value).or(o.output),
-    };
-    let mut value = value.unwrap_or(Value::Nil);
-    let called = o.call.as_ref().filter(|_| o.has_returned).map(|id| sink.calls.end(id, at)).transpose()?;
-    if let (Some(call), None, EventKind::Ok) = (&called, &o.f, kind) {
-        let answer = super::calls::answer(&call.f, value, at)?;
-        (kind, value) = answer.map_or((EventKind::Info, Value::Nil), |answer| (kind, answer));
+    let mut value = match kind {
+        EventKind::Ok => o.output.take().or(o.value.take()).or(o.input.take()),
+        EventKind::Invoke | EventKind::Fail | EventKind::Info => {
+            o.input.take().or(o.value.take()).or(o.output.take())
+        }
     }
-    sink.calls.unclear += u64::from(called.is_some() && kind == EventKind::Info);
-    let f = match o.f.as_deref().or(called.as_ref().map(|call| call.f.as_str())) {
+    .unwrap_or_default();
+    let called = o.call.as_ref().filter(|_| o.has_returned).map(|id| sink.calls.end(id, at)).transpose()?;
+    let name = o.f.take();
+    let f = match name.as_deref().or(called.as_ref().map(|call| call.f.as_str())) {
         Some(f) => f.strip_prefix(':').unwrap_or(f),
         None if is_transaction(&value) => "txn",
         None => return Stop::bad(at, "an event with an `f`"),
     };
+    if kind == EventKind::Invoke {
+        sink.replies.note_argument(&value);
+    } else if kind == EventKind::Ok && (value.as_map().is_some() || o.found.is_some()) {
+        let answer =
+            o.reply(sink.functions.meant(f), value, called.is_some() && name.is_none(), &sink.replies)?;
+        (kind, value) = answer.map_or((EventKind::Info, Value::Nil), |answer| (kind, answer));
+    }
+    let is_absent =
+        |error: &Value| sink.replies.of_error(sink.functions.meant(f), &error.as_map_key()).is_some();
+    let is_unclear = called.is_some() && kind == EventKind::Info && !o.error.as_ref().is_some_and(is_absent);
+    sink.calls.unclear += u64::from(is_unclear);
     let process = match o.process {
         None => None,
         Some(Actor::Number(n)) => Some(sink.number(n, at)?),

@@ -5,12 +5,14 @@ use std::io::{self, Read};
 
 use super::{Held, ImportError, Imported, Keyed, Options, detect};
 use crate::guard::{Guard, unguarded};
+use crate::notation::{Notation, USUAL};
 
 /// Reads histories in any format that squall knows.
 #[derive(Clone, Copy)]
 pub struct Reader<'a> {
     pub(super) options: &'a Options,
     pub(super) renames: &'a [(String, String)],
+    pub(super) notation: &'a Notation,
     pub(super) guard: Guard<'a>,
 }
 
@@ -34,7 +36,7 @@ impl From<Imported<Held>> for Recognized {
 impl<'a> Reader<'a> {
     /// A reader that renames nothing and never stops early.
     pub fn new(options: &'a Options) -> Self {
-        Reader { options, renames: &[], guard: &unguarded }
+        Reader { options, renames: &[], notation: &USUAL, guard: &unguarded }
     }
 
     /// Reads the first function of each pair as the second, before answers and keys are interpreted. This also applies
@@ -42,6 +44,13 @@ impl<'a> Reader<'a> {
     #[must_use]
     pub fn renaming(self, renames: &'a [(String, String)]) -> Self {
         Reader { renames, ..self }
+    }
+
+    /// Reads fields, statuses and missing rows as `notation` says.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_notation(self, notation: &'a Notation) -> Self {
+        Reader { notation, ..self }
     }
 
     /// Calls `guard` with the size of each piece that is read or unpacked, at every level of compression. Its error
@@ -59,7 +68,11 @@ impl<'a> Reader<'a> {
 
     /// Like [`super::read_columns`].
     pub fn read_columns(&self, input: impl Read) -> Result<Option<Recognized>, ImportError> {
-        if self.options.keyed == Keyed::Yes || self.options.clock_error > 0 || !self.renames.is_empty() {
+        if self.options.keyed == Keyed::Yes
+            || self.options.clock_error > 0
+            || !self.renames.is_empty()
+            || !self.notation.is_usual()
+        {
             return Ok(None);
         }
         detect::read(Box::new(input), self, true)

@@ -7,13 +7,14 @@ use std::collections::BinaryHeap;
 use rustc_hash::FxHashMap;
 
 use super::calls::Calls;
-use super::completions::{Alone, keep_partial};
+use super::completions::{Alone, fill_in, keep_partial};
 use super::functions::Functions;
 use super::keyed::{Judge, Known, is_transaction};
 use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
-use crate::names::SCANS;
+use crate::names::is_ranged;
+use crate::reply::Replies;
 use crate::scan::Stop;
 use crate::{
     BadEvent, Builder, EventKind, History, Meta, Note, Order, RawEvent, Value, plain_name, usual_name,
@@ -133,6 +134,12 @@ pub(crate) struct Sink {
     pub unknown: Unknowns,
     pub words: Words,
     pub calls: Calls,
+    pub replies: Replies,
+    pub functions: Functions,
+    // Whether each function acts on a range.
+    ranged: Vec<bool>,
+    // Operations that were invoked without an argument, each with the value of its `info`.
+    late: Vec<(u32, Value)>,
     times: Given,
     processes: Given,
     names: FxHashMap<String, u32>,
@@ -148,7 +155,6 @@ pub(crate) struct Sink {
     // Operations and the processes that they belong to.
     sessions: Vec<(u32, u32)>,
     alone: Alone,
-    functions: Functions,
     // How many functions have been invoked; they are numbered in that order.
     invoked_functions: usize,
     // The functions of remarks, each with the process and the line of the first.
@@ -166,6 +172,9 @@ impl Sink {
             unknown: Unknowns::default(),
             words: Words::default(),
             calls: Calls::default(),
+            replies: Replies::new(reader.notation),
+            ranged: Vec::new(),
+            late: Vec::new(),
             times: Given::Unknown,
             processes: Given::Unknown,
             names: FxHashMap::default(),
@@ -256,8 +265,9 @@ impl Sink {
         let time = self.time(time);
         let mut event = RawEvent { kind, process, time, intended: time, f, key: Value::Nil, value, meta };
         keep_partial(&mut event);
-        let name = &self.builder.history_mut().functions()[usize::from(f)];
-        let is_scan = SCANS.contains(&&**name);
+        let new = self.builder.history_mut().functions().iter().skip(self.ranged.len());
+        self.ranged.extend(new.map(|name| is_ranged(name)));
+        let is_scan = self.ranged[usize::from(f)];
         if let (Key::None, Some([key, old, new])) = (&key, event.value.as_list())
             && !matches!(self.judge.known, Known::Plain { line: None })
             && usual_name(&plain_name(&self.builder.history_mut().functions()[usize::from(f)])) == Some("cas")
@@ -283,12 +293,30 @@ impl Sink {
                 self.judge.known = Known::Plain { line: None };
             }
         }
+        if matches!(kind, EventKind::Fail | EventKind::Info) {
+            self.read_failure(&mut event);
+        }
         let line = window.next_line(at);
         self.builder.push_from(event, line).map_err(|source| ImportError::Event { line, source })?;
         if kind == EventKind::Invoke {
             self.note_origin(origin);
         }
         Ok(())
+    }
+
+    /// Takes an error that only says that there is no such key for an answer, and keeps an argument that only an `info` has.
+    fn read_failure(&mut self, event: &mut RawEvent) {
+        let name = &self.builder.history_mut().functions()[usize::from(event.f)];
+        let error = event.meta.as_ref().and_then(|meta| meta.error.as_deref());
+        if let Some(answer) = error.and_then(|error| self.replies.of_error(name, error)) {
+            (event.kind, event.value) = (EventKind::Ok, answer);
+        } else if event.kind == EventKind::Info
+            && !event.value.is_nil()
+            && self.builder.open_input(event.process).is_some_and(Value::is_nil)
+        {
+            self.late
+                .extend(self.builder.open_index(event.process).map(|index| (index, event.value.clone())));
+        }
     }
 
     /// Notes an `info` without a value and without an invocation, as the clients of old Jepsen tests log for their
@@ -298,6 +326,7 @@ impl Sink {
         let history = self.builder.history_mut();
         let name = history.functions()[usize::from(f)].to_string();
         history.remove_last_function();
+        self.ranged.truncate(history.functions().len());
         self.note(&format!("process {process}"), time, &name, &Value::Nil);
         if self.remarks.iter().all(|(known, ..)| *known != name) {
             self.remarks.push((name, process, line()));
@@ -510,6 +539,7 @@ impl Sink {
         if history.initial_operation.is_some() && history.op(0).completed != 1 {
             history.initial_operation = None;
         }
+        fill_in(&mut history, self.late)?;
         if self.clock_error > 0 {
             history.widen(self.clock_error);
         }

@@ -8,7 +8,7 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::FxHashMap;
 
-use super::completions::keep_commit;
+use super::completions::{keep_commit, require_arguments};
 use super::functions::Functions;
 use super::keyed::is_transaction;
 use super::sink::{Finished, Words, error_meta};
@@ -18,6 +18,7 @@ use crate::fields::Unknowns;
 use crate::json::Json;
 use crate::object::{Actor, Object, is_error};
 use crate::pool::Pool;
+use crate::reply::Replies;
 use crate::scan::Stop;
 use crate::{BadEvent, History, Outcome, RawOperation, Value};
 
@@ -26,6 +27,7 @@ pub(super) struct Spans {
     pub inexact: u64,
     unknown: Unknowns,
     functions: Functions,
+    replies: Replies,
     clock_error: u64,
     history: History,
     lines: Vec<u64>,
@@ -46,11 +48,11 @@ enum Says {
 
 pub(super) fn read(window: &mut Window<'_>, reader: &Reader<'_>) -> Result<Finished, ImportError> {
     let (mut spans, mut pool, mut list) = (Spans::new(reader), Pool::default(), false);
-    let unit = jsonl::unit(window);
+    let unit = jsonl::unit(window, reader.notation);
     loop {
         let mut json = Json::new(&window.bytes, window.at, &mut pool);
         json.unit = unit;
-        let object = match jsonl::next(&mut json, &mut list, |_| None) {
+        let object = match jsonl::next(&mut json, &mut list, reader.notation, |_| None) {
             Ok(object) => object,
             Err(Stop::More) if !window.ended => {
                 window.fill()?;
@@ -74,7 +76,7 @@ pub(super) fn read(window: &mut Window<'_>, reader: &Reader<'_>) -> Result<Finis
 impl Spans {
     pub fn new(reader: &Reader<'_>) -> Self {
         let (functions, clock_error) = (Functions::new(reader.renames), reader.options.clock_error);
-        Spans { functions, clock_error, ..Spans::default() }
+        Spans { functions, clock_error, replies: Replies::new(reader.notation), ..Spans::default() }
     }
 
     /// Adds the operation that begins at `object.from` in the window. [`Spans::note_line`] must follow.
@@ -97,6 +99,7 @@ impl Spans {
     pub fn finish(mut self, unit: u64) -> Result<Finished, ImportError> {
         self.settle_processes()?;
         self.words.check(&self.history)?;
+        require_arguments(&self.history, &[])?;
         let is_of_lock = |f: &std::sync::Arc<str>| {
             crate::usual_name(&crate::plain_name(f)) == Some("acquire") || &**f == "acquire"
         };
@@ -124,11 +127,18 @@ impl Spans {
 
     fn add(&mut self, mut o: Object<'_>) -> Result<(), Stop> {
         let at = o.from;
-        o.settle()?;
+        o.settle(&self.replies.notation)?;
         self.words.note_outcome(o.ended_as.take());
         let start = o.start.map_or_else(|| Stop::bad(at, "an operation with a `start`"), Ok)?;
         let kind = o.kind.as_deref().map(|word| self.words.kind(word).unwrap_or_default());
-        let outcome = match (kind, o.end) {
+        let name = o.f.take();
+        let name = name.as_deref().map(|f| f.strip_prefix(':').unwrap_or(f));
+        let error = o.error.as_ref().filter(|_| o.end.is_some() && kind != Some("ok"));
+        let absence = name
+            .zip(error)
+            .and_then(|(f, error)| self.replies.of_error(self.functions.meant(f), &error.as_map_key()));
+        let mut outcome = match (kind, o.end) {
+            _ if absence.is_some() => Outcome::Ok,
             (None, Some(_)) if o.error.as_ref().is_some_and(is_error) => {
                 self.failed_somehow += 1;
                 Outcome::Info
@@ -153,15 +163,33 @@ impl Spans {
         if end < start {
             return Stop::bad(at, format!("an `end` not before the `start` ({end} is before {start})"));
         }
-        let process = self.process(o.process, at)?;
-        let value = o.value.or_else(|| o.input.clone()).unwrap_or(Value::Nil);
-        let f = match o.f.as_deref() {
-            Some(f) => f.strip_prefix(':').unwrap_or(f),
+        let process = self.process(o.process.take(), at)?;
+        let value = o.value.take().or_else(|| o.input.clone()).unwrap_or(Value::Nil);
+        let f = match name {
+            Some(f) => f,
             None if is_transaction(&value) => "txn",
             None => return Stop::bad(at, "an operation with an `f`"),
         };
-        let answer =
-            if outcome == Outcome::Ok { o.output.unwrap_or_else(|| value.clone()) } else { Value::Nil };
+        self.replies.note_argument(o.input.as_ref().unwrap_or(&value));
+        let answer = match (absence, o.output.take()) {
+            (Some(absence), _) => absence,
+            _ if outcome != Outcome::Ok => Value::Nil,
+            // An argument that is a map is no structure of an answer.
+            (None, None) if o.has_parts && o.found.is_none() => value.clone(),
+            (None, output) => {
+                let answer = output.unwrap_or_else(|| value.clone());
+                match answer.as_map().is_some() || o.found.is_some() {
+                    true => {
+                        o.reply(self.functions.meant(f), answer, false, &self.replies)?.unwrap_or_else(|| {
+                            outcome = Outcome::Info;
+                            self.failed_somehow += 1;
+                            Value::Nil
+                        })
+                    }
+                    false => answer,
+                }
+            }
+        };
         let f = self.functions.id(&mut self.history, f, at)?;
         let mut meta = o.meta.or_else(|| o.error.as_ref().and_then(error_meta));
         keep_commit(&mut meta, o.commit);

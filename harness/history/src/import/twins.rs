@@ -6,7 +6,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::keyed::is_transaction;
-use crate::names::SCANS;
+use crate::names::is_ranged;
 use crate::{History, Op, Value, float};
 
 /// Brings answers to the type in which their values were written. Gives what people should know of it.
@@ -99,7 +99,7 @@ fn as_number(value: &Value) -> Option<i64> {
 }
 
 fn has_scans(history: &History) -> bool {
-    SCANS.iter().any(|f| history.function(f).is_some())
+    history.functions().iter().any(|f| is_ranged(f))
 }
 
 /// What an operation brought along. Where one field stands for argument and answer, that of a read is its answer. Scans

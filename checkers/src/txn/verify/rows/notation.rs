@@ -1,6 +1,6 @@
 //! Operations on rows and their predicates, read once more.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use squall_history::{Op, Outcome, Value};
 
@@ -9,8 +9,10 @@ pub(super) enum Act {
     Put(Value, Value),
     /// The key, and what its value was or was not.
     Get(Value, Test),
-    /// The predicate as `rp` writes it, and the rows.
+    /// The predicate as `rp` writes it, and the rows. A listing has nil for their values.
     Find(Value, Vec<(Value, Value)>),
+    /// A delete of the keys that match. [`read`] replaces it by a `Put` for each.
+    Clear(Value),
 }
 
 impl Act {
@@ -22,6 +24,7 @@ impl Act {
         match self {
             Act::Put(key, _) | Act::Get(key, _) => vec![key],
             Act::Find(_, rows) => rows.iter().map(|(key, _)| key).collect(),
+            Act::Clear(_) => Vec::new(),
         }
     }
 }
@@ -65,6 +68,11 @@ fn matches(predicate: &Value, key: &Value, value: &Value) -> Option<bool> {
             all.iter().map(|it| matches(it, key, value)).collect::<Option<Vec<_>>>()?.iter().all(|&it| it)
         }
         ("range", [from, to] | [from, to, _]) => (from.is_nil() || from <= key) && (to.is_nil() || key < to),
+        ("from", [bound]) => key >= bound,
+        ("after", [bound]) => key > bound,
+        ("to", [bound]) => key < bound,
+        ("through", [bound]) => key <= bound,
+        ("limit" | "reverse" | "sorted", [_]) => true,
         ("prefix", [text]) => {
             key.as_str().unwrap_or_default().starts_with(text.as_str()?) && key.as_str().is_some()
         }
@@ -86,10 +94,21 @@ fn matches(predicate: &Value, key: &Value, value: &Value) -> Option<bool> {
 fn limit(predicate: &Value) -> Option<i64> {
     match named(predicate)? {
         ("and", all) => all.iter().filter_map(limit).min(),
-        ("range", [_, _, limit]) => limit.as_int(),
+        ("range", [_, _, limit]) | ("limit", [limit]) => limit.as_int(),
         _ => None,
     }
 }
+
+/// Whether a predicate has this flag.
+fn is(predicate: &Value, flag: &str) -> bool {
+    match named(predicate) {
+        Some(("and", all)) => all.iter().any(|part| is(part, flag)),
+        other => other == Some((flag, &[Value::Bool(true)])),
+    }
+}
+
+/// A value that any row may have.
+const ANY: &Value = &Value::Bool(true);
 
 /// What each reading step saw of other transactions, key by key. `None` if the transaction is impossible by itself.
 pub(super) fn tests<'a>(
@@ -104,20 +123,32 @@ pub(super) fn tests<'a>(
                 own.insert(key, value);
                 continue;
             }
+            Act::Clear(_) => return None,
             Act::Get(key, test) => vec![(key, test.clone())],
             Act::Find(predicate, rows) => {
                 let found: BTreeMap<&Value, &Value> = rows.iter().map(|(key, value)| (key, value)).collect();
                 let most = limit(predicate).unwrap_or(i64::MAX);
-                let are_matches =
-                    found.iter().all(|(key, value)| matches(predicate, key, value) == Some(true));
-                if !are_matches || found.len() < rows.len() || rows.len() as i64 > most {
+                let are_matches = found.iter().all(|(key, value)| {
+                    matches(predicate, key, if value.is_nil() { ANY } else { value }) == Some(true)
+                });
+                let mut in_order = Vec::from_iter(found.keys().copied());
+                if is(predicate, "reverse") {
+                    in_order.reverse();
+                }
+                let is_shuffled =
+                    is(predicate, "sorted") && !rows.iter().map(|row| &row.0).eq(in_order.iter().copied());
+                if !are_matches || is_shuffled || found.len() < rows.len() || rows.len() as i64 > most {
                     return None;
                 }
-                let last = found.keys().next_back().filter(|_| rows.len() as i64 == most);
-                let missed =
-                    keys.clone().filter(|key| !found.contains_key(key) && last.is_none_or(|last| key < last));
+                let last = in_order.last().filter(|_| rows.len() as i64 == most);
+                let is_reached =
+                    |key: &&Value| last.is_none_or(|last| (key < last) != is(predicate, "reverse"));
+                let missed = keys.clone().filter(|key| !found.contains_key(key) && is_reached(key));
                 let missed: Vec<_> = missed.map(|key| (key, Test::Missed(predicate.clone()))).collect();
-                found.into_iter().map(|(key, value)| (key, Test::Is(value.clone()))).chain(missed).collect()
+                let test = |value: &Value| {
+                    if value.is_nil() { Test::IsNot(Value::Nil) } else { Test::Is(value.clone()) }
+                };
+                found.into_iter().map(|(key, value)| (key, test(value))).chain(missed).collect()
             }
         };
         for (key, test) in seen {
@@ -182,8 +213,21 @@ pub(super) fn read<'a>(
             match act {
                 Act::Put(key, _) | Act::Get(key, _) => *key = usual(key),
                 Act::Find(_, rows) => rows.iter_mut().for_each(|(key, _)| *key = usual(key)),
+                Act::Clear(_) => {}
             }
         }
+    }
+    let named = all.iter().flat_map(|(_, acts)| acts).flat_map(Act::keys);
+    let keys: BTreeSet<Value> = named.chain(given.rows.keys()).cloned().collect();
+    for (_, acts) in &mut all {
+        let spelled_out = std::mem::take(acts).into_iter().flat_map(|act| match act {
+            Act::Clear(range) => {
+                let within = keys.iter().filter(|key| matches(&range, key, ANY) == Some(true));
+                within.map(|key| Act::Put(key.clone(), Value::Nil)).collect()
+            }
+            other => vec![other],
+        });
+        *acts = spelled_out.collect();
     }
     while all.len() > 1 && all[0].0.f == "init" && all[0].0.completed < all[1].0.invoked {
         for act in all.remove(0).1 {
@@ -195,22 +239,61 @@ pub(super) fn read<'a>(
 }
 
 fn rows(written: &Value) -> Option<Vec<(Value, Value)>> {
-    let pairs = || {
-        written.as_list()?.iter().map(|pair| pair.as_pair().map(|(k, v)| (k.clone(), v.clone()))).collect()
-    };
-    written.as_map().map(<[_]>::to_vec).or_else(pairs)
+    let row = |row: &Value| row.as_pair().map_or((row.clone(), Value::Nil), |(k, v)| (k.clone(), v.clone()));
+    written.as_map().map(<[_]>::to_vec).or_else(|| Some(written.as_list()?.iter().map(row).collect()))
 }
 
-fn range(bounds: &Value) -> Value {
-    bounds
-        .as_list()
-        .map_or(Value::Bool(true), |bounds| Value::list([&[Value::str("range")], bounds].concat()))
+/// A range as a predicate. `first` is a lower bound that stands beside it.
+fn range(first: &Value, bounds: &Value, is_sorted: bool) -> Value {
+    let pair = |name: &str, part: &Value| Value::list([name.into(), part.clone()]);
+    let mut all = vec!["and".into(), pair("sorted", &is_sorted.into())];
+    all.extend((!first.is_nil()).then(|| pair("from", first)));
+    match (bounds.as_map(), bounds.as_list()) {
+        (Some(parts), _) => {
+            let given = parts.iter().filter(|(_, part)| !part.is_nil());
+            all.extend(given.map(|(name, part)| Value::list([name.clone(), part.clone()])));
+        }
+        (_, Some(bounds)) if first.is_nil() => {
+            all.push(Value::list([&[Value::str("range")], bounds].concat()))
+        }
+        _ => all.extend((!bounds.is_nil()).then(|| pair("to", bounds))),
+    }
+    Value::list(all)
+}
+
+fn scan(first: &Value, bounds: &Value, found: &Value) -> Option<Act> {
+    Some(Act::Find(range(first, bounds, found.as_list().is_some()), rows(found)?))
+}
+
+fn delete(key: &Value, answer: &Value) -> Vec<Act> {
+    let part = |name: &str| {
+        answer.as_map()?.iter().find(|(its, _)| its.as_str() == Some(name)).map(|(_, part)| part)
+    };
+    let test = match (part("found").unwrap_or(answer), part("value")) {
+        (Value::Bool(false), _) | (_, Some(Value::Nil)) => {
+            return vec![Act::Get(key.clone(), Test::Is(Value::Nil))];
+        }
+        (_, Some(old)) => Some(Test::Is(old.clone())),
+        _ => part("found").map(|_| Test::IsNot(Value::Nil)),
+    };
+    test.map(|test| Act::Get(key.clone(), test))
+        .into_iter()
+        .chain([Act::Put(key.clone(), Value::Nil)])
+        .collect()
+}
+
+fn delete_range(first: &Value, bounds: &Value, answer: &Value) -> Vec<Act> {
+    let range = range(first, bounds, false);
+    let Some(rows) = rows(answer) else { return vec![Act::Clear(range)] };
+    let puts = Vec::from_iter(rows.iter().map(|(key, _)| Act::Put(key.clone(), Value::Nil)));
+    [Act::Find(range, rows)].into_iter().chain(puts).collect()
 }
 
 fn acts(op: &Op<'_>, model: Option<&str>) -> Option<Vec<Act>> {
     let is_answered = op.outcome == Outcome::Ok;
     let key = if model.is_some() { Value::Nil } else { op.key.clone() };
-    let names = ["r", "read", "get", "w", "write", "put", "insert", "delete", "rp", "scan"];
+    let names = ["r", "read", "get", "w", "write", "put", "insert", "delete", "delete-range", "rp", "scan"];
+    let answer = if op.output == op.input { &Value::Nil } else { op.output };
     let first = op.input.as_list().and_then(|all| named(all.first()?));
     let has_steps = model.is_none()
         && op.key.is_nil()
@@ -227,19 +310,15 @@ fn acts(op: &Op<'_>, model: Option<&str>) -> Option<Vec<Act>> {
         }
         "read" | "r" | "get" => vec![Act::Get(key, Test::Is(op.output.clone()))],
         "write" | "w" | "put" | "insert" => vec![Act::Put(key, op.input.clone())],
-        "delete" => {
-            let key = if key.is_nil() { op.input.clone() } else { key };
-            let found_none = *op.output == Value::Bool(false) && op.output != op.input;
-            vec![if found_none { Act::Get(key, Test::Is(Value::Nil)) } else { Act::Put(key, Value::Nil) }]
-        }
+        "delete" => delete(if key.is_nil() { op.input } else { &key }, answer),
+        "delete-range" => delete_range(&key, op.input, answer),
         "cas" => match op.input.as_pair()? {
             (old, _) if is_answered && op.output.as_str() == Some("mismatch") => {
                 vec![Act::Get(key, Test::IsNot(old.clone()))]
             }
             (old, new) => vec![Act::Get(key.clone(), Test::Is(old.clone())), Act::Put(key, new.clone())],
         },
-        "scan" if key.is_nil() => vec![Act::Find(range(op.input), rows(op.output)?)],
-        "scan" => vec![Act::Find(range(&Value::list([key, op.input.clone()])), rows(op.output)?)],
+        "scan" => vec![scan(&key, op.input, op.output)?],
         _ => steps(op)?,
     })
 }
@@ -248,10 +327,19 @@ fn steps(op: &Op<'_>) -> Option<Vec<Act>> {
     let is_answered = op.outcome == Outcome::Ok && !op.output.is_nil();
     let mut acts = Vec::new();
     for step in if is_answered { op.output } else { op.input }.as_list()? {
-        acts.push(match named(step)? {
+        let (name, rest) = named(step)?;
+        let answer = rest.get(1).filter(|_| op.outcome == Outcome::Ok).unwrap_or(&Value::Nil);
+        if name.starts_with("delete") {
+            let first = rest.first()?;
+            acts.extend(if name == "delete" {
+                delete(first, answer)
+            } else {
+                delete_range(&Value::Nil, first, answer)
+            });
+            continue;
+        }
+        acts.push(match (name, rest) {
             ("w" | "write" | "put" | "insert", [key, value]) => Act::Put(key.clone(), value.clone()),
-            ("delete", [key, Value::Bool(false)]) => Act::Get(key.clone(), Test::Is(Value::Nil)),
-            ("delete", [key] | [key, Value::Nil | Value::Bool(true)]) => Act::Put(key.clone(), Value::Nil),
             ("r" | "read" | "get" | "rp" | "scan", _) if !is_answered => continue,
             ("r" | "read" | "get", [key, seen @ ..]) => {
                 Act::Get(key.clone(), Test::Is(seen.first().cloned().unwrap_or_default()))
@@ -260,7 +348,7 @@ fn steps(op: &Op<'_>) -> Option<Vec<Act>> {
                 matches(predicate, &Value::Nil, &Value::Nil)?;
                 Act::Find(predicate.clone(), rows(found)?)
             }
-            ("scan", [bounds, found]) => Act::Find(range(bounds), rows(found)?),
+            ("scan", [bounds, found]) => scan(&Value::Nil, bounds, found)?,
             _ => return None,
         });
     }

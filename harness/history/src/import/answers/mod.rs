@@ -4,21 +4,27 @@
 //! answer, they would count as done, and a healthy history would look broken. But `0` may also be a value that was
 //! found, or a position: only the rest of the history can say, and where it does not, nobody guesses.
 
+mod absent;
 mod cas;
 mod declined;
+mod deletes;
 mod evidence;
+mod ranges;
 #[cfg(test)]
 mod tests;
 
 use super::ImportError;
+use crate::notation::Notation;
 use crate::{History, Op, Value, plain_name, usual_name};
 
 /// Derives the outcomes of operations from their results. Returns warnings.
-pub(super) fn settle(history: &mut History) -> Result<Vec<String>, ImportError> {
+pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<Vec<String>, ImportError> {
+    ranges::settle(history, &Functions::of(history))?;
     let known = Functions::of(history);
+    let mut warnings = Vec::from_iter(absent::settle(history, &known, notation.absent.as_ref())?);
+    warnings.extend(deletes::settle(history, &known)?);
     let found = cas::settle(history, &known)?;
     let declined = found.declined + declined::settle(history, &known)?;
-    let mut warnings = Vec::new();
     if declined > 0 {
         warnings.push(format!(
             "{declined} operations returned `false` or an equivalent: they are treated as having no effect"
@@ -52,6 +58,47 @@ impl Functions {
 
     fn has(&self, name: &str) -> bool {
         self.0.iter().any(|f| f == name)
+    }
+}
+
+/// The name and the other parts of each step, if this is a transaction.
+fn steps(value: &Value) -> impl Iterator<Item = (&str, &[Value])> {
+    value.as_list().unwrap_or_default().iter().filter_map(|step| {
+        let (name, rest) = step.as_list()?.split_first()?;
+        Some((name.as_str()?, rest))
+    })
+}
+
+/// A transaction in which `new` has replaced some steps. `None` if it has replaced none.
+fn with_steps(
+    value: &Value,
+    mut new: impl FnMut(&str, &[Value]) -> Result<Option<Value>, String>,
+) -> Result<Option<Value>, String> {
+    let mut changed: Option<Vec<Value>> = None;
+    let all = value.as_list().unwrap_or_default();
+    for (at, step) in all.iter().enumerate() {
+        let Some((name, rest)) = step.as_list().and_then(<[Value]>::split_first) else { continue };
+        if let Some(step) = new(name.as_str().unwrap_or_default(), rest)? {
+            changed.get_or_insert_with(|| all.to_vec())[at] = step;
+        }
+    }
+    Ok(changed.map(Value::list))
+}
+
+/// Each key and value that an operation may write.
+fn written<'a>(op: &Op<'a>, known: &Functions) -> Vec<(&'a Value, &'a Value)> {
+    match (known.name(op), op.input.as_pair()) {
+        ("write" | "insert", _) => vec![(op.key, op.input)],
+        ("cas", Some((_, new))) => vec![(op.key, new)],
+        ("init", _) => {
+            op.input.as_map().unwrap_or_default().iter().map(|(key, value)| (key, value)).collect()
+        }
+        ("txn", _) => {
+            let writes =
+                steps(op.input).filter(|(name, _)| matches!(*name, "w" | "write" | "put" | "insert"));
+            writes.filter_map(|(_, rest)| rest.first().zip(rest.get(1))).collect()
+        }
+        _ => Vec::new(),
     }
 }
 

@@ -9,8 +9,9 @@ use super::sink::{Finished, Sink};
 use super::spans::Spans;
 use super::window::{MAX_RECORD, Window, excerpt};
 use super::{ImportError, Reader, jsonl};
-use crate::fields::{self, Field, field};
+use crate::fields::{self, Field};
 use crate::json::Json;
+use crate::notation::Notation;
 use crate::object::{self, Object, Spelling};
 use crate::pool::Pool;
 use crate::scan::Stop;
@@ -18,11 +19,11 @@ use crate::{History, Outcome, plain_name, times, usual_name};
 use row::{Cell, NoRow};
 
 /// The delimiter, if `line` is the header of a history table.
-pub(super) fn delimiter(line: &[u8]) -> Option<u8> {
+pub(super) fn delimiter(line: &[u8], notation: &Notation) -> Option<u8> {
     b",;\t|".iter().copied().find(|&delimiter| {
         let cells =
             line.split(|&b| b == delimiter).map(|cell| String::from_utf8_lossy(cell).trim().to_owned());
-        let fields: Vec<Field> = cells.map(|cell| field(cell.trim_matches('"')).0).collect();
+        let fields: Vec<Field> = cells.map(|cell| notation.field(cell.trim_matches('"')).0).collect();
         let has = |wanted: &[Field]| fields.iter().any(|f| wanted.contains(f));
         let (has_function, has_event) =
             (has(&[Field::F, Field::Function]), has(&[Field::Type, Field::Status, Field::Start]));
@@ -37,7 +38,7 @@ pub(super) fn read(
     delimiter: u8,
     reader: &Reader<'_>,
 ) -> Result<Finished, ImportError> {
-    let mut table = Table { delimiter, ..Table::default() };
+    let mut table = Table { delimiter, notation: reader.notation.clone(), ..Table::default() };
     if let Some(end) = table.next_row(window)? {
         table.take_header(&window.bytes);
         window.at = end;
@@ -50,8 +51,8 @@ pub(super) fn read(
         table.convert(window)?;
         let mut json = Json::new(&table.json, 0, &mut pool);
         json.unit = unit;
-        let object =
-            object::read(&mut json, Spelling::Any, |_| None).map_err(|stop| table.error(stop, window))?;
+        let object = object::read(&mut json, Spelling::Any(reader.notation), |_| None)
+            .map_err(|stop| table.error(stop, window))?;
         let object = Object { from: window.at, ..object };
         if has_start {
             spans.inexact += json.pool.inexact;
@@ -77,6 +78,7 @@ pub(super) fn read(
 #[derive(Default)]
 struct Table {
     delimiter: u8,
+    notation: Notation,
     /// Each column's name as JSON, and its meaning.
     columns: Vec<(String, Field)>,
     /// The current row.
@@ -115,7 +117,7 @@ impl Table {
         let column = |cell: &Cell| {
             let name = String::from_utf8_lossy(&cell.text(bytes)).into_owned();
             let name = name.trim().trim_start_matches('\u{feff}');
-            (quoted(name), field(name).0)
+            (quoted(name), self.notation.field(name).0)
         };
         self.columns = self.cells.iter().map(column).collect();
     }
@@ -131,7 +133,7 @@ impl Table {
             }
             let mut json = Json::new(&self.json, 0, &mut pool);
             json.unit = Json::ANY_UNIT;
-            let Ok(object) = object::read(&mut json, Spelling::Any, |_| None) else { break };
+            let Ok(object) = object::read(&mut json, Spelling::Any(&self.notation), |_| None) else { break };
             has_start.get_or_insert(object.start.is_some() || object.other.called.is_some());
             largest = largest.max(json.fraction);
         }

@@ -7,6 +7,8 @@ use crate::fields::{self, Field};
 use crate::import::completions::{keep_commit, keep_final, keep_rebalanced};
 use crate::import::keyed::is_transaction;
 use crate::import::sink::{Found, Key, Origin, Sink, error_meta};
+use crate::notation::{NOT_FOUND, Notation};
+use crate::reply::with_found;
 use crate::scan::{Stop, text};
 use crate::{EventKind, Meta, Value};
 
@@ -32,6 +34,8 @@ struct Fields<'a> {
     rebalances: Value,
     commit: Option<i64>,
     is_final: bool,
+    found: Option<bool>,
+    is_mismatch: bool,
     other: Others<'a>,
     unknown: Vec<&'a str>,
 }
@@ -50,6 +54,7 @@ struct Others<'a> {
 /// What Jepsen calls whoever injects faults. Others with a name are clients if they ever invoke something: all that
 /// the others do is `:info`.
 const NEMESIS: &str = "nemesis";
+const TYPES: &str = ":invoke, :ok, :fail or :info as `:type`";
 
 /// Unrecognized keywords. Jepsen's clients add their own, so these matter only if an expected value is missing.
 pub(super) struct Unknown {
@@ -69,7 +74,7 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
     forms.cursor.at += 1;
     let mut fields = fields(forms, sink)?;
     fields.settle();
-    let Some(kind) = fields.kind else {
+    let Some(mut kind) = fields.kind else {
         return Stop::bad(at, "an operation with a `:type` of :invoke, :ok, :fail or :info");
     };
     let f = match fields.f {
@@ -88,6 +93,12 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
             return Ok(None);
         }
     };
+    if let Some(found) = fields.found.filter(|_| kind == EventKind::Ok) {
+        fields.value = with_found(sink.functions.meant(&f), std::mem::take(&mut fields.value), found, at)?;
+    }
+    if fields.is_mismatch && kind == EventKind::Fail {
+        (kind, fields.value) = (EventKind::Ok, "mismatch".into());
+    }
     let f = sink.function(&f, at)?;
     let key = match (fields.key, fields.tuple) {
         (Some(key), _) => Key::Named(key),
@@ -129,13 +140,20 @@ fn fields<'a>(forms: &mut Forms<'a, '_>, sink: &Sink) -> Result<Fields<'a>, Stop
             }
             _ => return Stop::bad(forms.cursor.at, "a keyword, or `}` at the operation's end"),
         }
-        let name = forms.keyword()?;
+        let written = forms.keyword()?;
         let next = forms.peek()?;
         let at = forms.cursor.at;
         if next == b'}' {
             return Stop::bad(at, "a value for every keyword");
         }
+        let notation = &sink.replies.notation;
+        let name = if notation.is_usual() { written } else { notation.name(text(written, at)?).as_bytes() };
         match name {
+            b"type" if !notation.is_usual() => {
+                let word = notation.status(forms.value(None)?);
+                fields.kind =
+                    Some(status(&word, notation, &mut fields).map_or_else(|| Stop::bad(at, TYPES), Ok)?);
+            }
             b"type" => fields.kind = Some(kind(forms)?),
             b"process" => fields.process = actor(forms)?,
             b"f" => fields.f = name_or_nil(forms, "a keyword as `:f`")?,
@@ -150,19 +168,34 @@ fn fields<'a>(forms: &mut Forms<'a, '_>, sink: &Sink) -> Result<Fields<'a>, Stop
             b"index" => forms.skip()?,
             b"squall/session" => fields.origin.session = session(forms)?,
             b"squall/initial" => fields.origin.initial = forms.value(None)?.as_bool() == Some(true),
-            name => other(forms, text(name, at)?, &mut fields)?,
+            b"squall/mismatch" => fields.is_mismatch = forms.value(None)?.as_bool() == Some(true),
+            _ => other(forms, text(written, at)?, notation, &mut fields)?,
         }
     }
 }
 
 /// A keyword that Jepsen does not use for an operation's own parts.
-fn other<'a>(forms: &mut Forms<'a, '_>, name: &'a str, fields: &mut Fields<'a>) -> Result<(), Stop> {
+fn other<'a>(
+    forms: &mut Forms<'a, '_>,
+    name: &'a str,
+    notation: &Notation,
+    fields: &mut Fields<'a>,
+) -> Result<(), Stop> {
     let is_name = matches!(forms.cursor.peek()?, b':' | b'"');
     let other = &mut fields.other;
-    match fields::field(name).0 {
+    match notation.field(name).0 {
         Field::Status if is_name => {
-            let found = forms.value(None)?;
-            other.kind = found.as_str().and_then(fields::status).and_then(EventKind::of);
+            fields.other.kind = status(&notation.status(forms.value(None)?), notation, fields)
+        }
+        Field::Kind if is_name => {
+            let word = notation.status(forms.value(None)?);
+            match status(&word, notation, fields) {
+                Some(kind) => fields.other.kind = Some(kind),
+                None => fields.unknown.push(name),
+            }
+        }
+        Field::Found if matches!(forms.cursor.peek()?, b't' | b'f') => {
+            fields.found = forms.value(None)?.as_bool()
         }
         Field::Client if forms.cursor.peek()?.is_ascii_digit() => other.process = actor(forms)?,
         Field::Function if is_name => other.f = name_or_nil(forms, "a keyword as function")?,
@@ -172,13 +205,23 @@ fn other<'a>(forms: &mut Forms<'a, '_>, name: &'a str, fields: &mut Fields<'a>) 
         Field::Output => other.output = Some(forms.value(None)?),
         Field::Commit => fields.commit = forms.value(None)?.as_int(),
         Field::Rebalances => fields.rebalances = forms.value(None)?,
-        Field::Unknown | Field::Kind | Field::Old | Field::New => {
+        Field::Unknown | Field::Found | Field::Kind | Field::Old | Field::New => {
             fields.unknown.push(name);
             forms.skip()?;
         }
         _ => forms.skip()?,
     }
     Ok(())
+}
+
+/// How an operation has ended by this word. That a key was not found is kept as its error.
+fn status(word: &Value, notation: &Notation, fields: &mut Fields<'_>) -> Option<EventKind> {
+    let word = word.as_str()?;
+    if notation.says_absent(word) {
+        fields.meta = error_meta(&NOT_FOUND.into());
+        return Some(EventKind::Fail);
+    }
+    fields::status(word).and_then(EventKind::of)
 }
 
 fn session(forms: &mut Forms<'_, '_>) -> Result<Option<u32>, Stop> {
@@ -189,17 +232,16 @@ fn session(forms: &mut Forms<'_, '_>) -> Result<Option<u32>, Stop> {
 }
 
 fn kind(forms: &mut Forms<'_, '_>) -> Result<EventKind, Stop> {
-    const EXPECTED: &str = ":invoke, :ok, :fail or :info as `:type`";
     let at = forms.cursor.at;
     if forms.cursor.peek()? != b':' {
-        return Stop::bad(at, EXPECTED);
+        return Stop::bad(at, TYPES);
     }
     match forms.keyword()? {
         b"invoke" => Ok(EventKind::Invoke),
         b"ok" => Ok(EventKind::Ok),
         b"fail" => Ok(EventKind::Fail),
         b"info" => Ok(EventKind::Info),
-        _ => Stop::bad(at, EXPECTED),
+        _ => Stop::bad(at, TYPES),
     }
 }
 

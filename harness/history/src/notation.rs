@@ -1,0 +1,114 @@
+//! What the user has said about the words of a history: `--field`, `--status` and `--absent`.
+
+use crate::Value;
+use crate::fields::{self, Field};
+
+/// The status of an operation that found no row.
+pub(crate) const NOT_FOUND: &str = "not-found";
+const STATUSES: [&str; 5] = ["invoke", "ok", "fail", "info", NOT_FOUND];
+
+/// The names that a history has for fields and statuses, and its value for a missing row.
+#[derive(Clone, Debug, Default)]
+pub struct Notation {
+    fields: Vec<(String, String)>,
+    statuses: Vec<(String, String)>,
+    pub(crate) absent: Option<Value>,
+}
+
+/// That of a history for which the user has said nothing.
+pub(crate) static USUAL: Notation = Notation { fields: Vec::new(), statuses: Vec::new(), absent: None };
+
+impl Notation {
+    /// Each pair has a name in the history and the one to read it as. The error says which of the latter is unknown.
+    pub fn new(
+        fields: Vec<(String, String)>,
+        statuses: Vec<(String, String)>,
+        absent: Option<Value>,
+    ) -> Result<Notation, String> {
+        let is_field = |name: &str| {
+            !matches!(fields::field(name).0, Field::Unknown | Field::Measurement | Field::Beside)
+        };
+        if let Some((from, to)) = fields.iter().find(|(_, to)| !is_field(to)) {
+            return Err(format!(
+                "--field {from}={to}: there is no field `{to}`; use one of {}, found",
+                fields::FIELDS.join(", ")
+            ));
+        }
+        if let Some((from, to)) = statuses.iter().find(|(_, to)| !STATUSES.contains(&to.as_str())) {
+            return Err(format!(
+                "--status {from}={to}: there is no status `{to}`; use one of {}",
+                STATUSES.join(", ")
+            ));
+        }
+        Ok(Notation { fields, statuses, absent })
+    }
+
+    /// Whether the user has said nothing.
+    pub fn is_usual(&self) -> bool {
+        self.fields.is_empty() && self.statuses.is_empty() && self.absent.is_none()
+    }
+
+    /// The name to read a field as.
+    #[inline]
+    pub(crate) fn name<'a>(&'a self, written: &'a str) -> &'a str {
+        self.fields.iter().find(|(from, _)| from == written).map_or(written, |(_, to)| to)
+    }
+
+    /// What a field means, and how many nanoseconds one of its units has.
+    #[inline]
+    pub(crate) fn field(&self, written: &str) -> (Field, u64) {
+        fields::field(self.name(written))
+    }
+
+    /// The status that the user has given to this word.
+    #[inline]
+    pub(crate) fn status_of(&self, word: &str) -> Option<&'static str> {
+        let (_, to) = self.statuses.iter().find(|(from, _)| from == word)?;
+        STATUSES.into_iter().find(|status| status == to)
+    }
+
+    /// The same for a word or a number, such as a status of HTTP.
+    pub(crate) fn status(&self, written: Value) -> Value {
+        if self.statuses.is_empty() {
+            return written;
+        }
+        self.status_of(&written.as_map_key()).map_or(written, Value::from)
+    }
+
+    /// Whether a status or an error says that there is no such key, and nothing else.
+    pub(crate) fn says_absent(&self, text: &str) -> bool {
+        const WHOLE: [&str; 6] =
+            ["notfound", "nokey", "doesnotexist", "nosuchelement", "missingkey", "cachemiss"];
+        // These name the key, so a prefix such as `etcdserver:` changes nothing.
+        const ENDS: [&str; 4] = ["keynotfound", "nosuchkey", "keydoesnotexist", "keynotexist"];
+        if let Some(status) = self.status_of(text) {
+            return status == NOT_FOUND;
+        }
+        let plain: String =
+            text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
+        let plain = plain.strip_prefix("err").unwrap_or(&plain);
+        let plain = ["error", "exception"].iter().find_map(|end| plain.strip_suffix(end)).unwrap_or(plain);
+        WHOLE.contains(&plain) || ENDS.iter().any(|end| plain.ends_with(end))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_missing_key_is_absent() {
+        for text in [
+            "ErrNoKey",
+            "NOT_FOUND",
+            "etcdserver: key not found",
+            "KeyNotFoundException",
+            "key-does-not-exist",
+        ] {
+            assert!(USUAL.says_absent(text), "{text}");
+        }
+        for text in ["leader not found", "no such host", "table does not exist", "timeout", ""] {
+            assert!(!USUAL.says_absent(text), "{text}");
+        }
+    }
+}

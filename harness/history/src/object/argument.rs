@@ -1,0 +1,86 @@
+//! An argument that has the parts of its call, as `{"op": "write", "key": "x", "value": 3}`.
+
+use std::borrow::Cow;
+
+use super::Object;
+use crate::Value;
+use crate::fields::{self, Field};
+use crate::names::{is_ranged, meant};
+use crate::notation::Notation;
+use crate::reply::is_unset;
+use crate::scan::Stop;
+
+impl Object<'_> {
+    /// Takes the parts out of the argument, if the function stands nowhere else.
+    pub(super) fn unfold(&mut self, notation: &Notation) -> Result<(), Stop> {
+        let called = self.kind.as_deref().is_none_or(|kind| fields::kind(kind).is_some());
+        let Some(parts) = self.input.as_ref().and_then(Value::as_map).filter(|_| self.f.is_none() && called)
+        else {
+            return Ok(());
+        };
+        let field = |name: &Value| notation.field(name.as_str().unwrap_or_default()).0;
+        let function = |(name, part): &(Value, Value)| match (field(name), part) {
+            (Field::F | Field::Function | Field::Type | Field::Kind, Value::Str(_)) => {
+                part.as_str().map(str::to_owned)
+            }
+            // Porcupine's tests number their functions.
+            (Field::F | Field::Function, Value::Int(number)) => Some(number.to_string()),
+            _ => None,
+        };
+        let Some(f) = parts.iter().find_map(function) else { return Ok(()) };
+        let (mut key, mut value, mut old, mut bounds) = (None, Value::Nil, None, Vec::new());
+        for (name, part) in parts.iter().filter(|part| function(part).as_ref() != Some(&f)) {
+            match field(name) {
+                Field::Key => key = Some(part.clone()),
+                Field::Old if meant(&f) == Some("cas") => old = Some(part.clone()),
+                Field::Value | Field::Input | Field::New
+                    if is_unset(&value) && (value.is_nil() || !is_unset(part)) =>
+                {
+                    value = part.clone();
+                }
+                Field::Value | Field::Input | Field::New | Field::Old if is_unset(part) => {}
+                _ if is_ranged(&f) => bounds.push((notation.name(&name.as_map_key()).into(), part.clone())),
+                // A structure that serves all functions has fields that this one does not set.
+                _ if is_unset(part) => {}
+                _ => {
+                    let expected =
+                        format!("only op, key, value, old and new in the argument of `{f}`, not {name}");
+                    return Stop::bad(self.from, expected);
+                }
+            }
+        }
+        if let Some(old) = old {
+            value = Value::list([old, value]);
+        } else if !bounds.is_empty() && is_unset(&value) {
+            bounds.extend(key.take().filter(|key| key.as_str() != Some("")).map(|key| ("from".into(), key)));
+            value = Value::map(bounds);
+        } else if let Some((name, _)) = bounds.first() {
+            return Stop::bad(
+                self.from,
+                format!("the range of `{f}` either as its value or in fields such as {name}"),
+            );
+        }
+        self.f = Some(Cow::Owned(f));
+        self.key = self.key.take().or(key);
+        (self.input, self.has_parts) = (Some(value), true);
+        Ok(())
+    }
+
+    /// The answer of a completed `f`, with what a structure or the flag `found` say. `None` if it tells of an error.
+    pub fn reply(
+        &self,
+        f: &str,
+        answer: Value,
+        is_returned: bool,
+        replies: &crate::reply::Replies,
+    ) -> Result<Option<Value>, Stop> {
+        let answer = match is_returned || self.has_parts || replies.is_structure(f, &answer) {
+            true => replies.answer(f, answer, self.from)?,
+            false => Some(answer),
+        };
+        match (answer, self.found) {
+            (Some(answer), Some(found)) => crate::reply::with_found(f, answer, found, self.from).map(Some),
+            (answer, _) => Ok(answer),
+        }
+    }
+}

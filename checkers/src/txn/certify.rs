@@ -160,6 +160,11 @@ impl Prepared {
         if let Some(agreeing) = convergence::agreeing(&self.plain, order, budget).ok()? {
             return Some(agreeing);
         }
+        if convergence::is_wide(&self.plain)
+            && let convergence::Corrected::Order(order) = convergence::correct(&self.plain, budget).ok()?
+        {
+            return Some(order);
+        }
         ordered(&self.plain, true, &convergence::conflicts(&self.plain, order, budget).ok()?.edges)
     }
 

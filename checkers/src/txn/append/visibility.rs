@@ -3,15 +3,17 @@
 //! Every writer of a list's elements is visible to its reader, along with that writer's other appends (read
 //! atomic) and its dependencies (causal). A visible append that is missing from a list is a violation.
 
+use std::collections::BTreeSet;
+
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::causes::without_a_cause;
 use super::columns::Columns;
 use super::depend::happened;
 use super::versions::{NONE, Versions};
-use crate::txn::causal::clocks::visit;
+use crate::txn::causal::asked;
 use crate::txn::causal::columns::{Access, INITIAL, ReadWriteHistory};
-use crate::txn::causal::order::{Writers, linear};
+use crate::txn::causal::order::linear;
 use crate::txn::findings::{Finding, Findings};
 use crate::{Budget, Exhausted};
 
@@ -89,16 +91,17 @@ fn causality(
 /// Reads that lack what their transaction depends on through reads and the order of processes.
 fn known_to_processes(lists: &Lists, order: &[u32], budget: &Budget) -> Result<Vec<Miss>, Exhausted> {
     let p = &lists.plain;
-    let (writers, furthest) = (Writers::new(p), lists.furthest());
+    // The key, place and writer of each append so far.
+    let mut appended: BTreeSet<(u32, u32, u32)> = BTreeSet::new();
     let mut missed = Vec::new();
-    visit(p, order, false, budget, |reader, clock, _| {
+    asked::visit(p, order, &lists.last_missed(order), budget, |reader, past| {
         for &seen in lists.seen_by(reader) {
-            let known = writers.last_within(p, seen.key, clock).filter(|&w| w != reader);
-            let mut known = known.map(|w| furthest[lists.write_of(w, seen.key).expect("it wrote the key")]);
-            if let Some(write) = known.find(|&(place, _)| place >= seen.len) {
-                missed.push(Miss { reader, writer: write.1, seen });
+            let lacking = appended.range((seen.key, seen.len, 0)..=(seen.key, NONE, NONE));
+            if let Some(&(.., writer)) = lacking.rev().find(|&&(.., writer)| past.has(writer)) {
+                missed.push(Miss { reader, writer, seen });
             }
         }
+        appended.extend(lists.appended_by(reader).map(|(key, place)| (key, place, reader)));
     })?;
     Ok(missed)
 }
@@ -123,17 +126,23 @@ impl Lists {
         self.write_of(t, key).map(|write| self.place[write])
     }
 
-    /// Parallel to `plain.writes`: the highest list index that the process had appended so far, and the
-    /// transaction that did so.
-    fn furthest(&self) -> Vec<(u32, u32)> {
-        let mut reached: FxHashMap<(u32, u32), (u32, u32)> = FxHashMap::default();
-        let all = (0..self.plain.len() as u32).flat_map(|t| self.appended_by(t).map(move |a| (t, a)));
-        all.map(|(t, (key, place))| {
-            let most = reached.entry((self.plain.session[t as usize], key)).or_insert((place, t));
-            *most = (*most).max((place, t));
-            *most
-        })
-        .collect()
+    /// Of each transaction, the position in `order` of the last reader that lacks one of its appends; 0 if there is none.
+    fn last_missed(&self, order: &[u32]) -> Vec<u32> {
+        let reads = (0..)
+            .zip(order)
+            .flat_map(|(at, &t)| self.seen_by(t).iter().map(move |seen| (seen.key, seen.len, at)));
+        let mut reads: Vec<(u32, u32, u32)> = reads.collect();
+        reads.sort_unstable();
+        for i in 1..reads.len() {
+            if reads[i].0 == reads[i - 1].0 {
+                reads[i].2 = reads[i].2.max(reads[i - 1].2);
+            }
+        }
+        let last = |(key, place): (u32, u32)| {
+            let shorter = &reads[..reads.partition_point(|&(its, len, _)| (its, len) <= (key, place))];
+            shorter.last().filter(|read| read.0 == key).map_or(0, |read| read.2)
+        };
+        (0..self.plain.len() as u32).map(|t| self.appended_by(t).map(last).max().unwrap_or(0)).collect()
     }
 
     /// Makes each transaction a process of its own.

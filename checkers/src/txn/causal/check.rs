@@ -4,7 +4,7 @@ use serde_json::{Map, json};
 use squall_history::{Accesses, History, Value};
 
 use super::columns::{INITIAL, ReadWriteHistory, plain, plain_of_accesses};
-use super::convergence::{Conflict, Conflicts, agreeing, conflicts};
+use super::convergence::{Conflict, Conflicts, Corrected, agreeing, conflicts, correct, is_wide};
 use super::isolation::{self, Axiom};
 use super::memory::{self, Start, Violation, Why};
 use super::order::{Writers, is_serial, linear};
@@ -103,23 +103,58 @@ impl Prepared {
             anomalies.extend(self.name_cycles(check, &report, &[], true));
             return Ok(anomalies);
         };
-        if self.plain.ordered.is_empty() && agreeing(&self.plain, order, budget)?.is_some() {
+        if is_wide(&self.plain) {
+            if let Some(found) = self.by_corrections(check, converging, budget)? {
+                anomalies.extend(found);
+                return Ok(anomalies);
+            }
+        } else if self.plain.ordered.is_empty() && agreeing(&self.plain, order, budget)?.is_some() {
             return Ok(anomalies);
         }
-        let found = conflicts(&self.plain, order, budget)?;
-        anomalies
-            .extend(found.initial.iter().take(8).map(|c| self.initial_anomaly(check, "WriteCOInitRead", c)));
+        let (found, undecided) =
+            self.of_conflicts(check, &conflicts(&self.plain, order, budget)?, converging, budget);
+        anomalies.extend(found);
+        if undecided && anomalies.is_empty() {
+            return Err(Exhausted::Time);
+        }
+        Ok(anomalies)
+    }
+
+    /// The anomalies of causal consistency, if correcting an order decides it.
+    fn by_corrections(
+        &self,
+        check: &str,
+        converging: bool,
+        budget: &Budget,
+    ) -> Result<Option<Vec<Anomaly>>, Exhausted> {
+        Ok(match correct(&self.plain, budget)? {
+            Corrected::Order(_) => Some(Vec::new()),
+            Corrected::Contradiction(found) => {
+                Some(self.of_conflicts(check, &found, converging, budget).0).filter(|all| !all.is_empty())
+            }
+            Corrected::Neither => None,
+        })
+    }
+
+    /// The anomalies that these conflicts show, and whether the search for cycles was cut short.
+    fn of_conflicts(
+        &self,
+        check: &str,
+        found: &Conflicts,
+        converging: bool,
+        budget: &Budget,
+    ) -> (Vec<Anomaly>, bool) {
+        let mut anomalies = Vec::from_iter(
+            found.initial.iter().take(8).map(|c| self.initial_anomaly(check, "WriteCOInitRead", c)),
+        );
         let report = self.cycles(&found.edges, budget);
         let cycles = self.name_cycles(check, &report, &found.edges, converging);
         let explained = cycles.iter().any(|a| a.kind != "CyclicCF");
         anomalies.extend(cycles);
         if let (false, Some(t)) = (explained, found.alone) {
-            anomalies.push(self.alone_anomaly(check, t, &found));
+            anomalies.push(self.alone_anomaly(check, t, found));
         }
-        if report.undecided && anomalies.is_empty() {
-            return Err(Exhausted::Time);
-        }
-        Ok(anomalies)
+        (anomalies, report.undecided)
     }
 
     /// Read committed and read atomic. The forms with session order are `strong-session-read-committed` and

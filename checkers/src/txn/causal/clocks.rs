@@ -65,15 +65,24 @@ pub fn visit(
     order: &[u32],
     keep_all: bool,
     budget: &Budget,
+    visitor: impl FnMut(u32, &[u32], &Clocks),
+) -> Result<Clocks, Exhausted> {
+    let own = |t: u32| Some((p.session[t as usize], p.place[t as usize]));
+    walk(p, order, p.sessions as usize, own, keep_all, budget, visitor)
+}
+
+/// The same with clocks of any width. `own` has the column that a transaction sets, and its value.
+pub(super) fn walk(
+    p: &ReadWriteHistory,
+    order: &[u32],
+    width: usize,
+    own: impl Fn(u32) -> Option<(u32, u32)>,
+    keep_all: bool,
+    budget: &Budget,
     mut visitor: impl FnMut(u32, &[u32], &Clocks),
 ) -> Result<Clocks, Exhausted> {
     let n = p.len();
-    let mut clocks = Clocks {
-        width: (p.sessions as usize).max(1),
-        rows: Vec::new(),
-        free: Vec::new(),
-        row: vec![NO_ROW; n],
-    };
+    let mut clocks = Clocks { width: width.max(1), rows: Vec::new(), free: Vec::new(), row: vec![NO_ROW; n] };
     // How many still need each clock: later readers, and the next of the session.
     let mut needed = vec![0u32; n];
     let mut last = vec![u32::MAX; p.sessions as usize];
@@ -102,8 +111,9 @@ pub fn visit(
         let learned = || p.reads_of(t).iter().map(|r| r.from).filter(|&f| f != INITIAL).chain(p.behind(t));
         learned().for_each(|from| clocks.join(row, clocks.row[from as usize]));
         visitor(t, clocks.of(t), &clocks);
-        let own = row as usize * clocks.width + p.session[t as usize] as usize;
-        clocks.rows[own] = p.place[t as usize];
+        if let Some((column, value)) = own(t) {
+            clocks.rows[row as usize * clocks.width + column as usize] = value;
+        }
         if keep_all {
             continue;
         }

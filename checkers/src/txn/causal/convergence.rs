@@ -10,9 +10,10 @@
 //! every conflict agrees with that order, and nothing has to be searched. Where some disagree the order is
 //! corrected by them, and tried again, a few times.
 
+use super::asked;
 use super::clocks::{Clocks, visit};
 use super::columns::{Access, INITIAL, ReadWriteHistory};
-use super::order::{Writers, Wrong, corrected};
+use super::order::{Writers, corrected, linear_with};
 use crate::{Budget, Exhausted};
 
 /// A conflict, and the reader that shows it.
@@ -41,40 +42,100 @@ pub struct Conflicts {
 
 /// An order near to this one with which every conflict agrees: then there is nothing to find. `None` says nothing.
 pub fn agreeing(p: &ReadWriteHistory, order: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, Exhausted> {
-    corrected(p, order, |order, at, wrong| disagreements(p, order, at, budget, wrong))
+    corrected(p, order, |order, at, wrong| {
+        disagreements(p, order, at, budget, |c| wrong.add(c.before, c.after))
+    })
 }
 
 /// How many conflicts of one read correct an order: more would say the same.
 const FEW: usize = 4;
+/// With more entries in all clocks together, finding all conflicts needs too much memory to be tried first.
+const MOST_ENTRIES: usize = 1 << 26;
+/// How often the order of such a history is corrected.
+const ROUNDS: usize = 64;
 
-/// Adds conflicts that an order has the wrong way round.
+/// What correcting an order leads to.
+pub(crate) enum Corrected {
+    /// An order with which every conflict agrees.
+    Order(Vec<u32>),
+    /// Some conflicts with which no order agrees.
+    Contradiction(Conflicts),
+    Neither,
+}
+
+/// Whether a history has too many sessions for [`conflicts`] to be cheap.
+pub(crate) fn is_wide(p: &ReadWriteHistory) -> bool {
+    p.len() * p.sessions as usize > MOST_ENTRIES
+}
+
+/// Corrects an order until it is right or cannot be, from only the conflicts that it has the wrong way round.
+pub(crate) fn correct(p: &ReadWriteHistory, budget: &Budget) -> Result<Corrected, Exhausted> {
+    let (mut found, mut at) = (Conflicts::default(), vec![0; p.len()]);
+    for _ in 0..ROUNDS {
+        let pairs = found.edges.iter().map(|c| (c.before, c.after)).chain(p.ordered.iter().copied());
+        let Some(order) = linear_with(p, &Vec::from_iter(pairs)).filter(|_| found.initial.is_empty()) else {
+            return Ok(Corrected::Contradiction(found));
+        };
+        (0..).zip(&order).for_each(|(i, &t)| at[t as usize] = i);
+        let known = found.edges.len();
+        disagreements(p, &order, &at, budget, |c| match c.after {
+            INITIAL => found.initial.push(c),
+            _ => found.edges.push(c),
+        })?;
+        if found.edges.len() == known && found.initial.is_empty() {
+            return Ok(Corrected::Order(order));
+        }
+        found.edges.sort_unstable();
+        found.edges.dedup_by_key(|c| (c.before, c.after));
+    }
+    Ok(Corrected::Neither)
+}
+
+/// Reports conflicts that an order has the wrong way round.
 fn disagreements(
     p: &ReadWriteHistory,
     order: &[u32],
     at: &[u32],
     budget: &Budget,
-    wrong: &mut Wrong,
+    mut report: impl FnMut(Conflict),
 ) -> Result<(), Exhausted> {
-    let mut by_key: Vec<Vec<u32>> = vec![Vec::new(); p.keys.len()];
+    // Of each key, the position of each write, and that of the last reader that read the write before it.
+    let mut by_key: Vec<Vec<(u32, u32)>> = vec![Vec::new(); p.keys.len()];
     for &t in order {
         for &key in p.writes_of(t) {
-            by_key[key as usize].push(at[t as usize]);
+            by_key[key as usize].push((at[t as usize], 0));
         }
     }
-    visit(p, order, false, budget, |t, clock, _| {
+    let next = |writes: &[(u32, u32)], r: &Access| match r.from {
+        INITIAL => 0,
+        w => writes.partition_point(|&(i, _)| i <= at[w as usize]),
+    };
+    for &t in order {
         for r in p.reads_of(t) {
-            let list = &by_key[r.key as usize];
-            let from = match r.from {
-                INITIAL => 0,
-                w => list.partition_point(|&i| i <= at[w as usize]),
-            };
-            let between =
-                list[from..].iter().take_while(|&&i| i < at[t as usize]).map(|&i| order[i as usize]);
-            let known = between.filter(|&b| clock[p.session[b as usize] as usize] >= p.place[b as usize]);
-            known.take(FEW).for_each(|b| wrong.add(b, r.from));
+            let writes = &mut by_key[r.key as usize];
+            let first = next(writes, r);
+            writes.get_mut(first).into_iter().for_each(|write| write.1 = at[t as usize]);
+        }
+    }
+    let mut until = vec![0; p.len()];
+    for writes in &by_key {
+        let mut last = 0;
+        for &(i, reader) in writes {
+            last = last.max(reader);
+            let until = &mut until[order[i as usize] as usize];
+            *until = last.max(*until);
+        }
+    }
+    asked::visit(p, order, &until, budget, |t, past| {
+        for r in p.reads_of(t) {
+            let writes = &by_key[r.key as usize];
+            let between = writes[next(writes, r)..].iter().take_while(|&&(i, _)| i < at[t as usize]);
+            let known = between.map(|&(i, _)| order[i as usize]).filter(|&b| past.has(b));
+            known
+                .take(FEW)
+                .for_each(|before| report(Conflict { before, after: r.from, reader: t, key: r.key }));
         }
     })
-    .map(drop)
 }
 
 /// Finds all conflicts.

@@ -4,6 +4,7 @@
 //! model here is a question about what must come before what. What a session *knows* is what it read, what it
 //! did, and what those depend on: visibility that is proven, never guessed.
 
+pub(crate) mod asked;
 #[cfg(test)]
 mod brute;
 pub mod check;

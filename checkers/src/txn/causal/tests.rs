@@ -60,6 +60,13 @@ fn compare(h: &History, met: &mut BTreeMap<(&'static str, bool), u32>, what: &st
         *met.entry((name, truth)).or_default() += 1;
         let ops: Vec<_> = h.ops().collect();
         assert_eq!(says.valid == Valid::Yes, truth, "{what}: {name}\n{ops:#?}\n{says:#?}");
+        let prepared = prepare(h, &Value::Nil);
+        // Only long histories are checked in this way, so it is called directly.
+        if name.ends_with("causal") && prepared.order.is_some() && prepared.bad_reads("").is_empty() {
+            let found = prepared.by_corrections("", name == "causal", &Budget::default()).unwrap();
+            let holds = found.map(|found| found.is_empty());
+            assert!(holds == Some(truth) || holds.is_none() && name != "causal", "{what}: {name}\n{ops:#?}");
+        }
     }
     for (i, j) in [(1, 0), (2, 0), (3, 1), (3, 2), (5, 3), (5, 4), (6, 4), (6, 7)] {
         assert!(!truths[i].1 || truths[j].1, "{what}: {} implies {}", truths[i].0, truths[j].0);

@@ -3,6 +3,7 @@
 use serde_json::json;
 use squall_history::{History, Outcome, Value};
 
+use super::chains::{self, Chains};
 use super::elements::Patterns;
 use super::lock::{self, Locks};
 use super::priority;
@@ -69,6 +70,7 @@ pub(crate) struct Suspects<M> {
 const ZONES: &str = "zones";
 const PATTERNS: &str = "queue-patterns";
 const CHAIN: &str = "inclusion-chain";
+const CHAINS: &str = "append-chains";
 const VERSIONS: &str = "version-sweep";
 const PEELING: &str = "stack-peeling";
 const PRIORITIES: &str = "priority-cover";
@@ -100,6 +102,24 @@ pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register,
     let proof = Proof::Other(Some(Certificate { kind: "nonlinearizable".to_owned(), body }));
     let operations = vec![earlier.min(fatal), earlier.max(fatal)];
     Fast::Refuted(Refutation { algorithm: VERSIONS, shape: None, sentence, operations, fatal, proof })
+}
+
+/// Strings, where an answer splits into its texts in one way only.
+pub(crate) fn strings<M>(history: &History, object: &Object) -> Fast<M> {
+    let indexes = object.indexes(history);
+    match chains::judge(history, indexes.clone()) {
+        Chains::Linearizable(order) => Fast::Linearizable(CHAINS, Some(order)),
+        Chains::Broken(operations) if indexes.clone().nth(SEARCHED_MAX).is_some() => Fast::Broken(Suspects {
+            algorithm: CHAINS,
+            // Updates never fail, so the general search names a `get` too.
+            shape: "get",
+            sentence: "A `get` does not fit the order of the texts.".to_owned(),
+            operations,
+            only: None,
+            last: None,
+        }),
+        Chains::Broken(_) | Chains::NotThisShape => Fast::NotThisShape,
+    }
 }
 
 /// Queues and stacks, where every element goes in once.

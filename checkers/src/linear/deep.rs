@@ -110,7 +110,8 @@ impl<'a, K: Mask> Walk<'a, K> {
             };
             self.take(slot as usize);
             self.made += 1;
-            if self.made.is_multiple_of(1024)
+            // A step looks at every pending operation, and there may be thousands.
+            if self.made.is_multiple_of((1 << 16) / self.pending.len().clamp(64, 1 << 16) as u64)
                 && let Err(why) = self.spend(budget)
             {
                 return Found::Spent { why, call: self.steps[self.furthest].call };

@@ -25,7 +25,7 @@ pub(super) fn advice(model: &str, calls: &[Call]) -> String {
             "if no value is written twice to a key"
         }
         "set" => "if no element is added twice or removed",
-        "kv-append" => "if no text is appended twice",
+        "kv-append" => "if no text that is put or appended is empty, repeated, or the beginning of another",
         _ if width > WIDE => "with fewer clients on each key",
         _ => "with fewer operations on each key",
     };

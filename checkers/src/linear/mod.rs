@@ -9,6 +9,7 @@
 //! a history was made.
 
 mod as_rows;
+mod chains;
 mod choose;
 mod counterexample;
 mod deep;

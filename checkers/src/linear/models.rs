@@ -140,7 +140,8 @@ pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Ver
         ModelName::UnorderedQueue => by.collection(Rule::Any),
         ModelName::PriorityQueue => by.collection(Rule::Least),
         ModelName::Stack => by.collection(Rule::Newest),
-        ModelName::KvAppend => Judge { keyed: true, ..by }.model(&Strings::of(history)),
+        ModelName::KvAppend => Judge { keyed: true, ..by }
+            .either(&Strings::of(history), |object| choose::strings(history, object)),
     };
     let mut verdict = if ignored > 0 { verdict.with("nil_reads_ignored", ignored) } else { verdict };
     if options.certificate && verdict.valid == Valid::Yes && verdict.certificate.is_none() {

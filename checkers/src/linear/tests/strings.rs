@@ -1,10 +1,11 @@
 //! Strings with as many states as answers can tell apart, against plain strings.
 
-use squall_history::{History, Value};
+use squall_history::{History, NEVER, Value};
 
 use super::build::{Did, history};
 use super::search::{random_shape, searched};
 use crate::bench::Dice;
+use crate::linear::chains::{self, Chains};
 use crate::linear::problem::project;
 use crate::linear::search::{Found, Task, search};
 use crate::linear::spec::Interned;
@@ -123,4 +124,82 @@ fn a_history_of_strings_without_its_past_is_judged_as_from_every_string() {
         answers[usize::from(plain)] += 1;
     }
     assert!(answers.iter().all(|&n| n > 300), "{answers:?}");
+}
+
+/// A correct store, in which `unanswered` of 100 updates have no answer. Some texts are the end of others.
+fn store(dice: &mut Dice, n: u32, unanswered: u64) -> (Vec<(u32, u32)>, Vec<Did>) {
+    let (mut shape, mut did, mut held) = (Vec::new(), Vec::new(), String::new());
+    for i in 0..n {
+        // Multiples of `n` apart, so that no two events have one rank.
+        let (invoked, completed) = ((i + 4 - dice.roll(4) as u32) * 2, (i + 4 + dice.roll(4) as u32) * 2 + 1);
+        let (f, text) = (["put", "append", "append", "get", "get"][dice.roll(5) as usize], format!("{i} "));
+        let is_lost = f != "get" && dice.roll(100) < unanswered;
+        shape.push((invoked * n + i, if is_lost { NEVER } else { completed * n + i }));
+        match f {
+            _ if is_lost && dice.roll(2) == 0 => {}
+            "put" => held.clone_from(&text),
+            "append" => held.push_str(&text),
+            _ => {}
+        }
+        did.push(if f == "get" {
+            (f, Value::Nil, Value::str(&held))
+        } else {
+            (f, Value::str(text), Value::Nil)
+        });
+    }
+    (shape, did)
+}
+
+/// Changes one answer into a nearby one, a part of one, or two of them together.
+fn spoil(dice: &mut Dice, did: &mut [Did]) {
+    let gets = Vec::from_iter((0..did.len()).filter(|&i| did[i].0 == "get"));
+    let Some(&at) = gets.get(dice.roll(gets.len().max(1) as u64) as usize) else { return };
+    let near = &did[(at + dice.roll(12) as usize).saturating_sub(8).min(did.len() - 1)];
+    let (own, other) = (did[at].2.as_str().unwrap(), near.1.as_str().or(near.2.as_str()).unwrap());
+    let cut = dice.roll(own.len() as u64 + 1) as usize;
+    did[at].2 = Value::str(match dice.roll(6) {
+        0 => own[..cut].to_owned(),
+        1 => own[cut..].to_owned(),
+        2 => [own, other].concat(),
+        _ => other.to_owned(),
+    });
+}
+
+#[test]
+fn chains_agree_with_the_general_search_and_their_proofs_are_accepted() {
+    let mut dice = Dice::new(8);
+    let mut answers = [0, 0];
+    for round in 0..4000 {
+        let n = if round % 8 == 0 { 40 } else { 3 + dice.roll(12) as u32 };
+        let (shape, mut did) = store(&mut dice, n, if n == 40 { 10 } else { 25 });
+        spoil(&mut dice, &mut did);
+        let history = history(&shape, &did);
+        let plain = judged(&Strings::of(&history), &history);
+        let found = chains::judge(&history, 0..n);
+        assert_ne!(found, Chains::NotThisShape);
+        assert_eq!(matches!(found, Chains::Linearizable(_)), plain, "{did:?} {shape:?}");
+        let options = Options { certificate: true, ..Options::new(ModelName::KvAppend) };
+        let verdict = check_model(&history, &options, &Budget::default());
+        assert_eq!(verdict.valid, if plain { Valid::Yes } else { Valid::No }, "{did:?} {shape:?}");
+        assert_eq!(accept(&history, &verdict.certificate.unwrap()), Ok(()), "{did:?} {shape:?}");
+        answers[usize::from(plain)] += 1;
+    }
+    assert!(answers.iter().all(|&n| n > 800), "{answers:?}");
+}
+
+#[test]
+fn thousands_of_unanswered_appends_to_one_key_need_no_search() {
+    let (shape, mut did) = store(&mut Dice::new(2), 20_000, 20);
+    let judge = |did: &[Did]| {
+        let mut budget = Budget::default();
+        budget.memory_bytes = 4 << 20;
+        check_model(&history(&shape, did), &Options::new(ModelName::KvAppend), &budget)
+    };
+    assert_eq!(judge(&did).valid, Valid::Yes);
+    let get = |from: usize| (from..).find(|&i| did[i].0 == "get").unwrap();
+    let (early, late) = (get(10_000), get(19_000));
+    did[late].2 = did[early].2.clone();
+    let verdict = judge(&did);
+    assert_eq!(verdict.anomalies[0].signature, "linearizable/nonlinearizable/kv-append/get");
+    assert!(verdict.anomalies[0].operations.len() <= 24, "{verdict:?}");
 }

@@ -187,6 +187,8 @@ fn some_order(history: &History, kind: &Kind, listed: &[Listed<'_>], start: Stat
     let mut answered = nothing.clone();
     listed.iter().enumerate().filter(|(_, l)| !l.open).for_each(|(i, _)| answered[i / 64] |= 1 << (i % 64));
     let twins = earlier_twins(kind, listed);
+    let gets = listed.iter().filter(|l| l.op.f == "get");
+    let answers = Vec::from_iter(gets.map(|l| l.op.output.as_str().unwrap_or("")));
     let mut seen: HashMap<(Vec<u64>, State), Vec<Vec<u64>>> = HashMap::new();
     let (mut queue, mut tried) = (VecDeque::from([(nothing, start)]), 0);
     while let Some((done, state)) = queue.pop_front() {
@@ -199,6 +201,12 @@ fn some_order(history: &History, kind: &Kind, listed: &[Listed<'_>], start: Stat
             let mut next = state.clone();
             if twins[i].is_some_and(|twin| !is_done(twin)) || !kind.step(&mut next, history, &l.op) {
                 continue;
+            }
+            // Strings that no answer begins with are all alike, however they go on.
+            if let State::Text(text) = &mut next
+                && !answers.iter().any(|answer| answer.starts_with(text.as_str()))
+            {
+                *text = "?".repeat(answers.iter().map(|answer| answer.len() + 1).max().unwrap_or(0));
             }
             let mut more = done.clone();
             more[i / 64] |= 1 << (i % 64);

@@ -123,6 +123,7 @@ pub struct History {
     lines: Vec<[u32; 2]>,
     // The value that its file had for a missing row, which is nil here.
     pub(crate) absent: Option<Value>,
+    pub(crate) told: crate::reply::Told,
     /// The log's header; `None` for imported histories.
     pub run: Option<Box<RunHeader>>,
     /// Processes, in the order in which they were opened.

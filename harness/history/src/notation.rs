@@ -13,10 +13,13 @@ pub struct Notation {
     fields: Vec<(String, String)>,
     statuses: Vec<(String, String)>,
     pub(crate) absent: Option<Value>,
+    /// The rows before the first operation, as a map, if the user has named any.
+    pub(crate) initial: Value,
 }
 
 /// That of a history for which the user has said nothing.
-pub(crate) static USUAL: Notation = Notation { fields: Vec::new(), statuses: Vec::new(), absent: None };
+pub(crate) static USUAL: Notation =
+    Notation { fields: Vec::new(), statuses: Vec::new(), absent: None, initial: Value::Nil };
 
 impl Notation {
     /// Each pair has a name in the history and the one to read it as. The error says which of the latter is unknown.
@@ -40,7 +43,18 @@ impl Notation {
                 STATUSES.join(", ")
             ));
         }
-        Ok(Notation { fields, statuses, absent })
+        Ok(Notation { fields, statuses, absent, initial: Value::Nil })
+    }
+
+    /// The same, for a history that begins with these rows: answers may have their values although nobody writes them.
+    #[must_use]
+    pub fn with_initial(self, initial: Value) -> Notation {
+        Notation { initial, ..self }
+    }
+
+    /// One that leaves a value for a missing row as it is, so that an export has the verdicts of its source.
+    pub fn literal() -> Notation {
+        Notation { absent: Some(Value::Nil), ..Notation::default() }
     }
 
     /// Whether the user has said nothing.
@@ -77,13 +91,24 @@ impl Notation {
 
     /// Whether a status or an error says that there is no such key, and nothing else.
     pub(crate) fn says_absent(&self, text: &str) -> bool {
-        const WHOLE: [&str; 6] =
-            ["notfound", "nokey", "doesnotexist", "nosuchelement", "missingkey", "cachemiss"];
+        const WHOLE: [&str; 9] = [
+            "notfound",
+            "nokey",
+            "doesnotexist",
+            "nosuchelement",
+            "missingkey",
+            "cachemiss",
+            "leveldbnotfound",
+            "pebblenotfound",
+            "redisnil",
+        ];
         // These name the key, so a prefix such as `etcdserver:` changes nothing.
         const ENDS: [&str; 4] = ["keynotfound", "nosuchkey", "keydoesnotexist", "keynotexist"];
         if let Some(status) = self.status_of(text) {
             return status == NOT_FOUND;
         }
+        // Maelstrom's errors are lists of a code and a sentence.
+        let text = text.strip_prefix('[').and_then(|list| list.split(',').next()).unwrap_or(text);
         let plain: String =
             text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
         let plain = plain.strip_prefix("err").unwrap_or(&plain);
@@ -104,6 +129,8 @@ mod tests {
             "etcdserver: key not found",
             "KeyNotFoundException",
             "key-does-not-exist",
+            r#"["key-does-not-exist","not found"]"#,
+            "leveldb: not found",
         ] {
             assert!(USUAL.says_absent(text), "{text}");
         }

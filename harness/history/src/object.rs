@@ -186,7 +186,13 @@ pub(crate) fn read<'a, 'v>(
             Field::Commit => o.commit = json.value(None)?.as_int(),
             Field::Rebalances => o.rebalances = Some(json.value(None)?),
             Field::Status => o.other.status = Some(notation.status(json.value(None)?)),
-            Field::Found if matches!(json.peek()?, b't' | b'f') => o.found = json.value(None)?.as_bool(),
+            Field::Found if !matches!(json.peek()?, b'[' | b'{' | b'n') => {
+                let word = json.value(None)?.as_map_key().to_ascii_lowercase();
+                match word.as_str() {
+                    "true" | "1" | "false" | "0" => o.found = Some(matches!(word.as_str(), "true" | "1")),
+                    _ => o.unknown.push(name.into_owned()),
+                }
+            }
             Field::Kind => {
                 o.other.kind = Some(notation.status(json.value(None)?)).filter(|kind| !kind.is_nil())
             }

@@ -1,5 +1,9 @@
 //! Answers that have parts, such as `{"value": "", "found": false}`, and those that an error or a flag gives.
 
+use std::cell::Cell;
+
+use rustc_hash::FxHashSet;
+
 use crate::Value;
 use crate::fields::Field;
 use crate::names::{is_ranged, meant};
@@ -8,7 +12,7 @@ use crate::object::is_error;
 use crate::scan::Stop;
 
 /// What replies call the rows of a scan.
-const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
+pub(crate) const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
 
 /// The answer of a delete that says whether there was a row.
 pub(crate) fn was_found(found: bool) -> Value {
@@ -34,26 +38,26 @@ pub(crate) fn of_absence(f: &str) -> Option<Value> {
     }
 }
 
-/// The answer of `f` that has a flag `found` beside its value. Recorders also write that where it says nothing.
-pub(crate) fn with_found(f: &str, value: Value, found: bool, at: usize) -> Result<Value, Stop> {
-    match (meant(f), found) {
-        (Some("read" | "dequeue" | "delete"), false) if !is_unset(&value) => {
-            Stop::bad(at, format!("no value where nothing was found, not {value}"))
-        }
-        (Some("read" | "dequeue"), true) if value.is_nil() => Stop::bad(at, "the value that was found"),
-        (Some("read" | "dequeue"), false) => Ok(Value::Nil),
-        (Some("delete"), _) if is_unset(&value) || value == Value::Bool(true) => Ok(was_found(found)),
-        (Some("delete"), true) => Ok(removed(value)),
-        _ => Ok(value),
-    }
+/// What a file said of rows, beyond what the values of its history keep.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Told {
+    /// A flag or an error says that a read found no row.
+    pub read_finds_none: bool,
+    /// A flag says that a read found a row with `""`.
+    pub read_finds_empty: bool,
+    /// An error says that a delete found no row.
+    pub delete_fails: bool,
+    /// Invocations stand apart, so a value in one is an argument.
+    pub has_events: bool,
 }
 
 /// Reads the structures that operations return.
 #[derive(Debug, Default)]
 pub(crate) struct Replies {
     pub notation: Notation,
-    /// Whether `{}` is a value of this history. Otherwise it is a structure whose fields were all left out.
-    writes_empty: bool,
+    pub told: Cell<Told>,
+    /// The maps that are values of this history, and so no structures. `{}` is otherwise one whose fields were all left out.
+    documents: FxHashSet<Value>,
 }
 
 /// The parts of one structure.
@@ -70,12 +74,43 @@ struct Parts<'a> {
 
 impl Replies {
     pub fn new(notation: &Notation) -> Self {
-        Replies { notation: notation.clone(), writes_empty: false }
+        Replies { notation: notation.clone(), ..Replies::default() }
     }
 
-    pub fn note_argument(&mut self, argument: &Value) {
+    pub fn note_argument(&mut self, f: &str, argument: &Value) {
         let written = argument.as_pair().map_or(argument, |(_, new)| new);
-        self.writes_empty |= written.as_map().is_some_and(<[_]>::is_empty);
+        if written.as_map().is_some()
+            && !matches!(meant(f), Some("read" | "delete" | "dequeue"))
+            && !is_ranged(f)
+        {
+            self.documents.insert(written.clone());
+        }
+    }
+
+    fn tell(&self, note: impl FnOnce(&mut Told)) {
+        let mut told = self.told.get();
+        note(&mut told);
+        self.told.set(told);
+    }
+
+    /// The answer of `f` that has a flag `found` beside its value. Recorders also write that where it says nothing.
+    pub fn with_found(&self, f: &str, value: Value, found: bool, at: usize) -> Result<Value, Stop> {
+        if meant(f) == Some("read") {
+            self.tell(|told| {
+                told.read_finds_none |= !found;
+                told.read_finds_empty |= found && value.as_str() == Some("");
+            });
+        }
+        match (meant(f), found) {
+            (Some("read" | "dequeue" | "delete"), false) if !is_unset(&value) => {
+                Stop::bad(at, format!("no value where nothing was found, not {value}"))
+            }
+            (Some("read" | "dequeue"), true) if value.is_nil() => Stop::bad(at, "the value that was found"),
+            (Some("read" | "dequeue"), false) => Ok(Value::Nil),
+            (Some("delete"), _) if is_unset(&value) || value == Value::Bool(true) => Ok(was_found(found)),
+            (Some("delete"), true) => Ok(removed(value)),
+            _ => Ok(value),
+        }
     }
 
     fn parts<'a>(&self, f: &str, all: &'a [(Value, Value)]) -> Parts<'a> {
@@ -111,14 +146,17 @@ impl Replies {
             return false;
         };
         let parts = self.parts(f, all);
-        parts.other.is_none() && parts.found.is_some()
+        let is_done = meant(f) == Some("delete") && parts.has_outcome;
+        parts.other.is_none() && (parts.found.is_some() || is_done)
     }
 
     /// The answer in what `f` has returned. `None` if that tells of an error.
     pub fn answer(&self, f: &str, returned: Value, at: usize) -> Result<Option<Value>, Stop> {
-        let Some(all) = returned.as_map() else { return Ok(Some(returned)) };
+        let is_document =
+            matches!(meant(f), Some("read" | "delete" | "dequeue")) && self.documents.contains(&returned);
+        let Some(all) = returned.as_map().filter(|_| !is_document) else { return Ok(Some(returned)) };
         if all.is_empty() {
-            return Ok(Some(if self.writes_empty || is_ranged(f) { returned } else { Value::Nil }));
+            return Ok(Some(if is_ranged(f) { returned } else { Value::Nil }));
         }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = self.parts(f, all);
         let value = value.cloned().unwrap_or_default();
@@ -133,12 +171,16 @@ impl Replies {
             (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
             (_, Some(false)) if found != Some(false) || meant(f) != Some("read") => None,
             _ if meant(f).is_some_and(|f| f.ends_with("scan")) && value.is_nil() => Some(Value::list([])),
-            _ => Some(found.map_or(Ok(value.clone()), |found| with_found(f, value, found, at))?),
+            _ => Some(found.map_or(Ok(value.clone()), |found| self.with_found(f, value, found, at))?),
         })
     }
 
     /// The answer that an error gives, if it only says that there is no such key.
     pub fn of_error(&self, f: &str, error: &str) -> Option<Value> {
-        of_absence(f).filter(|_| self.notation.says_absent(error))
+        let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;
+        self.tell(|told| {
+            *(if answer.is_nil() { &mut told.read_finds_none } else { &mut told.delete_fails }) = true
+        });
+        Some(answer)
     }
 }

@@ -44,7 +44,10 @@ fn empty_range(entries: &[Entry<'_>]) -> Option<String> {
     let are_all_empty = ranges(entries).all(|(_, range, _)| range.width() != Ordering::Less);
     let (index, range, _) = ranges(entries).find(|(_, range, rows)| match range.width() {
         Ordering::Less => false,
-        Ordering::Equal => are_all_empty || !rows.is_empty(),
+        // etcd writes "all keys" so.
+        Ordering::Equal => {
+            are_all_empty || !rows.is_empty() || range.bounds().any(|it| it.as_str() == Some("\0"))
+        }
         Ordering::Greater => true,
     })?;
     Some(format!(

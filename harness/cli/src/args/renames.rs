@@ -56,7 +56,13 @@ impl Renames {
             })
         });
         let notation = Notation::new(fields?, statuses?, absent.transpose()?).map_err(Refused)?;
-        Ok(Renames { functions: functions?, notation })
+        // `check` reports an initial value that is no JSON.
+        let initial = given
+            .try_get_one::<String>("initial")
+            .ok()
+            .flatten()
+            .and_then(|text| serde_json::from_str(text).ok());
+        Ok(Renames { functions: functions?, notation: notation.with_initial(initial.unwrap_or_default()) })
     }
 
     /// The name of each function in the history, with the one that the model has for it.

@@ -15,7 +15,6 @@ use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
 use squall_history::History;
 use squall_history::import::{Format, Held};
-use squall_history::internal::absent_value;
 
 use super::checker::By;
 use super::command::{initial, with_flags};
@@ -69,8 +68,7 @@ impl Case<'_> {
             }
         };
         let may_be_absent =
-            initial(self.args).ok().and_then(|initial| hints::initial_after_delete(&history, &initial));
-        let may_be_absent = may_be_absent.filter(|_| absent_value(&history).is_none());
+            initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));

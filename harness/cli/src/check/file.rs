@@ -7,14 +7,13 @@ use squall_campaign::memory::{peak_bytes, reset_peak};
 use squall_checkers::{Budget, Certificate, Valid, Verdict};
 use squall_history::SCHEMA_VERSION;
 use squall_history::import::{Held, ImportError, Imported, Keyed, Options, Recognized};
-use squall_history::internal::absent_value;
 
 use super::answer::{Answer, Unreadable};
 use super::checker::By;
 use super::choice::Case;
 use super::command::{self, initial};
 use super::limits::{Limits, PROCESS_LIMIT};
-use super::{etcd, folder, read};
+use super::{etcd, folder, hints, read};
 use crate::args::{CheckArgs, Renames};
 use crate::timer::Timer;
 
@@ -158,8 +157,7 @@ fn judge(
     let operations = history.len() as u64;
     let read = (begun, Instant::now());
     // Rows that begin with the value for a missing one do not exist.
-    let absent = if let Held::General(history) = &history { absent_value(history) } else { None };
-    let is_empty_at_first = absent.is_some() && initial(args).ok().as_ref() == absent;
+    let is_empty_at_first = matches!((&history, initial(args)), (Held::General(history), Ok(initial)) if hints::is_absent(history, &initial));
     let without_initial = is_empty_at_first.then(|| CheckArgs { initial: None, ..args.clone() });
     let by_again =
         without_initial.as_ref().map(command::by).transpose().map_err(|it| Problem::Refused(it.0))?;

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use squall_checkers::internal::has_rows;
 use squall_checkers::{Valid, Verdict};
+use squall_history::internal::{absent_value, tells_missing_rows};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::checker::By;
@@ -50,26 +51,70 @@ pub(super) fn initial_value(history: &History, by: &By) -> Option<String> {
     })
 }
 
-/// Says so if the initial value may be what the store returns for a missing row: it is read after a delete, and null never is.
-pub(super) fn initial_after_delete(history: &History, initial: &Value) -> Option<String> {
-    if initial.is_nil() || initial.as_map().is_some() {
+/// Whether the initial value stands for a missing row: the file has it for one, or it is a default of a typed language, reads say
+/// that they found no row, and no operation finds that value.
+pub(super) fn is_absent(history: &History, initial: &Value) -> bool {
+    let is_default = *initial == Value::Int(0) || initial.as_str() == Some("");
+    let has_it = |op: Op<'_>| {
+        op.output == initial
+            || op.input == initial
+            || op.input.as_pair().is_some_and(|(old, _)| old == initial)
+    };
+    let is_of_register = || history.functions().iter().all(|f| usual_name(&plain_name(f)) != Some("add"));
+    match absent_value(history) {
+        Some(absent) => absent == initial,
+        None => {
+            is_default
+                && tells_missing_rows(history)
+                && is_of_register()
+                && !named(history, &["read", "write", "cas"]).any(has_it)
+        }
+    }
+}
+
+/// The operations of these functions, in any spelling, that may have taken effect.
+fn named<'a>(history: &'a History, wanted: &[&str]) -> impl Iterator<Item = Op<'a>> + use<'a> {
+    let is_wanted = |f: &str| usual_name(&plain_name(f)).is_some_and(|name| wanted.contains(&name));
+    let ids = Vec::from_iter(history.functions().iter().map(|f| is_wanted(f)));
+    history.ops().filter(move |op| ids[usize::from(op.f_id)] && op.outcome != Outcome::Fail)
+}
+
+/// Says so if the initial value may be what the store has for a missing row: it is read after a delete of its key, and null never
+/// is; or a key is not found before anybody has changed it.
+pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Option<String> {
+    if initial.is_nil() || initial.as_map().is_some() || absent_value(history).is_some() {
         return None;
     }
-    let named = |wanted: &'static str| {
-        let ids =
-            Vec::from_iter(history.functions().iter().map(|f| usual_name(&plain_name(f)) == Some(wanted)));
-        history.ops().filter(move |op| ids[usize::from(op.f_id)] && op.outcome != Outcome::Fail)
+    let first = |wanted: &[&str], rank: fn(&Op<'_>) -> u32| {
+        let mut ranks: BTreeMap<&Value, u32> = BTreeMap::new();
+        for op in named(history, wanted) {
+            ranks.entry(op.key).and_modify(|least| *least = rank(&op).min(*least)).or_insert(rank(&op));
+        }
+        ranks
     };
-    let first = named("delete").next()?;
-    let reads = || named("read").filter(|op| op.outcome == Outcome::Ok);
-    let read = reads().find(|op| op.output == initial && op.completed > first.invoked)?;
-    reads().all(|op| !op.output.is_nil()).then(|| {
+    let reads = || named(history, &["read"]).filter(|op| op.outcome == Outcome::Ok);
+    let what = if tells_missing_rows(history) {
+        let changed = first(&["write", "cas", "delete"], |op| op.completed);
+        let read = reads()
+            .find(|op| op.output.is_nil() && changed.get(op.key).is_none_or(|&end| op.invoked < end))?;
         format!(
-            "operation #{} reads the initial value {initial} after a delete, and no read returns null. If that value stands for a \
-             missing row, pass --absent '{initial}'; if not, --absent null",
+            "operation #{} finds no row, although its key should have the initial value {initial}",
             read.index
         )
-    })
+    } else {
+        let deleted = first(&["delete"], |op| op.invoked);
+        let read = reads().find(|op| {
+            op.output == initial && deleted.get(op.key).is_some_and(|&start| op.completed > start)
+        });
+        let read = read.filter(|_| reads().all(|op| !op.output.is_nil()))?;
+        format!(
+            "operation #{} reads the initial value {initial} after a delete, and no read returns null",
+            read.index
+        )
+    };
+    Some(format!(
+        "{what}. If that value stands for a missing row, pass --absent '{initial}'; if not, --absent null"
+    ))
 }
 
 /// Every model allows a lock to refuse, so one that refuses for ever passes.

@@ -128,7 +128,7 @@ fn structures(op: &Op) -> [Json; 2] {
         Op::Get(key, seen) => [input("get", key, ""), output(seen)],
         Op::Delete(key, old) => [input("delete", key, ""), output(old)],
         Op::Scan(from, reverse, rows) => [
-            json!({"Op": "scan", "Start": from, "Limit": 2, "Reverse": reverse}),
+            json!({"Op": "scan", "From": from, "Limit": 2, "Reverse": reverse}),
             json!({"Rows": objects(rows), "Err": ""}),
         ],
         Op::Clear(from) => [json!({"Op": "deleteRange", "Start": from}), json!({"Err": ""})],
@@ -288,9 +288,22 @@ fn what_may_be_another_notation_is_refused() {
         (vec![scan(json!([5, 5]), json!([]))], "no key can be"),
         (vec![scan(json!([0, ""]), json!([[5, 1]]))], "another type"),
         (vec![scan(json!({"upto": 9}), json!([[5, 1]]))], "no part \"upto\""),
+        (vec![scan(json!({"start": 9, "reverse": true}), json!([[5, 1]]))], "upper or the lower"),
+        (vec![scan(json!([0, 9]), json!({"kvs": [[5, 1]], "more": false}))], "only the rows"),
+        (vec![scan(json!([0, 9]), json!([1]))], "without their keys"),
+        (vec![scan(json!([0, 9]), json!([{"key": 5, "value": ""}]))], "listing of keys"),
+        (vec![json!({"f": "put", "key": 5, "value": false}), delete(json!(false))], "may be the old value"),
         (vec![other, scan(json!([0, 9]), json!([[6, 2], [5, 1]]))], "`reverse-scan`"),
         (vec![json!({"f": "delete", "input": [2, 9]})], "`delete-range`"),
         (vec![delete(json!(0))], "may mean success"),
+        (
+            vec![
+                json!({"f": "put", "key": 5, "value": 3}),
+                json!({"f": "put", "key": 5, "value": 7}),
+                delete(json!(3)),
+            ],
+            "a revision",
+        ),
         (vec![delete(json!(17))], "no values of their keys"),
         (vec![delete(json!({"found": false}))], "does not set"),
         (vec![json!({"f": "delete", "key": 5, "input": 3, "output": true})], "conditional"),
@@ -363,4 +376,77 @@ fn an_operation_without_an_answer_has_no_result_but_needs_its_argument() {
             .iter()
             .all(|it| it.as_ref().is_err_and(|error| error.contains("nor an argument")))
     );
+}
+
+#[test]
+fn answers_mean_what_the_rest_of_the_history_shows() {
+    let delete = |answer: Json| json!({"f": "delete", "key": 5, "output": answer});
+    let get = |value: Json| json!({"f": "get", "key": 5, "value": value});
+    let put = |value: Json| json!({"f": "put", "key": 5, "value": value});
+    let with = |mut record: Json, name: &str, part: Json| {
+        record[name] = part;
+        record
+    };
+    let (none, ok) = (|| get(Json::Null), || delete(json!("OK")));
+    let lost = |error: &str| with(none(), "error", json!(error));
+    let of_six = |record: Json| with(record, "key", json!(6));
+    let clear = |answer: Json| json!({"f": "delete-range", "input": [0, 9], "output": answer});
+    let flagged = |value: Json, found: Json| with(get(value), "found", found);
+    let creates = of_six(json!({"f": "cas", "input": ["", "a"], "output": true}));
+    let document = || json!({"exists": false});
+    for (records, flags, is_correct) in [
+        (vec![put(json!(2)), of_six(delete(json!(1))), delete(json!(1)), none()], "", true),
+        (vec![delete(json!({"deleted": 1})), delete(json!({"deleted": 0})), none()], "", true),
+        (vec![delete(json!({"deleted": 0})), delete(json!({"deleted": 1})), none()], "", false),
+        (vec![delete(json!({"ok": true})), none()], "", true),
+        (vec![delete(json!(5)), none()], "", true),
+        (vec![with(ok(), "found", json!(true)), none()], "", true),
+        (vec![delete(json!(204)), delete(json!(404))], "--status 204=ok --status 404=not-found", true),
+        (vec![delete(json!(404)), delete(json!(204))], "--status 204=ok --status 404=not-found", false),
+        (vec![ok(), delete(Json::Null), none()], "", true),
+        (vec![delete(Json::Null), ok(), none()], "", false),
+        (
+            vec![
+                delete(Json::Null),
+                delete(Json::Null),
+                with(delete(Json::Null), "error", json!("ErrNoKey")),
+            ],
+            "",
+            false,
+        ),
+        (vec![put(json!(2)), delete(json!(0)), put(json!(3)), delete(json!(3))], "--absent 0", false),
+        (vec![of_six(delete(json!("a"))), none()], r#"--model ordered-map --initial {"6":"a"}"#, false),
+        (vec![of_six(lost("key not found")), get(json!(1))], "--initial 0", true),
+        (vec![lost("leveldb: not found")], "--initial 0", false),
+        (vec![delete(Json::Null), flagged(json!(""), json!("True"))], "", false),
+        (vec![of_six(flagged(json!(""), json!(0))), creates], "", true),
+        (vec![put(document()), get(document())], "", true),
+        (vec![delete(Json::Null), of_six(get(json!(0))), get(json!(1))], "--initial 0", false),
+        (vec![clear(json!({})), none()], "", true),
+        (vec![clear(json!({"ok": true})), none()], "", true),
+        (vec![json!({"f": "scan", "input": [0, 9], "output": {"rows": [[5, 1]]}})], "", true),
+    ] {
+        let text = after_a_write(&records);
+        assert_eq!(
+            valid(&text, flags),
+            Ok(if is_correct { Valid::Yes } else { Valid::No }),
+            "{flags}\n{text}"
+        );
+    }
+    let events = |first: &str, f: &str, last: &str| {
+        let all = [
+            ("invoke", f, "1"),
+            ("ok", f, "1"),
+            ("invoke", first, "1"),
+            ("ok", first, "1"),
+            ("invoke", "read", "nil"),
+        ];
+        all.map(|(kind, f, value)| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n")).concat()
+            + last
+    };
+    let not_found = "{:process 0 :type :fail :f :read :error [:key-does-not-exist \"no\"]}";
+    assert_eq!(valid(&events("write", "write", not_found), "--initial 7"), Ok(Valid::No));
+    let counted =
+        not_found.to_owned() + "{:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value 2}";
+    assert!(judged(&events("add", "add", &counted), "--model counter").unwrap().1.contains("not judged"));
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use clap::ValueEnum;
 use squall_engine::run::LOG_FILE;
 use squall_history::import::{self, Format};
+use squall_history::internal::Notation;
 use squall_history::{History, export as forms};
 use squall_reports::Document;
 
@@ -43,14 +44,18 @@ pub fn export(args: &ExportArgs) -> anyhow::Result<Exit> {
     }
     let log = if args.run.is_dir() { find_run(&args.run)?.join(LOG_FILE) } else { args.run.clone() };
     let path = log.as_path();
-    let imported = import::read_file(path, &import::Options::default())
-        .map_err(|e| Refused(format!("{}: {e}", path.display())))?;
-    for warning in &imported.warnings {
+    let (options, notation) = (import::Options::default(), Notation::literal());
+    let reader = import::Reader::new(&options).with_notation(&notation);
+    let read = File::open(path).map_err(import::ImportError::Io).and_then(|file| reader.read(file));
+    let import::Imported { history, format, warnings, .. } =
+        read.map_err(|e| Refused(format!("{}: {e}", path.display())))?.imported;
+    let history = history.general();
+    for warning in &warnings {
         say(&format!("warning: {warning}"));
     }
-    let write = |out: &mut dyn Write| match (args.to, imported.format) {
+    let write = |out: &mut dyn Write| match (args.to, format) {
         (To::Jsonl, Format::RunLog) => unpack(path, out),
-        (to, _) => write(&imported.history, to, out),
+        (to, _) => write(&history, to, out),
     };
     match &args.output {
         None => quietly(write(&mut io::stdout().lock()))?,

@@ -151,7 +151,7 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         None => return Stop::bad(at, "an event with an `f`"),
     };
     if kind == EventKind::Invoke {
-        sink.replies.note_argument(&value);
+        sink.replies.note_argument(sink.functions.meant(f), &value);
     } else if kind == EventKind::Ok && (value.as_map().is_some() || o.found.is_some()) {
         let answer =
             o.reply(sink.functions.meant(f), value, called.is_some() && name.is_none(), &sink.replies)?;

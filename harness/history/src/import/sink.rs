@@ -14,7 +14,7 @@ use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
 use crate::names::is_ranged;
-use crate::reply::Replies;
+use crate::reply::{Replies, Told};
 use crate::scan::Stop;
 use crate::{
     BadEvent, Builder, EventKind, History, Meta, Note, Order, RawEvent, Value, plain_name, usual_name,
@@ -530,7 +530,8 @@ impl Sink {
             _ => warn(self.untimed, "events have no time: the time of the previous event is used"),
         }
         let mut history = self.builder.finish().expect("events in the order given were checked as they came");
-        history.nil_reads_may_be_unknown = nil_reads_may_be_unknown;
+        history.told = Told { has_events: true, ..self.replies.told.get() };
+        history.nil_reads_may_be_unknown = nil_reads_may_be_unknown && !history.told.read_finds_none;
         self.warnings.extend(self.alone.finish(&mut history).map(str::to_owned));
         for (index, session) in self.sessions {
             history.set_process(index as usize, session);

@@ -105,6 +105,7 @@ impl Spans {
         };
         let lacks_owners =
             self.actor == Some(Says::Nothing) && self.history.functions().iter().any(is_of_lock);
+        self.history.told = self.replies.told.get();
         let Spans { mut history, words, failed_somehow, inexact, unknown, functions, clock_error, .. } = self;
         history.widen(clock_error);
         let mut warnings: Vec<String> = words.warning().into_iter().collect();
@@ -170,7 +171,7 @@ impl Spans {
             None if is_transaction(&value) => "txn",
             None => return Stop::bad(at, "an operation with an `f`"),
         };
-        self.replies.note_argument(o.input.as_ref().unwrap_or(&value));
+        self.replies.note_argument(self.functions.meant(f), o.input.as_ref().unwrap_or(&value));
         let answer = match (absence, o.output.take()) {
             (Some(absence), _) => absence,
             _ if outcome != Outcome::Ok => Value::Nil,

@@ -52,7 +52,7 @@ impl Object<'_> {
         if let Some(old) = old {
             value = Value::list([old, value]);
         } else if !bounds.is_empty() && is_unset(&value) {
-            bounds.extend(key.take().filter(|key| key.as_str() != Some("")).map(|key| ("from".into(), key)));
+            bounds.extend(key.take().filter(|key| key.as_str() != Some("")).map(|key| ("start".into(), key)));
             value = Value::map(bounds);
         } else if let Some((name, _)) = bounds.first() {
             return Stop::bad(
@@ -79,7 +79,7 @@ impl Object<'_> {
             false => Some(answer),
         };
         match (answer, self.found) {
-            (Some(answer), Some(found)) => crate::reply::with_found(f, answer, found, self.from).map(Some),
+            (Some(answer), Some(found)) => replies.with_found(f, answer, found, self.from).map(Some),
             (answer, _) => Ok(answer),
         }
     }

@@ -2,16 +2,44 @@
 
 use super::{Functions, steps, with_steps, written};
 use crate::import::ImportError;
+use crate::notation::Notation;
+use crate::reply::was_found;
 use crate::{History, Op, Outcome, Value};
 
 const READS: [&str; 3] = ["r", "read", "get"];
 
-/// Replaces that value by nil: the `given` one, or `""` if nobody writes it and no read returns nil. Returns a warning.
+/// A counter, set or bank has no row that could be missing, so a read that says so has failed. Returns a warning.
+pub(super) fn without_rows(history: &mut History, known: &Functions) -> Option<String> {
+    if !history.told.read_finds_none || !["add", "transfer", "broadcast"].iter().any(|f| known.has(f)) {
+        return None;
+    }
+    let found_none =
+        |op: &Op<'_>| known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil();
+    let failed = Vec::from_iter(history.ops().filter(found_none).map(|op| op.index as usize));
+    failed.iter().for_each(|&index| history.set_failed(index));
+    history.told.read_finds_none = false;
+    Some(format!("{} reads did not find their key: they count as failed, and are not judged", failed.len()))
+}
+
+/// Whether `""` stands for a missing row, provided that nobody writes it: reads return it instead of nil, or a `cas` expects it
+/// where they say that there is no row.
+fn is_empty_absent(history: &History, known: &Functions, is_returned: impl Fn(&Value) -> bool) -> bool {
+    let empty = Value::str("");
+    let expects =
+        |op: Op<'_>| known.name(&op) == "cas" && op.input.as_pair().is_some_and(|(old, _)| *old == empty);
+    match is_returned(&empty) {
+        true => !history.told.read_finds_empty && !is_returned(&Value::Nil),
+        false => history.told.read_finds_none && history.ops().any(expects),
+    }
+}
+
+/// Replaces that value by nil: the one that the user has given, or else `""`. Returns a warning.
 pub(super) fn settle(
     history: &mut History,
     known: &Functions,
-    given: Option<&Value>,
+    notation: &Notation,
 ) -> Result<Option<String>, ImportError> {
+    let given = notation.absent.as_ref();
     let absent = given.cloned().unwrap_or_else(|| Value::str(""));
     // The values of strings that are appended to begin as `""`.
     if given.is_none() && (known.has("append") || !["write", "cas", "txn"].iter().any(|f| known.has(f))) {
@@ -28,8 +56,9 @@ pub(super) fn settle(
         "txn" => steps(op.output).any(|(name, rest)| READS.contains(&name) && rest.get(1) == Some(value)),
         _ => false,
     };
+    let is_initial = notation.initial.as_map().unwrap_or_default().iter().any(|(_, value)| *value == absent);
     let is_returned = |value: &Value| history.ops().any(|op| returns(&op, value));
-    if given.is_none() && (!is_returned(&absent) || is_returned(&Value::Nil)) {
+    if given.is_none() && (is_initial || !is_empty_absent(history, known, is_returned)) {
         return Ok(None);
     }
     if let Some(op) = history.ops().find(|op| written(op, known).iter().any(|(_, value)| **value == absent)) {
@@ -39,12 +68,15 @@ pub(super) fn settle(
         );
         return given.map_or(Ok(None), |_| Err(ImportError::Option(why)));
     }
+    // A delete that answers `""` may answer nothing at all; one that answers 0 may count rows.
+    let of_delete = if absent.as_str() == Some("") { Value::Nil } else { was_found(false) };
     for index in 0..history.len() {
         let op = history.op(index);
         let step = |name: &str, rest: &[Value]| {
             let is_absent =
                 (READS.contains(&name) || name == "delete") && rest.len() == 2 && rest[1] == absent;
-            Ok(is_absent.then(|| Value::list([name.into(), rest[0].clone(), Value::Nil])))
+            let none = if name == "delete" { of_delete.clone() } else { Value::Nil };
+            Ok(is_absent.then(|| Value::list([name.into(), rest[0].clone(), none])))
         };
         match (known.name(&op), op.input.as_pair()) {
             ("cas", Some((old, new))) if *old == absent => {
@@ -53,6 +85,9 @@ pub(super) fn settle(
                     history.set_output(index, argument.clone());
                 }
                 history.set_input(index, argument);
+            }
+            ("delete", _) if *op.output == absent && op.output != op.input => {
+                history.set_output(index, of_delete.clone())
             }
             ("read" | "delete" | "dequeue", _) if *op.output == absent => {
                 history.set_output(index, Value::Nil)
@@ -67,7 +102,5 @@ pub(super) fn settle(
     }
     history.nil_reads_may_be_unknown = false;
     history.absent = Some(absent);
-    Ok(given.is_none().then(|| {
-        "reads return \"\", which nobody writes, and never null: it is read as a missing row".to_owned()
-    }))
+    Ok(given.is_none().then(|| "nobody writes \"\", so it is read as a missing row".to_owned()))
 }

@@ -3,16 +3,19 @@
 //! Only the whole history tells which. Afterwards an answer is `false` if there was no row, `{"found": true}` if there was one,
 //! and `{"value": v}` if it had that value. Any other says nothing.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, steps, unclear, with_steps, written};
+use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
-use crate::notation::USUAL;
+use crate::notation::Notation;
 use crate::reply::{is_unset, removed, was_found};
-use crate::{History, Op, Outcome, Value};
+use crate::{History, Op, Outcome, Value, plain_name};
 
 const DONE: [&str; 6] = ["ok", "true", "yes", "success", "deleted", "removed"];
-const ADVICE: &str = "answer false if there was no row, and else {\"found\": true} or {\"value\": OLD}";
+/// What replies call the number of deleted rows.
+const COUNTS: [&str; 4] = ["deleted", "removed", "count", "deleted-count"];
+const ADVICE: &str = "say what an answer means with --status ANSWER=ok or --status ANSWER=not-found, or write false for no row, and \
+                      else {\"found\": true} or {\"value\": OLD}";
 
 /// What one answer looks like.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,7 +32,12 @@ enum Said {
 
 /// What the answers of a history mean.
 struct Reading<'a> {
+    notation: &'a Notation,
     written: FxHashSet<(&'a Value, &'a Value)>,
+    /// What it means that a delete has no answer: whether there was a row, if anything.
+    silence: Option<bool>,
+    /// Whether the values in answers only repeat the key, or the flag beside them.
+    are_echoes: bool,
     /// Whether some say that there was no row, so that a success means that there was one.
     tells_rows: bool,
     are_counts: bool,
@@ -37,7 +45,11 @@ struct Reading<'a> {
 }
 
 /// Returns a warning.
-pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Option<String>, ImportError> {
+pub(super) fn settle(
+    history: &mut History,
+    known: &Functions,
+    notation: &Notation,
+) -> Result<Option<String>, ImportError> {
     // Sets and queues have a `remove` of their own.
     if known.has("add") || known.has("enqueue") || !known.has("delete") && !known.has("txn") {
         return Ok(None);
@@ -48,7 +60,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Option<
     if answers.iter().all(|(_, (_, answer))| answer.is_nil()) {
         return Ok(None);
     }
-    let reading = Reading::of(history, known, &answers)?;
+    let reading = Reading::of(history, known, notation, &answers)?;
     let mut changed = Vec::new();
     for (op, (key, answer)) in &answers {
         let step = |name: &str, rest: &[Value]| {
@@ -64,6 +76,9 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Option<
     }
     let warning = match (reading.are_values, reading.are_counts) {
         (true, _) => Some("the answers of deletes are read as the values that they removed"),
+        (_, true) if !reading.tells_rows => {
+            Some("all deletes answer 1, which is read as success and not as a number of rows")
+        }
         (_, true) => Some("the answers of deletes are read as numbers of rows"),
         _ => None,
     };
@@ -90,7 +105,7 @@ fn clear_arguments(history: &mut History, known: &Functions) -> Result<(), Impor
                 "a delete with a key and an argument may be conditional; write it as a `cas` to null",
             ));
         }
-        if is_echoed && (op.input == op.key || op.input.as_str() == Some("")) {
+        if is_echoed && (history.told.has_events || op.input == op.key || op.input.as_str() == Some("")) {
             history.set_output(index, Value::Nil);
         }
         history.set_input(index, Value::Nil);
@@ -114,21 +129,73 @@ fn answers<'a>(op: &Op<'a>, known: &Functions) -> Vec<(&'a Value, &'a Value)> {
     }
 }
 
+/// Whether some delete answers the value of the write of its key that was invoked last. Small numbers fit older ones by chance.
+fn removes_a_last_value(history: &History, known: &Functions, notation: &Notation) -> bool {
+    let initial = notation.initial.as_map().unwrap_or_default().iter().map(|(key, value)| (key, value));
+    let mut last: FxHashMap<&Value, &Value> = initial.collect();
+    history.ops().any(|op| {
+        let own = written(&op, known);
+        let fits =
+            answers(&op, known).iter().any(|pair| last.get(pair.0) == Some(&pair.1) || own.contains(pair));
+        last.extend(own.into_iter().filter(|_| op.outcome != Outcome::Fail));
+        fits
+    })
+}
+
+/// The number in an answer such as `{"deleted": 1}`, or else the answer.
+pub(super) fn count_in(answer: &Value) -> &Value {
+    match answer.as_map() {
+        Some([(name, count)]) if COUNTS.contains(&&*plain_name(&name.as_map_key())) => count,
+        _ => answer,
+    }
+}
+
+/// What may be the old value in an answer.
+fn value_in(answer: &Value) -> Option<&Value> {
+    match (answer, answer.as_map()) {
+        (_, Some([(name, value)])) if name.as_str() == Some("value") => Some(value),
+        (Value::Nil | Value::Bool(_), _) => None,
+        _ => (*answer != was_found(true) && *answer != was_found(false)).then_some(answer),
+    }
+}
+
 impl<'a> Reading<'a> {
     fn of(
         history: &'a History,
         known: &Functions,
+        notation: &'a Notation,
         answers: &[(Op<'a>, (&'a Value, &'a Value))],
     ) -> Result<Self, ImportError> {
-        let written = history.ops().flat_map(|op| written(&op, known)).collect();
-        let mut reading = Reading { written, tells_rows: false, are_counts: false, are_values: false };
+        let written = held(history, known, notation);
+        let values = answers
+            .iter()
+            .filter_map(|&(_, (key, answer))| Some((key, value_in(answer)?, answer.as_map().is_some())));
+        let values = Vec::from_iter(values);
+        let are_echoes = values
+            .iter()
+            .all(|&(key, value, is_part)| key == value || is_part && took_effect(value) == Some(true))
+            && values.iter().any(|&(key, value, _)| !written.contains(&(key, value)));
+        let mut reading = Reading {
+            notation,
+            written,
+            silence: None,
+            are_echoes,
+            tells_rows: false,
+            are_counts: false,
+            are_values: false,
+        };
         let of = |said: Said| {
             Vec::from_iter(answers.iter().filter(|(_, (key, answer))| reading.said(key, answer) == said))
         };
         let (values, unfound) = (of(Said::Value), of(Said::Unfound));
         let refuse = |op: &Op<'_>, why: &str| Err(unclear(op, &format!("{why}; {ADVICE}")));
+        let no = of(Said::No);
+        if let Some((op, _)) = no.iter().find(|(_, pair)| reading.written.contains(pair)) {
+            return refuse(op, "this may be the old value, or mean that there was no row");
+        }
         let has_been_found = !of(Said::Clear).is_empty() || !values.is_empty();
         let written_keys: FxHashSet<&Value> = reading.written.iter().map(|(key, _)| *key).collect();
+        let is_count = |answer: &Value| matches!(count_in(answer), Value::Int(0..=1));
         if let Some((op, _)) =
             unfound.iter().find(|(_, (key, _))| !has_been_found && written_keys.contains(key))
         {
@@ -137,13 +204,12 @@ impl<'a> Reading<'a> {
                 "no delete has found a row, so this may be a field that the recorder does not set",
             );
         }
-        let are_flags =
-            !values.is_empty() && values.iter().all(|(_, (_, answer))| matches!(answer, Value::Int(0..=1)));
+        let are_flags = !values.is_empty() && values.iter().all(|(_, (_, answer))| is_count(answer));
         let old = Vec::from_iter(values.iter().filter(|(_, pair)| reading.written.contains(pair)));
         let (zero, one) = (Value::Int(0), Value::Int(1));
         let could_be_stale =
             |key: &Value| reading.written.iter().any(|(its, value)| *its == key && **value != one);
-        if are_flags && values.iter().all(|(_, (_, answer))| **answer == zero) {
+        if are_flags && values.iter().all(|(_, (_, answer))| *count_in(answer) == zero) {
             return refuse(&values[0].0, "this may mean success, or that there was no row");
         } else if are_flags
             && let Some((op, _)) = old.iter().find(|(_, (_, answer))| **answer == zero).or_else(|| {
@@ -158,7 +224,25 @@ impl<'a> Reading<'a> {
                 values.iter().find(|(_, pair)| !reading.written.contains(pair)).unwrap_or(&values[0]);
             return refuse(&strange.0, "this is no flag, and most such answers are no values of their keys");
         }
-        let tells_rows = !of(Said::No).is_empty() || !unfound.is_empty();
+        let are_numbers = !are_flags && values.iter().all(|(_, (_, answer))| answer.as_int().is_some());
+        if let Some((op, _)) =
+            values.first().filter(|_| are_numbers && !removes_a_last_value(history, known, notation))
+        {
+            return refuse(op, "no delete answers the last value of its key, so this may be a revision");
+        }
+        let counts_none = are_flags && values.iter().any(|(_, (_, answer))| *count_in(answer) == zero);
+        let has_yes = !of(Said::Yes).is_empty();
+        let silence = match (no.is_empty() && unfound.is_empty(), has_yes) {
+            _ if !are_flags && !values.is_empty() => Some(false),
+            // Where a missing row is an error, a delete without one has found a row.
+            (false, false) if history.told.delete_fails && !has_been_found => Some(true),
+            (true, true) if !has_been_found && answers.iter().any(|(_, (_, answer))| answer.is_nil()) => {
+                Some(false)
+            }
+            _ => None,
+        };
+        let tells_rows = !no.is_empty() || !unfound.is_empty() || counts_none || silence == Some(false);
+        reading.silence = silence;
         (reading.tells_rows, reading.are_counts, reading.are_values) =
             (tells_rows, are_flags, !are_flags && !values.is_empty());
         Ok(reading)
@@ -168,8 +252,16 @@ impl<'a> Reading<'a> {
         let is = |words: &[&str]| {
             answer.as_str().is_some_and(|text| words.iter().any(|word| text.eq_ignore_ascii_case(word)))
         };
+        match (self.notation.status_of(&answer.as_map_key()), count_in(answer)) {
+            (Some("ok"), _) => return Said::Yes,
+            (_, Value::Bool(yes)) if !self.written.contains(&(key, answer)) => {
+                return if *yes { Said::Yes } else { Said::No };
+            }
+            _ => {}
+        }
         match answer {
             Value::Nil => Said::Nothing,
+            _ if self.are_echoes && answer == key => Said::Yes,
             Value::Bool(yes) => {
                 if *yes {
                     Said::Yes
@@ -188,28 +280,31 @@ impl<'a> Reading<'a> {
             Value::Map(parts) if parts.is_empty() => Said::Nothing,
             _ if is(&[""]) => Said::Nothing,
             _ if is(&DONE) => Said::Yes,
-            _ if is(&["false", "no"]) || answer.as_str().is_some_and(|text| USUAL.says_absent(text)) => {
-                Said::No
-            }
+            _ if is(&["false", "no"]) || self.notation.says_absent(&answer.as_map_key()) => Said::No,
             _ => Said::Value,
         }
     }
 
     fn meaning(&self, key: &Value, answer: &Value) -> Value {
         match self.said(key, answer) {
-            Said::Nothing if self.are_values => Value::Bool(false),
-            Said::Nothing => Value::Nil,
+            Said::Nothing => self
+                .silence
+                .map_or(Value::Nil, |found| if found { was_found(true) } else { Value::Bool(false) }),
             Said::Yes if self.tells_rows => was_found(true),
             Said::Yes => Value::Bool(true),
             Said::No | Said::Unfound => Value::Bool(false),
             // The key was its argument, and one field stood for the answer too.
-            Said::Clear if *answer == removed(key.clone()) && !self.written.contains(&(key, key)) => {
+            Said::Clear
+                if self.are_echoes
+                    || *answer == removed(key.clone()) && !self.written.contains(&(key, key)) =>
+            {
                 was_found(true)
             }
             Said::Clear => answer.clone(),
             Said::Value if !self.are_counts => removed(answer.clone()),
-            Said::Value if *answer == Value::Int(0) => Value::Bool(false),
-            Said::Value => was_found(true),
+            Said::Value if *count_in(answer) == Value::Int(0) => Value::Bool(false),
+            Said::Value if self.tells_rows => was_found(true),
+            Said::Value => Value::Bool(true),
         }
     }
 }

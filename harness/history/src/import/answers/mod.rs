@@ -10,8 +10,11 @@ mod declined;
 mod deletes;
 mod evidence;
 mod ranges;
+mod rows;
 #[cfg(test)]
 mod tests;
+
+use rustc_hash::FxHashSet;
 
 use super::ImportError;
 use crate::notation::Notation;
@@ -19,10 +22,11 @@ use crate::{History, Op, Value, plain_name, usual_name};
 
 /// Derives the outcomes of operations from their results. Returns warnings.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<Vec<String>, ImportError> {
-    ranges::settle(history, &Functions::of(history))?;
+    let mut warnings = Vec::from_iter(ranges::settle(history, &Functions::of(history), notation)?);
     let known = Functions::of(history);
-    let mut warnings = Vec::from_iter(absent::settle(history, &known, notation.absent.as_ref())?);
-    warnings.extend(deletes::settle(history, &known)?);
+    warnings.extend(absent::without_rows(history, &known));
+    warnings.extend(absent::settle(history, &known, notation)?);
+    warnings.extend(deletes::settle(history, &known, notation)?);
     let found = cas::settle(history, &known)?;
     let declined = found.declined + declined::settle(history, &known)?;
     if declined > 0 {
@@ -83,6 +87,16 @@ fn with_steps(
         }
     }
     Ok(changed.map(Value::list))
+}
+
+/// Each key and value that a row may ever have had.
+fn held<'a>(
+    history: &'a History,
+    known: &Functions,
+    notation: &'a Notation,
+) -> FxHashSet<(&'a Value, &'a Value)> {
+    let initial = notation.initial.as_map().unwrap_or_default().iter().map(|(key, value)| (key, value));
+    history.ops().flat_map(|op| written(&op, known)).chain(initial).collect()
 }
 
 /// Each key and value that an operation may write.

@@ -3,11 +3,12 @@
 //! Afterwards a range is nil, a list, or a map of `from`, `after`, `to`, `through`, `prefix`, `limit` and `reverse`, and a row in a list is
 //! a pair or a key.
 
-use super::{Functions, unclear, with_steps};
-use crate::fields::{Field, field};
+use super::rows::Stored;
+use super::{Functions, steps, unclear, with_steps};
 use crate::import::ImportError;
 use crate::names::meant;
-use crate::{History, Value, plain_name};
+use crate::notation::Notation;
+use crate::{History, Op, Value, plain_name};
 
 /// The parts of a range, each with its other names.
 const PARTS: [(&str, &[&str]); 7] = [
@@ -20,19 +21,32 @@ const PARTS: [(&str, &[&str]); 7] = [
     ("reverse", &["descending", "desc"]),
 ];
 
-pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), ImportError> {
-    if !["scan", "reverse-scan", "delete-range", "txn"].iter().any(|f| known.has(f)) {
-        return Ok(());
+/// The names of bounds that may be the upper or the lower one in a reverse scan.
+const DIRECTED: [&str; 7] = ["start", "start-key", "begin", "start-after", "end", "end-key", "range-end"];
+const EITHER_BOUND: &str = "its only bound may be the upper or the lower one; give it a range such as {\"through\": 9} or {\"from\": 1}";
+
+/// Returns a warning.
+pub(super) fn settle(
+    history: &mut History,
+    known: &Functions,
+    notation: &Notation,
+) -> Result<Option<String>, ImportError> {
+    let has_ranges = |op: Op<'_>| match known.name(&op) {
+        "txn" => steps(op.input).chain(steps(op.output)).any(|(name, _)| ranged(name).is_some()),
+        f => matches!(f, "scan" | "reverse-scan" | "delete-range"),
+    };
+    if !["scan", "reverse-scan", "delete-range", "txn"].iter().any(|f| known.has(f))
+        || !history.ops().any(has_ranges)
+    {
+        return Ok(None);
     }
+    let stored = Stored::of(history, known, notation);
     for index in 0..history.len() {
         let op = history.op(index);
         let refuse = |why: String| unclear(&op, &why);
         match known.name(&op) {
-            "reverse-scan" if !op.key.is_nil() => {
-                return Err(refuse(
-                    "its key may be either bound; give it a range such as {\"from\": 1, \"through\": 9}"
-                        .into(),
-                ));
+            f @ ("scan" | "reverse-scan") if !op.key.is_nil() && (f != "scan" || is_reverse(op.input)) => {
+                return Err(refuse(EITHER_BOUND.into()));
             }
             f @ ("scan" | "reverse-scan" | "delete-range") => {
                 // Where one field stands for argument and answer, it has the rows of a scan, and the range of a delete.
@@ -42,7 +56,11 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), Imp
                 } else {
                     range(f, op.input).map_err(refuse)?
                 };
-                let output = if is_echoed && f == "delete-range" { Value::Nil } else { rows(op.output) };
+                let output = if is_echoed && f == "delete-range" {
+                    Value::Nil
+                } else {
+                    stored.rows(f, op.output).map_err(refuse)?
+                };
                 if f == "reverse-scan" {
                     history.set_function(index, "scan");
                 }
@@ -50,6 +68,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), Imp
                 history.set_output(index, output);
             }
             "txn" => {
+                let step = |name: &str, rest: &[Value]| step(name, rest, &stored);
                 let (input, output) = (
                     with_steps(op.input, step).map_err(refuse)?,
                     with_steps(op.output, step).map_err(refuse)?,
@@ -60,25 +79,60 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), Imp
             _ => {}
         }
     }
-    Ok(())
+    Ok(forget_default_rows(history, known))
 }
 
-fn step(name: &str, rest: &[Value]) -> Result<Option<Value>, String> {
-    // The short names are those of reads and writes, which are nearly all steps.
-    let f = Some(name)
-        .filter(|name| name.len() > 1 && *name != "append")
-        .and_then(|name| if name == "rp" { Some("rp") } else { meant(name) });
-    let (Some(f @ ("rp" | "scan" | "reverse-scan" | "delete-range")), [asked, answer @ ..]) = (f, rest)
-    else {
-        return Ok(None);
+/// If no delete of a range answers a row, an empty answer is the default of a structure. Returns a warning.
+fn forget_default_rows(history: &mut History, known: &Functions) -> Option<String> {
+    let is_clear =
+        |op: &Op<'_>| history.function("scan") != Some(op.f_id) && known.name(op) == "delete-range";
+    let answered = Vec::from_iter(history.ops().filter(|op| is_clear(op) && !op.output.is_nil()));
+    let is_empty = |op: &Op<'_>| {
+        op.output.as_list().is_some_and(<[_]>::is_empty) || op.output.as_map().is_some_and(<[_]>::is_empty)
     };
+    let empty = Vec::from_iter(answered.iter().filter(|op| is_empty(op)).map(|op| op.index as usize));
+    (!empty.is_empty() && empty.len() == answered.len()).then(|| {
+        empty.into_iter().for_each(|index| history.set_output(index, Value::Nil));
+        "no delete of a range answers a row, so their empty answers are not judged".to_owned()
+    })
+}
+
+/// The function of a step that selects rows.
+fn ranged(name: &str) -> Option<&'static str> {
+    match name {
+        "rp" => Some("rp"),
+        // These are nearly all steps.
+        "r" | "w" | "append" => None,
+        _ => meant(name).filter(|f| matches!(*f, "scan" | "reverse-scan" | "delete-range")),
+    }
+}
+
+fn step(name: &str, rest: &[Value], stored: &Stored) -> Result<Option<Value>, String> {
+    let (Some(f), [asked, answer @ ..]) = (ranged(name), rest) else { return Ok(None) };
     let asked = if f == "rp" { asked.clone() } else { range(f, asked)? };
-    let head = [Value::from(f.trim_start_matches("reverse-")), asked];
-    Ok(Some(Value::list(Vec::from_iter(head.into_iter().chain(answer.iter().map(rows))))))
+    let head = [Value::from(f.trim_start_matches("reverse-")), asked].map(Ok);
+    let all: Result<Vec<Value>, String> =
+        head.into_iter().chain(answer.iter().map(|rows| stored.rows(f, rows))).collect();
+    Ok(Some(Value::list(all?)))
+}
+
+fn is_reverse(range: &Value) -> bool {
+    let says_so =
+        |(name, part): &(Value, Value)| usual(name) == Ok("reverse".into()) && *part == Value::Bool(true);
+    range.as_map().unwrap_or_default().iter().any(says_so)
 }
 
 fn range(f: &str, written: &Value) -> Result<Value, String> {
     let reverse = (f == "reverse-scan").then(|| (Value::from("reverse"), Value::Bool(true)));
+    let given = written
+        .as_map()
+        .unwrap_or_default()
+        .iter()
+        .filter(|(_, part)| !part.is_nil() && part.as_str() != Some(""));
+    let directed = given.filter(|(name, _)| DIRECTED.contains(&&*plain_name(&name.as_map_key())));
+    if (reverse.is_some() || is_reverse(written)) && directed.count() == 1 {
+        return Err(EITHER_BOUND.into());
+    }
     let mut parts: Vec<(Value, Value)> = match (written.as_map(), written.as_list()) {
         (Some(parts), _) => parts
             .iter()
@@ -109,24 +163,4 @@ fn usual(name: &Value) -> Result<Value, String> {
     known
         .map(|(usual, _)| Value::from(*usual))
         .ok_or_else(|| format!("a range has no part {name}; it has {}", names()))
-}
-
-/// Rows that are objects become pairs, or keys if they have no value. Any other part leaves a row as it is, to be refused.
-fn rows(written: &Value) -> Value {
-    let row = |row: &Value| {
-        let (mut key, mut value) = (None, None);
-        for (name, part) in row.as_map()? {
-            match field(name.as_str()?).0 {
-                Field::Key => key = Some(part.clone()),
-                Field::Value => value = Some(part.clone()),
-                Field::Beside => {}
-                _ => return None,
-            }
-        }
-        key.map(|key| value.map_or(key.clone(), |value| Value::list([key, value])))
-    };
-    match written.as_list().filter(|all| all.iter().any(|row| row.as_map().is_some())) {
-        Some(all) => Value::list(Vec::from_iter(all.iter().map(|it| row(it).unwrap_or_else(|| it.clone())))),
-        None => written.clone(),
-    }
 }

@@ -8,7 +8,6 @@ use crate::import::completions::{keep_commit, keep_final, keep_rebalanced};
 use crate::import::keyed::is_transaction;
 use crate::import::sink::{Found, Key, Origin, Sink, error_meta};
 use crate::notation::{NOT_FOUND, Notation};
-use crate::reply::with_found;
 use crate::scan::{Stop, text};
 use crate::{EventKind, Meta, Value};
 
@@ -94,7 +93,12 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
         }
     };
     if let Some(found) = fields.found.filter(|_| kind == EventKind::Ok) {
-        fields.value = with_found(sink.functions.meant(&f), std::mem::take(&mut fields.value), found, at)?;
+        fields.value = sink.replies.with_found(
+            sink.functions.meant(&f),
+            std::mem::take(&mut fields.value),
+            found,
+            at,
+        )?;
     }
     if fields.is_mismatch && kind == EventKind::Fail {
         (kind, fields.value) = (EventKind::Ok, "mismatch".into());

@@ -20,8 +20,8 @@ use squall_history::NEVER;
 use super::problem::{Call, Problem};
 use super::search::{Found, Last, Searched, Task, search};
 use super::spec::Interned;
-use crate::Budget;
 use crate::models::{Effect, Model};
+use crate::{Budget, Exhausted};
 
 /// Windows tried, in completions before the fatal one.
 const WINDOWS: [usize; 7] = [4, 16, 64, 128, 256, 1024, 4096];
@@ -168,6 +168,11 @@ impl<'a, M: Model> Reducer<'a, M> {
         Counterexample { calls, any_start: self.any_start, fatal, first: fatal, last }
     }
 
+    /// Whether the time is up. Preparing a search with thousands of unanswered operations takes long too.
+    fn is_late(&self) -> bool {
+        self.budget.spend(0) == Err(Exhausted::Time)
+    }
+
     fn observes(&self, call: &Call) -> bool {
         self.effects[call.class as usize] == Effect::Observes
     }
@@ -281,7 +286,7 @@ impl<'a, M: Model> Reducer<'a, M> {
         loop {
             let before = helped.len();
             idle.retain(|class| {
-                let is_idle = self.model.pointless(op(class), &helped);
+                let is_idle = !self.is_late() && self.model.pointless(op(class), &helped);
                 helped.extend((!is_idle).then(|| op(class)));
                 is_idle
             });
@@ -320,7 +325,7 @@ impl<'a, M: Model> Reducer<'a, M> {
     }
 
     fn still_fails(&mut self, calls: &[Call]) -> bool {
-        if self.spent > self.limit(TOGETHER) {
+        if self.spent > self.limit(TOGETHER) || self.is_late() {
             return false;
         }
         let (model, problem) = (self.model, self.problem);

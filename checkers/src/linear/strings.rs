@@ -4,6 +4,9 @@
 //! appended. All such strings share one state; the other states are prefixes of results. A result thus fixes
 //! the order of the appends it shows, and the order of unobserved appends is irrelevant.
 
+use std::collections::BTreeSet;
+
+use rustc_hash::FxHashSet;
 use squall_history::{History, Op, Outcome};
 
 use crate::models::{BadOp, Effect, KvAppend, KvOp, Model};
@@ -82,16 +85,21 @@ impl Model for Strings {
     }
 
     fn anywhere(&self, ops: &[&KvOp]) -> Option<Vec<Seen>> {
-        let appended: Vec<&str> = ops
+        let appended: FxHashSet<&str> = ops
             .iter()
             .filter_map(|op| if let KvOp::Append(text) = op { Some(text.as_str()) } else { None })
             .filter(|text| !text.is_empty())
             .collect();
+        let lengths: BTreeSet<usize> = appended.iter().map(|text| text.len()).collect();
         // No other state can lead to one of these results, whatever is appended.
         let mut states = vec![None];
         for op in ops {
             let KvOp::Get(answer) = op else { continue };
-            let begun = appended.iter().flat_map(|text| answer.match_indices(text).map(|(at, _)| at));
+            let is_appended = |at: usize, length: usize| {
+                answer.get(at..at + length).is_some_and(|text| appended.contains(text))
+            };
+            let begun = (0..answer.len())
+                .filter(|&at| lengths.range(..=answer.len() - at).any(|&length| is_appended(at, length)));
             states.extend(begun.chain([answer.len()]).map(|at| self.seen(&answer[..at])));
         }
         states.sort_unstable();

@@ -22,8 +22,8 @@ use super::{CLIFFS, Emit, Row};
 const SEEDS: &str = "SQUALL_BENCH_SEEDS";
 const SIZES: [u32; 3] = [1_000, 10_000, 100_000];
 const UNANSWERED_PERCENT: [u64; 3] = [0, 2, 10];
-/// The size that has goals: seconds and bytes.
-const GOAL: (u32, f64, f64) = (10_000, 1.0, 200e6);
+/// The sizes that have goals: seconds and bytes.
+const GOALS: [(u32, f64, f64); 2] = [(10_000, 1.0, 200e6), (100_000, 10.0, 500e6)];
 /// The goal for the time of ten times the input.
 const GROWTH: f64 = 15.0;
 /// A check is stopped after this long, and counts as undecided.
@@ -39,12 +39,13 @@ pub(super) fn rows(emit: Emit) -> anyhow::Result<()> {
     for (size, seeds) in SIZES.into_iter().zip(seeds()?).filter(|(_, seeds)| *seeds > 0) {
         reset_peak();
         let Worst { seconds, case, undecided, shown } = worst(&family, size, seeds)?;
-        let (name, has_goal) = (format!("checkers/cliffs/{name}/{size}"), size == GOAL.0);
+        let (name, goal) =
+            (format!("checkers/cliffs/{name}/{size}"), GOALS.iter().find(|goal| goal.0 == size));
         let note =
             format!("{case}; {seeds} seeds, {undecided} undecided; anomalies of up to {shown} operations");
-        emit(Row { reach: has_goal.then_some(GOAL.1), note: Some(note), ..Row::new(&name, seconds, "s") })?;
+        emit(Row { reach: goal.map(|goal| goal.1), note: Some(note), ..Row::new(&name, seconds, "s") })?;
         emit(Row {
-            reach: has_goal.then_some(GOAL.2),
+            reach: goal.map(|goal| goal.2),
             ..Row::new(format!("{name}/peak"), peak_bytes() as f64, "bytes")
         })?;
         if let Some((_, smaller)) =

@@ -127,6 +127,7 @@ impl Replies {
                 (_, Field::Error, _) => {
                     (parts.error, parts.has_outcome) = (Some(part).filter(|it| is_error(it)), true)
                 }
+                _ if is_rows() && parts.value.is_some() && part.as_list().is_none_or(<[_]>::is_empty) => {}
                 _ if is_rows() => parts.value = Some(part),
                 // A structure that serves all functions has the rows of a scan too.
                 _ if !is_ranged(f)
@@ -169,7 +170,7 @@ impl Replies {
             _ if is_unknown => None,
             _ if error.is_some() => error.and_then(|error| self.of_error(f, &error.as_map_key())),
             (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
-            (_, Some(false)) if found != Some(false) || meant(f) != Some("read") => None,
+            (_, Some(false)) => None,
             _ if meant(f).is_some_and(|f| f.ends_with("scan")) && value.is_nil() => Some(Value::list([])),
             _ => Some(found.map_or(Ok(value.clone()), |found| self.with_found(f, value, found, at))?),
         })

@@ -72,6 +72,7 @@ impl Case<'_> {
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
+                hints::needs_rows(&history, &by).map_or(Ok(()), Err)?;
                 let verdict = self.run(&by, &history)?;
                 (by, verdict)
             }

@@ -8,7 +8,7 @@ use squall_history::internal::{absent_value, tells_missing_rows};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::checker::By;
-use super::functions::LOCK;
+use super::functions::{LOCK, REGISTER, tells_of_rows};
 
 /// So many attempts in a row are no longer bad luck.
 const REFUSALS_MIN: usize = 5;
@@ -114,6 +114,16 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
     };
     Some(format!(
         "{what}. If that value stands for a missing row, pass --absent '{initial}'; if not, --absent null"
+    ))
+}
+
+/// Says so if a model of registers is asked to judge what a delete has found.
+pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
+    let is_of_registers = matches!(by, By::Linear(_)) && by.functions().starts_with(REGISTER);
+    let delete = history.ops().filter(|_| is_of_registers).find(tells_of_rows)?;
+    Some(format!(
+        "operation #{}, `{}`, answers what it found, which a register cannot judge; pass --model ordered-map",
+        delete.index, delete.f
     ))
 }
 

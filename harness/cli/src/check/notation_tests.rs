@@ -321,6 +321,8 @@ fn advice_leads_to_the_right_verdict() {
     assert!(valid(&text, "--initial 0").unwrap_err().contains("--absent '0'"));
     assert_eq!(valid(&text, "--initial 0 --absent 0"), Ok(Valid::Yes));
     assert_eq!(valid(&text, "--initial 0 --absent null"), Ok(Valid::No));
+    let answered = after_a_write(&[json!({"f": "delete", "key": 5, "output": false})]);
+    assert!(valid(&answered, "--model register").unwrap_err().contains("--model ordered-map"));
     assert!(valid(&text, "--absent 1").unwrap_err().contains("writes that value"));
     assert!(valid(&text, "--status 500=broken").unwrap_err().contains("no status `broken`"));
     let stale = after_a_write(&[
@@ -404,7 +406,23 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         (vec![delete(json!(204)), delete(json!(404))], "--status 204=ok --status 404=not-found", true),
         (vec![delete(json!(404)), delete(json!(204))], "--status 204=ok --status 404=not-found", false),
         (vec![ok(), delete(Json::Null), none()], "", true),
-        (vec![delete(Json::Null), ok(), none()], "", false),
+        (vec![delete(Json::Null), put(json!(2)), ok(), none()], "", true),
+        (
+            vec![put(json!(2)), delete(json!(2)), put(json!(3)), json!({"value": [["delete", 5, null]]})],
+            "--model ordered-map",
+            true,
+        ),
+        (vec![put(json!(5)), delete(json!(5)), put(json!(3)), delete(json!(5))], "", true),
+        (vec![of_six(lost("key not found")), with(creates.clone(), "output", json!(false))], "", true),
+        (
+            vec![
+                of_six(get(json!(0))),
+                of_six(json!({"f": "compare-exchange", "input": [0, 7], "output": 0})),
+                of_six(get(json!(7))),
+            ],
+            "--absent 0",
+            true,
+        ),
         (
             vec![
                 delete(Json::Null),

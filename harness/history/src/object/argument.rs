@@ -78,7 +78,11 @@ impl Object<'_> {
             true => replies.answer(f, answer, self.from)?,
             false => Some(answer),
         };
+        let has_failed =
+            |error: &Value| super::is_error(error) && !replies.notation.says_absent(&error.as_map_key());
         match (answer, self.found) {
+            // Beside an error, the flag is only its default.
+            (_, Some(false)) if self.error.as_ref().is_some_and(has_failed) => Ok(None),
             (Some(answer), Some(found)) => replies.with_found(f, answer, found, self.from).map(Some),
             (answer, _) => Ok(answer),
         }

@@ -13,20 +13,27 @@ pub(super) fn without_rows(history: &mut History, known: &Functions) -> Option<S
     if !history.told.read_finds_none || !["add", "transfer", "broadcast"].iter().any(|f| known.has(f)) {
         return None;
     }
-    let found_none =
-        |op: &Op<'_>| known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil();
+    let has_error = |op: &Op<'_>| history.meta(op.index as usize).is_some_and(|meta| meta.error.is_some());
+    let found_none = |op: &Op<'_>| {
+        known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil() && has_error(op)
+    };
     let failed = Vec::from_iter(history.ops().filter(found_none).map(|op| op.index as usize));
     failed.iter().for_each(|&index| history.set_failed(index));
     history.told.read_finds_none = false;
-    Some(format!("{} reads did not find their key: they count as failed, and are not judged", failed.len()))
+    let count = Some(failed.len()).filter(|&count| count > 0)?;
+    Some(format!("{count} reads did not find their key: they count as failed, and are not judged"))
 }
 
-/// Whether `""` stands for a missing row, provided that nobody writes it: reads return it instead of nil, or a `cas` expects it
+/// Whether `""` stands for a missing row, provided that nobody writes it: reads return it instead of nil, or a `cas` finds it
 /// where they say that there is no row.
 fn is_empty_absent(history: &History, known: &Functions, is_returned: impl Fn(&Value) -> bool) -> bool {
     let empty = Value::str("");
-    let expects =
-        |op: Op<'_>| known.name(&op) == "cas" && op.input.as_pair().is_some_and(|(old, _)| *old == empty);
+    let expects = |op: Op<'_>| {
+        known.name(&op) == "cas"
+            && op.outcome == Outcome::Ok
+            && op.output.as_str() != Some("mismatch")
+            && op.input.as_pair().is_some_and(|(old, _)| *old == empty)
+    };
     match is_returned(&empty) {
         true => !history.told.read_finds_empty && !is_returned(&Value::Nil),
         false => history.told.read_finds_none && history.ops().any(expects),
@@ -42,7 +49,9 @@ pub(super) fn settle(
     let given = notation.absent.as_ref();
     let absent = given.cloned().unwrap_or_else(|| Value::str(""));
     // The values of strings that are appended to begin as `""`.
-    if given.is_none() && (known.has("append") || !["write", "cas", "txn"].iter().any(|f| known.has(f))) {
+    if given.is_none()
+        && (known.has("append") || !["write", "cas", "txn", "delete"].iter().any(|f| known.has(f)))
+    {
         return Ok(None);
     }
     // The user has confirmed that it is nil.

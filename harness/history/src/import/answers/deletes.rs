@@ -44,25 +44,35 @@ struct Reading<'a> {
     are_values: bool,
 }
 
-/// Returns a warning.
+/// Returns warnings.
 pub(super) fn settle(
     history: &mut History,
     known: &Functions,
     notation: &Notation,
-) -> Result<Option<String>, ImportError> {
+) -> Result<Vec<String>, ImportError> {
     // Sets and queues have a `remove` of their own.
     if known.has("add") || known.has("enqueue") || !known.has("delete") && !known.has("txn") {
-        return Ok(None);
+        return Ok(Vec::new());
     }
-    clear_arguments(history, known)?;
+    let echoed = clear_arguments(history, known)?;
+    let answering = history.ops().filter(|op| echoed.binary_search(&op.index).is_err());
     let answers: Vec<_> =
-        history.ops().flat_map(|op| answers(&op, known).into_iter().map(move |it| (op, it))).collect();
+        answering.flat_map(|op| answers(&op, known).into_iter().map(move |it| (op, it))).collect();
     if answers.iter().all(|(_, (_, answer))| answer.is_nil()) {
-        return Ok(None);
+        return Ok(Vec::new());
     }
     let reading = Reading::of(history, known, notation, &answers)?;
-    let mut changed = Vec::new();
+    // Single deletes may answer what steps of transactions do not, or the reverse.
+    let tells = |is_step: bool| {
+        answers.iter().any(|(op, (_, answer))| (known.name(op) == "txn") == is_step && !answer.is_nil())
+    };
+    let (tells, mut changed, mut silent) = ([tells(false), tells(true)], Vec::new(), 0);
     for (op, (key, answer)) in &answers {
+        let is_told = tells[usize::from(known.name(op) == "txn")];
+        silent += usize::from(answer.is_nil() && !(is_told && reading.silence.is_some()));
+        if !is_told {
+            continue;
+        }
         let step = |name: &str, rest: &[Value]| {
             let parts = if let ("delete", [key, answer]) = (name, rest) { Some((key, answer)) } else { None };
             Ok(parts
@@ -83,11 +93,15 @@ pub(super) fn settle(
         _ => None,
     };
     changed.into_iter().for_each(|(index, output)| history.set_output(index, output));
-    Ok(warning.map(str::to_owned))
+    let unjudged = (silent > 0)
+        .then(|| format!("{silent} deletes have no answer, so they may or may not have found a row"));
+    Ok(warning.map(str::to_owned).into_iter().chain(unjudged).collect())
 }
 
 /// A delete with a key has no argument. One field may stand for its answer, and recorders write defaults there.
-fn clear_arguments(history: &mut History, known: &Functions) -> Result<(), ImportError> {
+/// Returns the deletes whose answer only repeated the argument.
+fn clear_arguments(history: &mut History, known: &Functions) -> Result<Vec<u32>, ImportError> {
+    let mut echoed = Vec::new();
     for index in (0..history.len()).filter(|_| known.has("delete")) {
         let op = history.op(index);
         if known.name(&op) != "delete" || op.key.is_nil() || op.input.is_nil() {
@@ -106,11 +120,12 @@ fn clear_arguments(history: &mut History, known: &Functions) -> Result<(), Impor
             ));
         }
         if is_echoed && (history.told.has_events || op.input == op.key || op.input.as_str() == Some("")) {
+            echoed.extend((op.input.as_str() != Some("")).then_some(op.index));
             history.set_output(index, Value::Nil);
         }
         history.set_input(index, Value::Nil);
     }
-    Ok(())
+    Ok(echoed)
 }
 
 /// The key and the answer of each delete that an operation has completed.
@@ -174,7 +189,7 @@ impl<'a> Reading<'a> {
         let are_echoes = values
             .iter()
             .all(|&(key, value, is_part)| key == value || is_part && took_effect(value) == Some(true))
-            && values.iter().any(|&(key, value, _)| !written.contains(&(key, value)));
+            && values.iter().any(|&(key, value, is_part)| !is_part || !written.contains(&(key, value)));
         let mut reading = Reading {
             notation,
             written,
@@ -236,9 +251,6 @@ impl<'a> Reading<'a> {
             _ if !are_flags && !values.is_empty() => Some(false),
             // Where a missing row is an error, a delete without one has found a row.
             (false, false) if history.told.delete_fails && !has_been_found => Some(true),
-            (true, true) if !has_been_found && answers.iter().any(|(_, (_, answer))| answer.is_nil()) => {
-                Some(false)
-            }
             _ => None,
         };
         let tells_rows = !no.is_empty() || !unfound.is_empty() || counts_none || silence == Some(false);

@@ -23,11 +23,12 @@ use crate::{History, Op, Value, plain_name, usual_name};
 /// Derives the outcomes of operations from their results. Returns warnings.
 pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<Vec<String>, ImportError> {
     let mut warnings = Vec::from_iter(ranges::settle(history, &Functions::of(history), notation)?);
+    // What compare-and-sets answer is read while they still have the file's value for a missing row.
+    let found = cas::settle(history, &Functions::of(history))?;
     let known = Functions::of(history);
     warnings.extend(absent::without_rows(history, &known));
     warnings.extend(absent::settle(history, &known, notation)?);
     warnings.extend(deletes::settle(history, &known, notation)?);
-    let found = cas::settle(history, &known)?;
     let declined = found.declined + declined::settle(history, &known)?;
     if declined > 0 {
         warnings.push(format!(

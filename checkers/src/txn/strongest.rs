@@ -11,7 +11,7 @@ use squall_history::{Accesses, History, Value};
 use super::append::check::{Analysis, analysis, analysis_of_accesses};
 use super::decide::{Answer, ModelDecider, serial_form};
 use super::micro::{Micro, list, micro, misfit};
-use super::rows::{ATOMIC_VIEW, REPEATABLE_READ, Rows, has_rows};
+use super::rows::{ATOMIC_VIEW, REPEATABLE_READ, Rows, is_of_rows};
 use crate::consistency::{Consistency, Family, MODELS, forbids, implied, model, split_weakest, strongest};
 use crate::linear::{Options, check_model};
 use crate::models::ModelName;
@@ -253,7 +253,7 @@ impl Check for Strongest {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        if has_rows(history) {
+        if is_of_rows(history, &self.reading.initial) {
             let rows = Rows::new(history, &self.reading, "strongest");
             return rows.map_or_else(|verdict| *verdict, |rows| placed(&map_of_rows(&rows, budget)));
         }
@@ -350,7 +350,7 @@ impl Strongest {
 
     /// What is known of every model.
     pub fn map(&self, history: &History, budget: &Budget) -> Standing {
-        if has_rows(history) {
+        if is_of_rows(history, &self.reading.initial) {
             let rows = Rows::new(history, &self.reading, "strongest");
             return rows.map(|rows| map_of_rows(&rows, budget)).unwrap_or_default();
         }
@@ -430,7 +430,7 @@ impl Check for ReadWriteCheck {
     }
 
     fn check(&self, history: &History, budget: &Budget) -> Verdict {
-        if has_rows(history) {
+        if is_of_rows(history, &self.reading.initial) {
             let mut rows = match Rows::new(history, &self.reading, "rw-register") {
                 Ok(rows) => rows,
                 Err(verdict) => return *verdict,

@@ -48,8 +48,9 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
         Some(certificate) => {
             let clock_error = certificate.body[CLOCK_ERROR].as_u64().unwrap_or(0);
             let options = import::Options { keyed: args.keyed.into(), clock_error };
-            let reader =
-                import::Reader::new(&options).renaming(renames.pairs()).with_notation(&renames.notation);
+            let initial = serde_json::from_value(certificate.body["initial"].clone()).unwrap_or_default();
+            let notation = renames.notation.clone().with_initial(initial);
+            let reader = import::Reader::new(&options).renaming(renames.pairs()).with_notation(&notation);
             let read = std::fs::File::open(&history).map_err(Into::into).and_then(|file| reader.read(file));
             let read = read.map_err(|e| Refused(format!("{}: {e}", history.display())))?;
             let mut history = read.imported.history.general();

@@ -5,6 +5,8 @@ use crate::fields::{self, Field};
 
 /// The status of an operation that found no row.
 pub(crate) const NOT_FOUND: &str = "not-found";
+/// The name that a field is read as if the user has it ignored.
+pub(crate) const IGNORED: &str = "_ignored";
 const STATUSES: [&str; 5] = ["invoke", "ok", "fail", "info", NOT_FOUND];
 
 /// The names that a history has for fields and statuses, and its value for a missing row.
@@ -50,6 +52,14 @@ impl Notation {
     #[must_use]
     pub fn with_initial(self, initial: Value) -> Notation {
         Notation { initial, ..self }
+    }
+
+    /// The same without these fields, if they would say whether there was a row.
+    #[must_use]
+    pub fn ignoring<'a>(mut self, names: impl Iterator<Item = &'a String>) -> Notation {
+        let flags = names.filter(|name| fields::field(name).0 == Field::Found);
+        self.fields.extend(flags.map(|name| (name.clone(), IGNORED.to_owned())));
+        self
     }
 
     /// One that leaves a value for a missing row as it is, so that an export has the verdicts of its source.
@@ -107,13 +117,16 @@ impl Notation {
         if let Some(status) = self.status_of(text) {
             return status == NOT_FOUND;
         }
+        let plain = |text: &str| {
+            let plain =
+                String::from_iter(text.chars().filter(char::is_ascii_alphanumeric)).to_ascii_lowercase();
+            let plain = plain.strip_prefix("err").unwrap_or(&plain);
+            ["error", "exception"].iter().find_map(|end| plain.strip_suffix(end)).unwrap_or(plain).to_owned()
+        };
         // Maelstrom's errors are lists of a code and a sentence.
-        let text = text.strip_prefix('[').and_then(|list| list.split(',').next()).unwrap_or(text);
-        let plain: String =
-            text.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_lowercase()).collect();
-        let plain = plain.strip_prefix("err").unwrap_or(&plain);
-        let plain = ["error", "exception"].iter().find_map(|end| plain.strip_suffix(end)).unwrap_or(plain);
-        WHOLE.contains(&plain) || ENDS.iter().any(|end| plain.ends_with(end))
+        let code = text.strip_prefix('[').and_then(|list| list.split(',').next());
+        let last = code.or_else(|| text.trim_end_matches('.').rsplit([':', '.']).next()).unwrap_or(text);
+        WHOLE.contains(&&*plain(text)) || ENDS.contains(&&*plain(last))
     }
 }
 
@@ -134,7 +147,15 @@ mod tests {
         ] {
             assert!(USUAL.says_absent(text), "{text}");
         }
-        for text in ["leader not found", "no such host", "table does not exist", "timeout", ""] {
+        for text in [
+            "leader not found",
+            "no such host",
+            "table does not exist",
+            "timeout",
+            "",
+            "API key not found",
+            r#"["not-found","no table"]"#,
+        ] {
             assert!(!USUAL.says_absent(text), "{text}");
         }
     }

@@ -6,8 +6,9 @@ use rustc_hash::FxHashSet;
 
 use crate::Value;
 use crate::fields::Field;
+use crate::import::ImportError;
 use crate::names::{is_ranged, meant};
-use crate::notation::Notation;
+use crate::notation::{IGNORED, Notation};
 use crate::object::is_error;
 use crate::scan::Stop;
 
@@ -47,6 +48,12 @@ pub(crate) struct Told {
     pub read_finds_empty: bool,
     /// An error says that a delete found no row.
     pub delete_fails: bool,
+    /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
+    pub has_successes: bool,
+    /// The `{}` of a read was taken for an answer without parts.
+    pub has_empty_parts: bool,
+    /// A map that stood for a value was read as the parts of an answer.
+    pub has_flat_parts: bool,
     /// Invocations stand apart, so a value in one is an argument.
     pub has_events: bool,
 }
@@ -74,10 +81,21 @@ struct Parts<'a> {
 
 impl Replies {
     pub fn new(notation: &Notation) -> Self {
-        Replies { notation: notation.clone(), ..Replies::default() }
+        let rows = notation.initial.as_map().unwrap_or_default().iter().map(|(_, value)| value);
+        let documents =
+            rows.chain([&notation.initial]).filter(|value| value.as_map().is_some()).cloned().collect();
+        Replies { notation: notation.clone(), documents, ..Replies::default() }
     }
 
     pub fn note_argument(&mut self, f: &str, argument: &Value) {
+        for step in argument.as_list().unwrap_or_default() {
+            if let Some([Value::Str(name), _, value]) =
+                step.as_list().filter(|step| step.len() == 3 && step[2].as_map().is_some())
+                && matches!(name.as_str(), "w" | "write" | "put" | "insert")
+            {
+                self.documents.insert(value.clone());
+            }
+        }
         let written = argument.as_pair().map_or(argument, |(_, new)| new);
         if written.as_map().is_some()
             && !matches!(meant(f), Some("read" | "delete" | "dequeue"))
@@ -85,6 +103,19 @@ impl Replies {
         {
             self.documents.insert(written.clone());
         }
+    }
+
+    /// What the file has said. It is refused if an answer may have been a document that a later line writes.
+    pub fn finish(&self) -> Result<Told, ImportError> {
+        let told = self.told.get();
+        let unclear =
+            self.documents.iter().filter(|it| told.has_flat_parts && self.has_parts("read", it)).min();
+        unclear.map_or(Ok(told), |document| {
+            Err(ImportError::Unclear(format!(
+                "the value {document} looks like the parts of an answer; put the lines in the order of time, so that it is written \
+                 before it is read"
+            )))
+        })
     }
 
     fn tell(&self, note: impl FnOnce(&mut Told)) {
@@ -135,6 +166,7 @@ impl Replies {
                     && part.as_list().map_or(part.is_nil(), <[_]>::is_empty) => {}
                 (_, Field::Value | Field::Output, _) if is_ranged(f) && is_unset(part) => {}
                 (_, Field::Value | Field::Output, _) if parts.value.is_none() => parts.value = Some(part),
+                _ if name == IGNORED => {}
                 _ => parts.other = Some(name),
             }
         }
@@ -143,6 +175,12 @@ impl Replies {
 
     /// Whether the `output` of a flat record is such a structure, and not a value or the rows of a scan.
     pub fn is_structure(&self, f: &str, output: &Value) -> bool {
+        let is_structure = self.has_parts(f, output) && !self.documents.contains(output);
+        self.tell(|told| told.has_flat_parts |= is_structure);
+        is_structure
+    }
+
+    fn has_parts(&self, f: &str, output: &Value) -> bool {
         let Some(all) = output.as_map().filter(|_| matches!(meant(f), Some("read" | "delete"))) else {
             return false;
         };
@@ -157,10 +195,12 @@ impl Replies {
             matches!(meant(f), Some("read" | "delete" | "dequeue")) && self.documents.contains(&returned);
         let Some(all) = returned.as_map().filter(|_| !is_document) else { return Ok(Some(returned)) };
         if all.is_empty() {
+            self.tell(|told| told.has_empty_parts |= meant(f) == Some("read"));
             return Ok(Some(if is_ranged(f) { returned } else { Value::Nil }));
         }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = self.parts(f, all);
         let value = value.cloned().unwrap_or_default();
+        self.tell(|told| told.has_successes |= meant(f) != Some("cas") && succeeded == Some(true));
         Ok(match (other, succeeded) {
             (Some(name), _) if has_outcome || found.is_some() => {
                 let expected = format!("only value, error, ok, found and unknown in an answer, not `{name}`");
@@ -170,7 +210,7 @@ impl Replies {
             _ if is_unknown => None,
             _ if error.is_some() => error.and_then(|error| self.of_error(f, &error.as_map_key())),
             (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
-            (_, Some(false)) => None,
+            (_, Some(false)) if found != Some(false) || self.told.get().has_successes => None,
             _ if meant(f).is_some_and(|f| f.ends_with("scan")) && value.is_nil() => Some(Value::list([])),
             _ => Some(found.map_or(Ok(value.clone()), |found| self.with_found(f, value, found, at))?),
         })

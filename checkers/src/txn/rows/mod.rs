@@ -24,5 +24,5 @@ pub(crate) use part::smallest;
 pub(crate) use predicate::Predicate;
 pub(crate) use rules::{Rules, Shape};
 pub(crate) use search::{Moment, Outcome, Patience, search};
-pub(crate) use steps::{Entry, Step, has_rows};
+pub(crate) use steps::{Entry, Step, has_rows, is_of_rows};
 pub(crate) use table::{Initial, Table};

@@ -61,6 +61,24 @@ pub(crate) fn has_rows(history: &History) -> bool {
             .any(|op| is_transaction(&op) && listed(&op).is_some_and(|all| all.iter().any(is_of_rows)))
 }
 
+/// The same, or whether it begins with rows: its initial value is a map, and it only reads and writes values that are none.
+pub(crate) fn is_of_rows(history: &History, initial: &Value) -> bool {
+    let is_plain = |op: Op<'_>| match listed(&op).filter(|_| is_transaction(&op)) {
+        Some(steps) => steps.iter().all(|step| {
+            parts(step).is_some_and(|(name, rest)| {
+                SINGLE.contains(&name) && rest.iter().all(|it| it.as_map().is_none())
+            })
+        }),
+        None => {
+            SINGLE.contains(&op.f)
+                && !op.key.is_nil()
+                && op.input.as_map().is_none()
+                && op.output.as_map().is_none()
+        }
+    };
+    has_rows(history) || initial.as_map().is_some() && history.ops().all(is_plain)
+}
+
 fn parts(step: &Value) -> Option<(&str, &[Value])> {
     let (name, rest) = step.as_list()?.split_first()?;
     Some((name.as_str()?, rest))

@@ -62,6 +62,8 @@ impl Renames {
             .ok()
             .flatten()
             .and_then(|text| serde_json::from_str(text).ok());
+        let notation = notation
+            .ignoring(given.try_get_many::<String>("ignore_field").ok().flatten().into_iter().flatten());
         Ok(Renames { functions: functions?, notation: notation.with_initial(initial.unwrap_or_default()) })
     }
 

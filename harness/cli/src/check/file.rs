@@ -124,7 +124,9 @@ fn judge(
     let _timer = Timer::start(&budget, args.time_limit);
     let begun = Instant::now();
     let clock_error = u64::try_from(args.clock_error.as_nanos()).unwrap_or(u64::MAX);
-    let columns = by.is_some_and(By::takes_columns) && args.version_order.is_none();
+    let columns = by.is_some_and(By::takes_columns)
+        && args.version_order.is_none()
+        && initial(args).is_ok_and(|it| it.as_map().is_none());
     let limits = Limits::new(&budget, args.memory_limit);
     let read = read::read(path, &Options { keyed, clock_error }, renames, columns, &limits);
     if let Some(reason) = limits.reached() {

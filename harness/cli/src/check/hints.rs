@@ -98,7 +98,8 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
         let read = reads()
             .find(|op| op.output.is_nil() && changed.get(op.key).is_none_or(|&end| op.invoked < end))?;
         format!(
-            "operation #{} finds no row, although its key should have the initial value {initial}",
+            "operation #{} finds no row, although its key should have the initial value {initial}. If it came before the \
+             set-up, pass --status 'ITS ERROR=fail'",
             read.index
         )
     } else {

@@ -296,6 +296,14 @@ fn what_may_be_another_notation_is_refused() {
         (vec![other, scan(json!([0, 9]), json!([[6, 2], [5, 1]]))], "`reverse-scan`"),
         (vec![json!({"f": "delete", "input": [2, 9]})], "`delete-range`"),
         (vec![delete(json!(0))], "may mean success"),
+        (vec![json!({"f": "put", "key": 6, "value": 2, "existed": true})], "only for a read"),
+        (
+            vec![
+                json!({"f": "get", "key": 5, "value": {"exists": false}}),
+                json!({"f": "put", "key": 5, "value": {"exists": false}}),
+            ],
+            "order of time",
+        ),
         (
             vec![
                 json!({"f": "put", "key": 5, "value": 3}),
@@ -437,10 +445,24 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         (vec![of_six(lost("key not found")), get(json!(1))], "--initial 0", true),
         (vec![lost("leveldb: not found")], "--initial 0", false),
         (vec![delete(Json::Null), flagged(json!(""), json!("True"))], "", false),
-        (vec![of_six(flagged(json!(""), json!(0))), creates], "", true),
+        (vec![of_six(flagged(json!(""), json!(0))), creates.clone()], "", true),
         (vec![put(document()), get(document())], "", true),
         (vec![delete(Json::Null), of_six(get(json!(0))), get(json!(1))], "--initial 0", false),
         (vec![clear(json!({})), none()], "", true),
+        (vec![of_six(get(json!("q")))], r#"--model ordered-map --initial {"6":"q"}"#, true),
+        (vec![of_six(none())], r#"--model ordered-map --initial {"6":"q"}"#, false),
+        (vec![lost("API key not found"), get(json!(1))], "", true),
+        (vec![lost("ErrNoKey"), get(json!(1))], "--status ErrNoKey=fail", true),
+        (vec![flagged(json!(1), json!(false))], "--ignore-field found", true),
+        (
+            vec![
+                of_six(get(json!(""))),
+                of_six(delete(Json::Null)),
+                with(creates.clone(), "output", json!(false)),
+            ],
+            "--initial \"\"",
+            true,
+        ),
         (vec![clear(json!({"ok": true})), none()], "", true),
         (vec![json!({"f": "scan", "input": [0, 9], "output": {"rows": [[5, 1]]}})], "", true),
     ] {
@@ -462,6 +484,18 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         all.map(|(kind, f, value)| format!("{{:process 0 :type :{kind} :f :{f} :value {value}}}\n")).concat()
             + last
     };
+    let nulled = [
+        ("invoke", "write", "1"),
+        ("ok", "write", "1"),
+        ("invoke", "write", "null"),
+        ("ok", "write", "1"),
+        ("invoke", "read", "null"),
+        ("ok", "read", "1"),
+    ];
+    let nulled = nulled.map(|(kind, f, value)| {
+        format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"{f}\",\"value\":{value}}}\n")
+    });
+    assert_eq!(valid(&nulled.concat(), "--model register"), Ok(Valid::No));
     let not_found = "{:process 0 :type :fail :f :read :error [:key-does-not-exist \"no\"]}";
     assert_eq!(valid(&events("write", "write", not_found), "--initial 7"), Ok(Valid::No));
     let counted =

@@ -54,7 +54,11 @@ pub(super) fn keep_rebalanced(meta: &mut Option<Box<Meta>>, log: &Value) {
 /// Gives operations that change something the value that only their completion names: as in Knossos, it stands for both.
 /// Where a completion of the same function says something else than was asked, all of them are answers, and nil was
 /// written. `late` has the values of the `info` events of operations without an argument.
-pub(super) fn fill_in(history: &mut History, late: Vec<(u32, Value)>) -> Result<(), ImportError> {
+pub(super) fn fill_in(
+    history: &mut History,
+    late: Vec<(u32, Value)>,
+    is_of_jepsen: bool,
+) -> Result<(), ImportError> {
     let is_reply = |value: &Value| match value {
         Value::Nil | Value::Bool(_) => true,
         Value::Str(text) => text.eq_ignore_ascii_case("ok"),
@@ -64,13 +68,17 @@ pub(super) fn fill_in(history: &mut History, late: Vec<(u32, Value)>) -> Result<
     let mut filled = Vec::new();
     for &f in &changes {
         let told = || history.ops().filter(|op| op.f_id == f && !is_reply(op.output));
-        if told().any(|op| !op.input.is_nil() && op.input != op.output) {
+        // In other formats, a write of null beside writes with arguments is a delete.
+        let has_arguments = || history.ops().any(|op| op.f_id == f && !op.input.is_nil());
+        if told().any(|op| !op.input.is_nil() && op.input != op.output) || !is_of_jepsen && has_arguments() {
             continue;
         }
         let late: Vec<(u32, Value)> =
             told().filter(|op| op.input.is_nil()).map(|op| (op.index, op.output.clone())).collect();
         // An increment may answer the sum, which never repeats.
-        let is_counted = || history.ops().any(|op| op.f == "read" && op.output.as_int().is_some());
+        let most = || history.ops().filter(|op| op.f == "read").filter_map(|op| op.output.as_int()).max();
+        let is_counted =
+            || most().is_some_and(|most| late.last().is_some_and(|(_, last)| Some(most) <= last.as_int()));
         if history.function("add") == Some(f)
             && late.len() > 1
             && late.is_sorted_by(|a, b| a.1 < b.1)

@@ -72,6 +72,7 @@ pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, 
     if others > 0 {
         sink.warnings.push(format!("{others} lines of the log are not about operations"));
     }
+    sink.is_of_jepsen = true;
     sink.finish(false)
 }
 

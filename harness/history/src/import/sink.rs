@@ -14,7 +14,7 @@ use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
 use crate::names::is_ranged;
-use crate::reply::{Replies, Told};
+use crate::reply::{Replies, Told, is_unset};
 use crate::scan::Stop;
 use crate::{
     BadEvent, Builder, EventKind, History, Meta, Note, Order, RawEvent, Value, plain_name, usual_name,
@@ -136,6 +136,8 @@ pub(crate) struct Sink {
     pub calls: Calls,
     pub replies: Replies,
     pub functions: Functions,
+    /// Whether the format is one of Jepsen's, whose completions repeat the argument.
+    pub is_of_jepsen: bool,
     // Whether each function acts on a range.
     ranged: Vec<bool>,
     // Operations that were invoked without an argument, each with the value of its `info`.
@@ -173,6 +175,7 @@ impl Sink {
             words: Words::default(),
             calls: Calls::default(),
             replies: Replies::new(reader.notation),
+            is_of_jepsen: false,
             ranged: Vec::new(),
             late: Vec::new(),
             times: Given::Unknown,
@@ -306,8 +309,11 @@ impl Sink {
 
     /// Takes an error that only says that there is no such key for an answer, and keeps an argument that only an `info` has.
     fn read_failure(&mut self, event: &mut RawEvent) {
+        // An argument names several keys or an element, and then the error does not say what was missing.
+        let asked = self.builder.open_input(event.process);
+        let is_of_one_key = asked.is_some_and(|it| is_unset(it.as_pair().map_or(it, |(_, value)| value)));
         let name = &self.builder.history_mut().functions()[usize::from(event.f)];
-        let error = event.meta.as_ref().and_then(|meta| meta.error.as_deref());
+        let error = event.meta.as_ref().and_then(|meta| meta.error.as_deref()).filter(|_| is_of_one_key);
         if let Some(answer) = error.and_then(|error| self.replies.of_error(name, error)) {
             (event.kind, event.value) = (EventKind::Ok, answer);
         } else if event.kind == EventKind::Info
@@ -530,7 +536,7 @@ impl Sink {
             _ => warn(self.untimed, "events have no time: the time of the previous event is used"),
         }
         let mut history = self.builder.finish().expect("events in the order given were checked as they came");
-        history.told = Told { has_events: true, ..self.replies.told.get() };
+        history.told = Told { has_events: true, ..self.replies.finish()? };
         history.nil_reads_may_be_unknown = nil_reads_may_be_unknown && !history.told.read_finds_none;
         self.warnings.extend(self.alone.finish(&mut history).map(str::to_owned));
         for (index, session) in self.sessions {
@@ -540,7 +546,7 @@ impl Sink {
         if history.initial_operation.is_some() && history.op(0).completed != 1 {
             history.initial_operation = None;
         }
-        fill_in(&mut history, self.late)?;
+        fill_in(&mut history, self.late, self.is_of_jepsen)?;
         if self.clock_error > 0 {
             history.widen(self.clock_error);
         }

@@ -105,7 +105,7 @@ impl Spans {
         };
         let lacks_owners =
             self.actor == Some(Says::Nothing) && self.history.functions().iter().any(is_of_lock);
-        self.history.told = self.replies.told.get();
+        self.history.told = self.replies.finish()?;
         let Spans { mut history, words, failed_somehow, inexact, unknown, functions, clock_error, .. } = self;
         history.widen(clock_error);
         let mut warnings: Vec<String> = words.warning().into_iter().collect();

@@ -81,10 +81,25 @@ impl Object<'_> {
         let has_failed =
             |error: &Value| super::is_error(error) && !replies.notation.says_absent(&error.as_map_key());
         match (answer, self.found) {
+            (Some(answer), Some(found)) if is_unjudged(f, &answer, found) => Stop::bad(
+                self.from,
+                format!(
+                    "`found` only for a read or a delete, not for `{f}`; pass --ignore-field if it says nothing"
+                ),
+            ),
             // Beside an error, the flag is only its default.
             (_, Some(false)) if self.error.as_ref().is_some_and(has_failed) => Ok(None),
             (Some(answer), Some(found)) => replies.with_found(f, answer, found, self.from).map(Some),
             (answer, _) => Ok(answer),
         }
+    }
+}
+
+/// Whether a flag `found` may be what this change answers. Recorders write `false` where they have not set it.
+fn is_unjudged(f: &str, answer: &Value, found: bool) -> bool {
+    match meant(f).unwrap_or(f) {
+        "cas" => answer.as_bool().is_none(),
+        "write" | "insert" | "add" => found,
+        _ => false,
     }
 }

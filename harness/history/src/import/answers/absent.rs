@@ -2,41 +2,54 @@
 
 use super::{Functions, steps, with_steps, written};
 use crate::import::ImportError;
-use crate::notation::Notation;
+use crate::notation::{NOT_FOUND, Notation};
 use crate::reply::was_found;
-use crate::{History, Op, Outcome, Value};
+use crate::{History, NEVER, Op, Outcome, Value};
 
+const OF_ROWS: [&str; 8] = ["write", "cas", "insert", "delete", "txn", "append", "scan", "delete-range"];
 const READS: [&str; 3] = ["r", "read", "get"];
 
-/// A counter, set or bank has no row that could be missing, so a read that says so has failed. Returns a warning.
-pub(super) fn without_rows(history: &mut History, known: &Functions) -> Option<String> {
-    if !history.told.read_finds_none || !["add", "transfer", "broadcast"].iter().any(|f| known.has(f)) {
-        return None;
+/// Says which errors were read as a missing row. A counter, set or bank has no rows, so there such a read has failed.
+pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Notation) -> Option<String> {
+    let error =
+        |op: &Op<'_>| history.meta(op.index as usize)?.error.as_deref().filter(|it| notation.says_absent(it));
+    let reads = history.ops().filter(|_| history.told.read_finds_none);
+    let found_none = Vec::from_iter(
+        reads.filter(|op| known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil()),
+    );
+    let with_error = Vec::from_iter(found_none.iter().filter(|op| error(op).is_some()).copied());
+    let has_rows =
+        known.0.iter().all(|f| f == "read") || OF_ROWS.iter().any(|f| known.has(f)) && !known.has("add");
+    if has_rows {
+        let error = error(with_error.first()?)
+            .filter(|it| notation.status_of(it).is_none() && *it != NOT_FOUND || notation.is_usual())?;
+        return Some(format!(
+            "the error `{error}` is read as a missing row; if it says nothing of the row, pass --status '{error}=fail'"
+        ));
     }
-    let has_error = |op: &Op<'_>| history.meta(op.index as usize).is_some_and(|meta| meta.error.is_some());
-    let found_none = |op: &Op<'_>| {
-        known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil() && has_error(op)
-    };
-    let failed = Vec::from_iter(history.ops().filter(found_none).map(|op| op.index as usize));
+    let failed = Vec::from_iter(
+        if with_error.is_empty() { found_none } else { with_error }.iter().map(|op| op.index as usize),
+    );
     failed.iter().for_each(|&index| history.set_failed(index));
     history.told.read_finds_none = false;
     let count = Some(failed.len()).filter(|&count| count > 0)?;
     Some(format!("{count} reads did not find their key: they count as failed, and are not judged"))
 }
 
+/// Whether an operation is a `cas` that has found this value.
+fn finds(op: &Op<'_>, known: &Functions, value: &Value) -> bool {
+    let has_matched =
+        known.name(op) == "cas" && op.outcome == Outcome::Ok && op.output.as_str() != Some("mismatch");
+    has_matched && op.input.as_pair().is_some_and(|(old, _)| old == value)
+}
+
 /// Whether `""` stands for a missing row, provided that nobody writes it: reads return it instead of nil, or a `cas` finds it
 /// where they say that there is no row.
 fn is_empty_absent(history: &History, known: &Functions, is_returned: impl Fn(&Value) -> bool) -> bool {
     let empty = Value::str("");
-    let expects = |op: Op<'_>| {
-        known.name(&op) == "cas"
-            && op.outcome == Outcome::Ok
-            && op.output.as_str() != Some("mismatch")
-            && op.input.as_pair().is_some_and(|(old, _)| *old == empty)
-    };
     match is_returned(&empty) {
         true => !history.told.read_finds_empty && !is_returned(&Value::Nil),
-        false => history.told.read_finds_none && history.ops().any(expects),
+        false => history.told.read_finds_none && history.ops().any(|op| finds(&op, known, &empty)),
     }
 }
 
@@ -67,7 +80,21 @@ pub(super) fn settle(
     };
     let is_initial = notation.initial.as_map().unwrap_or_default().iter().any(|(_, value)| *value == absent);
     let is_returned = |value: &Value| history.ops().any(|op| returns(&op, value));
-    if given.is_none() && (is_initial || !is_empty_absent(history, known, is_returned)) {
+    // An initial `""` explains every such answer before a delete.
+    let is_explained = || {
+        let deletes =
+            |op: &Op<'_>| known.name(op) == "delete" || steps(op.input).any(|(name, _)| name == "delete");
+        let first = history.ops().find(deletes).map_or(NEVER, |op| op.invoked);
+        !history.told.read_finds_none
+            && !history
+                .ops()
+                .any(|op| op.completed > first && (returns(&op, &absent) || finds(&op, known, &absent)))
+    };
+    if given.is_none()
+        && (is_initial
+            || notation.initial == absent && is_explained()
+            || !is_empty_absent(history, known, is_returned))
+    {
         return Ok(None);
     }
     if let Some(op) = history.ops().find(|op| written(op, known).iter().any(|(_, value)| **value == absent)) {

@@ -26,7 +26,7 @@ pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<Vec<S
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
     let found = cas::settle(history, &Functions::of(history))?;
     let known = Functions::of(history);
-    warnings.extend(absent::without_rows(history, &known));
+    warnings.extend(absent::of_errors(history, &known, notation));
     warnings.extend(absent::settle(history, &known, notation)?);
     warnings.extend(deletes::settle(history, &known, notation)?);
     let declined = found.declined + declined::settle(history, &known)?;

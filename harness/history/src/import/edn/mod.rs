@@ -45,6 +45,7 @@ pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, 
             Err(stop) => return Err(window.error(stop)),
         }
     }
+    sink.is_of_jepsen = true;
     sink.finish(true)
 }
 

@@ -170,7 +170,7 @@ async fn cut_on_the_way() {
     eventually("all are on their way", || async { links.counters(n(0), n(1)).delayed == 20 }).await;
     for next in [LinkPolicy { duplicate: 0.1, ..LinkPolicy::default() }, LinkPolicy::default()] {
         host.link(n(0), n(1), next).await;
-        assert_eq!(ask(host.node(0), &["ask-udp", "10.77.0.2:7", "3"]).await, "3");
+        assert_eq!(ask(host.node(0), &["await-udp", "10.77.0.2:7", "3"]).await, "3");
     }
     host.down().await;
 }

@@ -36,10 +36,10 @@ async fn nodes() {
     for from in [0, 1, 2] {
         let own = format!("10.77.0.{}", from + 1);
         assert_eq!(ask(host.node(from), &["ask-tcp", "n1:7"]).await, own);
-        assert_eq!(ask(host.node(from), &["ask-udp", "10.77.0.1:7", "3"]).await, "3");
+        assert_eq!(ask(host.node(from), &["await-udp", "10.77.0.1:7", "3"]).await, "3");
         let own = format!("fd53:7175:616c:6c00::{}", from + 1);
         assert_eq!(ask(host.node(from), &["ask-tcp", "[fd53:7175:616c:6c00::1]:7"]).await, own);
-        assert_eq!(ask(host.node(from), &["ask-udp", "[fd53:7175:616c:6c00::1]:7", "3"]).await, "3");
+        assert_eq!(ask(host.node(from), &["await-udp", "[fd53:7175:616c:6c00::1]:7", "3"]).await, "3");
     }
     let links = host.cluster.links.as_ref().unwrap();
     let counters = links.counters(n(1), n(0));
@@ -126,10 +126,10 @@ async fn one_way() {
     assert_eq!(links.counters(n(1), n(0)).delivered, 0, "so nothing comes back");
     assert_eq!(ask(host.node(1), &["ask-udp", "10.77.0.1:7", "3"]).await, "0", "the answer is lost");
     assert_eq!(links.counters(n(1), n(0)).delivered, 3, "the question was not");
-    assert_eq!(ask(host.node(0), &["ask-udp", "10.77.0.3:7", "3"]).await, "3", "others are not concerned");
+    assert_eq!(ask(host.node(0), &["await-udp", "10.77.0.3:7", "3"]).await, "3", "others are not concerned");
     links.heal().await.unwrap();
     assert!(links.policy(n(0), n(1)).is_clear());
-    assert_eq!(ask(host.node(0), &["ask-udp", "10.77.0.2:7", "3"]).await, "3");
+    assert_eq!(ask(host.node(0), &["await-udp", "10.77.0.2:7", "3"]).await, "3");
     assert_eq!(links.counters(n(0), n(1)).cut, 6, "counts stay");
     host.down().await;
 }
@@ -237,7 +237,7 @@ async fn capture() {
     spec.pcap = true;
     let host = Host { cluster: provider().provision(&spec).await.unwrap(), dir };
     host.echo(1, 7).await;
-    assert_eq!(ask(host.node(0), &["ask-udp", "10.77.0.2:7", "2"]).await, "2");
+    assert_eq!(ask(host.node(0), &["await-udp", "10.77.0.2:7", "2"]).await, "2");
     host.link(n(0), n(1), LinkPolicy::cut()).await;
     host.cluster.links.as_ref().unwrap().mark("the link is cut");
     assert_eq!(ask(host.node(0), &["ask-udp", "10.77.0.2:7", "1"]).await, "0");
@@ -294,7 +294,7 @@ impl Captured {
 async fn side_by_side() {
     let (a, b) = tokio::join!(Host::up(2), Host::up(2));
     a.echo(0, 7).await;
-    assert_eq!(ask(a.node(1), &["ask-udp", "10.77.0.1:7", "2"]).await, "2");
+    assert_eq!(ask(a.node(1), &["await-udp", "10.77.0.1:7", "2"]).await, "2");
     assert_eq!(ask(b.node(1), &["ask-udp", "10.77.0.1:7", "2"]).await, "0");
     shell(a.node(0), "touch only-in-a").await;
     shell(b.node(0), "test ! -e only-in-a").await;

@@ -20,7 +20,9 @@ pub fn run_if_asked() -> Option<ExitCode> {
         [WORD, "receive", port, count] => receive(port.parse().unwrap(), count.parse().unwrap()),
         [WORD, "send", to, count, size] => send(to, count.parse().unwrap(), size.parse().unwrap()),
         [WORD, "flood", to, count, size] => flood(to, count.parse().unwrap(), size.parse().unwrap()),
-        [WORD, "ask-udp", to, tries] => ask_udp(to, tries.parse().unwrap()),
+        [WORD, "ask-udp", to, tries] => ask_udp(to, tries.parse().unwrap(), Duration::from_millis(100)),
+        // An answer that must come may be late on a busy machine.
+        [WORD, "await-udp", to, tries] => ask_udp(to, tries.parse().unwrap(), Duration::from_secs(10)),
         [WORD, "ask-tcp", to] => println!("{}", ask_tcp(to)),
         [WORD, "hoard", mebibytes] => println!("{}", hoard(mebibytes.parse().unwrap())),
         [WORD, "others"] => println!("{}", others()),
@@ -91,9 +93,9 @@ fn ask_tcp(to: &str) -> String {
 }
 
 /// Asks an echo server up to so many times, a tenth of a second each, and prints how many answered.
-fn ask_udp(to: &str, tries: u32) {
+fn ask_udp(to: &str, tries: u32, patience: Duration) {
     let socket = UdpSocket::bind("[::]:0").unwrap();
-    socket.set_read_timeout(Some(Duration::from_millis(100))).unwrap();
+    socket.set_read_timeout(Some(patience)).unwrap();
     let to: std::net::SocketAddr = match to.parse().unwrap() {
         std::net::SocketAddr::V4(v4) => (v4.ip().to_ipv6_mapped(), v4.port()).into(),
         v6 => v6,

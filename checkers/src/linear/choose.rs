@@ -80,6 +80,8 @@ const STEPS: &str = "counter-steps";
 const BOUNDS: &str = "counter-bounds";
 /// The general search finds the smallest counterexample of this many operations quickly, with or without answers.
 const SEARCHED_MAX: usize = 24;
+/// The same for strings, where it finds a shorter one than two whole chains.
+const STRINGS_SEARCHED_MAX: usize = 15_000;
 
 /// Registers with versions: a sweep, where every completed operation has one.
 pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register, keyed: bool) -> Fast<M> {
@@ -109,15 +111,17 @@ pub(crate) fn strings<M>(history: &History, object: &Object) -> Fast<M> {
     let indexes = object.indexes(history);
     match chains::judge(history, indexes.clone()) {
         Chains::Linearizable(order) => Fast::Linearizable(CHAINS, Some(order)),
-        Chains::Broken(operations) if indexes.clone().nth(SEARCHED_MAX).is_some() => Fast::Broken(Suspects {
-            algorithm: CHAINS,
-            // Updates never fail, so the general search names a `get` too.
-            shape: "get",
-            sentence: "A `get` does not fit the order of the texts.".to_owned(),
-            operations,
-            only: None,
-            last: None,
-        }),
+        Chains::Broken(operations) if indexes.clone().nth(STRINGS_SEARCHED_MAX).is_some() => {
+            Fast::Broken(Suspects {
+                algorithm: CHAINS,
+                // Updates never fail, so the general search names a `get` too.
+                shape: "get",
+                sentence: "A `get` does not fit the order of the texts.".to_owned(),
+                operations,
+                only: None,
+                last: None,
+            })
+        }
         Chains::Broken(_) | Chains::NotThisShape => Fast::NotThisShape,
     }
 }

@@ -178,6 +178,13 @@ fn chains_agree_with_the_general_search_and_their_proofs_are_accepted() {
         let found = chains::judge(&history, 0..n);
         assert_ne!(found, Chains::NotThisShape);
         assert_eq!(matches!(found, Chains::Linearizable(_)), plain, "{did:?} {shape:?}");
+        if let Chains::Broken(few) = found {
+            let model = Strings::of(&history);
+            assert!(
+                !searched(&model, &project(&model, &history, few.into_iter()).unwrap()),
+                "{did:?} {shape:?}"
+            );
+        }
         let options = Options { certificate: true, ..Options::new(ModelName::KvAppend) };
         let verdict = check_model(&history, &options, &Budget::default());
         assert_eq!(verdict.valid, if plain { Valid::Yes } else { Valid::No }, "{did:?} {shape:?}");

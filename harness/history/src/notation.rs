@@ -67,9 +67,9 @@ impl Notation {
         Notation { absent: Some(Value::Nil), ..Notation::default() }
     }
 
-    /// Whether the user has said nothing.
+    /// Whether the user has said nothing that changes a word of the history.
     pub fn is_usual(&self) -> bool {
-        self.fields.is_empty() && self.statuses.is_empty() && self.absent.is_none()
+        self.fields.is_empty() && self.statuses.is_empty() && self.absent.as_ref().is_none_or(Value::is_nil)
     }
 
     /// The name to read a field as.

@@ -108,8 +108,11 @@ impl Replies {
     /// What the file has said. It is refused if an answer may have been a document that a later line writes.
     pub fn finish(&self) -> Result<Told, ImportError> {
         let told = self.told.get();
-        let unclear =
-            self.documents.iter().filter(|it| told.has_flat_parts && self.has_parts("read", it)).min();
+        let was_misread = |it: &&Value| {
+            told.has_flat_parts && self.has_parts("read", it)
+                || told.has_empty_parts && it.as_map().is_some_and(<[_]>::is_empty)
+        };
+        let unclear = self.documents.iter().filter(was_misread).min();
         unclear.map_or(Ok(told), |document| {
             Err(ImportError::Unclear(format!(
                 "the value {document} looks like the parts of an answer; put the lines in the order of time, so that it is written \

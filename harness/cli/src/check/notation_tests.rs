@@ -502,3 +502,19 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         not_found.to_owned() + "{:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value 2}";
     assert!(judged(&events("add", "add", &counted), "--model counter").unwrap().1.contains("not judged"));
 }
+
+#[test]
+fn a_return_with_ok_false_has_failed_only_where_others_succeed() {
+    for (has_succeeded, verdict) in [(true, Valid::Yes), (false, Valid::No)] {
+        let calls = [
+            (json!({"op": "put", "value": 1}), json!({"ok": has_succeeded, "found": false})),
+            (json!({"op": "get"}), json!({"ok": false, "found": false})),
+            (json!({"op": "get"}), json!({"value": 1, "found": true})),
+        ];
+        let lines = calls.iter().zip(0..).map(|((asked, answer), id)| {
+            let event = |kind: &str, value: &Json| json!({"kind": kind, "id": id, "value": value});
+            format!("{}\n{}\n", event("call", asked), event("return", answer))
+        });
+        assert_eq!(valid(&String::from_iter(lines), "--model register"), Ok(verdict));
+    }
+}

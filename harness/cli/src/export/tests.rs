@@ -84,12 +84,10 @@ fn json_lines_read_back_as_the_same_history() {
 }
 
 #[test]
-fn edn_reads_back_with_a_mismatch_as_a_failure() {
+fn edn_reads_back_with_its_mismatch() {
     let options = Options { keyed: Keyed::Yes, ..Options::default() };
     let read = import::read(text(|h, out| edn(h, out)).as_bytes(), &options).unwrap().history;
-    let mut expected = shape(&history());
-    expected[2].3 = Outcome::Fail;
-    assert_eq!(shape(&read), expected);
+    assert_eq!(shape(&read), shape(&history()));
 }
 
 #[test]

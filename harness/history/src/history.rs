@@ -6,6 +6,7 @@
 //! is over before the next begins, except in imported histories whose clocks differed or whose times are
 //! unknown. Nothing here depends on hash order.
 
+mod ends;
 mod events;
 mod raw;
 
@@ -207,7 +208,7 @@ impl History {
     }
 
     /// Operation number `index`. Panics beyond the end.
-    #[inline]
+    #[inline(always)]
     pub fn op(&self, index: usize) -> Op<'_> {
         Op {
             index: index as u32,
@@ -243,8 +244,12 @@ impl History {
     }
 
     /// Notes the line of an operation's completion, or of its invocation, which stands for both until then.
+    #[inline]
     pub(crate) fn set_line(&mut self, index: usize, completion: bool, line: u64) {
         let line = u32::try_from(line).unwrap_or(0);
+        if index == self.lines.len() && !completion {
+            return self.lines.push([line; 2]);
+        }
         self.lines.resize(self.len(), [0; 2]);
         self.lines[index][usize::from(completion)..].fill(line);
     }

@@ -1,6 +1,8 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
+pub use crate::import::answers::is_empty_text_unclear;
+pub use crate::names::is_swap;
 pub use crate::notation::Notation;
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
 
@@ -12,4 +14,32 @@ pub fn tells_missing_rows(history: &crate::History) -> bool {
 /// The value that the file of a history had for a missing row. The history has nil instead.
 pub fn absent_value(history: &crate::History) -> Option<&crate::Value> {
     history.absent.as_ref()
+}
+
+/// What an operation is taken for.
+#[derive(Clone, Debug)]
+pub struct Rewritten {
+    pub f: &'static str,
+    pub key: crate::Value,
+    pub input: crate::Value,
+    /// It is dropped unless the operation is `ok`.
+    pub output: crate::Value,
+}
+
+/// A copy in which `new` has replaced some operations. They keep their places, processes and outcomes.
+pub fn rewritten(
+    history: &crate::History,
+    new: impl Fn(&crate::Op<'_>) -> Option<Rewritten>,
+) -> crate::History {
+    let mut copy = history.clone();
+    for op in history.ops() {
+        let (Some(Rewritten { f, key, input, output }), index) = (new(&op), op.index as usize) else {
+            continue;
+        };
+        copy.set_function(index, f);
+        copy.set_key(index, key);
+        copy.set_input(index, input);
+        copy.set_output(index, if op.outcome == crate::Outcome::Ok { output } else { crate::Value::Nil });
+    }
+    copy
 }

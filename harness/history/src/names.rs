@@ -3,10 +3,13 @@
 /// The functions that read a range of keys.
 const SCANS: [&str; 6] = ["scan", "range", "range-scan", "get-range", "list-keys", "list-objects"];
 
+/// The writes that answer the previous value.
+const SWAPS: [&str; 3] = ["getset", "get-and-set", "get-and-put"];
+
 /// Names here, and those that mean the same elsewhere.
 const NAMES: [(&str, &[&str]); 13] = [
     ("read", &["get", "r", "load"]),
-    ("write", &["put", "set", "w", "store"]),
+    ("write", &["put", "set", "w", "store", SWAPS[0], SWAPS[1], SWAPS[2]]),
     ("cas", &["compare-and-set", "compare-and-swap", "compare-exchange", "compare-and-exchange"]),
     ("delete", &["del", "remove", "erase"]),
     ("scan", &SCANS),
@@ -16,8 +19,8 @@ const NAMES: [(&str, &[&str]); 13] = [
     ("release", &["unlock"]),
     ("enqueue", &["push", "offer", "enq"]),
     ("dequeue", &["pop", "poll", "deq"]),
-    ("increment", &["inc", "incr"]),
-    ("decrement", &["dec", "decr"]),
+    ("increment", &["inc", "incr", "incrby"]),
+    ("decrement", &["dec", "decr", "decrby"]),
 ];
 
 /// `compareAndSet`, `COMPARE_AND_SET` and `compare-and-set` are one name.
@@ -47,4 +50,9 @@ pub(crate) fn meant(f: &str) -> Option<&'static str> {
 /// Whether a function acts on a range of keys, so that its pair is no `[key value]` tuple.
 pub(crate) fn is_ranged(f: &str) -> bool {
     matches!(meant(f), Some("scan" | "reverse-scan" | "delete-range"))
+}
+
+/// Whether a function is a write that answers the previous value.
+pub fn is_swap(f: &str) -> bool {
+    SWAPS.contains(&&*plain_name(f))
 }

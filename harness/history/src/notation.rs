@@ -62,9 +62,15 @@ impl Notation {
         self
     }
 
-    /// One that leaves a value for a missing row as it is, so that an export has the verdicts of its source.
-    pub fn literal() -> Notation {
-        Notation { absent: Some(Value::Nil), ..Notation::default() }
+    /// The same, but it infers no value for a missing row, so that an export has the verdicts of its source.
+    #[must_use]
+    pub fn or_literal(self) -> Notation {
+        Notation { absent: self.absent.or(Some(Value::Nil)), ..self }
+    }
+
+    /// Whether the user has said what stands for a missing row.
+    pub fn has_absent(&self) -> bool {
+        self.absent.is_some()
     }
 
     /// Whether the user has said nothing that changes a word of the history.

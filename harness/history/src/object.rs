@@ -16,7 +16,7 @@ use crate::scan::{Stop, text};
 use crate::{Meta, Value, times};
 
 /// Porcupine's users give a call without an answer the largest time. As a float it has lost its last digits.
-const ENDLESS: u64 = i64::MAX as u64 - (1 << 16);
+pub(crate) const ENDLESS: u64 = i64::MAX as u64 - (1 << 16);
 
 /// Who acts, as written.
 #[derive(Clone, Debug, PartialEq, Eq)]

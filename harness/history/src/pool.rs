@@ -17,6 +17,7 @@ pub(crate) struct Pool {
     /// Whether a whole float above 2^53 stays a float. A run's log has it as the client sent it.
     keeps_floats: bool,
     names: Vec<Value>,
+    has_names: bool,
     pairs: Vec<Option<(i64, i64, Value)>>,
     // Reads that were asked for, `["r", key, nil]`, by key.
     questions: Vec<Value>,
@@ -37,12 +38,18 @@ impl Pool {
         self.inexact = 0;
     }
 
+    /// Whether [`Pool::name`] has ever made a text.
+    pub fn has_names(&self) -> bool {
+        self.has_names
+    }
+
     /// A text, shared if it is short and among the first few.
     pub fn name(&mut self, name: &str) -> Value {
+        self.has_names = true;
         if name.len() > LONGEST_NAME {
             return Value::str(name);
         }
-        if let Some(known) = self.names.iter().find(|v| v.as_str() == Some(name)) {
+        if let Some(known) = self.names.iter().find(|v| matches!(v, Value::Str(known) if **known == name)) {
             return known.clone();
         }
         let value = Value::str(name);
@@ -106,8 +113,11 @@ impl Pool {
     }
 
     /// The list `[a b]`, shared with the last one that fell into the same place.
-    fn pair(&mut self, a: i64, b: i64) -> Value {
-        self.pairs.resize(PAIRS, None);
+    #[inline]
+    pub fn pair(&mut self, a: i64, b: i64) -> Value {
+        if self.pairs.is_empty() {
+            self.pairs.resize(PAIRS, None);
+        }
         let slot = (a.wrapping_mul(31).wrapping_add(b) as u64 % PAIRS as u64) as usize;
         if let Some((x, y, known)) = &self.pairs[slot]
             && (*x, *y) == (a, b)

@@ -4,13 +4,13 @@ use std::cell::Cell;
 
 use rustc_hash::FxHashSet;
 
-use crate::Value;
 use crate::fields::Field;
 use crate::import::ImportError;
-use crate::names::{is_ranged, meant};
+use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::{IGNORED, Notation};
 use crate::object::is_error;
 use crate::scan::Stop;
+use crate::{History, Value, plain_name};
 
 /// What replies call the rows of a scan.
 pub(crate) const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
@@ -34,6 +34,7 @@ pub(crate) fn is_unset(value: &Value) -> bool {
 pub(crate) fn of_absence(f: &str) -> Option<Value> {
     match meant(f)? {
         "read" => Some(Value::Nil),
+        "write" if is_swap(f) => Some(Value::Nil),
         "delete" => Some(Value::Bool(false)),
         _ => None,
     }
@@ -63,6 +64,8 @@ pub(crate) struct Told {
 pub(crate) struct Replies {
     pub notation: Notation,
     pub told: Cell<Told>,
+    /// Whether a read has said that it found a row, or answered a default as its value. Then `{}` is a missing row.
+    tells_presence: Cell<bool>,
     /// The maps that are values of this history, and so no structures. `{}` is otherwise one whose fields were all left out.
     documents: FxHashSet<Value>,
 }
@@ -105,9 +108,24 @@ impl Replies {
         }
     }
 
-    /// What the file has said. It is refused if an answer may have been a document that a later line writes.
-    pub fn finish(&self) -> Result<Told, ImportError> {
+    /// What the file has said. It is refused if an answer may have been a document that a later line writes, or a default that was left out.
+    pub fn finish(&self, history: &History) -> Result<Told, ImportError> {
         let told = self.told.get();
+        let is_of_strings = history.functions().iter().any(|f| plain_name(f) == "append");
+        let writes = |f: u16| {
+            told.has_empty_parts
+                && matches!(meant(&history.functions()[usize::from(f)]), Some("write" | "cas"))
+        };
+        let mut written =
+            history.ops_of(writes).map(|op| op.input.as_pair().map_or(op.input, |(_, new)| new));
+        if let Some(default) =
+            written.find(|it| !it.is_nil() && is_unset(it) && !is_of_strings && !self.tells_presence.get())
+        {
+            return Err(ImportError::Unclear(format!(
+                "a read answers {{}}, which may be a missing row or the value {default} with its field left out; record `value` or \
+                 `found` in every answer"
+            )));
+        }
         let was_misread = |it: &&Value| {
             told.has_flat_parts && self.has_parts("read", it)
                 || told.has_empty_parts && it.as_map().is_some_and(<[_]>::is_empty)
@@ -141,6 +159,7 @@ impl Replies {
             }
             (Some("read" | "dequeue"), true) if value.is_nil() => Stop::bad(at, "the value that was found"),
             (Some("read" | "dequeue"), false) => Ok(Value::Nil),
+            (Some("write"), false) if is_unset(&value) => Ok(Value::Nil),
             (Some("delete"), _) if is_unset(&value) || value == Value::Bool(true) => Ok(was_found(found)),
             (Some("delete"), true) => Ok(removed(value)),
             _ => Ok(value),
@@ -202,6 +221,8 @@ impl Replies {
             return Ok(Some(if is_ranged(f) { returned } else { Value::Nil }));
         }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = self.parts(f, all);
+        let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
+        self.tells_presence.set(self.tells_presence.get() || is_present && meant(f) == Some("read"));
         let value = value.cloned().unwrap_or_default();
         self.tell(|told| told.has_successes |= meant(f) != Some("cas") && succeeded == Some(true));
         Ok(match (other, succeeded) {

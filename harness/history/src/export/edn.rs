@@ -1,7 +1,7 @@
 //! Jepsen's EDN, one operation map a line, as Elle and Knossos read it.
 //!
-//! Keys become `[key value]` tuples, as `jepsen.independent` has them, unless some operation acts on a range,
-//! whose bounds would read as such a tuple: then they stand under `:key`. Text is text, except the names of
+//! Keys become `[key value]` tuples, as `jepsen.independent` has them, unless there are transactions without a key, or
+//! some operation acts on a range, whose bounds would read as such a tuple: then they stand under `:key`. Text is text, except the names of
 //! functions and of micro-operations, which are keywords. Faults become `:info` operations of `:nemesis`. A cas
 //! that did not match is an observation to squall and a `:fail` to Jepsen, so it becomes one, with
 //! `:error :mismatch` and a mark for squall.
@@ -9,17 +9,29 @@
 use std::io::{self, Write};
 
 use super::steps::{EventStep, Step, steps};
-use crate::names::is_ranged;
+use crate::names::{is_ranged, meant};
 use crate::value::{write_int, write_json_str};
-use crate::{EventKind, Fault, FaultPhase, History, Value};
+use crate::{EventKind, Fault, FaultPhase, History, Op, Outcome, Value};
 
 /// Writes a history as EDN.
 pub fn edn(history: &History, mut out: impl Write) -> io::Result<()> {
     let mut line = Vec::new();
-    let as_tuples = history.is_keyed() && !history.functions().iter().any(|f| is_ranged(f));
+    let has_transactions =
+        history.function("txn").is_some_and(|txn| history.ops().any(|op| op.f_id == txn && op.key.is_nil()));
+    let as_tuples =
+        history.is_keyed() && !has_transactions && !history.functions().iter().any(|f| is_ranged(f));
+    // To Knossos, and so to a reader of EDN, a read of nil may say nothing.
+    let finds_nil =
+        |op: &Op<'_>| op.outcome == Outcome::Ok && op.output.is_nil() && meant(op.f) == Some("read");
+    let marked =
+        history.ops().find(finds_nil).filter(|_| !history.nil_reads_may_be_unknown).map(|op| op.index);
     for (index, step) in steps(history).enumerate() {
         match step {
-            Step::Event(event) => write_event(history, index, event, as_tuples, &mut line),
+            Step::Event(event) => {
+                let is_marked = event.kind == EventKind::Ok && Some(event.index) == marked;
+                write_event(history, index, event, as_tuples, &mut line);
+                line.extend_from_slice(if is_marked { b", :squall/nil-is-seen true}\n" } else { b"}\n" });
+            }
             Step::Fault(fault) => write_fault(index, fault, &mut line),
         }
         out.write_all(&line)?;
@@ -28,6 +40,7 @@ pub fn edn(history: &History, mut out: impl Write) -> io::Result<()> {
     Ok(())
 }
 
+/// Everything but the closing brace.
 fn write_event(history: &History, index: usize, step: EventStep, as_tuples: bool, line: &mut Vec<u8>) {
     let event = history.event(step.kind, step.index);
     let mismatch =
@@ -71,7 +84,6 @@ fn write_event(history: &History, index: usize, step: EventStep, as_tuples: bool
         line.extend_from_slice(b", :error ");
         write_json_str(error, line);
     }
-    line.extend_from_slice(b"}\n");
 }
 
 fn write_fault(index: usize, fault: &Fault, line: &mut Vec<u8>) {

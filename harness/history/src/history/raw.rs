@@ -5,7 +5,8 @@
 
 use rustc_hash::FxHashMap;
 
-use super::{BadEvent, Builder, History, NEVER, Outcome};
+use super::ends::Ends;
+use super::{BadEvent, Builder, History, NEVER, Op, Outcome};
 use crate::names::is_ranged;
 use crate::{EventKind, Meta, ProcessId, Value};
 
@@ -230,6 +231,19 @@ impl History {
         }
     }
 
+    pub(crate) fn change_error(&mut self, index: u32, new: impl Fn(&str) -> String) {
+        if let Some(error) = self.meta.get_mut(&index).and_then(|meta| meta.error.as_mut()) {
+            *error = new(error);
+        }
+    }
+
+    pub(crate) fn set_key(&mut self, index: usize, key: Value) {
+        if !key.is_nil() || self.is_keyed() {
+            self.key.resize(self.len(), Value::Nil);
+            self.key[index] = key;
+        }
+    }
+
     pub(crate) fn set_input(&mut self, index: usize, input: Value) {
         self.input[index] = input;
     }
@@ -307,7 +321,19 @@ impl History {
         self.initial_operation = initial;
     }
 
+    /// Makes room in the columns that every operation has.
+    pub(crate) fn reserve(&mut self, operations: usize) {
+        self.process.reserve(operations);
+        self.f.reserve(operations);
+        self.outcome.reserve(operations);
+        self.lines.reserve(operations);
+        [&mut self.input, &mut self.output].into_iter().for_each(|column| column.reserve(operations));
+        [&mut self.invoked, &mut self.completed].into_iter().for_each(|column| column.reserve(operations));
+        [&mut self.start, &mut self.end].into_iter().for_each(|column| column.reserve(operations));
+    }
+
     /// Adds a row to every column. Ranks are left for the caller to set.
+    #[inline]
     pub(crate) fn append(&mut self, op: RawOperation) {
         if !op.key.is_nil() && self.key.is_empty() {
             self.key = vec![Value::Nil; self.process.len()];
@@ -332,7 +358,7 @@ impl History {
     /// Widens every interval by `error` nanoseconds on both sides and orders operations and events anew by
     /// time: for recordings of several machines whose clocks were at most this far apart.
     pub(crate) fn widen(&mut self, error: u64) {
-        for (start, end) in self.start.iter_mut().zip(&mut self.end) {
+        for (start, end) in self.start.iter_mut().zip(&mut self.end).filter(|_| error > 0) {
             *start = start.saturating_sub(error);
             *end = end.saturating_add(error);
         }
@@ -342,28 +368,69 @@ impl History {
     /// Numbers operations by start, and ranks invocations and completions by time; where times are equal,
     /// invocations come first, so that operations that touch overlap. The intervals of one process may overlap.
     pub(crate) fn order_by_time(&mut self) {
-        let mut order: Vec<u32> = (0..self.len() as u32).collect();
-        order.sort_by_key(|&i| self.start[i as usize]);
-        if !order.is_sorted() {
-            self.permute(&order);
+        if !self.start.is_sorted() {
+            self.permute(&self.by_start());
         }
-        let mut ends: Vec<u32> =
-            (0..self.len() as u32).filter(|&i| self.outcome[i as usize] != Outcome::Info).collect();
-        ends.sort_by_key(|&i| self.end[i as usize]);
-        let mut ends = ends.into_iter().peekable();
-        let mut rank = 0;
-        for i in 0..self.len() {
-            while let Some(done) = ends.next_if(|&e| self.end[e as usize] < self.start[i]) {
+        let (mut open, mut rank) = (Ends::default(), 0);
+        for i in 0..=self.len() {
+            while let Some(done) = open.pop_before(self.start.get(i).copied()) {
                 self.completed[done as usize] = rank;
                 rank += 1;
             }
-            self.invoked[i] = rank;
+            let Some(invoked) = self.invoked.get_mut(i) else { break };
+            *invoked = rank;
             rank += 1;
+            if self.outcome[i] != Outcome::Info {
+                open.push(self.end[i], i as u32);
+            }
         }
-        for done in ends {
-            self.completed[done as usize] = rank;
-            rank += 1;
+    }
+
+    /// The first operation that begins while another of its process is open, and that one. An `info` keeps no process busy.
+    pub(crate) fn overlap_in_a_process(&self) -> Option<(usize, usize)> {
+        let order = (!self.start.is_sorted()).then(|| self.by_start());
+        let mut last = Open::default();
+        (0..self.len()).map(|at| order.as_ref().map_or(at, |order| order[at] as usize)).find_map(|i| {
+            let before = last.get(self.process[i]).map(|before| before as usize);
+            last.insert(self.process[i], i as u32);
+            Some(i)
+                .zip(before.filter(|&it| self.end[it] > self.start[i] && self.outcome[it] != Outcome::Info))
+        })
+    }
+
+    /// The indexes of all operations, in the order of their starts.
+    pub(crate) fn by_start(&self) -> Vec<u32> {
+        let mut order: Vec<u32> = (0..self.len() as u32).collect();
+        order.sort_by_key(|&i| self.start[i as usize]);
+        order
+    }
+
+    /// The operations of the functions that are `wanted`. This is quicker than a filter on all of them.
+    pub(crate) fn ops_of(&self, wanted: impl Fn(u16) -> bool) -> impl Iterator<Item = Op<'_>> + Clone {
+        let wanted: Vec<bool> = (0..self.functions.len() as u16).map(wanted).collect();
+        let all = if wanted.contains(&true) { &self.f[..] } else { &[] };
+        all.iter().enumerate().filter(move |(_, f)| wanted[usize::from(**f)]).map(|(i, _)| self.op(i))
+    }
+
+    /// Whether an operation of a function that is `wanted` has an answer other than its argument.
+    pub(crate) fn has_own_answers(&self, wanted: &[bool]) -> bool {
+        let values = self.input.iter().zip(&self.output);
+        self.f.iter().zip(&self.outcome).zip(values).any(|((&f, &outcome), (input, output))| {
+            wanted.get(usize::from(f)) == Some(&true) && outcome == Outcome::Ok && input != output
+        })
+    }
+
+    /// Whether a key, argument or answer has a text or a float that is `wanted`, at any depth.
+    pub(crate) fn has_text(&self, wanted: impl Fn(&str) -> bool) -> bool {
+        fn has(values: &[Value], wanted: &impl Fn(&str) -> bool) -> bool {
+            values.iter().any(|value| match value {
+                Value::Nil | Value::Bool(_) | Value::Int(_) => false,
+                Value::Str(_) => value.as_str().is_some_and(wanted),
+                Value::List(items) => has(items, wanted),
+                Value::Map(pairs) => pairs.iter().any(|(_, value)| has(std::slice::from_ref(value), wanted)),
+            })
         }
+        [&self.key, &self.input, &self.output].into_iter().any(|values| has(values, &wanted))
     }
 
     fn permute(&mut self, order: &[u32]) {

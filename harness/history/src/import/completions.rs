@@ -67,7 +67,10 @@ pub(super) fn fill_in(
     let changes = changes(history, &["write", "add", "enqueue", "push", "insert"]);
     let mut filled = Vec::new();
     for &f in &changes {
-        let told = || history.ops().filter(|op| op.f_id == f && !is_reply(op.output));
+        let told = || history.ops_of(|it| it == f).filter(|op| !is_reply(op.output));
+        if history.ops_of(|it| it == f).all(|op| !op.input.is_nil()) {
+            continue;
+        }
         // In other formats, a write of null beside writes with arguments is a delete.
         let has_arguments = || history.ops().any(|op| op.f_id == f && !op.input.is_nil());
         if told().any(|op| !op.input.is_nil() && op.input != op.output) || !is_of_jepsen && has_arguments() {
@@ -90,7 +93,7 @@ pub(super) fn fill_in(
         late.into_iter().for_each(|(i, value)| history.set_values(i, value));
     }
     // The value of an `info` may also be its error, such as `:timed-out`.
-    let arguments = history.ops().filter(|op| changes.contains(&op.f_id) && !op.input.is_nil());
+    let arguments = history.ops_of(|f| changes.contains(&f)).filter(|op| !op.input.is_nil());
     let example = arguments.map(|op| op.input.clone()).next();
     let is_argument = |value: &Value| {
         example.as_ref().is_some_and(|it| std::mem::discriminant(it) == std::mem::discriminant(value))
@@ -114,7 +117,7 @@ fn changes(history: &History, names: &[&str]) -> Vec<u16> {
 /// unless its function is among `late`, whose arguments only completions have.
 pub(super) fn require_arguments(history: &History, late: &[u16]) -> Result<(), ImportError> {
     let changes = [&changes(history, &["add", "enqueue", "push", "append", "broadcast"]), late].concat();
-    let all = || history.ops().filter(|op| changes.contains(&op.f_id));
+    let all = || history.ops_of(|f| changes.contains(&f));
     let lacking = all().find(|op| op.outcome == Outcome::Info && op.input.is_nil());
     lacking.filter(|_| all().any(|op| !op.input.is_nil())).map_or(Ok(()), |op| {
         Err(ImportError::Unclear(format!(

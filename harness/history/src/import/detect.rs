@@ -143,8 +143,8 @@ fn read_as(
     reader: &Reader<'_>,
 ) -> Result<Imported<Held>, ImportError> {
     let sink = Sink::new(reader);
-    let Finished { mut history, mut warnings, unknown, functions } = match format {
-        Format::Edn => edn::read(&mut window, sink)?,
+    let Finished { mut history, mut warnings, unknown, functions, may_have_text } = match format {
+        Format::Edn => edn::read(&mut window, reader)?,
         Format::JepsenLog => jepsen_log::read(&mut window, sink)?,
         Format::JsonEvents => jsonl::read(&mut window, sink)?,
         Format::JsonOperations => spans::read(&mut window, reader)?,
@@ -166,8 +166,10 @@ fn read_as(
     };
     warnings.extend(functions.finish(&mut history));
     // Answers are compared with values, so their types come first.
-    warnings.extend(twins::settle(&mut history));
-    warnings.extend(answers::settle(&mut history, reader.notation)?);
+    let has_odd_texts = may_have_text
+        && history.has_text(|text| text.chars().next().is_none_or(|c| c.is_ascii_digit() || c == '-'));
+    warnings.extend(has_odd_texts.then(|| twins::settle(&mut history)).flatten());
+    warnings.extend(answers::settle(&mut history, reader.notation, has_odd_texts)?);
     Ok(Imported { warnings, unknown_fields: unknown, ..imported(Held::General(history), format, &window) })
 }
 

@@ -2,7 +2,8 @@
 
 use super::keyed::is_transaction;
 use super::{ImportError, Reader};
-use crate::scan::Stop;
+use crate::names::{is_swap, meant};
+use crate::scan::{Stop, text};
 use crate::{History, Value};
 
 /// The most distinct function names. A history with more has values in its function field.
@@ -33,7 +34,10 @@ impl Functions {
     pub fn new(renames: &[(String, String)]) -> Self {
         let rename =
             |(from, to): &(String, String)| Rename { from: from.clone(), to: to.clone(), used: false };
-        Functions { renames: renames.iter().map(rename).collect() }
+        // A `getset` is a write already, and only its name tells its answers from those of others.
+        let is_needed =
+            |(from, to): &&(String, String)| !(is_swap(from) && meant(to) == Some("write") && !is_swap(to));
+        Functions { renames: renames.iter().filter(is_needed).map(rename).collect() }
     }
 
     /// The new name of a function, if it has one.
@@ -54,6 +58,17 @@ impl Functions {
         match history.function_id(self.renamed(name).unwrap_or(name)) {
             MAX_FUNCTIONS.. => Stop::bad(at, format!("at most {MAX_FUNCTIONS} different function names")),
             id => Ok(id),
+        }
+    }
+
+    /// The same for a name that may be no UTF-8.
+    #[inline]
+    pub fn id_of_bytes(&mut self, history: &mut History, name: &[u8], at: usize) -> Result<u16, Stop> {
+        let is_it =
+            |known: &std::sync::Arc<str>| known.len() == name.len() && known.bytes().eq(name.iter().copied());
+        match history.functions().iter().position(is_it).filter(|_| self.renames.is_empty()) {
+            Some(id) => Ok(id as u16),
+            None => self.id(history, text(name, at)?, at),
         }
     }
 

@@ -136,6 +136,8 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         }
         return Stop::bad(at, "an event with a `type` of invoke, ok, fail or info");
     };
+    let written = o.f.clone().unwrap_or_default();
+    o.settle_argument(sink.functions.meant(&written));
     let mut value = match kind {
         EventKind::Ok => o.output.take().or(o.value.take()).or(o.input.take()),
         EventKind::Invoke | EventKind::Fail | EventKind::Info => {

@@ -110,7 +110,7 @@ impl Judge {
 }
 
 fn says(f: &str, value: &Value) -> Says {
-    let is_cas = f.contains("cas");
+    let is_cas = value.as_pair().is_some() && f.contains("cas");
     match value.as_pair() {
         None => Says::Plain,
         // No key is nil, a list or a map: `[nil 1]` is a cas, `[[:r 1 nil] [:w 2 3]]` a transaction.

@@ -5,7 +5,8 @@
 //! bomb takes more memory than the history it holds. A history is taken whole or not at all: the first thing
 //! that does not belong is an error that names the line and what was expected there.
 
-mod answers;
+mod ahead;
+pub(crate) mod answers;
 mod archive;
 mod calls;
 mod completions;
@@ -33,6 +34,8 @@ mod transactions;
 mod twins;
 mod window;
 
+#[cfg(test)]
+mod ahead_tests;
 #[cfg(test)]
 mod bad_input;
 #[cfg(test)]

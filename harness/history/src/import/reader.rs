@@ -3,6 +3,7 @@
 use std::fmt;
 use std::io::{self, Read};
 
+use super::ahead::Ahead;
 use super::{Held, ImportError, Imported, Keyed, Options, detect};
 use crate::guard::{Guard, unguarded};
 use crate::notation::{Notation, USUAL};
@@ -14,6 +15,28 @@ pub struct Reader<'a> {
     pub(super) renames: &'a [(String, String)],
     pub(super) notation: &'a Notation,
     pub(super) guard: Guard<'a>,
+    pub(super) pace: Pace,
+}
+
+/// How lines in the plainest form are read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Pace {
+    TwoThreads,
+    OneThread,
+    /// Like all others, to compare the results.
+    #[cfg(test)]
+    General,
+}
+
+impl Pace {
+    /// A parser of plain lines, if there is to be one.
+    pub fn ahead<R: Send + 'static>(self) -> Option<Ahead<R>> {
+        #[cfg(test)]
+        if self == Pace::General {
+            return None;
+        }
+        Some(Ahead::new(self == Pace::TwoThreads))
+    }
 }
 
 /// An imported history and the name of its format.
@@ -36,7 +59,14 @@ impl From<Imported<Held>> for Recognized {
 impl<'a> Reader<'a> {
     /// A reader that renames nothing and never stops early.
     pub fn new(options: &'a Options) -> Self {
-        Reader { options, renames: &[], notation: &USUAL, guard: &unguarded }
+        Reader { options, renames: &[], notation: &USUAL, guard: &unguarded, pace: Pace::TwoThreads }
+    }
+
+    /// Starts no second thread, for a process that has little address space.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_one_thread(self) -> Self {
+        Reader { pace: Pace::OneThread, ..self }
     }
 
     /// Reads the first function of each pair as the second, before answers and keys are interpreted. This also applies

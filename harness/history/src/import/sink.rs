@@ -13,7 +13,7 @@ use super::keyed::{Judge, Known, is_transaction};
 use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
-use crate::names::is_ranged;
+use crate::names::{is_ranged, is_swap};
 use crate::reply::{Replies, Told, is_unset};
 use crate::scan::Stop;
 use crate::{
@@ -75,6 +75,8 @@ pub(crate) struct Finished {
     pub warnings: Vec<String>,
     pub unknown: Vec<UnknownField>,
     pub functions: Functions,
+    /// False if no key or value has a text, so that nobody need look for one.
+    pub may_have_text: bool,
 }
 
 /// Tracks non-standard spellings that were accepted.
@@ -108,7 +110,7 @@ impl Words {
             Some((_, new)) => is_outcome(new),
             None => is_outcome(op.input),
         };
-        let clash = history.ops().find(|op| !self.ended_as.is_empty() && written(op));
+        let clash = if self.ended_as.is_empty() { None } else { history.ops().find(written) };
         clash.map_or(Ok(()), |op| {
             Err(ImportError::Unclear(format!(
                 "a result such as \"ok\" could be an outcome or a value, because operation {}, `{} {}`, \
@@ -138,6 +140,8 @@ pub(crate) struct Sink {
     pub functions: Functions,
     /// Whether the format is one of Jepsen's, whose completions repeat the argument.
     pub is_of_jepsen: bool,
+    /// Whether an export has said that reads of nil are observations.
+    pub is_nil_seen: bool,
     // Whether each function acts on a range.
     ranged: Vec<bool>,
     // Operations that were invoked without an argument, each with the value of its `info`.
@@ -176,6 +180,7 @@ impl Sink {
             calls: Calls::default(),
             replies: Replies::new(reader.notation),
             is_of_jepsen: false,
+            is_nil_seen: false,
             ranged: Vec::new(),
             late: Vec::new(),
             times: Given::Unknown,
@@ -268,8 +273,10 @@ impl Sink {
         let time = self.time(time);
         let mut event = RawEvent { kind, process, time, intended: time, f, key: Value::Nil, value, meta };
         keep_partial(&mut event);
-        let new = self.builder.history_mut().functions().iter().skip(self.ranged.len());
-        self.ranged.extend(new.map(|name| is_ranged(name)));
+        if usize::from(f) >= self.ranged.len() {
+            let new = self.builder.history_mut().functions().iter().skip(self.ranged.len());
+            self.ranged.extend(new.map(|name| is_ranged(name)));
+        }
         let is_scan = self.ranged[usize::from(f)];
         if let (Key::None, Some([key, old, new])) = (&key, event.value.as_list())
             && !matches!(self.judge.known, Known::Plain { line: None })
@@ -313,7 +320,11 @@ impl Sink {
         let asked = self.builder.open_input(event.process);
         let is_of_one_key = asked.is_some_and(|it| is_unset(it.as_pair().map_or(it, |(_, value)| value)));
         let name = &self.builder.history_mut().functions()[usize::from(event.f)];
-        let error = event.meta.as_ref().and_then(|meta| meta.error.as_deref()).filter(|_| is_of_one_key);
+        let error = event
+            .meta
+            .as_ref()
+            .and_then(|meta| meta.error.as_deref())
+            .filter(|_| is_of_one_key || is_swap(name));
         if let Some(answer) = error.and_then(|error| self.replies.of_error(name, error)) {
             (event.kind, event.value) = (EventKind::Ok, answer);
         } else if event.kind == EventKind::Info
@@ -448,8 +459,8 @@ impl Sink {
         if matches!(self.judge.known, Known::Plain { line: None }) {
             return Ok(());
         }
-        let f = self.builder.history_mut().functions()[event.f as usize].clone();
-        if self.judge.weigh(&f, &event.value, line)? {
+        let f = &self.builder.history_mut().functions()[event.f as usize];
+        if self.judge.weigh(f, &event.value, line)? {
             self.split_before(line())?;
             let pair = event.value.as_pair().map(|(k, v)| (k.clone(), v.clone()));
             (event.key, event.value) = pair.unwrap_or_default();
@@ -536,8 +547,9 @@ impl Sink {
             _ => warn(self.untimed, "events have no time: the time of the previous event is used"),
         }
         let mut history = self.builder.finish().expect("events in the order given were checked as they came");
-        history.told = Told { has_events: true, ..self.replies.finish()? };
-        history.nil_reads_may_be_unknown = nil_reads_may_be_unknown && !history.told.read_finds_none;
+        history.told = Told { has_events: true, ..self.replies.finish(&history)? };
+        history.nil_reads_may_be_unknown =
+            nil_reads_may_be_unknown && !history.told.read_finds_none && !self.is_nil_seen;
         self.warnings.extend(self.alone.finish(&mut history).map(str::to_owned));
         for (index, session) in self.sessions {
             history.set_process(index as usize, session);
@@ -555,6 +567,7 @@ impl Sink {
             warnings: self.warnings,
             unknown: self.unknown.into_vec(),
             functions: self.functions,
+            may_have_text: true,
         })
     }
 }

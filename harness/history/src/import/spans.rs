@@ -9,6 +9,7 @@ use std::collections::BinaryHeap;
 use rustc_hash::FxHashMap;
 
 use super::completions::{keep_commit, require_arguments};
+use super::csv::plain::Row;
 use super::functions::Functions;
 use super::keyed::is_transaction;
 use super::sink::{Finished, Words, error_meta};
@@ -30,13 +31,13 @@ pub(super) struct Spans {
     replies: Replies,
     clock_error: u64,
     history: History,
-    lines: Vec<u64>,
     names: FxHashMap<String, u32>,
     // Whether the first operation names its process, numbers it, or says nothing.
     actor: Option<Says>,
     words: Words,
     // Number of operations with an error but no outcome.
     failed_somehow: u64,
+    may_have_text: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,6 +83,7 @@ impl Spans {
     /// Adds the operation that begins at `object.from` in the window. [`Spans::note_line`] must follow.
     pub fn push(&mut self, mut object: Object<'_>, window: &Window<'_>) -> Result<(), ImportError> {
         object.settle_kind();
+        self.may_have_text = true;
         self.unknown.note(&object.unknown, true, || window.line(object.from));
         let says_end = object.end.or(object.duration).or(object.other.returned).is_some() || object.endless;
         if !says_end && object.kind.as_deref().and_then(crate::fields::kind).is_none() {
@@ -90,9 +92,24 @@ impl Spans {
         self.add(object).map_err(|stop| window.error(stop))
     }
 
+    /// Adds the row at `at` in `bytes`. [`Spans::note_line`] must follow.
+    #[inline]
+    pub fn push_plain(&mut self, row: Row, bytes: &[u8], at: usize) -> Result<(), Stop> {
+        let process = self.process(row.has_process.then_some(Actor::Number(row.operation.process)), at)?;
+        let f = self.functions.id_of_bytes(&mut self.history, &bytes[at..][row.f], at)?;
+        self.may_have_text |= row.may_have_text;
+        self.history.append(RawOperation { process, f, ..row.operation });
+        Ok(())
+    }
+
+    /// Makes room for so many operations.
+    pub fn reserve(&mut self, operations: usize) {
+        self.history.reserve(operations);
+    }
+
     /// Records the line of the operation that was just added.
     pub fn note_line(&mut self, line: u64) {
-        self.lines.push(line);
+        self.history.set_line(self.history.len() - 1, false, line);
     }
 
     /// The history. `unit` is the one in which its times were read.
@@ -105,8 +122,18 @@ impl Spans {
         };
         let lacks_owners =
             self.actor == Some(Says::Nothing) && self.history.functions().iter().any(is_of_lock);
-        self.history.told = self.replies.finish()?;
-        let Spans { mut history, words, failed_somehow, inexact, unknown, functions, clock_error, .. } = self;
+        self.history.told = self.replies.finish(&self.history)?;
+        let Spans {
+            mut history,
+            words,
+            failed_somehow,
+            inexact,
+            unknown,
+            functions,
+            clock_error,
+            may_have_text,
+            ..
+        } = self;
         history.widen(clock_error);
         let mut warnings: Vec<String> = words.warning().into_iter().collect();
         warnings.extend(jsonl::unit_warning(unit));
@@ -123,7 +150,7 @@ impl Spans {
                 "{inexact} numbers that are neither 64-bit integers nor floats are kept as text"
             ));
         }
-        Ok(Finished { history, warnings, unknown: unknown.into_vec(), functions })
+        Ok(Finished { history, warnings, unknown: unknown.into_vec(), functions, may_have_text })
     }
 
     fn add(&mut self, mut o: Object<'_>) -> Result<(), Stop> {
@@ -165,6 +192,7 @@ impl Spans {
             return Stop::bad(at, format!("an `end` not before the `start` ({end} is before {start})"));
         }
         let process = self.process(o.process.take(), at)?;
+        o.settle_argument(self.functions.meant(name.unwrap_or_default()));
         let value = o.value.take().or_else(|| o.input.clone()).unwrap_or(Value::Nil);
         let f = match name {
             Some(f) => f,
@@ -228,37 +256,28 @@ impl Spans {
     /// Gives processes to operations that have none: the lowest that is free. Of those that have one, no two
     /// may overlap.
     fn settle_processes(&mut self) -> Result<(), ImportError> {
-        let mut order: Vec<usize> = (0..self.history.len()).collect();
-        order.sort_by_key(|&i| self.history.op(i).start);
-        let given = self.actor != Some(Says::Nothing);
-        // By process: until when it is busy, and with what. An `info` of no end keeps no given process busy.
-        let mut busy: FxHashMap<u32, (u64, usize)> = FxHashMap::default();
-        // Assigned processes: those at work, by the end of their operation, and those that are free.
+        if self.actor != Some(Says::Nothing) {
+            let Some((index, other)) = self.history.overlap_in_a_process() else { return Ok(()) };
+            let (op, open) = (self.history.op(index), self.history.op(other).f.to_owned());
+            let source = BadEvent::StillOpen { process: op.process, f: op.f.to_owned(), open };
+            return Err(ImportError::Event {
+                line: self.history.line_of(index, false).map_or(0, u64::from),
+                source,
+            });
+        }
+        // The processes at work, by the end of their operation, and those that are free.
         let (mut working, mut free) = (BinaryHeap::new(), BinaryHeap::new());
-        for i in order {
-            self.history.set_line(i, false, self.lines[i]);
-            let op = self.history.op(i);
-            let (start, end, process) = (op.start, op.end, op.process);
-            if !given {
-                while let Some(&Reverse((until, done))) = working.peek()
-                    && until < start
-                {
-                    working.pop();
-                    free.push(Reverse(done));
-                }
-                let process = free.pop().map_or(working.len() as u32, |Reverse(lowest)| lowest);
-                working.push(Reverse((end, process)));
-                self.history.set_process(i, process);
-                continue;
-            }
-            if let Some(&(until, other)) = busy.get(&process)
-                && until > start
+        for i in self.history.by_start().into_iter().map(|i| i as usize) {
+            let (start, end) = (self.history.op(i).start, self.history.op(i).end);
+            while let Some(&Reverse((until, done))) = working.peek()
+                && until < start
             {
-                let open = self.history.op(other).f.to_owned();
-                let source = BadEvent::StillOpen { process, f: op.f.to_owned(), open };
-                return Err(ImportError::Event { line: self.lines[i], source });
+                working.pop();
+                free.push(Reverse(done));
             }
-            busy.insert(process, (if op.outcome == Outcome::Info { start } else { end }, i));
+            let process = free.pop().map_or(working.len() as u32, |Reverse(lowest)| lowest);
+            working.push(Reverse((end, process)));
+            self.history.set_process(i, process);
         }
         Ok(())
     }

@@ -9,6 +9,9 @@ use crate::scan::Stop;
 /// Tests read in pieces so small that records lie across their borders.
 const CHUNK: usize = if cfg!(any(test, fuzzing)) { 64 } else { 1 << 18 };
 
+/// Pieces of a long stream grow to this size, which two threads can share.
+const LONG_CHUNK: usize = if cfg!(any(test, fuzzing)) { 1 << 11 } else { 1 << 21 };
+
 /// The longest operation that is read, in bytes.
 pub(crate) const MAX_RECORD: usize = if cfg!(test) { 1 << 20 } else { 64 << 20 };
 
@@ -58,7 +61,9 @@ impl<'r> Window<'r> {
         self.at = 0;
         // At least as much again: a long record is begun anew only a few times.
         // But hardly more than the limit, which would otherwise hold only at twice its size.
-        let more = CHUNK.max(kept.min(MAX_RECORD - kept));
+        let chunk = (self.dropped as usize).clamp(CHUNK, LONG_CHUNK);
+        let more = chunk.max(kept.min(MAX_RECORD - kept));
+        self.bytes.reserve(more);
         let read = self.input.by_ref().take(more as u64).read_to_end(&mut self.bytes)?;
         if read == 0 {
             self.ended = true;
@@ -89,6 +94,11 @@ impl<'r> Window<'r> {
         self.ended && count_lines(rest) <= 1
     }
 
+    /// How many whole lines are in the window from `at` on.
+    pub fn lines_left(&self) -> usize {
+        count_lines(&self.bytes[self.at..]) as usize
+    }
+
     /// Whether only white space is left.
     pub fn rest_is_blank(&self) -> bool {
         self.bytes[self.at..].iter().all(u8::is_ascii_whitespace)
@@ -103,9 +113,22 @@ impl<'r> Window<'r> {
     }
 
     /// The line, from 1, of a place in the window: quick for a reader that asks at every record, in order.
+    #[inline]
     pub fn next_line(&mut self, at: usize) -> u64 {
+        if at == self.counted {
+            return self.lines + 1;
+        }
         self.count_to(at);
         self.line(at)
+    }
+
+    /// Steps over the rest of a line, of this length with its line feed.
+    #[inline]
+    pub fn pass_line(&mut self, length: usize) {
+        if self.counted == self.at {
+            (self.lines, self.counted) = (self.lines + 1, self.at + length);
+        }
+        self.at += length;
     }
 
     /// The column in bytes, from 1, of a place in the window.

@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use super::Object;
 use crate::Value;
 use crate::fields::{self, Field};
-use crate::names::{is_ranged, meant};
+use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::Notation;
 use crate::reply::is_unset;
 use crate::scan::Stop;
@@ -66,6 +66,20 @@ impl Object<'_> {
         Ok(())
     }
 
+    /// Drops an empty `input` beside the `value` of a change. In a table, other functions may need that column.
+    pub fn settle_argument(&mut self, f: &str) {
+        let is_beside_value = self.input.as_ref().is_some_and(Value::is_nil)
+            && self.value.as_ref().is_some_and(|it| !it.is_nil());
+        if is_beside_value
+            && matches!(
+                meant(f).unwrap_or(f),
+                "write" | "cas" | "enqueue" | "add" | "append" | "insert" | "increment" | "decrement"
+            )
+        {
+            self.input = None;
+        }
+    }
+
     /// The answer of a completed `f`, with what a structure or the flag `found` say. `None` if it tells of an error.
     pub fn reply(
         &self,
@@ -99,7 +113,7 @@ impl Object<'_> {
 fn is_unjudged(f: &str, answer: &Value, found: bool) -> bool {
     match meant(f).unwrap_or(f) {
         "cas" => answer.as_bool().is_none(),
-        "write" | "insert" | "add" => found,
+        "write" | "insert" | "add" => found && !is_swap(f),
         _ => false,
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Functions, steps, with_steps, written};
 use crate::import::ImportError;
-use crate::notation::{NOT_FOUND, Notation};
+use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::reply::was_found;
 use crate::{History, NEVER, Op, Outcome, Value};
 
@@ -13,10 +13,8 @@ const READS: [&str; 3] = ["r", "read", "get"];
 pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Notation) -> Option<String> {
     let error =
         |op: &Op<'_>| history.meta(op.index as usize)?.error.as_deref().filter(|it| notation.says_absent(it));
-    let reads = history.ops().filter(|_| history.told.read_finds_none);
-    let found_none = Vec::from_iter(
-        reads.filter(|op| known.name(op) == "read" && op.outcome == Outcome::Ok && op.output.is_nil()),
-    );
+    let reads = history.told.read_finds_none.then(|| known.ops(history, "read"))?;
+    let found_none = Vec::from_iter(reads.filter(|op| op.outcome == Outcome::Ok && op.output.is_nil()));
     let with_error = Vec::from_iter(found_none.iter().filter(|op| error(op).is_some()).copied());
     let has_rows =
         known.0.iter().all(|f| f == "read") || OF_ROWS.iter().any(|f| known.has(f)) && !known.has("add");
@@ -36,6 +34,20 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
     Some(format!("{count} reads did not find their key: they count as failed, and are not judged"))
 }
 
+/// Marks the errors that the user has said are no answers, so that they are none after an export either.
+pub(super) fn mark_unanswered(history: &mut History, notation: &Notation) {
+    let is_overruled = |op: &Op<'_>| {
+        let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
+        op.outcome != Outcome::Ok
+            && error.is_some_and(|error| USUAL.says_absent(error) && !notation.says_absent(error))
+    };
+    let overruled =
+        (!notation.is_usual()).then(|| Vec::from_iter(history.ops().filter(is_overruled).map(|op| op.index)));
+    overruled.into_iter().flatten().for_each(|index| {
+        history.change_error(index, |error| format!("no answer ({error}), outcome as given"))
+    });
+}
+
 /// Whether an operation is a `cas` that has found this value.
 fn finds(op: &Op<'_>, known: &Functions, value: &Value) -> bool {
     let has_matched =
@@ -51,6 +63,18 @@ fn is_empty_absent(history: &History, known: &Functions, is_returned: impl Fn(&V
         true => !history.told.read_finds_empty && !is_returned(&Value::Nil),
         false => history.told.read_finds_none && history.ops().any(|op| finds(&op, known, &empty)),
     }
+}
+
+/// Whether a history that was read with `""` as a value would have another verdict after an export. An export has neither flags for
+/// missing rows nor the user's word, so its reader has to guess.
+pub fn is_empty_text_unclear(history: &History, has_absent: bool) -> bool {
+    let (known, empty) = (Functions::of(history), Value::str(""));
+    let returns =
+        |value: &Value| known.ops(history, "read").any(|op| op.outcome == Outcome::Ok && op.output == value);
+    let is_written = history.ops().any(|op| written(&op, &known).iter().any(|(_, value)| **value == empty));
+    let has_writes = !known.has("append") && ["write", "cas", "txn", "delete"].iter().any(|f| known.has(f));
+    let is_guessed = returns(&empty) && !returns(&Value::Nil);
+    has_writes && !is_written && is_guessed != (!has_absent && is_empty_absent(history, &known, returns))
 }
 
 /// Replaces that value by nil: the one that the user has given, or else `""`. Returns a warning.
@@ -126,6 +150,9 @@ pub(super) fn settle(
                 history.set_output(index, of_delete.clone())
             }
             ("read" | "delete" | "dequeue", _) if *op.output == absent => {
+                history.set_output(index, Value::Nil)
+            }
+            ("write" | "append", _) if *op.output == absent && op.output != op.input => {
                 history.set_output(index, Value::Nil)
             }
             ("txn", _) => {

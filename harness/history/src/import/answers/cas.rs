@@ -67,7 +67,7 @@ impl Reading {
 }
 
 pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled, ImportError> {
-    if !known.has("cas") {
+    if !known.has_own_answers(history, &["cas"]) {
         return Ok(Settled::default());
     }
     let Some(reading) = reading(history, known)? else { return Ok(Settled::default()) };
@@ -93,12 +93,9 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled
 
 /// The compare-and-sets whose result differs from their input.
 pub(super) fn answered<'a>(history: &'a History, known: &'a Functions) -> impl Iterator<Item = Op<'a>> {
-    history.ops().filter(|op| {
-        op.outcome == Outcome::Ok
-            && op.output != op.input
-            && known.name(op) == "cas"
-            && op.input.as_pair().is_some()
-    })
+    known
+        .ops(history, "cas")
+        .filter(|op| op.outcome == Outcome::Ok && op.output != op.input && op.input.as_pair().is_some())
 }
 
 /// What the answers of a history mean; `None` if there are none.

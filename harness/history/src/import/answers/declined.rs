@@ -12,6 +12,9 @@ const ALL_OR_NOTHING: [&str; 5] = ["acquire", "release", "enqueue", "transfer", 
 
 /// Resolves declined operations and returns their number.
 pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, ImportError> {
+    if !known.has_own_answers(history, &ALL_OR_NOTHING) {
+        return Ok(0);
+    }
     let mut declined: Vec<usize> = Vec::new();
     for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
         declined.extend(of_function(history, known, f)?);
@@ -21,7 +24,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, Im
 }
 
 fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usize>, ImportError> {
-    let all = || history.ops().filter(|op| op.outcome == Outcome::Ok && known.name(op) == f);
+    let all = || known.ops(history, f).filter(|op| op.outcome == Outcome::Ok);
     if all().all(|op| op.output == op.input) {
         return Ok(Vec::new());
     }

@@ -16,18 +16,27 @@ mod tests;
 
 use rustc_hash::FxHashSet;
 
+pub use absent::is_empty_text_unclear;
+
 use super::ImportError;
 use crate::notation::Notation;
 use crate::{History, Op, Value, plain_name, usual_name};
 
-/// Derives the outcomes of operations from their results. Returns warnings.
-pub(super) fn settle(history: &mut History, notation: &Notation) -> Result<Vec<String>, ImportError> {
-    let mut warnings = Vec::from_iter(ranges::settle(history, &Functions::of(history), notation)?);
+/// Derives the outcomes of operations from their results. Without `may_have_empty_text`, `""` is not looked for. Returns warnings.
+pub(super) fn settle(
+    history: &mut History,
+    notation: &Notation,
+    may_have_empty_text: bool,
+) -> Result<Vec<String>, ImportError> {
+    ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
     let found = cas::settle(history, &Functions::of(history))?;
     let known = Functions::of(history);
-    warnings.extend(absent::of_errors(history, &known, notation));
-    warnings.extend(absent::settle(history, &known, notation)?);
+    let mut warnings = Vec::from_iter(absent::of_errors(history, &known, notation));
+    absent::mark_unanswered(history, notation);
+    if may_have_empty_text || notation.absent.is_some() {
+        warnings.extend(absent::settle(history, &known, notation)?);
+    }
     warnings.extend(deletes::settle(history, &known, notation)?);
     let declined = found.declined + declined::settle(history, &known)?;
     if declined > 0 {
@@ -59,6 +68,18 @@ impl Functions {
 
     fn name(&self, op: &Op<'_>) -> &str {
         &self.0[usize::from(op.f_id)]
+    }
+
+    /// The operations of one function.
+    fn ops<'a>(&self, history: &'a History, name: &str) -> impl Iterator<Item = Op<'a>> + Clone + use<'a> {
+        let wanted = Vec::from_iter(self.0.iter().map(|f| f == name));
+        history.ops_of(move |f| wanted.get(usize::from(f)) == Some(&true))
+    }
+
+    /// Whether one of these functions answers anything but its argument.
+    fn has_own_answers(&self, history: &History, names: &[&str]) -> bool {
+        let wanted = Vec::from_iter(self.0.iter().map(|f| names.contains(&&**f)));
+        wanted.contains(&true) && history.has_own_answers(&wanted)
     }
 
     fn has(&self, name: &str) -> bool {

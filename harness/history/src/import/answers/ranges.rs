@@ -1,6 +1,6 @@
 //! Scans and deletes of ranges, as stores write them.
 //!
-//! Afterwards a range is nil, a list, or a map of `from`, `after`, `to`, `through`, `prefix`, `limit` and `reverse`, and a row in a list is
+//! Afterwards a range is nil, a list, or a map of `from`, `after`, `to`, `through`, `prefix`, `limit`, `reverse` and `keys-only`, and a row in a list is
 //! a pair or a key.
 
 use super::rows::Stored;
@@ -11,7 +11,7 @@ use crate::notation::Notation;
 use crate::{History, Op, Value, plain_name};
 
 /// The parts of a range, each with its other names.
-const PARTS: [(&str, &[&str]); 7] = [
+const PARTS: [(&str, &[&str]); 8] = [
     ("from", &["gte", "start", "start-key", "begin"]),
     ("after", &["gt", "start-after"]),
     ("to", &["lt", "end", "end-key", "range-end"]),
@@ -19,18 +19,18 @@ const PARTS: [(&str, &[&str]); 7] = [
     ("prefix", &[]),
     ("limit", &["count", "max-keys"]),
     ("reverse", &["descending", "desc"]),
+    ("keys-only", &[]),
 ];
 
 /// The names of bounds that may be the upper or the lower one in a reverse scan.
 const DIRECTED: [&str; 7] = ["start", "start-key", "begin", "start-after", "end", "end-key", "range-end"];
 const EITHER_BOUND: &str = "its only bound may be the upper or the lower one; give it a range such as {\"through\": 9} or {\"from\": 1}";
 
-/// Returns a warning.
 pub(super) fn settle(
     history: &mut History,
     known: &Functions,
     notation: &Notation,
-) -> Result<Option<String>, ImportError> {
+) -> Result<(), ImportError> {
     let has_ranges = |op: Op<'_>| match known.name(&op) {
         "txn" => steps(op.input).chain(steps(op.output)).any(|(name, _)| ranged(name).is_some()),
         f => matches!(f, "scan" | "reverse-scan" | "delete-range"),
@@ -38,7 +38,7 @@ pub(super) fn settle(
     if !["scan", "reverse-scan", "delete-range", "txn"].iter().any(|f| known.has(f))
         || !history.ops().any(has_ranges)
     {
-        return Ok(None);
+        return Ok(());
     }
     let stored = Stored::of(history, known, notation);
     for index in 0..history.len() {
@@ -59,7 +59,7 @@ pub(super) fn settle(
                 let output = if is_echoed && f == "delete-range" {
                     Value::Nil
                 } else {
-                    stored.rows(f, op.output).map_err(refuse)?
+                    stored.rows(f, &input, op.output).map_err(refuse)?
                 };
                 if f == "reverse-scan" {
                     history.set_function(index, "scan");
@@ -79,22 +79,7 @@ pub(super) fn settle(
             _ => {}
         }
     }
-    Ok(forget_default_rows(history, known))
-}
-
-/// If no delete of a range answers a row, an empty answer is the default of a structure. Returns a warning.
-fn forget_default_rows(history: &mut History, known: &Functions) -> Option<String> {
-    let is_clear =
-        |op: &Op<'_>| history.function("scan") != Some(op.f_id) && known.name(op) == "delete-range";
-    let answered = Vec::from_iter(history.ops().filter(|op| is_clear(op) && !op.output.is_nil()));
-    let is_empty = |op: &Op<'_>| {
-        op.output.as_list().is_some_and(<[_]>::is_empty) || op.output.as_map().is_some_and(<[_]>::is_empty)
-    };
-    let empty = Vec::from_iter(answered.iter().filter(|op| is_empty(op)).map(|op| op.index as usize));
-    (!empty.is_empty() && empty.len() == answered.len()).then(|| {
-        empty.into_iter().for_each(|index| history.set_output(index, Value::Nil));
-        "no delete of a range answers a row, so their empty answers are not judged".to_owned()
-    })
+    Ok(())
 }
 
 /// The function of a step that selects rows.
@@ -110,9 +95,9 @@ fn ranged(name: &str) -> Option<&'static str> {
 fn step(name: &str, rest: &[Value], stored: &Stored) -> Result<Option<Value>, String> {
     let (Some(f), [asked, answer @ ..]) = (ranged(name), rest) else { return Ok(None) };
     let asked = if f == "rp" { asked.clone() } else { range(f, asked)? };
-    let head = [Value::from(f.trim_start_matches("reverse-")), asked].map(Ok);
+    let head = [Value::from(f.trim_start_matches("reverse-")), asked.clone()].map(Ok);
     let all: Result<Vec<Value>, String> =
-        head.into_iter().chain(answer.iter().map(|rows| stored.rows(f, rows))).collect();
+        head.into_iter().chain(answer.iter().map(|rows| stored.rows(f, &asked, rows))).collect();
     Ok(Some(Value::list(all?)))
 }
 

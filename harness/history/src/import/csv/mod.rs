@@ -3,8 +3,10 @@
 //! Columns are fields, under the same names as in JSON; a cell that is no JSON value is text, and an empty one is
 //! null. Errors name the line and column in the table.
 
+pub(super) mod plain;
 mod row;
 
+use super::ahead::Plain as _;
 use super::sink::{Finished, Sink};
 use super::spans::Spans;
 use super::window::{MAX_RECORD, Window, excerpt};
@@ -47,7 +49,16 @@ pub(super) fn read(
     table.next_row(window)?;
     let (unit, has_start) = table.sample(window);
     let (mut spans, mut sink, mut pool) = (Spans::new(reader), Sink::new(reader), Pool::default());
-    while let Some(end) = table.next_row(window)? {
+    let rows = table.plain_rows().filter(|_| has_start && unit == 1);
+    let mut ahead = rows.zip(reader.pace.ahead());
+    spans.reserve(if has_start { window.lines_left() } else { 0 });
+    loop {
+        while let Some((row, length)) = ahead.as_mut().and_then(|(rows, ahead)| ahead.next(window, rows)) {
+            spans.push_plain(row, &window.bytes, window.at).map_err(|stop| window.error(stop))?;
+            spans.note_line(window.next_line(window.at));
+            window.pass_line(length);
+        }
+        let Some(end) = table.next_row(window)? else { break };
         table.convert(window)?;
         let mut json = Json::new(&table.json, 0, &mut pool);
         json.unit = unit;
@@ -122,10 +133,27 @@ impl Table {
         self.columns = self.cells.iter().map(column).collect();
     }
 
+    fn plain_rows(&self) -> Option<plain::Rows> {
+        let header = self
+            .columns
+            .iter()
+            .map(|(name, field)| (&**name, *field, fields::field(name.trim_matches('"')).1));
+        plain::Rows::of(header, self.delimiter).filter(|_| self.notation.is_usual())
+    }
+
     /// The unit of times in the first rows, and whether the first row is a whole operation instead of an event.
     fn sample(&mut self, window: &Window<'_>) -> (u64, bool) {
         let (mut at, mut pool, mut largest, mut has_start) = (window.at, Pool::default(), None, None);
+        let plain = self.plain_rows();
         for _ in 0..jsonl::UNIT_SAMPLE_SIZE {
+            // A plain row has a start, and no fraction.
+            if let Some((_, length)) =
+                plain.as_ref().and_then(|rows| rows.parse(&window.bytes[at..], &mut pool))
+            {
+                has_start.get_or_insert(true);
+                at += length;
+                continue;
+            }
             let Ok(end) = row::split(&window.bytes, at, self.delimiter, &mut self.cells) else { break };
             at = end;
             if self.is_filler(&window.bytes) || self.convert(window).is_err() {

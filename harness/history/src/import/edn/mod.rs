@@ -2,20 +2,26 @@
 
 pub(super) mod compact;
 mod form;
+pub(super) mod plain;
 mod record;
 
-use super::ImportError;
+use super::ahead::Ahead;
 use super::sink::{Finished, Sink};
 use super::window::Window;
+use super::{ImportError, Reader};
 use crate::pool::Pool;
 use crate::scan::Stop;
 pub(super) use form::Forms;
 
-pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, ImportError> {
-    let mut pool = Pool::default();
+pub(super) fn read(window: &mut Window<'_>, reader: &Reader<'_>) -> Result<Finished, ImportError> {
+    let (mut sink, mut pool) = (Sink::new(reader), Pool::default());
+    let mut ahead = reader.pace.ahead().filter(|_| reader.notation.is_usual());
     // What closes the vector or list that holds the operations, and where it began.
     let mut closing: Option<(u8, u64)> = None;
     loop {
+        if let Some(ahead) = &mut ahead {
+            read_plain(window, ahead, &mut sink)?;
+        }
         let mut forms = Forms::new(&window.bytes, window.at, &mut pool);
         match next(&mut forms, &mut closing, &mut sink) {
             Ok(Next::Record(found, unknown)) => {
@@ -47,6 +53,21 @@ pub(super) fn read(window: &mut Window<'_>, mut sink: Sink) -> Result<Finished, 
     }
     sink.is_of_jepsen = true;
     sink.finish(true)
+}
+
+/// Reads the lines from here on that have the plainest form.
+fn read_plain(
+    window: &mut Window<'_>,
+    ahead: &mut Ahead<plain::Event>,
+    sink: &mut Sink,
+) -> Result<(), ImportError> {
+    window.at += window.bytes[window.at..].iter().take_while(|b| matches!(b, b'\r' | b'\n')).count();
+    while let Some((event, length)) = ahead.next(window, &plain::Events { splits: sink.judge.split() }) {
+        let found = event.found(&window.bytes, window.at, sink).map_err(|stop| window.error(stop))?;
+        sink.push(found, window)?;
+        window.pass_line(length);
+    }
+    Ok(())
 }
 
 enum Next {

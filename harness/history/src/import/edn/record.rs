@@ -35,6 +35,7 @@ struct Fields<'a> {
     is_final: bool,
     found: Option<bool>,
     is_mismatch: bool,
+    is_nil_seen: bool,
     other: Others<'a>,
     unknown: Vec<&'a str>,
 }
@@ -100,6 +101,7 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
             at,
         )?;
     }
+    sink.is_nil_seen |= fields.is_nil_seen;
     if fields.is_mismatch && kind == EventKind::Fail {
         (kind, fields.value) = (EventKind::Ok, "mismatch".into());
     }
@@ -172,6 +174,7 @@ fn fields<'a>(forms: &mut Forms<'a, '_>, sink: &Sink) -> Result<Fields<'a>, Stop
             b"index" => forms.skip()?,
             b"squall/session" => fields.origin.session = session(forms)?,
             b"squall/initial" => fields.origin.initial = forms.value(None)?.as_bool() == Some(true),
+            b"squall/nil-is-seen" => fields.is_nil_seen = forms.value(None)?.as_bool() == Some(true),
             b"squall/mismatch" => fields.is_mismatch = forms.value(None)?.as_bool() == Some(true),
             _ => other(forms, text(written, at)?, notation, &mut fields)?,
         }

@@ -6,6 +6,7 @@ use squall_history::{History, Outcome, Value};
 use super::chains::{self, Chains};
 use super::elements::Patterns;
 use super::lock::{self, Locks};
+use super::lost;
 use super::priority;
 use super::problem::{Problem, project};
 use super::queue;
@@ -127,7 +128,7 @@ pub(crate) fn strings<M>(history: &History, object: &Object) -> Fast<M> {
 }
 
 /// Queues and stacks, where every element goes in once.
-pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> Fast<M> {
+pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule, keyed: bool) -> Fast<M> {
     let indexes = object.indexes(history);
     let (algorithm, found) = match rule {
         Rule::Oldest => (PATTERNS, queue::judge(history, indexes, true)),
@@ -145,7 +146,7 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> F
         return if is_short {
             Fast::NotThisShape
         } else {
-            vanished(history, algorithm, rule, found.operations)
+            Fast::Refuted(lost::refutation(history, (object, keyed), (algorithm, rule), found.operations))
         };
     }
     let sentence = match found.shape {
@@ -195,28 +196,6 @@ pub(crate) fn collection<M>(history: &History, object: &Object, rule: Rule) -> F
         operations,
         fatal,
         proof: Proof::Listed,
-    })
-}
-
-/// More elements were gone than the unanswered removals can have taken.
-fn vanished<M>(history: &History, algorithm: &'static str, rule: Rule, operations: Vec<u32>) -> Fast<M> {
-    let take = if rule == Rule::Newest { "pop" } else { "dequeue" };
-    let ops = || operations.iter().map(|&i| history.op(i as usize));
-    let unanswered = ops().filter(|op| op.f == take && op.outcome == Outcome::Info).count();
-    let fatal =
-        ops().filter(|op| op.outcome == Outcome::Ok).max_by_key(|op| op.completed).map_or(0, |op| op.index);
-    let sentence = format!(
-        "Elements were lost: {} that no {take} returned must have been gone, and only {unanswered} unanswered ones can \
-         have taken them.",
-        unanswered + 1
-    );
-    Fast::Refuted(Refutation {
-        algorithm,
-        shape: Some(take),
-        sentence,
-        operations,
-        fatal,
-        proof: Proof::Other(None),
     })
 }
 

@@ -107,7 +107,7 @@ impl<'a> Judge<'a> {
     /// Checks a collection history that contains no drains.
     fn collected(self, history: &History, rule: Rule) -> Verdict {
         let by = Judge { history, ..self };
-        by.either(&Collection { rule }, |object| choose::collection(history, object, rule))
+        by.either(&Collection { rule }, |object| choose::collection(history, object, rule, self.keyed))
     }
 
     /// By a fast algorithm where the shape allows, else by the general search.

@@ -25,6 +25,7 @@ mod interleaved;
 mod judge;
 mod linearization;
 mod lock;
+mod lost;
 mod mask;
 mod models;
 mod numbers;

@@ -11,14 +11,15 @@ use rustc_hash::FxHashMap;
 use serde_json::{Value as Json, json};
 
 use super::decide::{Answer, ModelDecider};
-use super::graph::{Edges, Graph, Kind};
+use super::graph::{Edges, Graph};
 use crate::consistency::Consistency;
 use crate::txn::causal::check::Prepared;
 use crate::txn::causal::columns::{Access, INITIAL, ReadWriteHistory};
-use crate::txn::causal::convergence::{self, Conflict};
-use crate::txn::causal::isolation::{self, Axiom};
+use crate::txn::causal::convergence;
+use crate::txn::causal::isolation::Axiom;
 use crate::txn::causal::memory::{self, Start};
 use crate::txn::causal::order::{Writers, is_serial, linear};
+use crate::txn::causal::total;
 use crate::{Anomaly, Budget, Certificate};
 
 /// Anomalies that single reads show, and so the reads are their proof.
@@ -64,18 +65,24 @@ impl ModelDecider {
         }
         let order = match model.name {
             "causal" | "weak-causal" => prepared.arbitration(budget)?,
-            "read-committed" => prepared.commits(None, false)?,
-            "read-atomic" => prepared.commits(Some(Axiom::ReadAtomic), false)?,
-            "strong-session-read-committed" => prepared.commits(Some(Axiom::ReadCommitted), true)?,
-            "strong-session-read-atomic" => prepared.commits(Some(Axiom::SessionReadAtomic), true)?,
+            "read-committed" => total::commits(p, None, false, budget)?,
+            "read-atomic" => total::commits(p, Some(Axiom::ReadAtomic), false, budget)?,
+            "strong-session-read-committed" => total::commits(p, Some(Axiom::ReadCommitted), true, budget)?,
+            "strong-session-read-atomic" => total::commits(p, Some(Axiom::SessionReadAtomic), true, budget)?,
             "causal-memory" => return self.session_orders(model, Start::CausalMemory, budget),
             "pram" => return self.session_orders(model, Start::Pram, budget),
             _ => return None,
         };
-        let order: Vec<u32> = order.iter().map(|&t| p.txns[t as usize].index).collect();
-        Some(Certificate {
-            kind: "arbitration".to_owned(),
-            body: json!({"model": model.name, "initial": self.initial(), "order": order}),
+        self.arbitration_certificate(model, &order)
+    }
+
+    /// The proof that an order of all transactions gives, unless the history is too long for one.
+    pub(super) fn arbitration_certificate(&self, model: &Consistency, order: &[u32]) -> Option<Certificate> {
+        let txns = &self.prepared.plain.txns;
+        (txns.len() <= TOLD).then(|| {
+            let mut body = json!({"model": model.name, "initial": self.initial()});
+            body["order"] = order.iter().map(|&t| txns[t as usize].index).collect();
+            Certificate { kind: "arbitration".to_owned(), body }
         })
     }
 
@@ -165,42 +172,9 @@ impl Prepared {
         {
             return Some(order);
         }
-        ordered(&self.plain, true, &convergence::conflicts(&self.plain, order, budget).ok()?.edges)
+        let found = convergence::conflicts(&self.plain, order, budget).ok()?;
+        total::sorted(&self.plain, true, found.edges.iter().map(|c| (c.before, c.after)))
     }
-
-    /// An order of commits that fulfils an axiom.
-    fn commits(&self, axiom: Option<Axiom>, sessions: bool) -> Option<Vec<u32>> {
-        let mut demanded = Vec::new();
-        if let Some(axiom) = axiom {
-            isolation::demands(&self.plain, axiom, |c| demanded.push(c));
-        }
-        ordered(&self.plain, sessions, &demanded)
-    }
-}
-
-/// Transactions in an order that keeps reads-from, sessions if asked, and what conflicts demand; near to the order
-/// of the history. `None` if they are circular.
-fn ordered(p: &ReadWriteHistory, sessions: bool, conflicts: &[Conflict]) -> Option<Vec<u32>> {
-    let mut edges = Edges::default();
-    let mut last: Vec<Option<u32>> = vec![None; p.sessions as usize];
-    for t in 0..p.len() as u32 {
-        for r in p.reads_of(t).iter().filter(|r| r.from != INITIAL) {
-            edges.push(r.from, t, Kind::Wr);
-        }
-        if let (Some(before), true) = (last[p.session[t as usize] as usize].replace(t), sessions) {
-            edges.push(before, t, Kind::Process);
-        }
-    }
-    for (before, t) in p.branches().filter(|_| sessions) {
-        edges.push(before, t, Kind::Process);
-    }
-    for c in conflicts {
-        if c.after == INITIAL {
-            return None;
-        }
-        edges.push(c.before, c.after, Kind::Ww);
-    }
-    sorted(p.len(), &edges, |t| t)
 }
 
 /// Sorts the nodes topologically, breaking ties by the lowest `wish`. Returns `None` if there is a cycle.

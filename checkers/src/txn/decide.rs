@@ -69,7 +69,7 @@ impl ModelDecider {
         ModelDecider::prepared(prepare_accesses(accesses, initial), initial, realtime, check)
     }
 
-    fn prepared(prepared: Prepared, initial: &Value, realtime: bool, check: &'static str) -> Self {
+    pub(super) fn prepared(prepared: Prepared, initial: &Value, realtime: bool, check: &'static str) -> Self {
         let single = !prepared.plain.composed;
         ModelDecider {
             prepared,
@@ -116,6 +116,9 @@ impl ModelDecider {
         let prepared = &self.prepared;
         if let Some(why) = prepared.plain.unreadable() {
             return Some(Answer::Undecided(why));
+        }
+        if let Some(answer) = self.by_total_order(model, budget) {
+            return Some(self.unless_ambiguous(answer));
         }
         if !prepared.serial
             && proving(model.name, &prepared.plain).is_some_and(|kind| self.is_proven(kind, budget))

@@ -42,6 +42,7 @@ pub mod strongest;
 pub mod verify;
 pub mod version_order;
 pub mod watch;
+mod weak;
 mod witness;
 
 /// The name that the map of consistency models had here.

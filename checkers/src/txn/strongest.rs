@@ -9,9 +9,11 @@ use serde_json::{Map, Value as Json, json};
 use squall_history::{Accesses, History, Value};
 
 use super::append::check::{Analysis, analysis, analysis_of_accesses};
+use super::causal::columns::{ReadWriteHistory, plain, plain_of_accesses};
 use super::decide::{Answer, ModelDecider, serial_form};
 use super::micro::{Micro, list, micro, misfit};
 use super::rows::{ATOMIC_VIEW, REPEATABLE_READ, Rows, is_of_rows};
+use super::weak::prepared_for;
 use crate::consistency::{Consistency, Family, MODELS, forbids, implied, model, split_weakest, strongest};
 use crate::linear::{Options, check_model};
 use crate::models::ModelName;
@@ -443,8 +445,8 @@ impl Check for ReadWriteCheck {
         if let Some(why) = misfit(history) {
             return Verdict::misfit("rw-register", why);
         }
-        let Reading { initial, realtime } = &self.reading;
-        let asked = ModelDecider::new(history, initial, *realtime, "rw-register");
+        let initial = &self.reading.initial;
+        let asked = self.decider(plain(history, initial));
         self.judge(&asked, || linearized(history, initial, budget), budget)
     }
 }
@@ -456,9 +458,14 @@ impl ReadWriteCheck {
             return self.check(&accesses.history(), budget);
         }
         let Reading { initial, realtime } = &self.reading;
-        let kept = (accesses.len() < MAX_RETAINED_LEN).then(|| accesses.clone());
-        let asked = ModelDecider::of_accesses(accesses, initial, *realtime, "rw-register");
+        let kept = (*realtime && accesses.len() < MAX_RETAINED_LEN).then(|| accesses.clone());
+        let asked = self.decider(plain_of_accesses(accesses, initial));
         self.judge(&asked, || linearized(&kept?.history(), initial, budget), budget)
+    }
+
+    fn decider(&self, plain: ReadWriteHistory) -> ModelDecider {
+        let Reading { initial, realtime } = &self.reading;
+        ModelDecider::prepared(prepared_for(plain, self.model), initial, *realtime, "rw-register")
     }
 
     /// `linearized` asks the linearizability checker, the last resort where several wrote a value.

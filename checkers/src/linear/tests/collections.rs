@@ -156,8 +156,9 @@ fn agree_with_brute_force_on_every_history_of_six() {
     }
 }
 
-/// A history of clients that play with a real collection for a while, in which some answers are then swapped.
-fn random_history(dice: &mut Dice, rule: Rule) -> History {
+/// A history of clients that play with a real collection for a while, in which some answers are then swapped. If it
+/// `loses`, so are some elements.
+pub(super) fn random_history(dice: &mut Dice, rule: Rule, loses: bool) -> History {
     let n = 6 + dice.roll(12) as usize;
     let open = if dice.roll(3) == 0 { 8 } else { 0 };
     let shape = random_shape(dice, n, 4, open);
@@ -181,7 +182,7 @@ fn random_history(dice: &mut Dice, rule: Rule) -> History {
         let happens = !lost || dice.roll(2) == 0;
         if dice.roll(2) == 0 {
             does[i] = Does::Put(puts);
-            if happens {
+            if happens && !(loses && dice.roll(10) == 0) {
                 held.push(puts);
             }
             puts += 1;
@@ -210,7 +211,7 @@ fn agree_with_the_general_search_on_random_histories() {
     for rule in RULES {
         let mut seen = Seen::default();
         for _ in 0..1000 {
-            let history = random_history(&mut dice, rule);
+            let history = random_history(&mut dice, rule, false);
             let model = Collection { rule };
             compare(rule, &history, &mut seen, || {
                 searched(&model, &project(&model, &history, 0..history.len() as u32).unwrap())

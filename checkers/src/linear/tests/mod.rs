@@ -13,6 +13,7 @@ mod models;
 mod nondeterministic;
 mod objects;
 mod search;
+mod special;
 mod strings;
 mod whole;
 mod witness;

@@ -7,6 +7,7 @@
 
 mod absent;
 mod bounds;
+mod lost;
 mod order;
 mod sequential;
 

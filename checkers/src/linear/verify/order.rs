@@ -86,6 +86,10 @@ pub fn accept(history: &History, certificate: &Certificate) -> Result<(), String
         {
             super::bounds::revisions_contradict(history, &parse(&certificate.body)?)
         }
+        "nonlinearizable" if certificate.body.get("takes").is_some() => {
+            let rule = kind.rule().ok_or_else(|| format!("{} is no queue or stack", kind.model))?;
+            super::lost::are_too_many(history, rule, &parse(&certificate.body)?)
+        }
         "nonlinearizable" => {
             let claim: NoOrder = parse(&certificate.body)?;
             kind.elements = claim.elements.as_ref().map(|e| e.iter().cloned().collect());

@@ -324,6 +324,8 @@ impl Analysis {
             // These models let sessions disagree on the write order and are not defined for lists, which
             // expose one.
             Some(Answer::Holds(_)) if asked.family == Family::Objects => undecided("no algorithm applies"),
+            // The verifier reads an order of commits as one of registers.
+            Some(Answer::Holds(proof)) => Answer::Holds(proof.filter(|it| it.kind != "arbitration")),
             Some(answer) => answer,
             None => undecided("no algorithm applies"),
         }

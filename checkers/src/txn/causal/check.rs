@@ -137,7 +137,7 @@ impl Prepared {
     }
 
     /// The anomalies that these conflicts show, and whether the search for cycles was cut short.
-    fn of_conflicts(
+    pub(crate) fn of_conflicts(
         &self,
         check: &str,
         found: &Conflicts,

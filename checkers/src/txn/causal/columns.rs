@@ -181,6 +181,9 @@ fn genesis(d: &Draft, initial: i64) -> Option<u32> {
 /// read from.
 pub(super) fn happened(d: &Draft, owner: &[u32], source: &[u32], genesis: Option<u32>) -> Vec<bool> {
     let mut kept: Vec<bool> = d.txns.iter().map(Txn::committed).collect();
+    if genesis.is_none() && !kept.contains(&false) {
+        return kept;
+    }
     if let Some(g) = genesis {
         kept[g as usize] = false;
     }

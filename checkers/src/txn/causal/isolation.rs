@@ -8,6 +8,7 @@
 //! is built.
 
 use std::convert::Infallible;
+use std::ops::Range;
 
 use super::columns::{Access, INITIAL, ReadWriteHistory};
 use super::convergence::Conflict;
@@ -26,16 +27,26 @@ pub enum Axiom {
 
 /// Calls `found` with everything that the axiom demands. A pair may come more than once.
 pub fn demands(p: &ReadWriteHistory, axiom: Axiom, mut found: impl FnMut(Conflict)) {
+    read_demands(p, axiom, 0..p.len() as u32, &mut found);
+    if axiom == Axiom::SessionReadAtomic {
+        session_demands(p, &mut found);
+    }
+}
+
+/// The same for these readers, without what their sessions demand.
+pub(super) fn read_demands(
+    p: &ReadWriteHistory,
+    axiom: Axiom,
+    readers: Range<u32>,
+    mut found: impl FnMut(Conflict),
+) {
     let mut seen = Seen { stamp: vec![(u32::MAX, 0); p.keys.len()], next: Vec::new(), from: Vec::new() };
-    for t in 0..p.len() as u32 {
+    for t in readers {
         seen.load(p, t);
         match axiom {
             Axiom::ReadCommitted => seen.committed(p, t, &mut found),
             Axiom::ReadAtomic | Axiom::SessionReadAtomic => seen.atomic(p, t, &mut found),
         }
-    }
-    if axiom == Axiom::SessionReadAtomic {
-        session_demands(p, &mut found);
     }
 }
 
@@ -138,7 +149,7 @@ impl Seen {
 }
 
 /// Of what a session did before, the last write of each key must not be missed.
-fn session_demands(p: &ReadWriteHistory, found: &mut impl FnMut(Conflict)) {
+pub(super) fn session_demands(p: &ReadWriteHistory, found: &mut impl FnMut(Conflict)) {
     let (_, by_session) =
         crate::txn::append::versions::group(p.sessions as usize, (0..p.len() as u32).map(|t| p.home(t)));
     let mut last = vec![(u32::MAX, 0u32); p.keys.len()];

@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use rustc_hash::FxHashMap;
-
 use super::columns::{INITIAL, ReadWriteHistory};
 use crate::txn::append::versions::group;
 
@@ -41,7 +39,8 @@ pub fn linear_with(p: &ReadWriteHistory, pairs: &[(u32, u32)]) -> Option<Vec<u32
         before,
         done: vec![false; n as usize],
         ready: BinaryHeap::new(),
-        on: FxHashMap::default(),
+        first_on: vec![NOBODY; n as usize],
+        next_on: vec![NOBODY; n as usize],
     };
     first.iter().filter(|&&t| t != NOBODY).for_each(|&t| waiting.admit(t));
     let mut order = Vec::with_capacity(n as usize);
@@ -51,8 +50,10 @@ pub fn linear_with(p: &ReadWriteHistory, pairs: &[(u32, u32)]) -> Option<Vec<u32
         if next[t as usize] != NOBODY {
             waiting.admit(next[t as usize]);
         }
-        for reader in waiting.on.remove(&t).unwrap_or_default() {
-            waiting.admit(reader);
+        let mut reader = waiting.first_on[t as usize];
+        while reader != NOBODY {
+            let following = waiting.next_on[reader as usize];
+            waiting.admit(std::mem::replace(&mut reader, following));
         }
     }
     (order.len() == n as usize).then_some(order)
@@ -68,7 +69,9 @@ struct Waiting<'a> {
     before: Vec<u32>,
     done: Vec<bool>,
     ready: BinaryHeap<Reverse<u32>>,
-    on: FxHashMap<u32, Vec<u32>>,
+    // Linked lists of those that wait for each transaction.
+    first_on: Vec<u32>,
+    next_on: Vec<u32>,
 }
 
 impl Waiting<'_> {
@@ -80,7 +83,9 @@ impl Waiting<'_> {
         };
         let missing = read.chain(paired.iter().copied()).find(|&w| !self.done[w as usize]);
         match missing {
-            Some(writer) => self.on.entry(writer).or_default().push(t),
+            Some(writer) => {
+                self.next_on[t as usize] = std::mem::replace(&mut self.first_on[writer as usize], t)
+            }
             None => self.ready.push(Reverse(t)),
         }
     }
@@ -204,18 +209,26 @@ impl Writers {
         key: u32,
         clock: &'a [u32],
     ) -> impl Iterator<Item = u32> + 'a {
-        let runs = self.key_first[key as usize] as usize..self.key_first[key as usize + 1] as usize;
-        runs.filter_map(move |i| {
-            let (session, from) = self.runs[i];
-            let limit = clock[session as usize];
-            let run = &self.writers[from as usize..self.runs[i + 1].1 as usize];
-            // Most of the time everything is visible.
-            let seen = match run.last() {
-                Some(&last) if p.place[last as usize] <= limit => run.len(),
-                _ => run.partition_point(|&t| p.place[t as usize] <= limit),
-            };
-            seen.checked_sub(1).map(|last| run[last])
-        })
+        let runs = self.runs(key).iter().enumerate();
+        runs.filter_map(move |(run, &(session, _))| self.last_of_run(p, key, run, clock[session as usize]))
+    }
+
+    /// One entry for each session that wrote the key, which begins with that session.
+    pub(super) fn runs(&self, key: u32) -> &[(u32, u32)] {
+        &self.runs[self.key_first[key as usize] as usize..self.key_first[key as usize + 1] as usize]
+    }
+
+    /// The last writer of one of these sessions whose place is at most `limit`.
+    #[inline]
+    pub(super) fn last_of_run(&self, p: &ReadWriteHistory, key: u32, run: usize, limit: u32) -> Option<u32> {
+        let i = self.key_first[key as usize] as usize + run;
+        let run = &self.writers[self.runs[i].1 as usize..self.runs[i + 1].1 as usize];
+        // Most of the time everything is visible.
+        let seen = match run.last() {
+            Some(&last) if p.place[last as usize] <= limit => run.len(),
+            _ => run.partition_point(|&t| p.place[t as usize] <= limit),
+        };
+        seen.checked_sub(1).map(|last| run[last])
     }
 }
 

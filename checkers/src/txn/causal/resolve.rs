@@ -4,6 +4,11 @@
 //! table lookup resolves reads of those. Any other case marks the key as *odd*. Odd keys take a slower path,
 //! the only one that can report anomalies or ambiguities.
 
+use std::hash::BuildHasher as _;
+use std::ops::Range;
+
+use rustc_hash::FxBuildHasher;
+
 use super::columns::{INITIAL, ReadWriteHistory, UNKNOWN};
 use super::draft::Draft;
 use crate::txn::findings::Finding;
@@ -40,6 +45,8 @@ fn usual(d: &Draft, owner: &[u32], initial: i64, genesis: Option<u32>, source: &
     let mut mine = vec![(u32::MAX, 0u32); d.keys.len()];
     // Reads of what the reader itself had written need no source.
     let mut own = vec![false; d.events()];
+    // The keys with a write that a read must not simply be resolved to.
+    let mut suspect = vec![false; d.keys.len()];
     for e in 0..d.events() as u32 {
         let event = d.event(e);
         let last = &mut mine[event.key as usize];
@@ -49,6 +56,7 @@ fn usual(d: &Draft, owner: &[u32], initial: i64, genesis: Option<u32>, source: &
                 overwritten[last.1 as usize] = true;
             }
             *last = (owner[e as usize], e);
+            suspect[event.key as usize] |= is_mine || !d.txns[owner[e as usize] as usize].possible();
         } else if is_mine {
             own[e as usize] = true;
             // It must return that write.
@@ -71,11 +79,10 @@ fn usual(d: &Draft, owner: &[u32], initial: i64, genesis: Option<u32>, source: &
             odd[event.key as usize] |= event.code != d.initial_of(event.key, initial);
             continue;
         }
-        let txn = owner[writer as usize];
         source[e as usize] = writer;
-        let usual = txn != owner[e as usize]
-            && d.txns[txn as usize].possible()
-            && !overwritten[writer as usize]
+        let stays = || d.txns[owner[writer as usize] as usize].possible() && !overwritten[writer as usize];
+        let usual = !d.events_of(owner[e as usize] as usize).contains(&writer)
+            && (!suspect[event.key as usize] || stays())
             // The value may as well be the initial one.
             && event.code != d.initial_of(event.key, initial);
         odd[event.key as usize] |= !usual;
@@ -89,8 +96,10 @@ const NONE: u32 = u32::MAX;
 enum Table {
     /// Indexed by the value's offset from the minimum.
     ByValue(i64, Vec<u32>),
+    /// The same for each key, if each has a counter of its own: its least value, and where its slots are.
+    ByKey(Vec<(i64, Range<usize>)>, Vec<u32>),
     /// By key and value, in open addressing; its length is a power of two.
-    ByBoth(Vec<u32>),
+    Hashed(Vec<u32>),
 }
 
 impl Table {
@@ -107,6 +116,9 @@ impl Table {
         {
             return Table::ByValue(least, slots);
         }
+        if let Some(table) = by_key(d, &counts, 8 * count + 64, odd) {
+            return table;
+        }
         let mut slots = vec![NONE; (2 * count).next_power_of_two()];
         for e in (0..d.events() as u32).filter(|&e| d.event(e).write && counts(e)) {
             let event = d.event(e);
@@ -121,7 +133,7 @@ impl Table {
             }
             slots[at] = e;
         }
-        Table::ByBoth(slots)
+        Table::Hashed(slots)
     }
 
     fn find(&self, d: &Draft, key: u32, code: i64) -> u32 {
@@ -131,7 +143,12 @@ impl Table {
                 let found = usize::try_from(at).ok().and_then(|at| slots.get(at)).copied().unwrap_or(NONE);
                 if found == NONE || d.event(found).key == key { found } else { NONE }
             }
-            Table::ByBoth(slots) => {
+            Table::ByKey(keys, slots) => {
+                let (least, range) = &keys[key as usize];
+                let at = code.checked_sub(*least).and_then(|at| usize::try_from(at).ok());
+                at.and_then(|at| slots[range.clone()].get(at)).copied().unwrap_or(NONE)
+            }
+            Table::Hashed(slots) => {
                 let mut at = slot(slots, key, code);
                 while slots[at] != NONE {
                     let event = d.event(slots[at]);
@@ -169,9 +186,32 @@ fn by_value(
     Some(slots)
 }
 
+/// `None` if that needs more slots than `most`.
+fn by_key(d: &Draft, counts: &impl Fn(u32) -> bool, most: usize, odd: &mut [bool]) -> Option<Table> {
+    let writes =
+        || (0..d.events() as u32).map(|e| (e, d.event(e))).filter(|(e, event)| event.write && counts(*e));
+    let mut bounds = vec![(i64::MAX, i64::MIN); d.keys.len()];
+    for (_, event) in writes() {
+        let (least, greatest) = &mut bounds[event.key as usize];
+        (*least, *greatest) = (event.code.min(*least), event.code.max(*greatest));
+    }
+    let (mut keys, mut length) = (Vec::with_capacity(bounds.len()), 0usize);
+    for (least, greatest) in bounds {
+        let span = if least > greatest { 0 } else { greatest.abs_diff(least).saturating_add(1) };
+        let end = length.checked_add(usize::try_from(span).ok()?).filter(|&end| end <= most)?;
+        keys.push((least, std::mem::replace(&mut length, end)..end));
+    }
+    let mut slots = vec![NONE; length];
+    for (e, event) in writes() {
+        let (least, range) = &keys[event.key as usize];
+        let slot = &mut slots[range.start + event.code.abs_diff(*least) as usize];
+        odd[event.key as usize] |= std::mem::replace(slot, e) != NONE;
+    }
+    Some(Table::ByKey(keys, slots))
+}
+
 fn slot(slots: &[u32], key: u32, code: i64) -> usize {
-    let hash = (code as u64 ^ u64::from(key) << 40).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    (hash >> 20) as usize & (slots.len() - 1)
+    FxBuildHasher.hash_one((key, code)) as usize & (slots.len() - 1)
 }
 
 /// An ambiguous read: its value matches several writes, or a write and the initial value.

@@ -7,6 +7,7 @@ use crate::consistency::model;
 use crate::txn::any::Transactions;
 use crate::txn::brute::{Follow, Transaction as Txn, choices, plain as definitions, serializable};
 use crate::txn::causal::brute::{self, Sees};
+use crate::txn::decide::{Answer, ModelDecider};
 use crate::txn::r#gen::{Recorder, registers, wild};
 use crate::txn::random::Random;
 use crate::txn::strongest::Reading;
@@ -60,6 +61,16 @@ fn compare(h: &History, met: &mut BTreeMap<(&'static str, bool), u32>, what: &st
         *met.entry((name, truth)).or_default() += 1;
         let ops: Vec<_> = h.ops().collect();
         assert_eq!(says.valid == Valid::Yes, truth, "{what}: {name}\n{ops:#?}\n{says:#?}");
+        let (asked, budget) = (ModelDecider::new(h, &Value::Nil, true, ""), Budget::default());
+        if let Some(Answer::Holds(proof)) = asked.by_total_order(model(name).unwrap(), &budget) {
+            assert!(
+                truth && proof.is_some_and(|proof| verify(h, &proof).is_ok()),
+                "{what}: {name}\n{ops:#?}"
+            );
+        } else if asked.prepared.bad_reads("").is_empty() && asked.prepared.plain.open.is_none() {
+            let is_exact = !["weak-causal", "causal-memory", "pram"].contains(&name);
+            assert!(!(truth && is_exact), "{what}: {name}\n{ops:#?}");
+        }
         let prepared = prepare(h, &Value::Nil);
         // Only long histories are checked in this way, so it is called directly.
         if name.ends_with("causal") && prepared.order.is_some() && prepared.bad_reads("").is_empty() {

@@ -12,7 +12,10 @@ use super::table::Table;
 
 /// Why the history must be refused, if so.
 pub(super) fn why(entries: &[Entry<'_>], table: &Table) -> Option<String> {
-    foreign_bound(table).or_else(|| empty_range(entries)).or_else(|| other_order(entries))
+    foreign_bound(table)
+        .or_else(|| empty_range(entries))
+        .or_else(|| other_order(entries))
+        .or_else(|| other_bound(entries))
 }
 
 /// Each range with its operation, and the rows that it returned.
@@ -70,4 +73,20 @@ fn other_order(entries: &[Entry<'_>]) -> Option<String> {
              write the rows as a map if the store promises no order"
         )
     })
+}
+
+/// The only bound of a reverse scan is often meant as the key at which it begins.
+fn other_bound(entries: &[Entry<'_>]) -> Option<String> {
+    let from_a_key =
+        || ranges(entries).filter(|(_, range, _)| range.reverse && range.only_lower_bound().is_some());
+    let has_row = |side: Ordering| {
+        from_a_key().find(|(_, range, rows)| {
+            rows.iter().any(|(key, _)| range.only_lower_bound().map(|it| key.cmp(it)) == Some(side))
+        })
+    };
+    let (index, ..) = has_row(Ordering::Less).filter(|_| has_row(Ordering::Greater).is_none())?;
+    Some(format!(
+        "reverse scans such as #{index} return no row above their lower bound, but some below it. For a scan down from a key, write \
+         {{\"through\": KEY, \"reverse\": true}}"
+    ))
 }

@@ -6,6 +6,7 @@
 //! linearizability checker uses it too.
 
 mod clauses;
+mod counted;
 mod cycle;
 mod decide;
 mod items;
@@ -18,6 +19,7 @@ mod sources;
 mod steps;
 mod table;
 
+pub use counted::check_counts;
 pub(crate) use cycle::explain;
 pub(crate) use decide::{ATOMIC_VIEW, REPEATABLE_READ, Rows, part_certificate};
 pub(crate) use part::smallest;

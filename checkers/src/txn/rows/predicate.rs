@@ -68,6 +68,8 @@ impl Predicate {
                 "through" => range.to = range.to.into_iter().chain([(part.clone(), true)]).min(),
                 "prefix" => range.require(&Value::list(["prefix".into(), part.clone()]))?,
                 "reverse" => range.reverse = part.as_bool()?,
+                // The answer shows whether it has values.
+                "keys-only" => _ = part.as_bool()?,
                 _ => return None,
             }
         }
@@ -112,6 +114,10 @@ impl Predicate {
 
     pub(super) fn bounds(&self) -> impl Iterator<Item = &Value> {
         [&self.from, &self.to].into_iter().flatten().map(|(bound, _)| bound)
+    }
+
+    pub(super) fn only_lower_bound(&self) -> Option<&Value> {
+        self.from.as_ref().filter(|_| self.to.is_none()).map(|(bound, _)| bound)
     }
 
     /// How the lower bound compares with the upper one. From `Equal` on, no key is in the range.

@@ -4,7 +4,7 @@
 pub mod graph;
 pub mod greedy;
 pub mod problem;
-mod readers;
+pub(super) mod readers;
 pub(super) mod retimed;
 pub mod rolling;
 pub mod saturate;

@@ -6,9 +6,10 @@
 //! back as far as that matters, which is usually a few nodes. The search is complete.
 //!
 //! Real time excludes most orders, so the search follows it even if the rules do not. If that leaves some transactions without
-//! an order, they may begin earlier, and the search goes on from where it is.
+//! an order, [`early`] lets some begin earlier, and the search goes on from where it is.
 
 mod choices;
+mod early;
 mod nodes;
 mod sweep;
 
@@ -19,11 +20,15 @@ use super::sources::{Sources, Time};
 use super::table::{Demand, Seen, Table, Wanted};
 use crate::{Budget, Exhausted, Share};
 use choices::Choices;
+use early::{Suspects, Way};
 use nodes::Nodes;
 use sweep::Sweep;
 
 /// The most transactions that are tried by themselves, if they have no order for the second time.
 const SUSPECTS_MAX: usize = 64;
+
+/// The work of the first turn: a base, and so much for each transaction.
+const FIRST_TURN: (u64, u64) = (100_000, 60);
 
 /// A snapshot or a commit of the transaction at this position.
 #[derive(Clone, Copy, Debug)]
@@ -67,14 +72,30 @@ pub(crate) fn search(table: &Table, rules: Rules, patience: Patience, budget: &B
     if let Some(txns) = without_source(table, rules) {
         return Outcome::Impossible(txns);
     }
-    let nodes = Nodes::new(table, rules);
-    let (mut choices, mut sweep) = (Choices::new(&nodes), Sweep::new(&nodes));
-    let (limit, mut share) = (patience.work(nodes.len()), Share::new(budget));
+    // No way to find the early transactions is quick on every history, so they take turns with more and more work.
+    let (mut left, mut turn) =
+        (patience.work(table.txns.len()), FIRST_TURN.0 + FIRST_TURN.1 * table.txns.len() as u64);
+    for way in Way::ALL.into_iter().cycle() {
+        let nodes = Nodes::new(table, rules);
+        match attempt(&nodes, way, (turn, patience.work(nodes.len())), budget) {
+            Outcome::Spent(None) if nodes.has_relaxed() && turn < left => {
+                (left, turn) = (left - turn, turn + turn / 2)
+            }
+            outcome => return outcome,
+        }
+    }
+    Outcome::Spent(None)
+}
+
+/// One search. It ends after the work of a `turn` if that depends on the way, and else at the `limit`.
+fn attempt(nodes: &Nodes<'_>, way: Way, (turn, limit): (u64, u64), budget: &Budget) -> Outcome {
+    let (table, rules, mut suspects) = (nodes.table, nodes.rules, Suspects::new(nodes, way));
+    let (mut choices, mut sweep, mut share) = (Choices::new(nodes), Sweep::new(nodes), Share::new(budget));
     while let Some(trouble) = sweep.advance(&choices) {
         if let Err(Refuted(txns)) = choices.mend(trouble, &mut sweep) {
             let is_suspect = txns.len() <= SUSPECTS_MAX && txns.iter().all(|&txn| nodes.is_relaxed(txn));
             let alone = is_suspect.then(|| impossible(table, &txns, rules, budget)).flatten();
-            if alone.is_some() || !(choices.reach_further(&txns) | nodes.relax(&txns)) {
+            if alone.is_some() || !(choices.reach_further(&txns) | suspects.release(nodes, &txns)) {
                 return Outcome::Impossible(alone.unwrap_or(txns));
             }
             choices.forget();
@@ -85,7 +106,7 @@ pub(crate) fn search(table: &Table, rules: Rules, patience: Patience, budget: &B
         if let Err(why) = share.spend(choices.held_bytes()) {
             return Outcome::Spent(Some(why));
         }
-        if sweep.work > limit {
+        if sweep.work > limit || sweep.work > turn && nodes.has_relaxed() {
             return Outcome::Spent(None);
         }
     }

@@ -24,6 +24,7 @@ pub(super) struct Nodes<'a> {
     previous: Vec<Option<u32>>,
     /// When each transaction counts as invoked, if real time only guides the search.
     begins: Vec<Cell<u32>>,
+    has_relaxed: Cell<bool>,
 }
 
 impl<'a> Nodes<'a> {
@@ -35,6 +36,7 @@ impl<'a> Nodes<'a> {
             owner: Vec::new(),
             previous: Vec::new(),
             begins: Vec::new(),
+            has_relaxed: Cell::new(false),
         };
         if table.has_time && !rules.realtime && rules.fresh != Fresh::Nothing {
             nodes.begins.extend(table.txns.iter().map(|txn| Cell::new(txn.invoked)));
@@ -74,8 +76,25 @@ impl<'a> Nodes<'a> {
         self.begins.get(txn as usize).is_some_and(|begin| begin.get() < self.table.txns[txn as usize].invoked)
     }
 
+    /// Lets a transaction begin a little before another one. False if it did already.
+    pub fn release(&self, txn: u32, before: u32) -> bool {
+        self.has_relaxed.set(self.is_guided());
+        let moment = self.table.txns[before as usize].invoked.saturating_sub(SLACK.0);
+        self.begins.get(txn as usize).is_some_and(|begin| begin.replace(moment.min(begin.get())) > moment)
+    }
+
+    pub fn has_relaxed(&self) -> bool {
+        self.has_relaxed.get()
+    }
+
+    /// Whether real time guides the search, although the rules do not follow it.
+    pub fn is_guided(&self) -> bool {
+        !self.begins.is_empty()
+    }
+
     /// Lets these transactions begin earlier. False if none can, so that time is not what contradicts them.
     pub fn relax(&self, txns: &[u32]) -> bool {
+        self.has_relaxed.set(self.is_guided());
         let mut has_moved = false;
         for &txn in txns {
             let Some(begin) = self.begins.get(txn as usize) else { break };

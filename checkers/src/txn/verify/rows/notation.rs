@@ -72,7 +72,7 @@ fn matches(predicate: &Value, key: &Value, value: &Value) -> Option<bool> {
         ("after", [bound]) => key > bound,
         ("to", [bound]) => key < bound,
         ("through", [bound]) => key <= bound,
-        ("limit" | "reverse" | "sorted", [_]) => true,
+        ("limit" | "reverse" | "sorted" | "keys-only", [_]) => true,
         ("prefix", [text]) => {
             key.as_str().unwrap_or_default().starts_with(text.as_str()?) && key.as_str().is_some()
         }

@@ -11,6 +11,11 @@ pub use squall_bench::benchmarks::Row;
 
 /// Runs the named benchmarks, or all of them.
 pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
+    bench_with(args, false)
+}
+
+/// The same with `--vs awdit`, which `args` cannot hold.
+pub(crate) fn bench_with(args: &BenchArgs, is_versus_awdit: bool) -> anyhow::Result<Exit> {
     if benchmarks::run_child(&args.names)? {
         return Ok(Exit::Valid);
     }
@@ -22,6 +27,7 @@ pub fn bench(args: &BenchArgs) -> anyhow::Result<Exit> {
     }
     let wanted = match (args.vs, args.soak) {
         (None, None) => None,
+        _ if is_versus_awdit => Some(("--vs awdit", "transactions")),
         (Some(VersusPeer::Porcupine), _) => Some(("--vs porcupine", "checkers")),
         (Some(VersusPeer::Etcd), _) => Some(("--vs etcd", "raftkv")),
         (None, Some(_)) => Some(("--soak", "raftkv")),

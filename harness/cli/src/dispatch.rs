@@ -4,7 +4,7 @@ use std::ffi::OsString;
 
 use clap::ArgMatches;
 
-use crate::args::{Cli, Command, MoreDoctorArgs, MoreHuntArgs, MoreNewTargetArgs, Renames};
+use crate::args::{Cli, Command, MoreDoctorArgs, MoreHuntArgs, MoreNewTargetArgs, Renames, VersusPeer};
 use crate::{
     Exit, Registry, bench, check, commands, conformance, exit, export, maelstrom, museum, run, serve,
     skeleton, trend, verify,
@@ -23,9 +23,9 @@ pub(crate) fn dispatch(registry: &Registry, cli: &Cli, matches: &ArgMatches) -> 
         Command::Replay(args) => run::replay_with(registry, args, matches),
         Command::Shrink(args) => run::shrink(registry, args),
         Command::Maelstrom(args) => maelstrom::maelstrom_with(registry, args, matches),
-        Command::Bench(args) => bench::bench(args),
+        Command::Bench(args) => bench::bench_with(args, VersusPeer::is_awdit(matches)),
         Command::Raftkv { args } => raftkv(registry, args.clone()),
-        Command::Export(args) => export::export(args),
+        Command::Export(args) => export::export_renaming(args, &Renames::of(matches)?),
         Command::List(args) => commands::list(registry, args),
         Command::Doctor(args) => match &args.target {
             Some(target) => commands::trial_of(registry, target, args, MoreDoctorArgs::of(matches)?),

@@ -61,8 +61,16 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
                     .and_then(|name| name.parse().ok())
                     .map_or(functions::TRANSACTIONS, functions::of_model),
             };
+            let swap = history.functions().iter().find(|f| squall_history::internal::is_swap(f)).cloned();
             functions::settle(&mut history, known);
-            let verdict = accept(&history, &certificate)?;
+            let has_keys = history.keys().iter().any(|key| *key != history.keys()[0]);
+            let verdict = match swap.filter(|_| claims_valid(&certificate)) {
+                Some(f) => Err(format!("it says nothing of the previous values that `{f}` answers")),
+                None if has_keys && certificate.body["keyed"] == false => {
+                    Err("it takes all keys for one object, but each key is an object of its own".to_owned())
+                }
+                None => accept(&history, &certificate)?,
+            };
             let reason = match &verdict {
                 Ok(()) => format!(
                     "the certificate ({}) proves the verdict: {}",
@@ -92,10 +100,14 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
     Ok(exit)
 }
 
+fn claims_valid(certificate: &Certificate) -> bool {
+    ["linearization", "order", "arbitration", "session-orders", "row-order"]
+        .contains(&certificate.kind.as_str())
+}
+
 /// What a certificate proves and assumes. Whoever has the file can change both.
-fn claim(Certificate { kind, body }: &Certificate) -> String {
-    let holds =
-        ["linearization", "order", "arbitration", "session-orders", "row-order"].contains(&kind.as_str());
+fn claim(certificate: &Certificate) -> String {
+    let (holds, body) = (claims_valid(certificate), &certificate.body);
     let given =
         ["model", "consistency", "initial", CLOCK_ERROR].into_iter().filter(|name| !body[name].is_null());
     let given: String = given.map(|name| format!(", {name} {}", body[name])).collect();

@@ -1,13 +1,13 @@
 //! Benchmarks the linearizability checker: parse time, check time and peak resident memory.
 //!
 //! Each input runs in its own process, so that its memory does not count for the next. Inputs of up to a million
-//! operations are written as Jepsen's EDN and read back as in `squall check`; larger ones are checked directly. The
+//! operations are written as a table and as Jepsen's EDN, and read back as in `squall check`; larger ones are checked directly. The
 //! peak is reset after generating the input.
 
 use std::env;
 use std::fs::{self, File};
-use std::io::{BufWriter, Write as _};
-use std::path::{Path, PathBuf};
+use std::io::{self, BufWriter, Write as _};
+use std::path::PathBuf;
 use std::process::Command;
 use std::time::Instant;
 
@@ -18,7 +18,8 @@ use squall_checkers::linear::{Options, check_model};
 use squall_checkers::models::ModelName;
 use squall_checkers::{Budget, Valid, Verdict, bench};
 use squall_history::import::{self, Keyed};
-use squall_history::{History, export};
+use squall_history::{History, Outcome, Value, export};
+use tempfile::NamedTempFile;
 
 use super::Emit;
 use super::porcupine::{self, Answer, Porcupine};
@@ -41,6 +42,8 @@ const FAMILIES: [&str; 7] = [
     "counter, increments",
     "ordered-map",
 ];
+/// How many times faster than Porcupine squall is to be, from file to verdict.
+const LEAD: f64 = 5.0;
 /// The size of their histories.
 const FAMILY_OPERATIONS: u32 = 10_000;
 
@@ -121,23 +124,31 @@ pub(super) fn in_child(benchmark: &str, input: &str, porcupine: Option<&Porcupin
 fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     let (made, name) = (input.history(), input.name());
     let prefix = format!("checkers/linearizable/{name}");
-    // Jepsen's tuples have no form for a scan, which has no key.
-    let (history, parse) = if made.len() <= OPERATIONS_MAX && input.options().is_some() {
-        let file = Scratch(env::temp_dir().join(format!("squall-bench-{}.edn", std::process::id())));
-        write(&made, &file.0)?;
-        let keyed = if made.is_keyed() { Keyed::Yes } else { Keyed::No };
+    let mut whole = None;
+    let history = if made.len() <= OPERATIONS_MAX {
+        let options = import::Options { keyed: Keyed::Auto, clock_error: 0 };
+        let (edn, table) = (
+            written(&made, |history, mut out| export::edn(history, &mut out).and_then(|()| out.flush()))?,
+            written(&made, as_table)?,
+        );
+        // Where values are pairs, EDN does not tell whether they have keys.
+        let is_keyed = made.is_keyed() && input.options().is_some();
         drop(made);
+        let begun = Instant::now();
+        let verdict = input.judge(&import::read_file(table.path(), &options)?.history);
+        whole = Some((begun.elapsed().as_secs_f64(), verdict.valid));
         reset_peak();
         let begun = Instant::now();
-        let read = import::read_file(&file.0, &import::Options { keyed, clock_error: 0 })?;
+        let keyed = if is_keyed { Keyed::Yes } else { Keyed::No };
+        let read = import::read_file(edn.path(), &import::Options { keyed, ..options })?;
         let seconds = begun.elapsed().as_secs_f64();
         emit(Row::new(format!("{prefix}/parse"), seconds, "s"))?;
         let rate = read.history.len() as f64 / seconds;
         emit(Row::new(format!("{prefix}/parse rate"), rate, "operations/s").reach(2e6))?;
-        (read.history, Some(seconds))
+        read.history
     } else {
         reset_peak();
-        (made, None)
+        made
     };
     let begun = Instant::now();
     let verdict = input.judge(&history);
@@ -145,13 +156,16 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     if verdict.valid == Valid::Unknown {
         bail!("{name}: {}", verdict.reason.unwrap_or_default());
     }
+    if whole.is_some_and(|(_, valid)| valid != verdict.valid) {
+        bail!("{name}: its table and its EDN have different verdicts");
+    }
     let peak = peak_bytes();
     let note = Some(format!("{} operations, {}", history.len(), verdict.algorithm.unwrap_or_default()));
     let (reach, mut peer) = match input {
         Input::Row(row) => (row.reach_seconds, row.peer.map(str::to_owned)),
         Input::Family(..) => (Some(1.0), None),
     };
-    let mut whole = parse.map(|parse| Row::new(format!("{prefix}/file to verdict"), parse + seconds, "s"));
+    let mut whole = whole.map(|(seconds, _)| Row::new(format!("{prefix}/file to verdict"), seconds, "s"));
     let here = format!("({}, on this machine)", porcupine::VERSION);
     match porcupine::judge(input.options().as_ref(), &history, seconds)? {
         Some(Answer::Nothing(why)) => peer = Some(format!("no answer: {why} {here}")),
@@ -160,8 +174,8 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
                 bail!("{name}: Porcupine says {answer}, squall {:?}", verdict.valid);
             }
             peer = Some(format!("{check:.3} s: {answer} {here}"));
-            whole =
-                whole.map(|row| Row { peer: Some(format!("{:.3} s: {answer} {here}", read + check)), ..row });
+            let its = Some(format!("{:.3} s: {answer} {here}", read + check));
+            whole = whole.map(|row| Row { peer: its, ..row.reach((read + check) / LEAD) });
         }
         None => {}
     }
@@ -171,21 +185,39 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     emit(Row::new(format!("{prefix}/peak"), peak as f64, "bytes"))
 }
 
-/// A file that is removed on drop.
-struct Scratch(PathBuf);
-
-impl Drop for Scratch {
-    fn drop(&mut self) {
-        // Ignore errors: at worst, a file stays in the temporary folder.
-        let _ = fs::remove_file(&self.0);
-    }
+/// A temporary file with a history.
+fn written(
+    history: &History,
+    write: impl Fn(&History, BufWriter<File>) -> io::Result<()>,
+) -> anyhow::Result<NamedTempFile> {
+    let file = NamedTempFile::new().context("a temporary file cannot be made")?;
+    write(history, BufWriter::new(file.reopen()?))
+        .with_context(|| format!("cannot write {}", file.path().display()))?;
+    Ok(file)
 }
 
-fn write(history: &History, path: &Path) -> anyhow::Result<()> {
-    let cannot = || format!("cannot write {}", path.display());
-    let mut out = BufWriter::new(File::create(path).with_context(cannot)?);
-    export::edn(history, &mut out).with_context(cannot)?;
-    out.flush().with_context(cannot)
+/// Writes a table of all operations. As in Porcupine's, the ranks of events stand for their times.
+fn as_table(history: &History, mut out: BufWriter<File>) -> io::Result<()> {
+    let cell = |value: &Value| match value.to_string() {
+        _ if value.is_nil() => String::new(),
+        text if text.contains('"') => format!("\"{}\"", text.replace('"', "\"\"")),
+        text => text,
+    };
+    writeln!(out, "process\tf\tkey\tinput\toutput\ttype\tstart\tend")?;
+    for op in history.ops() {
+        let [key, input, output] = [op.key, op.input, op.output].map(cell);
+        let (outcome, end) = match op.outcome {
+            Outcome::Ok => ("ok", op.completed.to_string()),
+            Outcome::Fail => ("fail", op.completed.to_string()),
+            Outcome::Info => ("info", String::new()),
+        };
+        writeln!(
+            out,
+            "{}\t{}\t{key}\t{input}\t{output}\t{outcome}\t{}\t{end}",
+            op.process, op.f, op.invoked
+        )?;
+    }
+    out.flush()
 }
 
 /// Measures parsing and checking the labelled etcd register logs in sequence.

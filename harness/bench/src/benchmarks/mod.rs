@@ -1,5 +1,6 @@
 //! Performance benchmarks. Each measurement is one [`Row`].
 
+mod awdit;
 mod checkers;
 mod client;
 mod cliffs;
@@ -56,7 +57,7 @@ pub type Lister = fn(PathBuf) -> Box<dyn Fn() -> String>;
 pub enum Mode {
     /// Measures squall alone.
     Standard,
-    /// Compares `raftkv` with etcd, or `checkers` with Porcupine.
+    /// Compares `raftkv` with etcd, `checkers` with Porcupine, or `transactions` with AWDIT.
     Versus,
     /// Measures the memory of `raftkv` for this long.
     Soak(Duration),
@@ -107,6 +108,7 @@ pub fn run(name: &str, mode: Mode, lister: Lister, emit: Emit) -> anyhow::Result
             return Ok(runtime()?.block_on(faults::rows(emit))?);
         }
         ("transactions", Mode::Standard) => return transactions::rows(OPERATIONS_MAX as u64, emit),
+        ("transactions", Mode::Versus) => return awdit::rows(emit),
         (CLIFFS, Mode::Standard) => return cliffs::rows(emit),
         ("checkers", Mode::Standard | Mode::Versus) => return checkers::rows(mode == Mode::Versus, emit),
         _ => return Err(Refused(format!("there is no benchmark `{name}` with the mode {mode:?}")).into()),

@@ -3,6 +3,7 @@
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 use crate::maelstrom::MaelstromArgs;
@@ -119,8 +120,8 @@ pub struct BenchArgs {
     /// What to measure; everything but `cliffs` if no name is given
     #[arg(value_name = "NAME")]
     pub names: Vec<String>,
-    /// Compare with another program on the same machine: raftkv with etcd, checkers with Porcupine
-    #[arg(long, value_enum, conflicts_with = "soak")]
+    /// Compare with another program on the same machine: raftkv with etcd, checkers with Porcupine, transactions with AWDIT
+    #[arg(long, value_parser = VersusPeer::parser(), conflicts_with = "soak")]
     pub vs: Option<VersusPeer>,
     /// With the name raftkv: measure the memory over a run of this length, such as 1h
     #[arg(long, value_name = "TIME")]
@@ -134,4 +135,24 @@ pub enum VersusPeer {
     Etcd,
     /// Porcupine, the linearizability checker in Go, built by the `go` on the PATH
     Porcupine,
+}
+
+impl VersusPeer {
+    /// The peer of the transaction checkers. This enum is released and cannot gain a variant, so it is parsed as the other peer of
+    /// checkers, and [`VersusPeer::is_awdit`] tells them apart.
+    const AWDIT: &str = "awdit";
+
+    fn parser() -> impl TypedValueParser<Value = VersusPeer> {
+        let awdit = PossibleValue::new(Self::AWDIT)
+            .help("AWDIT, the checker of weak isolation levels, as `awdit` on the PATH");
+        let all = Self::value_variants().iter().filter_map(ValueEnum::to_possible_value).chain([awdit]);
+        PossibleValuesParser::new(all)
+            .map(|name| Self::from_str(&name, false).unwrap_or(VersusPeer::Porcupine))
+    }
+
+    /// Whether this command line has `bench --vs awdit`.
+    pub(crate) fn is_awdit(matches: &clap::ArgMatches) -> bool {
+        let given = matches.subcommand_matches("bench").and_then(|bench| bench.get_raw("vs")?.next());
+        given.is_some_and(|name| name == Self::AWDIT)
+    }
 }

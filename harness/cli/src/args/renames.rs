@@ -1,4 +1,4 @@
-//! The flags `--function`, `--field`, `--status` and `--absent` of `check` and `verify`.
+//! The flags `--function`, `--field`, `--status` and `--absent` of `check`, `verify` and `export`, and `--answers` of `check`.
 //!
 //! The structs with the other flags of these commands are released with public fields, so they cannot gain one. These
 //! are added to the command line separately, and travel beside them.
@@ -7,8 +7,10 @@ use clap::{Arg, ArgAction, ArgMatches};
 use squall_history::internal::Notation;
 
 use crate::Refused;
+use crate::check::Meaning;
 
 const ABSENT: &str = "absent";
+const ANSWERS: &str = "answers";
 /// The flags that take pairs, each with its help.
 const PAIRS: [(&str, &str); 3] = [
     (
@@ -27,6 +29,7 @@ const PAIRS: [(&str, &str); 3] = [
 pub(crate) struct Renames {
     functions: Vec<(String, String)>,
     pub notation: Notation,
+    pub meanings: Vec<Meaning>,
 }
 
 impl Renames {
@@ -44,6 +47,13 @@ impl Renames {
         of_pairs
             .into_iter()
             .chain([absent.help("What reads return for a missing row instead of null, as JSON: 0, '\"-\"'")])
+    }
+
+    /// The flag that only `check` has.
+    pub fn answers() -> Arg {
+        let flag =
+            Arg::new(ANSWERS).long(ANSWERS).value_name("MEANING").value_parser(clap::value_parser!(Meaning));
+        flag.action(ArgAction::Append).help("What a write, an append, an add or a delete of a range answers, so that a wrong answer is a violation")
     }
 
     /// Their values in a parsed command line.
@@ -64,7 +74,13 @@ impl Renames {
             .and_then(|text| serde_json::from_str(text).ok());
         let notation = notation
             .ignoring(given.try_get_many::<String>("ignore_field").ok().flatten().into_iter().flatten());
-        Ok(Renames { functions: functions?, notation: notation.with_initial(initial.unwrap_or_default()) })
+        let meanings =
+            given.try_get_many::<Meaning>(ANSWERS).ok().flatten().into_iter().flatten().copied().collect();
+        Ok(Renames {
+            functions: functions?,
+            notation: notation.with_initial(initial.unwrap_or_default()),
+            meanings,
+        })
     }
 
     /// The name of each function in the history, with the one that the model has for it.

@@ -16,6 +16,7 @@ use squall_checkers::{Budget, Valid, Verdict, consistency};
 use squall_history::History;
 use squall_history::import::{Format, Held};
 
+use super::answers::{self, Meaning, Origins};
 use super::checker::By;
 use super::command::{initial, with_flags};
 use super::infer::{self, Reading};
@@ -32,6 +33,8 @@ pub(super) struct Case<'a> {
     pub format: Format,
     pub args: &'a CheckArgs,
     pub budget: &'a Budget,
+    /// What `--answers` says.
+    pub meanings: &'a [Meaning],
 }
 
 impl Case<'_> {
@@ -53,6 +56,9 @@ impl Case<'_> {
         }
         let mut history = match held {
             Held::General(history) => history,
+            Held::Columns(_) if self.meanings.iter().any(|it| *it != Meaning::Nothing) => {
+                return Err("--answers: the writes of transactions have no answers; omit the flag".to_owned());
+            }
             Held::Columns(columns) => {
                 let model = if columns.has_lists() { "list-append" } else { "rw-register" };
                 let by = by.cloned().map_or_else(|| self.inferred(Reading::Model(model), warnings), Ok)?;
@@ -67,6 +73,7 @@ impl Case<'_> {
                 };
             }
         };
+        let origins = Origins::new(&history);
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
@@ -84,16 +91,24 @@ impl Case<'_> {
         if let (Valid::No, Some(why)) = (verdict.valid, may_be_absent) {
             return Err(why);
         }
-        if verdict.valid == Valid::Yes {
-            warnings.extend(hints::free_lock(&history, &by));
-            warnings
-                .extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
+        if let Some(why) = hints::misplaced_argument(&history, &by, verdict.valid) {
+            return Err(why);
         }
+        if verdict.valid != Valid::Yes {
+            return Ok((by, verdict));
+        }
+        warnings.extend(hints::free_lock(&history, &by));
+        warnings.extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
+        let verdict = answers::judge(self, &by, (&history, &origins), verdict)?;
         Ok((by, verdict))
     }
 
+    pub fn run(self, by: &By, history: &History) -> Result<Verdict, String> {
+        answers::judge_clears(self, by, history, |history| self.run_as_it_is(by, history))
+    }
+
     /// A history that does not fit the checker gets no verdict.
-    fn run(self, by: &By, history: &History) -> Result<Verdict, String> {
+    fn run_as_it_is(self, by: &By, history: &History) -> Result<Verdict, String> {
         let verdict = match self.args.version_order {
             None => self.with_advice(by, history, || by.judge(history, self.format, self.budget)),
             Some(order) => by.judge_in_order(order, history, self.format, self.budget),
@@ -171,8 +186,19 @@ impl Case<'_> {
         let marked = || (0..history.len()).any(is_final).then(|| "pn-counter".to_owned());
         let hint = folder::workload(self.path).or_else(marked);
         let mut readings = infer::readings(history, hint.as_deref());
+        // Only a linearizable object has answers that can be judged.
+        if readings == [Reading::Check("set-full")] && self.meanings.contains(&Meaning::Changed) {
+            readings = vec![Reading::Model("set")];
+        } else if readings.contains(&Reading::Check("counter"))
+            && self.meanings.iter().any(|it| *it != Meaning::Nothing)
+        {
+            readings = vec![Reading::Model("counter")];
+        }
         if readings.is_empty() {
-            warnings.extend(functions::settle(history, &[functions::REGISTER, functions::LOCK].concat()));
+            warnings.extend(functions::settle(
+                history,
+                &[functions::REGISTER, functions::LOCK, &["increment", "decrement", "add-and-get"]].concat(),
+            ));
             readings = infer::readings(history, hint.as_deref());
         }
         let mut error = None;
@@ -199,10 +225,14 @@ impl Case<'_> {
             ));
         }
         let Some((reading, verdict)) = verdicts.into_iter().next() else {
-            let unknown =
-                "cannot infer the model from the operations: pass --model (see `squall list models`)";
+            let unknown = "cannot infer the model from the operations: pass --model (see `squall list models`), and --function FROM=TO for names that it lacks";
             return Err(error.unwrap_or_else(|| unknown.to_owned()));
         };
+        let stale =
+            verdict.details.get("stale_count").and_then(|count| count.as_u64()).filter(|&count| count > 0);
+        warnings.extend(stale.map(|count| {
+            format!("{count} elements were missing from reads for a while, which only --model set forbids")
+        }));
         Ok((self.inferred(reading, warnings)?, verdict))
     }
 }

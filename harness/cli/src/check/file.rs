@@ -164,7 +164,7 @@ fn judge(
     let by_again =
         without_initial.as_ref().map(command::by).transpose().map_err(|it| Problem::Refused(it.0))?;
     let (args, by) = (without_initial.as_ref().unwrap_or(args), by_again.as_ref().map_or(by, Option::as_ref));
-    let case = Case { path, format, args, budget: &limits.remaining() };
+    let case = Case { path, format, args, budget: &limits.remaining(), meanings: &renames.meanings };
     let untested = read::untested(&history);
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {

@@ -121,18 +121,53 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
 /// Says so if a model of registers is asked to judge what a delete has found.
 pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
     let is_of_registers = matches!(by, By::Linear(_)) && by.functions().starts_with(REGISTER);
-    let delete = history.ops().filter(|_| is_of_registers).find(tells_of_rows)?;
+    let has_deletes = history
+        .functions()
+        .iter()
+        .any(|f| usual_name(&plain_name(f)).is_some_and(|f| f.starts_with("delete")));
+    let delete = (is_of_registers && has_deletes).then(|| history.ops().find(tells_of_rows))??;
     Some(format!(
         "operation #{}, `{}`, answers what it found, which a register cannot judge; pass --model ordered-map",
         delete.index, delete.f
     ))
 }
 
+/// Says so if the key and the value of operations are not where squall has looked for them, so that the verdict means nothing.
+pub(super) fn misplaced_argument(history: &History, by: &By, valid: Valid) -> Option<String> {
+    let is_of_set = matches!(by, By::Linear(_)) && by.functions().contains(&"remove");
+    let changes = || history.ops().filter(|op| matches!(op.f, "write" | "put" | "add" | "remove"));
+    if let Some(op) =
+        is_of_set.then(|| changes().find(|op| op.input.is_nil() && op.outcome != Outcome::Fail)).flatten()
+    {
+        return Some(format!(
+            "operation #{}, `{}`, has no element; put it in `value`, or pass --field key=value if `key` has it",
+            op.index, op.f
+        ));
+    }
+    let is_composite = |value: &Value| value.as_list().is_some() || value.as_map().is_some();
+    let change = (valid == Valid::No && history.run.is_none()).then(|| changes().next())??;
+    let reads = || history.ops().filter(|op| matches!(op.f, "read" | "get") && op.outcome == Outcome::Ok);
+    let seen = || {
+        reads().flat_map(|op| {
+            op.output.as_list().filter(|_| change.f == "add").unwrap_or(std::slice::from_ref(op.output))
+        })
+    };
+    let shows_other_form =
+        seen().any(|value| !value.is_nil()) || reads().any(|op| !op.input.is_nil() && op.input != op.output);
+    (changes().all(|op| is_composite(op.input)) && !seen().any(is_composite) && shows_other_form).then(|| {
+        format!(
+            "operation #{}, `{}`, has the argument {}, but no read returns anything of that form. If these are the arguments of the call, \
+             record them as the fields `key` and `value`",
+            change.index, change.f, change.input
+        )
+    })
+}
+
 /// Every model allows a lock to refuse, so one that refuses for ever passes.
 pub(super) fn free_lock(history: &History, by: &By) -> Option<String> {
     // For each lock, how often it may be held, and the attempts that have failed since it is certainly free.
     let mut locks: BTreeMap<&Value, (i64, u32, Vec<u32>)> = BTreeMap::new();
-    for op in history.ops().filter(|_| by.functions().starts_with(LOCK)) {
+    for op in by.functions().starts_with(LOCK).then(|| history.ops())? {
         let (held, since, refused) = locks.entry(op.key).or_default();
         match (op.f, op.outcome) {
             ("acquire", Outcome::Fail) if *held <= 0 && op.invoked >= *since => refused.push(op.index),

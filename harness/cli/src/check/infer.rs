@@ -100,6 +100,9 @@ fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
         () if has("add") => {
             return (&[Model("counter"), Check("counter"), Check("pn-counter")], &[Check("g-counter")]);
         }
+        () if only(&["increment", "decrement", "add-and-get", "read"]) && !only(&["read"]) => {
+            &[Model("counter")]
+        }
         () if only(&["read", "write", "insert"]) && reads_lists => return lists(history),
         () if only(&["read"]) && reads_maps => &[Check("bank"), Check("monotonic"), Model("register")],
         () if only(&["read", "write"]) => return (&[Model("register")], &[Model("cas-register")]),

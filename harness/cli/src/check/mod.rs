@@ -4,6 +4,7 @@
 //! cannot be read as a history never gets a verdict.
 
 mod answer;
+mod answers;
 mod checker;
 mod choice;
 mod command;
@@ -34,6 +35,7 @@ mod recorded_tests;
 mod tests;
 
 pub use answer::{Answer, Unreadable};
+pub(crate) use answers::Meaning;
 pub use checker::{By, MODELS, ModelEntry, Specification};
 pub use command::check;
 pub(crate) use command::check_renaming;

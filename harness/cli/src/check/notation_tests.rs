@@ -39,7 +39,7 @@ fn read(text: &str, renames: &Renames) -> History {
     reader.read(text.as_bytes()).unwrap().imported.history.general()
 }
 
-fn valid(text: &str, flags: &str) -> Result<Valid, String> {
+pub(super) fn valid(text: &str, flags: &str) -> Result<Valid, String> {
     judged(text, flags).map(|it| it.0)
 }
 
@@ -312,6 +312,14 @@ fn what_may_be_another_notation_is_refused() {
             ],
             "a revision",
         ),
+        (vec![json!({"f": "reverse-scan", "input": [9, null], "output": [[5, 1]]})], "down from a key"),
+        (
+            vec![
+                json!({"input": {"op": "put", "key": 5, "value": 0}, "output": {}}),
+                json!({"input": {"op": "get", "key": 5}, "output": {}}),
+            ],
+            "field left out",
+        ),
         (vec![delete(json!(17))], "no values of their keys"),
         (vec![delete(json!({"found": false}))], "does not set"),
         (vec![json!({"f": "delete", "key": 5, "input": 3, "output": true})], "conditional"),
@@ -448,7 +456,13 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         (vec![of_six(flagged(json!(""), json!(0))), creates.clone()], "", true),
         (vec![put(document()), get(document())], "", true),
         (vec![delete(Json::Null), of_six(get(json!(0))), get(json!(1))], "--initial 0", false),
-        (vec![clear(json!({})), none()], "", true),
+        (vec![clear(json!({})), none()], "--answers nothing", true),
+        (vec![clear(json!(1)), none()], "", true),
+        (vec![clear(json!(1)), get(json!(1))], "", false),
+        (vec![json!({"f": "scan", "input": {"keys-only": true}, "output": [[5, ""]]})], "", true),
+        (vec![json!({"f": "scan", "input": {"keysOnly": true}, "output": {"5": true}})], "", true),
+        (vec![json!({"f": "scan", "input": {"keys-only": true}, "output": {"6": true}})], "", false),
+        (vec![json!({"f": "put", "key": 5, "input": null, "value": 2}), get(json!(2))], "", true),
         (vec![of_six(get(json!("q")))], r#"--model ordered-map --initial {"6":"q"}"#, true),
         (vec![of_six(none())], r#"--model ordered-map --initial {"6":"q"}"#, false),
         (vec![lost("API key not found"), get(json!(1))], "", true),
@@ -516,5 +530,35 @@ fn a_return_with_ok_false_has_failed_only_where_others_succeed() {
             format!("{}\n{}\n", event("call", asked), event("return", answer))
         });
         assert_eq!(valid(&String::from_iter(lines), "--model register"), Ok(verdict));
+    }
+}
+
+#[test]
+fn an_export_keeps_what_the_flags_said() {
+    let get = |name: &str, part: Json| json!({"f": "get", "key": 5, name: part});
+    let swap = |value: i64, old: i64| json!({"f": "getset", "key": 6, "value": value, "output": old});
+    for (records, flags, verdict) in [
+        (vec![get("error", json!("ErrNoKey")), get("value", json!(1))], "--status ErrNoKey=fail", Valid::Yes),
+        (
+            vec![get("error", json!("key not found")), get("value", json!(1))],
+            "--status ErrNoKey=fail",
+            Valid::No,
+        ),
+        (vec![get("value", json!(-1))], "--absent=-1", Valid::No),
+        (vec![swap(2, -1), swap(3, 2), get("output", json!(1))], "--absent=-1", Valid::Yes),
+    ] {
+        let text = after_a_write(&records);
+        let initial = if verdict == Valid::No { "--initial 7" } else { "" };
+        assert_eq!(valid(&text, &format!("{flags} {initial}")), Ok(verdict), "{text}");
+        let matches =
+            Cli::command().get_matches_from(["squall", "check", "x"].into_iter().chain(flags.split(' ')));
+        let (history, mut out) =
+            (read(&text, &Renames::of(&matches).unwrap()), [Vec::new(), Vec::new(), Vec::new()]);
+        export::edn(&history, &mut out[0]).unwrap();
+        export::jsonl(&history, &mut out[1]).unwrap();
+        export::csv(&history, &mut out[2]).unwrap();
+        for exported in out.map(|bytes| String::from_utf8(bytes).unwrap()) {
+            assert_eq!(valid(&exported, initial), Ok(verdict), "{exported}");
+        }
     }
 }

@@ -24,6 +24,7 @@ pub(super) fn read(
     let guard = |bytes| limits.guard(bytes);
     let reader =
         Reader::new(options).renaming(renames.pairs()).with_notation(&renames.notation).guarded(&guard);
+    let reader = if limits.remaining().threads > 1 { reader } else { reader.on_one_thread() };
     if path.as_os_str() == "-" {
         return reader.read(io::stdin().lock());
     }
@@ -110,7 +111,8 @@ pub(super) fn not_understood(unknown: &[UnknownField], ignored: &[String]) -> Op
     let UnknownField { name, line, .. } = unknown.iter().find(matters)?;
     Some(format!(
         "line {line}: unknown field `{name}`, so the history could be misread; {}; name what it holds with --field {name}=FIELD, \
-         or pass --ignore-field {name} if it says nothing of the operation or its outcome",
+         or pass --ignore-field {name} if it says nothing of the operation or its outcome. The bounds and the limit of a scan belong in its \
+         `input`",
         hint(name, FIELDS)
     ))
 }

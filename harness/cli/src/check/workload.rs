@@ -195,6 +195,7 @@ pub(super) const BY_MODEL: &[(&str, &str, Option<&str>)] = &[
     ("internal", "rw-register", None),
     ("isolation", "ordered-map", None),
     ("lin-kv", "cas-register", None),
+    ("ordered-map", "ordered-map", None),
     ("predicates", "ordered-map", None),
     ("register", "cas-register", None),
     ("session", "rw-register", Some("session-guarantees")),

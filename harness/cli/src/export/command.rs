@@ -7,12 +7,12 @@ use std::path::Path;
 use clap::ValueEnum;
 use squall_engine::run::LOG_FILE;
 use squall_history::import::{self, Format};
-use squall_history::internal::Notation;
+use squall_history::internal::is_empty_text_unclear;
 use squall_history::{History, export as forms};
 use squall_reports::Document;
 
 use super::unpack::unpack;
-use crate::args::ExportArgs;
+use crate::args::{ExportArgs, Renames};
 use crate::output::{quietly, say};
 use crate::store::find_run;
 use crate::{Exit, Refused, store};
@@ -34,6 +34,11 @@ pub enum To {
 
 /// Writes a run's history in another form.
 pub fn export(args: &ExportArgs) -> anyhow::Result<Exit> {
+    export_renaming(args, &Renames::default())
+}
+
+/// The same for a history with words of its own.
+pub(crate) fn export_renaming(args: &ExportArgs, renames: &Renames) -> anyhow::Result<Exit> {
     if args.to == To::Junit {
         let text = squall_reports::junit(&judged(&args.run)?);
         match &args.output {
@@ -44,17 +49,24 @@ pub fn export(args: &ExportArgs) -> anyhow::Result<Exit> {
     }
     let log = if args.run.is_dir() { find_run(&args.run)?.join(LOG_FILE) } else { args.run.clone() };
     let path = log.as_path();
-    let (options, notation) = (import::Options::default(), Notation::literal());
-    let reader = import::Reader::new(&options).with_notation(&notation);
+    let (options, notation) = (import::Options::default(), renames.notation.clone().or_literal());
+    let reader = import::Reader::new(&options).renaming(renames.pairs()).with_notation(&notation);
     let read = File::open(path).map_err(import::ImportError::Io).and_then(|file| reader.read(file));
     let import::Imported { history, format, warnings, .. } =
         read.map_err(|e| Refused(format!("{}: {e}", path.display())))?.imported;
     let history = history.general();
+    if format != Format::RunLog
+        && args.to != To::Perfetto
+        && is_empty_text_unclear(&history, renames.notation.has_absent())
+    {
+        let why = "nobody writes \"\", and an export cannot keep whether it stands for a missing row; if it does, pass --absent '\"\"'";
+        return Err(Refused(format!("{}: {why}", path.display())).into());
+    }
     for warning in &warnings {
         say(&format!("warning: {warning}"));
     }
     let write = |out: &mut dyn Write| match (args.to, format) {
-        (To::Jsonl, Format::RunLog) => unpack(path, out),
+        (To::Jsonl, Format::RunLog) if renames.pairs().is_empty() => unpack(path, out),
         (to, _) => write(&history, to, out),
     };
     match &args.output {

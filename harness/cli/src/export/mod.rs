@@ -6,4 +6,5 @@ mod unpack;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use command::export_renaming;
 pub use command::{To, export};

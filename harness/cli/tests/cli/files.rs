@@ -27,6 +27,52 @@ fn renamed_functions_are_checked_and_verified() {
     }
 }
 
+/// Writes operations of one client, each with its function, key, argument and answer.
+fn record(file: &Path, ops: &[(&str, &str, Json, Json)]) {
+    let line = |(at, (f, key, input, output)): (usize, &(&str, &str, Json, Json))| {
+        json!({"f": f, "key": key, "input": input, "output": output, "start": 2 * at, "end": 2 * at + 1})
+            .to_string()
+    };
+    fs::write(file, ops.iter().enumerate().map(line).collect::<Vec<_>>().join("\n")).unwrap();
+}
+
+#[test]
+fn a_certificate_cannot_leave_out_keys_or_previous_values() {
+    let dir = tempfile::tempdir().unwrap();
+    let nil = || Json::Null;
+    let verified = |ops: &[(&str, &str, Json, Json)], body: Json| {
+        record(&dir.path().join("h"), ops);
+        fs::write(dir.path().join("c"), json!({"kind": "linearization", "body": body}).to_string()).unwrap();
+        let output = run(dir.path(), "verify h --certificate c");
+        (code(&output), stdout(&output))
+    };
+    let body = |keyed: bool, key: Json| {
+        let objects = json!([{"key": key, "order": [0, 1]}]);
+        json!({"model": "register", "initial": null, "nil_reads_unknown": false, "keyed": keyed, "objects": objects})
+    };
+    let (write, read) = (("write", "k", json!(1), nil()), ("read", "k", nil(), json!(1)));
+    assert_eq!(verified(&[write.clone(), read.clone()], body(true, json!("k"))).0, 0);
+    let (exit, said) = verified(&[write, ("read", "other", nil(), json!(1))], body(false, nil()));
+    assert!(exit == 1 && said.contains("each key is an object"), "{said}");
+    let (exit, said) = verified(&[("getset", "k", json!(1), json!(9)), read], body(true, json!("k")));
+    assert!(exit == 1 && said.contains("previous values"), "{said}");
+}
+
+#[test]
+fn an_export_is_refused_if_it_cannot_keep_the_meaning_of_an_empty_text() {
+    let dir = tempfile::tempdir().unwrap();
+    let ops = [
+        ("put", "a", json!("x"), Json::Null),
+        ("delete", "a", Json::Null, Json::Null),
+        ("get", "a", Json::Null, json!("")),
+    ];
+    record(&dir.path().join("h"), &ops);
+    let output = run(dir.path(), "export h --to jsonl");
+    assert!(code(&output) == 254 && stderr(&output).contains("--absent"), "{}", stderr(&output));
+    fs::write(dir.path().join("out"), run(dir.path(), r#"export h --to jsonl --absent """#).stdout).unwrap();
+    assert_eq!(code(&run(dir.path(), "check out")), 0);
+}
+
 #[test]
 fn a_history_without_any_value_gets_no_verdict() {
     let dir = tempfile::tempdir().unwrap();

@@ -1,0 +1,196 @@
+//! What changes answer: the previous value, the result, a count, or whether they changed anything.
+//!
+//! The models only judge that a change has happened. So a history that passes is judged once more with these answers. They may also be
+//! versions or defaults, and so a failure convicts only if `--answers` or the function's name has said what they are.
+
+mod clears;
+mod reading;
+mod telling;
+#[cfg(test)]
+mod tests;
+
+use clap::ValueEnum;
+use squall_checkers::models::ModelName;
+use squall_checkers::{Valid, Verdict};
+use squall_history::{History, Op};
+
+use super::checker::By;
+use super::choice::Case;
+pub(super) use clears::judge_clears;
+use reading::Reading;
+pub(super) use telling::Origins;
+use telling::{Function, functions};
+
+/// What the answers of changes mean.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Meaning {
+    /// The value, text or sum before the change
+    Previous,
+    /// The text or sum after it
+    Result,
+    /// The length of the text after an append
+    Length,
+    /// Whether a set was changed
+    Changed,
+    /// The rows that a delete of a range has removed, or their number
+    Removed,
+    /// Nothing that the model knows, such as a version
+    Nothing,
+}
+
+impl Meaning {
+    fn name(self) -> String {
+        self.to_possible_value().map_or(String::new(), |value| value.get_name().to_owned())
+    }
+
+    /// The flag, and when to pass it.
+    fn offer(self) -> String {
+        let what =
+            self.to_possible_value().and_then(|value| Some(value.get_help()?.to_string().to_lowercase()));
+        format!("--answers {} for {}", self.name(), what.unwrap_or_default())
+    }
+}
+
+/// The refusal of a history that is only valid without the answers of the function of `example`.
+fn ask(f: &str, example: &Op<'_>, meanings: &[Meaning]) -> String {
+    let offers = Vec::from_iter(meanings.iter().map(|meaning| meaning.offer())).join("; ");
+    format!(
+        "the history is valid only without the answers of `{f}`, such as {} of operation #{}. Say what they are: pass {offers}; or pass \
+         --answers nothing for anything else, such as versions or defaults",
+        example.output, example.index
+    )
+}
+
+/// What a history changes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Object {
+    Value,
+    Text,
+    Sum,
+    Set,
+}
+
+impl Object {
+    fn of(by: &By) -> Option<Object> {
+        match by {
+            By::Linear(options) => match options.model {
+                ModelName::Register | ModelName::CasRegister | ModelName::VersionedRegister => {
+                    Some(Object::Value)
+                }
+                ModelName::KvAppend => Some(Object::Text),
+                ModelName::Counter => Some(Object::Sum),
+                ModelName::Set => Some(Object::Set),
+                _ => None,
+            },
+            By::Transactions(..) | By::Any(..) => Some(Object::Value),
+            By::Workload(entry, _) if entry.name == "counter" => Some(Object::Sum),
+            By::Workload(entry, _) if entry.name == "set-full" => Some(Object::Set),
+            By::Workload(..) => None,
+        }
+    }
+
+    fn changes(self) -> &'static [&'static str] {
+        match self {
+            Object::Value => &["write"],
+            Object::Text => &["append", "put"],
+            Object::Sum => &["add", "increment", "decrement"],
+            Object::Set => &["add", "remove"],
+        }
+    }
+
+    fn meanings(self) -> &'static [Meaning] {
+        match self {
+            Object::Value => &[Meaning::Previous],
+            Object::Text => &[Meaning::Previous, Meaning::Result, Meaning::Length],
+            Object::Sum => &[Meaning::Previous, Meaning::Result],
+            Object::Set => &[Meaning::Changed],
+        }
+    }
+}
+
+/// The verdict of a history that `by` has passed, with the answers of its changes. An error says why there is none.
+pub(super) fn judge(
+    case: Case<'_>,
+    by: &By,
+    (history, origins): (&History, &Origins),
+    passed: Verdict,
+) -> Result<Verdict, String> {
+    let said =
+        Vec::from_iter(case.meanings.iter().filter(|it| !matches!(it, Meaning::Removed | Meaning::Nothing)));
+    let is_workload = matches!(by, By::Workload(..));
+    if let (true, [said, ..]) = (is_workload, &said[..]) {
+        return Err(format!(
+            "--answers {}: the check `{}` allows replicas to disagree for a while, so it judges no such answers; pass --model counter or \
+             --model set if the store is linearizable",
+            said.name(),
+            by.model()
+        ));
+    }
+    // Whoever names the check of a workload has said what is promised.
+    let is_chosen = is_workload && (case.args.check.is_some() || case.args.model.is_some());
+    let object = Object::of(by).filter(|_| !is_chosen && (history.run.is_none() || !said.is_empty()));
+    let (object, declared) = match (object, &said[..]) {
+        (None, []) => return Ok(passed),
+        (Some(object), []) => (object, None),
+        (Some(object), [said]) if object.meanings().contains(said) => (object, Some(**said)),
+        (_, [said]) => {
+            return Err(format!(
+                "--answers {}: no change in the model `{}` can answer that",
+                said.name(),
+                by.model()
+            ));
+        }
+        _ => {
+            return Err(
+                "--answers: give one meaning, and beside it at most `removed` or `nothing`".to_owned()
+            );
+        }
+    };
+    let (mut all, silent) = functions(history, origins, object, declared)?;
+    all.retain(|it| it.is_declared || !case.meanings.contains(&Meaning::Nothing));
+    let judge = |functions: &[Function], meaning: Meaning, takes_echoes: bool| {
+        Reading { history, origins, functions, object, meaning, takes_echoes }.judge(by, case, &passed)
+    };
+    let known = Vec::from_iter(all.iter().filter(|it| it.is_declared).cloned());
+    let mut verdict = passed.clone();
+    verdict.warnings.extend(
+        silent.iter().map(|f| format!("`{f}` answers nothing of its own, so only its effect is judged")),
+    );
+    if !known.is_empty() {
+        let meaning = declared.unwrap_or(Meaning::Previous);
+        let strict = judge(&known, meaning, true)?;
+        if strict.valid == Valid::No && judge(&known, meaning, false)?.valid != Valid::No {
+            return Err(format!(
+                "the history is invalid only if an answer of `{}` that equals its argument is a real one. A record without an answer repeats its \
+                 argument too, so write every answer as {{\"value\": ANSWER}}",
+                known[0].name
+            ));
+        }
+        if strict.valid != Valid::Yes {
+            return Ok(strict);
+        }
+        verdict.certificate = None;
+        verdict.details = if matches!(by, By::Any(None, _)) { strict.details } else { verdict.details };
+    }
+    let Some(guessed) = all.iter().find(|it| !it.is_declared) else { return Ok(verdict) };
+    for &meaning in object.meanings() {
+        let Ok(strict) = judge(&all, meaning, true) else { continue };
+        match strict.valid {
+            Valid::Yes if strict.details.get("strongest") == verdict.details.get("strongest") => {
+                return Ok(verdict);
+            }
+            Valid::Unknown => return Ok(strict),
+            _ => {}
+        }
+    }
+    let advice = ask(&guessed.name, &history.op(guessed.example), object.meanings());
+    Err(match object {
+        Object::Value => {
+            format!("{advice}. If only some writes answer the previous value, call these `getset`")
+        }
+        Object::Sum | Object::Set if is_workload => {
+            format!("{advice}, or if replicas may disagree for a while")
+        }
+        _ => advice,
+    })
+}

@@ -1,0 +1,217 @@
+//! Finds the functions whose answers tell something of the state.
+
+use std::collections::HashMap;
+
+use squall_history::internal::is_swap;
+use squall_history::{History, Op, Outcome, Value};
+
+use super::{Meaning, Object};
+
+/// How many characters the last piece of a text may have for it to be recognized.
+const PIECE_MAX: usize = 256;
+/// What stores answer to say that they have done it.
+const DONE: [&str; 5] = ["ok", "success", "stored", "done", "true"];
+
+/// The functions of operations as their file has them. A `put` and a `getset` become one, but answer differently.
+pub(in crate::check) struct Origins {
+    names: Vec<String>,
+    of: Vec<u16>,
+}
+
+impl Origins {
+    pub fn new(history: &History) -> Self {
+        Origins {
+            names: history.functions().iter().map(|f| f.to_string()).collect(),
+            of: history.ops().map(|op| op.f_id).collect(),
+        }
+    }
+
+    pub(super) fn of(&self, op: &Op<'_>) -> u16 {
+        self.of[op.index as usize]
+    }
+}
+
+/// A function whose answers are judged.
+#[derive(Clone)]
+pub(super) struct Function {
+    pub origin: u16,
+    pub name: String,
+    /// Whether the user has said what its answers mean.
+    pub is_declared: bool,
+    /// An operation with a typical answer.
+    pub example: usize,
+}
+
+/// Each key and value that an operation writes or appends, with the first invocation that does.
+pub(super) type Written<'a> = HashMap<(&'a Value, &'a Value), u32>;
+
+pub(super) fn written(history: &History) -> Written<'_> {
+    let mut all = Written::new();
+    for op in history.ops().rev().filter(|op| !matches!(op.f, "read" | "get")) {
+        let steps = op.input.as_list().filter(|_| op.f == "txn").unwrap_or_default().iter();
+        let in_steps = steps
+            .filter_map(|step| if let [_, key, value] = step.as_list()? { Some((key, value)) } else { None });
+        let own = (op.key, op.input.as_pair().filter(|_| op.f == "cas").map_or(op.input, |it| it.1));
+        all.extend(in_steps.chain([own]).map(|pair| (pair, op.invoked)));
+    }
+    all
+}
+
+/// The part of a structure that has one of these names, in any case.
+fn part<'a>(structure: &'a Value, names: &[&str]) -> Option<&'a Value> {
+    let is_named =
+        |name: &Value| name.as_str().is_some_and(|name| names.iter().any(|it| name.eq_ignore_ascii_case(it)));
+    structure.as_map()?.iter().find(|(name, _)| is_named(name)).map(|(_, part)| part)
+}
+
+/// The answer without the structure around it. `None` if that has other parts than a value and a flag for it.
+pub(super) fn unwrapped<'a>(op: &Op<'a>, written: &Written<'_>) -> Option<&'a Value> {
+    let Some(parts) = op.output.as_map().filter(|_| !written.contains_key(&(op.key, op.output))) else {
+        return Some(op.output);
+    };
+    let (value, found) = (part(op.output, &["value"]), part(op.output, &["found", "existed", "exists"]));
+    match (value, found.map(Value::as_bool)) {
+        _ if parts.len() > usize::from(value.is_some()) + usize::from(found.is_some()) => None,
+        (_, Some(Some(false))) | (None, None) => Some(&Value::Nil),
+        (Some(value), None | Some(Some(true))) => Some(value),
+        _ => None,
+    }
+}
+
+/// Whether a change of a set says that it had an effect.
+pub(super) fn flag(op: &Op<'_>) -> Option<bool> {
+    let word = |value: &Value| match value
+        .as_str()
+        .map_or_else(|| value.to_string(), str::to_ascii_lowercase)
+        .as_str()
+    {
+        "true" | "1" => Some(true),
+        "false" | "0" => Some(false),
+        _ => None,
+    };
+    let found = part(op.output, &["found", "existed", "exists"])
+        .and_then(word)
+        .map(|found| found == (op.f == "remove"));
+    found.or_else(|| word(part(op.output, &["value"]).unwrap_or(op.output)))
+}
+
+pub(super) fn number(answer: &Value) -> Option<i64> {
+    answer.as_int().or_else(|| answer.as_str()?.parse().ok())
+}
+
+/// The functions whose answers are declared to be those of the model, or look so; and those that a declaration passes over.
+pub(super) fn functions(
+    history: &History,
+    origins: &Origins,
+    object: Object,
+    declared: Option<Meaning>,
+) -> Result<(Vec<Function>, Vec<String>), String> {
+    let changes = Vec::from_iter(object.changes().iter().filter_map(|f| history.function(f)));
+    let answered = || history.ops().filter(|op| op.outcome == Outcome::Ok && changes.contains(&op.f_id));
+    let is_blank = |op: &Op<'_>| op.output.is_nil() || op.output.as_str() == Some("");
+    let mut by_origin: Vec<Vec<Op<'_>>> = vec![Vec::new(); origins.names.len()];
+    // Nearly always the changes answer nothing of their own.
+    if declared.is_some()
+        || origins.names.iter().any(|f| is_swap(f))
+        || answered().any(|op| op.output != op.input && !is_blank(&op))
+    {
+        answered().for_each(|op| by_origin[usize::from(origins.of(&op))].push(op));
+    }
+    // A sum may well equal what was added, and a swap must answer something.
+    let must_answer = |op: &Op<'_>| {
+        is_swap(&origins.names[usize::from(origins.of(op))]) || declared.is_some() && object == Object::Sum
+    };
+    let mut silent = Vec::from_iter(by_origin.iter().filter_map(|ops| Some(origins.of(ops.first()?))));
+    by_origin
+        .retain(|ops| ops.iter().any(|op| op.output != op.input || must_answer(op) && !op.output.is_nil()));
+    let written = if by_origin.is_empty() { Written::new() } else { written(history) };
+    let says_no = by_origin.iter().flatten().any(|op| op.output != op.input && flag(op) == Some(false));
+    let is_done = |op: &Op<'_>| {
+        let word = op.output.as_str().map_or_else(|| op.output.to_string(), str::to_ascii_lowercase);
+        object != Object::Set && DONE.contains(&&*word) && !written.contains_key(&(op.key, op.output))
+    };
+    let tells =
+        |ops: &Vec<Op<'_>>| ops.iter().any(|op| op.output != op.input && !is_blank(op) && !is_done(op));
+    let some_tell = by_origin.iter().any(tells);
+    let mut all = Vec::new();
+    for ops in &by_origin {
+        let (origin, own) =
+            (origins.of(&ops[0]), || ops.iter().filter(|op| op.output != op.input && !is_blank(op)));
+        let name = &origins.names[usize::from(origin)];
+        let is_of_meaning = declared != Some(Meaning::Length) || ops[0].f == "append";
+        let is_declared = is_swap(name)
+            || declared.is_some()
+                && is_of_meaning
+                && (tells(ops)
+                    || must_answer(&ops[0]) && !ops.iter().all(is_blank)
+                    || (!some_tell || ops[0].f == "append") && own().next().is_none());
+        if let Some(op) = ops.iter().find(|op| is_declared && is_done(op)) {
+            return Err(format!(
+                "operation #{}, `{name}`, answers {}, and others answer values; call the writes that answer the previous value `getset`",
+                op.index, op.output
+            ));
+        }
+        let is_value = |op: &&Op<'_>| {
+            unwrapped(op, &written).is_some_and(|answer| looks_like(object, op, answer, &written))
+        };
+        let example = match object {
+            _ if is_declared => Some(&ops[0]),
+            Object::Set => own().rfind(|op| says_no && flag(op).is_some()),
+            _ if declared.is_some() || is_about_the_request(ops, object, &written) => None,
+            _ => own().rfind(is_value),
+        };
+        all.extend(example.map(|op| Function {
+            origin,
+            name: name.clone(),
+            is_declared,
+            example: op.index as usize,
+        }));
+    }
+    match declared.filter(|_| all.is_empty()) {
+        Some(said) => Err(format!(
+            "--answers {}: no `{}` has such an answer",
+            said.name(),
+            object.changes().join("` or `")
+        )),
+        None => {
+            silent.retain(|&origin| declared.is_some() && all.iter().all(|it| it.origin != origin));
+            Ok((all, silent.into_iter().map(|origin| origins.names[usize::from(origin)].clone()).collect()))
+        }
+    }
+}
+
+fn looks_like(object: Object, op: &Op<'_>, answer: &Value, written: &Written<'_>) -> bool {
+    match (object, answer.as_str()) {
+        (Object::Text, Some(text)) => {
+            let mut ends = text.char_indices().rev().take(PIECE_MAX).map(|(at, _)| Value::str(&text[at..]));
+            ends.any(|end| written.contains_key(&(op.key, &end)))
+        }
+        (Object::Text, None) => op.f == "append" && answer.as_int().is_some(),
+        (Object::Sum, _) => number(answer).is_some(),
+        _ => written.contains_key(&(op.key, answer)),
+    }
+}
+
+/// Whether the answers of one function are a status, numbers of affected rows, or versions.
+fn is_about_the_request(ops: &[Op<'_>], object: Object, written: &Written<'_>) -> bool {
+    let Some(numbers) = ops.iter().map(|op| op.output.as_int()).collect::<Option<Vec<i64>>>() else {
+        return ops.iter().all(|op| op.output.as_bool().is_some() && op.output == ops[0].output);
+    };
+    let is_constant = numbers.iter().all(|&number| number == numbers[0])
+        && (object != Object::Text || numbers[0] <= 1 || numbers[0] / 100 == 2);
+    if is_constant || object != Object::Value {
+        return is_constant;
+    }
+    // MySQL answers 0, 1 or 2 for an upsert.
+    let are_rows = numbers.iter().all(|rows| (0..=2).contains(rows))
+        && ops.iter().any(|op| !matches!(op.input, Value::Int(0..=2)));
+    let mut sorted = ops.to_vec();
+    sorted.sort_by_key(|op| (op.key, op.output));
+    let neighbours = || sorted.windows(2).filter(|two| two[0].key == two[1].key);
+    let grow = neighbours().all(|two| two[0].output < two[1].output && two[0].invoked < two[1].completed);
+    let unwritten =
+        ops.iter().filter(|op| written.get(&(op.key, op.output)).is_none_or(|&at| at >= op.invoked)).count();
+    let count_up = neighbours().count() >= 3
+        && neighbours().all(|two| number(two[0].output).map(|it| it + 1) == number(two[1].output));
+    are_rows || grow && (2 * unwritten > ops.len() || count_up && unwritten > 1)
+}

@@ -1,4 +1,4 @@
-"""A client of PostgreSQL with psycopg2: lists, kept as text, and rows that predicates select.
+"""A client of PostgreSQL with psycopg2: lists, kept as text, rows that predicates select, and a map.
 
 Whatever goes wrong before COMMIT was sent is `fail`, because nothing commits without it.
 After it, the errors 40001, 40P01 and 25006 are `fail`, because the server says that it
@@ -10,6 +10,8 @@ from __future__ import annotations
 import os
 import select
 import time
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import psycopg2
@@ -24,6 +26,8 @@ UPSERT = (
 PUT = "INSERT INTO items VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
 UPDATE = "UPDATE items SET v = %s WHERE k = %s RETURNING k"
 SELECT = "SELECT ARRAY[k, v] FROM items WHERE k >= %s AND k < %s AND v %% %s = %s"
+SET = "INSERT INTO map VALUES (%s, %s) ON CONFLICT (k) DO UPDATE SET v = excluded.v"
+BOUNDS = {"from": "k >= %s", "after": "k > %s", "to": "k < %s", "through": "k <= %s"}
 
 
 def wait(db: extensions.connection) -> None:
@@ -70,6 +74,7 @@ def describe(error: Exception) -> str:
 def setup(postgres: Connection) -> None:
     postgres.query("CREATE TABLE lists (k text PRIMARY KEY, v text NOT NULL)")
     postgres.query("CREATE TABLE items (k bigint PRIMARY KEY, v bigint NOT NULL)")
+    postgres.query("CREATE TABLE map (k bigint PRIMARY KEY, v bigint NOT NULL)")
 
 
 def on_list(postgres: Connection, f: str, key: int, value: int | None) -> list[Any]:
@@ -104,17 +109,11 @@ def on_rows(postgres: Connection, f: str, what: Any, value: Any, locks: bool) ->
     return value
 
 
-@squall.handle("append.txn", "rows.txn", "isolation.txn")
-def transaction(postgres: Connection, op: squall.Op) -> list[Any]:
-    done: list[Any] = []
+@contextmanager
+def transaction(postgres: Connection) -> Iterator[None]:
     try:
         postgres.query(f"BEGIN ISOLATION LEVEL {postgres.level}")
-        for f, what, value in op.value:
-            if op.message["on"] == "append":
-                done.append(on_list(postgres, f, what, value))
-            else:
-                locks = ["lock", None, None] in done
-                done.append([f, what, on_rows(postgres, f, what, value, locks)])
+        yield
     except (psycopg2.Error, OSError) as error:
         closed = bool(postgres.db.closed)
         if not closed:
@@ -126,7 +125,46 @@ def transaction(postgres: Connection, op: squall.Op) -> list[Any]:
         if error.pgcode in ROLLED_BACK and not postgres.db.closed:
             raise squall.Fail(describe(error)) from error
         raise squall.Info(describe(error)) from error
+
+
+@squall.handle("append.txn", "rows.txn", "isolation.txn")
+def steps(postgres: Connection, op: squall.Op) -> list[Any]:
+    done: list[Any] = []
+    with transaction(postgres):
+        for f, what, value in op.value:
+            if op.message["on"] == "append":
+                done.append(on_list(postgres, f, what, value))
+            else:
+                locks = ["lock", None, None] in done
+                done.append([f, what, on_rows(postgres, f, what, value, locks)])
     return done
+
+
+@squall.handle("map.read", "map.write", "map.delete")
+def on_key(postgres: Connection, op: squall.Op) -> Any:
+    with transaction(postgres):
+        if op.f == "write":
+            postgres.query(SET, op.key, op.value)
+            return op.value
+        if op.f == "delete":
+            old = postgres.query("DELETE FROM map WHERE k = %s RETURNING v", op.key)
+            return {"value": old[0]} if old else False
+        rows = postgres.query("SELECT v FROM map WHERE k = %s", op.key)
+        return rows[0] if rows else None
+
+
+@squall.handle("map.scan", "map.delete-range")
+def on_range(postgres: Connection, op: squall.Op) -> list[Any]:
+    names = [name for name in BOUNDS if name in op.value]
+    rows = "FROM map WHERE " + " AND ".join(BOUNDS[name] for name in names)
+    bounds = [op.value[name] for name in names]
+    columns = "k" if "keys-only" in op.value else "ARRAY[k, v]"
+    order = "DESC" if "reverse" in op.value else "ASC"
+    with transaction(postgres):
+        if op.f == "delete-range":
+            return postgres.query(f"DELETE {rows} RETURNING {columns}", *bounds)
+        sql = f"SELECT {columns} {rows} ORDER BY k {order} LIMIT %s"
+        return postgres.query(sql, *bounds, op.value.get("limit"))
 
 
 extensions.set_wait_callback(wait)

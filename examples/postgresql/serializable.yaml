@@ -7,6 +7,6 @@ warm_up: 1s
 time_limit: 8s
 rate: 300
 targets: [./target.yaml]
-workloads: [{append: {keys: 3, life_min: 500ms, life_max: 1s}}, predicates]
+workloads: [{append: {keys: 3, life_min: 500ms, life_max: 1s}}, predicates, ordered-map]
 faults: [none, {kill: {targets: [one]}}]
 timing: {on: 1s, off: 3s}

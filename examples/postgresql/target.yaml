@@ -11,7 +11,7 @@ unprivileged: true               # PostgreSQL refuses to run as root
 version: ["{option.bin}/postgres", --version]
 ports: {client: 5432}
 promises: {default: strict-serializable, isolation=repeatable read: snapshot-isolation, isolation=read committed: read-committed}
-supports: [append.txn, rows.txn, isolation.txn]
+supports: [append.txn, rows.txn, isolation.txn, map.read, map.write, map.delete, map.scan, map.delete-range]
 vary:
   nodes: 1                       # standbys are asynchronous, so they do not keep the promises: see standbys.yaml
   leave_out: [clock]             # timeouts follow the wall clock, so setting it back postpones the detection of deadlocks

@@ -34,7 +34,7 @@ const PATIENCE: Duration = Duration::from_millis(300);
 const LATE: Duration = Duration::from_millis(450);
 
 /// Every kind of change: what it acts on, the function, its argument. Keys are 1.
-const CHANGES: [(&str, &str, &str); 16] = [
+const CHANGES: [(&str, &str, &str); 19] = [
     ("register", "write", "1"),
     ("register", "cas", "[1,2]"),
     ("set", "add", "1"),
@@ -47,6 +47,9 @@ const CHANGES: [(&str, &str, &str); 16] = [
     ("append", "txn", r#"[["append",1,2]]"#),
     ("wr", "txn", r#"[["w",1,2]]"#),
     ("rows", "txn", r#"[["w",1,2]]"#),
+    ("map", "write", "1"),
+    ("map", "delete", "null"),
+    ("map", "delete-range", r#"{"from":1,"to":3}"#),
     ("counter", "add", "1"),
     ("queue", "enqueue", "1"),
     ("queue", "dequeue", "null"),

@@ -19,6 +19,7 @@ mod log;
 mod long_fork;
 mod mix;
 mod monotonic;
+mod ordered_map;
 mod own;
 mod predicates;
 mod prefix;

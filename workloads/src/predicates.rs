@@ -40,9 +40,9 @@ impl Default for Options {
 }
 
 /// The minimum number of transactions between live checks.
-const LIVE_EVERY: usize = 500;
+pub(crate) const LIVE_EVERY: usize = 500;
 /// The keys of a group begin at a multiple of this.
-const GROUP: i64 = 16;
+pub(crate) const GROUP: i64 = 16;
 
 /// The step that selects the rows with a key from `from` up to `to`, whose value has this remainder.
 pub(crate) fn select((from, to): (i64, i64), modulus: i64, remainder: i64) -> Value {

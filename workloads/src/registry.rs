@@ -16,6 +16,7 @@ use crate::log::{self, Log};
 use crate::long_fork::{self, LongFork};
 use crate::mix::{self, Mix};
 use crate::monotonic::{self, Monotonic};
+use crate::ordered_map::{self, OrderedMap};
 use crate::predicates::{self, Predicates};
 use crate::prefix::{self, Prefix};
 use crate::queue::{self, Queue};
@@ -151,6 +152,15 @@ pub fn workloads_with_help() -> Vec<(WorkloadKind, Help)> {
             Help::of::<WithConsistency<predicates::Options>>(
                 "workloads: [{predicates: {rows: 4, consistency: serializable}}]",
             ),
+        ),
+        (
+            WorkloadKind {
+                name: "ordered-map",
+                summary: "scans in both directions with limits and open bounds, deletes that answer what they found, and deletes of ranges",
+                needs: "map.read, map.write, map.delete, map.scan; range_deletes: map.delete-range",
+                build: Box::new(OrderedMap::build),
+            },
+            Help::of::<WithConsistency<ordered_map::Options>>("workloads: [{ordered-map: {rows: 4}}]"),
         ),
         (
             WorkloadKind {

@@ -61,6 +61,19 @@ pub(crate) fn predicates() -> WorkloadVariations {
     variations
 }
 
+pub(crate) fn ordered_map() -> WorkloadVariations {
+    let options = [
+        Varied::new("groups", HALF, [1, 6]),
+        Varied::new("rows", HALF, [2, 16]),
+        Varied::new("life", HALF, ["100ms", "2s"]),
+        // Some clients cannot delete a range.
+        Varied::new("range_deletes", HALF, [0.0, 0.2]),
+    ];
+    let mut variations = WorkloadVariations::new(3, options);
+    variations.is_recent = true;
+    variations
+}
+
 pub(crate) fn lock() -> WorkloadVariations {
     let options = [
         Varied::new("keys", 0.8, [20, 20, 50]),

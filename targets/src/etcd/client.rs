@@ -11,6 +11,7 @@ use squall_history::Value;
 use super::change;
 use super::lease;
 use super::lock;
+use super::map;
 use super::refusal::failed;
 use super::replica;
 use super::watch;
@@ -43,6 +44,7 @@ impl Client for EtcdClient {
             "replica" => return replica::digest(&mut self.http, op).await,
             "lease" if &*op.f == "grant" => return lease::grant(&mut self.http, op).await,
             "register" | "set" | "ids" | "lease" => {}
+            "map" => return map::invoke(self, op).await.unwrap_or_else(|failed| failed),
             "lock" => return lock::invoke(&mut self.http, op).await,
             _ => return recipes::invoke(self, op).await,
         }

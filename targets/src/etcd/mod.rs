@@ -16,6 +16,7 @@ mod guarded;
 mod lease;
 mod lock;
 mod maintenance;
+mod map;
 mod members;
 mod refusal;
 mod replica;

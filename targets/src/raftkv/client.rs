@@ -118,9 +118,13 @@ impl Client for KvClient {
         match (op.on, &*op.f) {
             ("lock", _) => return lock::invoke(self, op).await,
             ("watch", _) => return watch::invoke(self, op).await,
-            ("bank" | "skew" | "rows", _) | ("queue", "dequeue") | ("counter", "read") => {
+            ("bank" | "skew" | "rows", _)
+            | ("queue", "dequeue")
+            | ("counter", "read")
+            | ("map", "delete-range") => {
                 return recipes::invoke(self, op).await;
             }
+            ("map", _) => return super::map::invoke(self, op).await.unwrap_or_else(|failed| failed),
             _ => {}
         }
         let (method, path, body) = match self.request_for(op) {

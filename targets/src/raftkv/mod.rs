@@ -6,6 +6,7 @@ mod client;
 mod guarded;
 mod inside;
 mod lock;
+mod map;
 mod members;
 mod target;
 mod watch;

@@ -7,6 +7,7 @@
 mod bank;
 mod counter;
 mod guarded;
+pub(crate) mod map;
 mod queue;
 mod recipe;
 mod rows;

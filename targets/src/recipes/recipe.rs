@@ -3,13 +3,14 @@
 use squall_engine::{Completion, Operation};
 
 use super::steps::not_asked;
-use super::{Guarded, bank, counter, queue, rows, skew, txn};
+use super::{Guarded, bank, counter, map, queue, rows, skew, txn};
 
 /// Does an operation by its recipe.
 pub(crate) async fn invoke(store: &mut dyn Guarded, op: &Operation) -> Completion {
     let done = match (op.on, &*op.f) {
         ("append" | "wr", "txn") => txn::run(store, op).await,
         ("rows", "txn") => rows::run(store, op).await,
+        ("map", "delete-range") => map::delete_range(store, op).await,
         ("queue", "enqueue") => queue::enqueue(store, op).await,
         ("queue", "dequeue") => queue::dequeue(store, op).await,
         ("counter", "read") => counter::read(store, op).await,
@@ -24,7 +25,7 @@ pub(crate) async fn invoke(store: &mut dyn Guarded, op: &Operation) -> Completio
 
 /// Whether both the etcd and Raft KV clients support this function, natively or through a recipe.
 pub(crate) fn is_known(f: &str) -> bool {
-    const FUNCTIONS: [&str; 21] = [
+    const FUNCTIONS: [&str; 26] = [
         "read",
         "write",
         "cas",
@@ -33,6 +34,11 @@ pub(crate) fn is_known(f: &str) -> bool {
         "append.txn",
         "wr.txn",
         "rows.txn",
+        "map.read",
+        "map.write",
+        "map.delete",
+        "map.scan",
+        "map.delete-range",
         "queue.enqueue",
         "queue.dequeue",
         "counter.read",

@@ -27,7 +27,7 @@ fn kinds(run: &Json, check: &str) -> Vec<String> {
 }
 
 const ALL: &str = "queue, counter, unique-ids, {lock: {fenced: true, ttl: 1s, hold_min: 500ms, hold_max: 1s}}, wr, internal, bank, long-fork, \
-                   causal, causal-reverse, session, monotonic, write-skew, predicates";
+                   causal, causal-reverse, session, monotonic, write-skew, predicates, ordered-map";
 
 /// Says which operations there were: each was asked and answered as the protocol of clients describes it.
 fn all_are_valid_on(target: &str, more: &[&str]) -> BTreeSet<String> {
@@ -39,18 +39,24 @@ fn all_are_valid_on(target: &str, more: &[&str]) -> BTreeSet<String> {
     );
     let done = campaign(dir.path(), &text);
     assert_eq!(done.code, Some(0), "{}\n{}", done.json, done.stderr);
-    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(14 + more.len()));
+    assert_eq!(done.json["runs"].as_array().map(Vec::len), Some(15 + more.len()));
     operations::are_as_described(&dir.path().join("store"), &done)
 }
 
 pub fn raftkv_keeps_every_promise() {
     let seen = all_are_valid_on("raftkv", &["register", "set", "append"]);
-    assert!(["read", "cas", "set.add", "append.txn"].iter().all(|f| seen.contains(*f)), "{seen:?}");
+    assert!(
+        ["read", "cas", "set.add", "append.txn", "map.delete-range"].iter().all(|f| seen.contains(*f)),
+        "{seen:?}"
+    );
 }
 
 pub fn etcd_keeps_every_promise() {
     let seen = all_are_valid_on("etcd", &["watch", "replicas"]);
-    assert!(["watch.watch", "replica.digest"].iter().all(|f| seen.contains(*f)), "{seen:?}");
+    assert!(
+        ["watch.watch", "replica.digest", "map.delete-range"].iter().all(|f| seen.contains(*f)),
+        "{seen:?}"
+    );
 }
 
 /// Watchers miss nothing while nodes are cut off, killed and defragmented. Where old revisions are compacted away,

@@ -87,6 +87,43 @@ static bool on_rows(Call call) { return transaction(call, ROW); }
 
 static bool on_isolated_rows(Call call) { return transaction(call, ISOLATED_ROW); }
 
+/* This entry of the map holds the key after the greatest one that was ever written. */
+enum { END_OF_MAP = -1 };
+
+static bool has(Call call, const char *name) { return field(call.value, name) != field(call.value, "no such part"); }
+
+static long bound(Call call, const char *name, const char *neighbour, long otherwise) {
+    if (has(call, name)) return integer(field(call.value, name));
+    return has(call, neighbour) ? integer(field(call.value, neighbour)) + 1 : otherwise;
+}
+
+static bool on_range(Call call) {
+    long least = bound(call, "from", "after", 0), end = bound(call, "to", "through", get_one(ENTRY, END_OF_MAP, 0));
+    long limit = has(call, "limit") ? integer(field(call.value, "limit")) : -1, rows = 0;
+    fputc('[', call.out);
+    for (long i = 0; i < end - least && rows != limit; i++) {
+        long key = has(call, "reverse") ? end - 1 - i : least + i, value = get_one(ENTRY, key, NIL);
+        if (value == NIL) continue;
+        if (rows++) fputc(',', call.out);
+        if (has(call, "keys-only"))
+            fprintf(call.out, "%ld", key);
+        else
+            fprintf(call.out, "[%ld,%ld]", key, value);
+        if (F("delete-range")) put_one(ENTRY, key, NIL);
+    }
+    return SAY("]");
+}
+
+static bool on_map(Call call) {
+    if (F("scan") || F("delete-range")) return on_range(call);
+    long old = get_one(ENTRY, call.key, NIL);
+    if (F("read")) return say_integer(call, old);
+    put_one(ENTRY, call.key, integer(call.value));
+    if (F("delete")) return old == NIL ? SAY("false") : SAY("{\"value\":%ld}", old);
+    if (call.key >= get_one(ENTRY, END_OF_MAP, 0)) put_one(ENTRY, END_OF_MAP, call.key + 1);
+    return echo(call);
+}
+
 static bool on_queue(Call call) {
     if (F("enqueue")) return push(QUEUE, call.key, integer(call.value)), echo(call);
     List queue = get(QUEUE, call.key);
@@ -248,7 +285,7 @@ static bool on_replica(Call call) {
 /* A read of a lease is recorded too, so that what has expired stays expired. */
 bool changes_state(const Json *request) {
     const Json *f = field(request, "f");
-    return equals(field(request, "on"), "lease") || !(equals(f, "read") || equals(f, "watch") || equals(f, "digest"));
+    return equals(field(request, "on"), "lease") || !(equals(f, "read") || equals(f, "scan") || equals(f, "watch") || equals(f, "digest"));
 }
 
 bool execute(const Json *request, long now, FILE *out) {
@@ -260,6 +297,7 @@ bool execute(const Json *request, long now, FILE *out) {
         {"rows", on_rows},         {"queue", on_queue}, {"log", on_log},      {"counter", on_counter},
         {"isolation", on_isolated_rows},    {"ids", on_ids},     {"bank", on_bank},    {"skew", on_skew},
         {"lock", on_lock},         {"lease", on_lease}, {"watch", on_watch},  {"replica", on_replica},
+        {"map", on_map},
     };
     Call call = {field(request, "f"),
                  field(request, "value"),

@@ -57,6 +57,7 @@ enum Kind {
     CELL,
     ROW,
     ISOLATED_ROW,
+    ENTRY,
     QUEUE,
     LOG,
     POSITION,

@@ -40,6 +40,7 @@ fn table() -> Vec<(&'static str, String, &'static [&'static str])> {
         ("wr", KEYS.into(), &[]),
         ("internal", KEYS.into(), &[]),
         ("predicates", "groups: 1, life: 2s".into(), &[]),
+        ("ordered-map", "groups: 1, life: 2s".into(), &[]),
         ("bank", String::new(), &[]),
         ("long-fork", "groups: 1, size: 2, life: 500ms".into(), &["duplicates"]),
         ("write-skew", String::new(), &["forgets", "invents", "duplicates", "applies-refused"]),

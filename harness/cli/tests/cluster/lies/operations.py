@@ -67,6 +67,28 @@ def rows(view, f, key, steps):
     return [[f, what, result(f, what, value)] for f, what, value in steps]
 
 
+def ordered_map(view, f, key, value):
+    if f in ("read", "delete"):
+        old = view.get("map", key, None)
+        if f == "delete" and old is not None:
+            view.put("map", key, None)
+        return old if f == "read" else {"value": old}
+    if f == "write":
+        view.put("map", key, value)
+        return value
+    least = value.get("from", value.get("after", -1) + 1)
+    end = value.get("to", value.get("through", float("inf")) + 1)
+    keys = (key for kind, key in view.data if kind == "map" and least <= key < end)
+    found = (
+        [key, view.get("map", key, None)]
+        for key in sorted(keys, reverse="reverse" in value)
+    )
+    rows = [row for row in found if row[1] is not None][: value.get("limit")]
+    for key, _ in rows if f == "delete-range" else ():
+        view.put("map", key, None)
+    return [row[0] if "keys-only" in value else row for row in rows]
+
+
 def fifo(view, f, key, value):
     if f == "enqueue":
         push(view, "queue", key, value)
@@ -190,6 +212,7 @@ OBJECTS = {
     "append": append,
     "wr": read_write,
     "rows": rows,
+    "map": ordered_map,
     "queue": fifo,
     "log": log,
     "counter": counter,

@@ -61,7 +61,12 @@ pub(crate) fn verify(args: &VerifyArgs, renames: &Renames) -> anyhow::Result<Exi
                     .and_then(|name| name.parse().ok())
                     .map_or(functions::TRANSACTIONS, functions::of_model),
             };
-            let swap = history.functions().iter().find(|f| squall_history::internal::is_swap(f)).cloned();
+            let swaps =
+                Vec::from_iter(history.functions().iter().map(|f| squall_history::internal::is_swap(f)));
+            let swap = history
+                .ops()
+                .find(|op| swaps[usize::from(op.f_id)] && op.outcome == squall_history::Outcome::Ok)
+                .map(|op| op.f.to_owned());
             functions::settle(&mut history, known);
             let has_keys = history.keys().iter().any(|key| *key != history.keys()[0]);
             let verdict = match swap.filter(|_| claims_valid(&certificate)) {

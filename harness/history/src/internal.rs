@@ -16,6 +16,30 @@ pub fn absent_value(history: &crate::History) -> Option<&crate::Value> {
     history.absent.as_ref()
 }
 
+/// Whether the file had inserts that answered a refusal. They have failed in the history.
+pub fn declined_inserts(history: &crate::History) -> bool {
+    history.declined.has_inserts
+}
+
+/// The reads of a counter or set that did not find their key. They have failed in the history.
+pub fn missed_reads(history: &crate::History) -> &[usize] {
+    &history.declined.reads
+}
+
+/// A copy in which the outcome of these completed operations is unknown.
+pub fn unanswered(history: &crate::History, indices: &[usize]) -> crate::History {
+    let mut copy = history.clone();
+    copy.set_unanswered(indices);
+    copy
+}
+
+/// A copy in which these failed operations have this answer.
+pub fn answered(history: &crate::History, indices: &[usize], answer: &crate::Value) -> crate::History {
+    let mut copy = history.clone();
+    indices.iter().for_each(|&index| copy.set_answered(index, answer.clone()));
+    copy
+}
+
 /// What an operation is taken for.
 #[derive(Clone, Debug)]
 pub struct Rewritten {

@@ -73,6 +73,10 @@ impl Notation {
         self.absent.is_some()
     }
 
+    pub(crate) fn has_statuses(&self) -> bool {
+        !self.statuses.is_empty()
+    }
+
     /// Whether the user has said nothing that changes a word of the history.
     pub fn is_usual(&self) -> bool {
         self.fields.is_empty() && self.statuses.is_empty() && self.absent.as_ref().is_none_or(Value::is_nil)

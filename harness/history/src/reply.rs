@@ -15,6 +15,20 @@ use crate::{History, Value, plain_name};
 /// What replies call the rows of a scan.
 pub(crate) const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
 
+/// The functions that change an object whatever it holds.
+const CHANGES: [&str; 10] = [
+    "write",
+    "insert",
+    "append",
+    "add",
+    "increment",
+    "decrement",
+    "enqueue",
+    "acquire",
+    "release",
+    "transfer",
+];
+
 /// The answer of a delete that says whether there was a row.
 pub(crate) fn was_found(found: bool) -> Value {
     Value::map(vec![("found".into(), found.into())])
@@ -59,6 +73,14 @@ pub(crate) struct Told {
     pub has_events: bool,
 }
 
+/// The answers that were read as failures, although they may say something of the state.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Declined {
+    pub has_inserts: bool,
+    /// Reads of a counter or set that did not find their key.
+    pub reads: Vec<usize>,
+}
+
 /// Reads the structures that operations return.
 #[derive(Debug, Default)]
 pub(crate) struct Replies {
@@ -80,6 +102,12 @@ struct Parts<'a> {
     is_unknown: bool,
     has_outcome: bool,
     other: Option<String>,
+}
+
+impl Parts<'_> {
+    fn has_failed(&self) -> bool {
+        self.is_unknown || self.error.is_some() || self.succeeded == Some(false)
+    }
 }
 
 impl Replies {
@@ -174,7 +202,9 @@ impl Replies {
             let is_rows =
                 || is_ranged(f) && ROWS.contains(&&*name) && (part.is_nil() || part.as_list().is_some());
             match (name.as_str(), self.notation.field(&written).0, part.as_bool()) {
-                ("ok" | "success", _, Some(yes)) => (parts.succeeded, parts.has_outcome) = (Some(yes), true),
+                ("ok" | "success" | "succeeded", _, Some(yes)) => {
+                    (parts.succeeded, parts.has_outcome) = (Some(yes), true)
+                }
                 ("unknown", _, Some(yes)) => (parts.is_unknown, parts.has_outcome) = (yes, true),
                 (_, Field::Found, Some(yes)) => parts.found = Some(yes),
                 (_, Field::Error, _) => {
@@ -198,17 +228,24 @@ impl Replies {
     /// Whether the `output` of a flat record is such a structure, and not a value or the rows of a scan.
     pub fn is_structure(&self, f: &str, output: &Value) -> bool {
         let is_structure = self.has_parts(f, output) && !self.documents.contains(output);
-        self.tell(|told| told.has_flat_parts |= is_structure);
+        self.tell(|told| {
+            told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"))
+        });
         is_structure
     }
 
     fn has_parts(&self, f: &str, output: &Value) -> bool {
-        let Some(all) = output.as_map().filter(|_| matches!(meant(f), Some("read" | "delete"))) else {
-            return false;
-        };
+        let Some(all) = output.as_map().filter(|_| !is_ranged(f)) else { return false };
         let parts = self.parts(f, all);
-        let is_done = meant(f) == Some("delete") && parts.has_outcome;
-        parts.other.is_none() && (parts.found.is_some() || is_done)
+        match meant(f).unwrap_or(f) {
+            "read" | "delete" | "dequeue" => {
+                parts.other.is_none() && (parts.found.is_some() || parts.has_outcome)
+            }
+            "cas" => parts.has_failed() || parts.succeeded.is_some(),
+            // Beside a success, a change may answer anything.
+            f if CHANGES.contains(&f) => parts.has_failed() || parts.other.is_none() && parts.has_outcome,
+            _ => false,
+        }
     }
 
     /// The answer in what `f` has returned. `None` if that tells of an error.
@@ -220,7 +257,14 @@ impl Replies {
             self.tell(|told| told.has_empty_parts |= meant(f) == Some("read"));
             return Ok(Some(if is_ranged(f) { returned } else { Value::Nil }));
         }
-        let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = self.parts(f, all);
+        let mut parts = self.parts(f, all);
+        // What else a reply has does not matter if it tells of a failure, or whether a `cas` has matched.
+        if parts.has_failed() && CHANGES.contains(&meant(f).unwrap_or(f))
+            || meant(f) == Some("cas") && (parts.has_failed() || parts.succeeded.is_some())
+        {
+            parts.other = None;
+        }
+        let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = parts;
         let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
         self.tells_presence.set(self.tells_presence.get() || is_present && meant(f) == Some("read"));
         let value = value.cloned().unwrap_or_default();

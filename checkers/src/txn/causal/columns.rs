@@ -105,7 +105,7 @@ impl ReadWriteHistory {
         let text = || {
             format!(
                 "{} {several} neither reads nor writes of single values: the effect is unknown; steps are r, w, insert, \
-                 delete, scan and rp",
+                 delete, scan and rp, and --function FROM=TO renames others",
                 self.ignored
             )
         };

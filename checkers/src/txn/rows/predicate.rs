@@ -191,6 +191,7 @@ impl std::fmt::Display for Predicate {
         let first = if self.reverse { "last" } else { "first" };
         match (self.limit, all.is_empty()) {
             (None, true) => f.write_str("all rows"),
+            (None, false) if self.reverse => write!(f, "the rows with {all}, in reverse"),
             (None, false) => write!(f, "the rows with {all}"),
             (Some(limit), true) => write!(f, "the {first} {limit} rows"),
             (Some(limit), false) => write!(f, "the {first} {limit} rows with {all}"),

@@ -49,6 +49,17 @@ impl Renames {
             .chain([absent.help("What reads return for a missing row instead of null, as JSON: 0, '\"-\"'")])
     }
 
+    /// The flag `--initial` for a command that judges nothing.
+    pub fn initial() -> Arg {
+        let is_json = |text: &str| serde_json::from_str::<serde_json::Value>(text).map(|_| text.to_owned());
+        let flag = Arg::new("initial")
+            .long("initial")
+            .value_name("JSON")
+            .value_parser(is_json)
+            .allow_negative_numbers(true);
+        flag.help("The rows before the first operation, if answers have their values. Pass it to `check` too")
+    }
+
     /// The flag that only `check` has.
     pub fn answers() -> Arg {
         let flag =

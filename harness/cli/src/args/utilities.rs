@@ -185,7 +185,7 @@ pub struct CompletionsArgs {
 
 /// Flags of `export`.
 #[derive(Clone, Debug, Args)]
-#[command(args(super::Renames::flags()))]
+#[command(args(super::Renames::flags()), arg(super::Renames::initial()))]
 pub struct ExportArgs {
     /// The run's folder in the store, or a history in any format that `check` reads
     #[arg(value_name = "RUN")]

@@ -20,11 +20,14 @@ use super::answers::{self, Meaning, Origins};
 use super::checker::By;
 use super::command::{initial, with_flags};
 use super::infer::{self, Reading};
-use super::{folder, functions, hints, workload};
+use super::{doubts, folder, functions, hints, workload};
 use crate::args::{CheckArgs, KeyedArg};
 
 /// How long a check may take before the user is told why.
 const PATIENCE: Duration = Duration::from_secs(3);
+
+/// How many names of functions an error lists.
+const NAMES_SHOWN: usize = 12;
 
 /// A history's surroundings.
 #[derive(Clone, Copy)]
@@ -73,6 +76,7 @@ impl Case<'_> {
                 };
             }
         };
+        hints::several_keys(&history).map_or(Ok(()), Err)?;
         let origins = Origins::new(&history);
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
@@ -94,6 +98,7 @@ impl Case<'_> {
         if let Some(why) = hints::misplaced_argument(&history, &by, verdict.valid) {
             return Err(why);
         }
+        doubts::settle(self, &by, (&history, &origins), verdict.valid)?;
         if verdict.valid != Valid::Yes {
             return Ok((by, verdict));
         }
@@ -225,8 +230,12 @@ impl Case<'_> {
             ));
         }
         let Some((reading, verdict)) = verdicts.into_iter().next() else {
-            let unknown = "cannot infer the model from the operations: pass --model (see `squall list models`), and --function FROM=TO for names that it lacks";
-            return Err(error.unwrap_or_else(|| unknown.to_owned()));
+            let names =
+                Vec::from_iter(history.functions().iter().take(NAMES_SHOWN).map(|f| format!("`{f}`")))
+                    .join(", ");
+            return Err(error.unwrap_or(format!(
+                "cannot infer the model from the operations {names}: pass --model (see `squall list models`), and --function FROM=TO for names that it lacks"
+            )));
         };
         let stale =
             verdict.details.get("stale_count").and_then(|count| count.as_u64()).filter(|&count| count > 0);

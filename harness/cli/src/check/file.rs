@@ -9,6 +9,7 @@ use squall_history::SCHEMA_VERSION;
 use squall_history::import::{Held, ImportError, Imported, Keyed, Options, Recognized};
 
 use super::answer::{Answer, Unreadable};
+use super::answers::Meaning;
 use super::checker::By;
 use super::choice::Case;
 use super::command::{self, initial};
@@ -76,6 +77,19 @@ fn either_way(path: &Path, by: Option<&By>, args: &CheckArgs, renames: &Renames,
     let plain = judge(path, by, args, renames, Keyed::No);
     let tuples = judge(path, by, args, renames, Keyed::Yes);
     let ((mut answer, certificate), why) = match (plain, tuples) {
+        // As plain values, the answers of keyed writes are all wrong, and so show nothing.
+        (Ok(plain), Ok(tuples))
+            if plain.0.valid == tuples.0.valid
+                && plain.0.valid == Valid::No
+                && !renames.meanings.is_empty() =>
+        {
+            (tuples, "values may be [key value] tuples or not: the verdict is the same both ways")
+        }
+        (Ok(plain), Err(Problem::Refused(why)))
+            if plain.0.valid == Valid::No && !renames.meanings.is_empty() =>
+        {
+            return Err(unreadable(path, Problem::Refused(format!("{error}; with tuples: {why}"))));
+        }
         (Ok(plain), Ok(tuples)) if plain.0.valid == tuples.0.valid => {
             (plain, "values may be [key value] tuples or not: the verdict is the same both ways")
         }
@@ -165,7 +179,8 @@ fn judge(
         without_initial.as_ref().map(command::by).transpose().map_err(|it| Problem::Refused(it.0))?;
     let (args, by) = (without_initial.as_ref().unwrap_or(args), by_again.as_ref().map_or(by, Option::as_ref));
     let case = Case { path, format, args, budget: &limits.remaining(), meanings: &renames.meanings };
-    let untested = read::untested(&history);
+    let has_judged_answers = renames.meanings.iter().any(|it| *it != Meaning::Nothing);
+    let untested = read::untested(&history).filter(|_| !has_judged_answers);
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {
         verdict = Verdict::unknown(&verdict.check, why);

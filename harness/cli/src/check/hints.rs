@@ -1,6 +1,6 @@
 //! What a user should know beside a verdict, because it may not be the answer to the question that was meant.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use squall_checkers::internal::has_rows;
 use squall_checkers::{Valid, Verdict};
@@ -39,10 +39,12 @@ pub(super) fn initial_value(history: &History, by: &By) -> Option<String> {
         is_counter || op.completed < read.invoked || written == Some(value)
     });
     let usual = if is_counter { Value::Int(0) } else { Value::Nil };
-    let failed = history
-        .ops()
-        .any(|op| op.outcome == Outcome::Fail && op.invoked < read.completed && op.input == value);
-    (!explains && !failed && *value != usual).then(|| {
+    // The value may have leaked from a write that failed, or from another key.
+    let has_leaked = history.ops().any(|op| {
+        let is_elsewhere = !is_counter && op.key != read.key && op.f == "write" && *value != Value::Int(0);
+        (op.outcome == Outcome::Fail || is_elsewhere) && op.invoked < read.completed && op.input == value
+    });
+    (!explains && !has_leaked && *value != usual).then(|| {
         format!(
             "the first {} found {value}, which nobody had written: if it was there from the beginning, pass \
              --initial '{value}'",
@@ -129,6 +131,35 @@ pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
     Some(format!(
         "operation #{}, `{}`, answers what it found, which a register cannot judge; pass --model ordered-map",
         delete.index, delete.f
+    ))
+}
+
+/// Says so if a read or a write acts on several keys, which would otherwise be taken for one more object.
+pub(super) fn several_keys(history: &History) -> Option<String> {
+    let is_composite = |value: &Value| value.as_list().is_some() || value.as_map().is_some();
+    history.keys().iter().find(|key| key.is_nil() || is_composite(key)).filter(|_| history.run.is_none())?;
+    let keys: HashSet<&Value> = history.keys().iter().filter(|key| !key.is_nil()).collect();
+    let changed: HashSet<&Value> = named(history, &["write", "cas"]).map(|op| op.key).collect();
+    let names_key = |value: &Value| {
+        let in_list = value
+            .as_list()
+            .unwrap_or_default()
+            .iter()
+            .flat_map(|item| item.as_list().unwrap_or(std::slice::from_ref(item)));
+        in_list
+            .chain(value.as_map().unwrap_or_default().iter().map(|(name, _)| name))
+            .any(|part| keys.contains(part))
+    };
+    let op = named(history, &["read", "write", "delete"]).find(|op| match op.key {
+        Value::Nil => names_key(op.input) && super::infer::micro_names(op).next().is_none(),
+        key => key.as_list().is_some() && !changed.contains(key) && names_key(key),
+    })?;
+    Some(format!(
+        "operation #{}, `{}`, seems to act on several keys: {}. Record it as a `txn` with steps such as [\"r\", KEY, VALUE] and [\"w\", KEY, \
+         VALUE], or as one operation for each key if it is not atomic",
+        op.index,
+        op.f,
+        if op.key.is_nil() { op.input } else { op.key }
     ))
 }
 

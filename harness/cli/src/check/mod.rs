@@ -8,6 +8,7 @@ mod answers;
 mod checker;
 mod choice;
 mod command;
+mod doubts;
 mod etcd;
 mod file;
 mod folder;

@@ -422,7 +422,7 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
         (vec![delete(json!(204)), delete(json!(404))], "--status 204=ok --status 404=not-found", true),
         (vec![delete(json!(404)), delete(json!(204))], "--status 204=ok --status 404=not-found", false),
         (vec![ok(), delete(Json::Null), none()], "", true),
-        (vec![delete(Json::Null), put(json!(2)), ok(), none()], "", true),
+        (vec![delete(Json::Null), put(json!(2)), ok(), none()], "--answers nothing", true),
         (
             vec![put(json!(2)), delete(json!(2)), put(json!(3)), json!({"value": [["delete", 5, null]]})],
             "--model ordered-map",

@@ -44,7 +44,7 @@ fn a_certificate_cannot_leave_out_keys_or_previous_values() {
         record(&dir.path().join("h"), ops);
         fs::write(dir.path().join("c"), json!({"kind": "linearization", "body": body}).to_string()).unwrap();
         let output = run(dir.path(), "verify h --certificate c");
-        (code(&output), stdout(&output))
+        (code(&output), stderr(&output).to_owned())
     };
     let body = |keyed: bool, key: Json| {
         let objects = json!([{"key": key, "order": [0, 1]}]);
@@ -64,13 +64,13 @@ fn an_export_is_refused_if_it_cannot_keep_the_meaning_of_an_empty_text() {
     let ops = [
         ("put", "a", json!("x"), Json::Null),
         ("delete", "a", Json::Null, Json::Null),
-        ("get", "a", Json::Null, json!("")),
+        ("get", "a", Json::Null, json!({"value": "", "found": true})),
     ];
     record(&dir.path().join("h"), &ops);
     let output = run(dir.path(), "export h --to jsonl");
     assert!(code(&output) == 254 && stderr(&output).contains("--absent"), "{}", stderr(&output));
     fs::write(dir.path().join("out"), run(dir.path(), r#"export h --to jsonl --absent """#).stdout).unwrap();
-    assert_eq!(code(&run(dir.path(), "check out")), 0);
+    assert_eq!((code(&run(dir.path(), "check h")), code(&run(dir.path(), "check out"))), (1, 0));
 }
 
 #[test]

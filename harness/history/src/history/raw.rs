@@ -261,6 +261,26 @@ impl History {
         (self.outcome[index], self.output[index]) = (Outcome::Fail, Value::Nil);
     }
 
+    /// Takes operations that were completed for ones whose outcome is unknown.
+    pub(crate) fn set_unanswered(&mut self, indices: &[usize]) {
+        let mut freed = Vec::with_capacity(indices.len());
+        for &index in indices {
+            freed.push(std::mem::replace(&mut self.completed[index], NEVER));
+            (self.outcome[index], self.output[index]) = (Outcome::Info, Value::Nil);
+        }
+        freed.sort_unstable();
+        // Checkers index by rank, so ranks have no gaps.
+        let ranks = self.invoked.iter_mut().chain(&mut self.completed);
+        for rank in ranks.take_while(|_| !freed.is_empty()).filter(|rank| **rank != NEVER) {
+            *rank -= freed.partition_point(|gap| gap < rank) as u32;
+        }
+    }
+
+    /// Gives an operation that has failed an answer.
+    pub(crate) fn set_answered(&mut self, index: usize, output: Value) {
+        (self.outcome[index], self.output[index]) = (Outcome::Ok, output);
+    }
+
     /// Takes an operation for a read that found `value`.
     pub(crate) fn set_read(&mut self, index: usize, value: Value) {
         self.f[index] = self.function_id("read");

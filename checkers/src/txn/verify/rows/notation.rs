@@ -175,7 +175,9 @@ pub(super) fn read<'a>(
 ) -> Result<(Read<'a>, Given), String> {
     let mut all: Read<'a> = Vec::new();
     for op in &ops {
-        let mut acts = acts(op, model).ok_or_else(|| format!("#{} cannot be read", op.index))?;
+        let mut acts = acts(op, model).ok_or_else(|| {
+            format!("#{} cannot be read; repeat the flags that renamed words for `check`", op.index)
+        })?;
         acts.retain(|act| {
             !(nil_reads_unknown && op.f != "cas" && matches!(act, Act::Get(_, Test::Is(Value::Nil))))
         });

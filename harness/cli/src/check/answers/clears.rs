@@ -12,16 +12,52 @@ use crate::check::command::initial;
 
 const CLEAR: &str = "delete-range";
 
-/// Judges a history without such answers, and if it passes, with them. An error says why there is no verdict.
+fn completed(history: &History) -> impl Iterator<Item = Op<'_>> {
+    let all = history.function(CLEAR).into_iter().flat_map(|f| history.ops().filter(move |op| op.f_id == f));
+    all.filter(|op| op.outcome == Outcome::Ok)
+}
+
+/// Judges a history with the answers of its deletes of ranges. An error says why there is no verdict.
 pub(in crate::check) fn judge_clears(
     case: Case<'_>,
     by: &By,
     history: &History,
     judge: impl Fn(&History) -> Result<Verdict, String>,
 ) -> Result<Verdict, String> {
+    let verdict = judge_answered(case, by, history, &judge)?;
     let is_declared = case.meanings.contains(&Meaning::Removed);
-    let all = history.function(CLEAR).into_iter().flat_map(|f| history.ops().filter(move |op| op.f_id == f));
-    let answered = Vec::from_iter(all.filter(|op| op.outcome == Outcome::Ok && !op.output.is_nil()));
+    let is_ignored = history.run.is_some() || case.meanings.contains(&Meaning::Nothing) && !is_declared;
+    let (silent, other) =
+        (completed(history).find(|op| op.output.is_nil()), completed(history).find(|op| !op.output.is_nil()));
+    let (Some(silent), Some(other), Valid::Yes, false) = (silent, other, verdict.valid, is_ignored) else {
+        return Ok(verdict);
+    };
+    // Go writes null for an empty list, and leaves out a count of 0.
+    let none = if other.output.as_int().is_some() { Value::Int(0) } else { Value::list([]) };
+    let filled = |op: &Op<'_>| {
+        (op.f == CLEAR && op.output.is_nil()).then(|| Rewritten {
+            f: CLEAR,
+            key: op.key.clone(),
+            input: op.input.clone(),
+            output: none.clone(),
+        })
+    };
+    match judge_answered(case, by, &rewritten(history, filled), &judge)? {
+        strict if strict.valid == Valid::Yes => Ok(verdict),
+        strict if strict.valid == Valid::No && !is_declared => Err(ask(CLEAR, &silent, &[Meaning::Removed])),
+        strict => Ok(Verdict { certificate: None, ..strict }),
+    }
+}
+
+/// Judges a history without counts and empty lists, and if it passes, with them.
+fn judge_answered(
+    case: Case<'_>,
+    by: &By,
+    history: &History,
+    judge: &impl Fn(&History) -> Result<Verdict, String>,
+) -> Result<Verdict, String> {
+    let is_declared = case.meanings.contains(&Meaning::Removed);
+    let answered = Vec::from_iter(completed(history).filter(|op| !op.output.is_nil()));
     let is_empty = |op: &Op<'_>| {
         op.output.as_list().is_some_and(<[_]>::is_empty) || op.output.as_map().is_some_and(<[_]>::is_empty)
     };

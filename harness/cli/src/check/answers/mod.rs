@@ -18,8 +18,8 @@ use super::checker::By;
 use super::choice::Case;
 pub(super) use clears::judge_clears;
 use reading::Reading;
-pub(super) use telling::Origins;
 use telling::{Function, functions};
+pub(super) use telling::{Origins, is_done};
 
 /// What the answers of changes mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -91,7 +91,7 @@ impl Object {
 
     fn changes(self) -> &'static [&'static str] {
         match self {
-            Object::Value => &["write"],
+            Object::Value => &["write", "insert"],
             Object::Text => &["append", "put"],
             Object::Sum => &["add", "increment", "decrement"],
             Object::Set => &["add", "remove"],
@@ -146,7 +146,8 @@ pub(super) fn judge(
             );
         }
     };
-    let (mut all, silent) = functions(history, origins, object, declared)?;
+    let initial = super::command::initial(case.args).unwrap_or_default();
+    let (mut all, silent) = functions(history, origins, &initial, object, declared)?;
     all.retain(|it| it.is_declared || !case.meanings.contains(&Meaning::Nothing));
     let judge = |functions: &[Function], meaning: Meaning, takes_echoes: bool| {
         Reading { history, origins, functions, object, meaning, takes_echoes }.judge(by, case, &passed)

@@ -59,7 +59,8 @@ impl Reading<'_> {
         if verdict.valid == Valid::No && !matches!(by, By::Any(None, _)) {
             (verdict.check, verdict.details) = (passed.check.clone(), serde_json::Map::new());
             for anomaly in &mut verdict.anomalies {
-                let told = anomaly.operations.iter().map(|&index| tell(&history.op(index as usize)));
+                let told =
+                    anomaly.operations.iter().map(|&index| tell(&history.op(index as usize), self.origins));
                 let (told, meaning) = (Vec::from_iter(told).join("; "), self.meaning.name());
                 anomaly.explanation =
                     format!("With the answers as `{meaning}`, no order explains these operations: {told}.");
@@ -73,8 +74,8 @@ impl Reading<'_> {
 
     /// What each operation has answered: a value, a text, a number or a flag, as the meaning needs.
     fn answers(self, case: Case<'_>) -> Result<Vec<Option<Value>>, String> {
-        let (written, empty, initial) =
-            (written(self.history), Value::str(""), initial(case.args).unwrap_or_default());
+        let (empty, initial) = (Value::str(""), initial(case.args).unwrap_or_default());
+        let written = written(self.history, &initial);
         let is_initial = |value: &Value| {
             initial == *value || initial.as_map().is_some_and(|rows| rows.iter().any(|row| row.1 == *value))
         };
@@ -131,7 +132,7 @@ impl Reading<'_> {
     }
 }
 
-fn tell(op: &Op<'_>) -> String {
+fn tell(op: &Op<'_>, origins: &Origins) -> String {
     let part =
         |before: &str, value: &Value| if value.is_nil() { String::new() } else { format!("{before}{value}") };
     let answer = if op.outcome == Outcome::Ok {
@@ -139,7 +140,7 @@ fn tell(op: &Op<'_>) -> String {
     } else {
         "had no answer".to_owned()
     };
-    format!("#{} `{}{}`{} {answer}", op.index, op.f, part(" ", op.input), part(" on ", op.key))
+    format!("#{} `{}{}`{} {answer}", op.index, origins.name(op), part(" ", op.input), part(" on ", op.key))
 }
 
 fn as_cas(op: &Op<'_>, old: Option<&Value>) -> Option<Rewritten> {

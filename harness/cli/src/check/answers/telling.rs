@@ -29,6 +29,26 @@ impl Origins {
     pub(super) fn of(&self, op: &Op<'_>) -> u16 {
         self.of[op.index as usize]
     }
+
+    pub fn name(&self, op: &Op<'_>) -> &str {
+        &self.names[usize::from(self.of(op))]
+    }
+
+    pub fn is_swap(&self, op: &Op<'_>) -> bool {
+        is_swap(self.name(op))
+    }
+
+    /// Tells whether an operation has one of the names that are `wanted`.
+    pub fn those(&self, wanted: impl Fn(&str) -> bool) -> impl Fn(&Op<'_>) -> bool {
+        let all = Vec::from_iter(self.names.iter().map(|name| wanted(name)));
+        move |op| all[usize::from(self.of(op))]
+    }
+}
+
+/// Whether an answer only says that a change was made.
+pub(in crate::check) fn is_done(answer: &Value) -> bool {
+    *answer == Value::Bool(true)
+        || answer.as_str().is_some_and(|word| DONE.iter().any(|it| word.eq_ignore_ascii_case(it)))
 }
 
 /// A function whose answers are judged.
@@ -45,14 +65,30 @@ pub(super) struct Function {
 /// Each key and value that an operation writes or appends, with the first invocation that does.
 pub(super) type Written<'a> = HashMap<(&'a Value, &'a Value), u32>;
 
-pub(super) fn written(history: &History) -> Written<'_> {
+pub(super) fn written<'a>(history: &'a History, initial: &'a Value) -> Written<'a> {
     let mut all = Written::new();
     for op in history.ops().rev().filter(|op| !matches!(op.f, "read" | "get")) {
         let steps = op.input.as_list().filter(|_| op.f == "txn").unwrap_or_default().iter();
         let in_steps = steps
             .filter_map(|step| if let [_, key, value] = step.as_list()? { Some((key, value)) } else { None });
         let own = (op.key, op.input.as_pair().filter(|_| op.f == "cas").map_or(op.input, |it| it.1));
-        all.extend(in_steps.chain([own]).map(|pair| (pair, op.invoked)));
+        let rows = op
+            .input
+            .as_map()
+            .filter(|_| op.f == "init")
+            .unwrap_or_default()
+            .iter()
+            .map(|(key, value)| (key, value));
+        all.extend(in_steps.chain(rows).chain([own]).map(|pair| (pair, op.invoked)));
+    }
+    all.extend(initial.as_map().unwrap_or_default().iter().map(|(key, value)| ((key, value), 0)));
+    // Recorders write a default where they have no answer, so that says nothing.
+    if initial.as_map().is_none()
+        && !initial.is_nil()
+        && *initial != Value::Int(0)
+        && initial.as_str() != Some("")
+    {
+        all.extend(history.ops().map(|op| ((op.key, initial), 0)));
     }
     all
 }
@@ -103,6 +139,7 @@ pub(super) fn number(answer: &Value) -> Option<i64> {
 pub(super) fn functions(
     history: &History,
     origins: &Origins,
+    initial: &Value,
     object: Object,
     declared: Option<Meaning>,
 ) -> Result<(Vec<Function>, Vec<String>), String> {
@@ -110,8 +147,12 @@ pub(super) fn functions(
     let answered = || history.ops().filter(|op| op.outcome == Outcome::Ok && changes.contains(&op.f_id));
     let is_blank = |op: &Op<'_>| op.output.is_nil() || op.output.as_str() == Some("");
     let mut by_origin: Vec<Vec<Op<'_>>> = vec![Vec::new(); origins.names.len()];
+    // Without reads, only the answers of a counter can show that it does not count.
+    let is_unread =
+        object == Object::Sum && !history.ops().any(|op| op.f == "read" && op.outcome == Outcome::Ok);
     // Nearly always the changes answer nothing of their own.
     if declared.is_some()
+        || is_unread
         || origins.names.iter().any(|f| is_swap(f))
         || answered().any(|op| op.output != op.input && !is_blank(&op))
     {
@@ -119,20 +160,27 @@ pub(super) fn functions(
     }
     // A sum may well equal what was added, and a swap must answer something.
     let must_answer = |op: &Op<'_>| {
-        is_swap(&origins.names[usize::from(origins.of(op))]) || declared.is_some() && object == Object::Sum
+        origins.is_swap(op) || declared.is_some() && object == Object::Sum || is_unread && op.f == "increment"
     };
     let mut silent = Vec::from_iter(by_origin.iter().filter_map(|ops| Some(origins.of(ops.first()?))));
     by_origin
         .retain(|ops| ops.iter().any(|op| op.output != op.input || must_answer(op) && !op.output.is_nil()));
-    let written = if by_origin.is_empty() { Written::new() } else { written(history) };
+    let written = if by_origin.is_empty() { Written::new() } else { written(history, initial) };
     let says_no = by_origin.iter().flatten().any(|op| op.output != op.input && flag(op) == Some(false));
     let is_done = |op: &Op<'_>| {
-        let word = op.output.as_str().map_or_else(|| op.output.to_string(), str::to_ascii_lowercase);
-        object != Object::Set && DONE.contains(&&*word) && !written.contains_key(&(op.key, op.output))
+        object != Object::Set && is_done(op.output) && !written.contains_key(&(op.key, op.output))
     };
     let tells =
         |ops: &Vec<Op<'_>>| ops.iter().any(|op| op.output != op.input && !is_blank(op) && !is_done(op));
-    let some_tell = by_origin.iter().any(tells);
+    let some_tell = by_origin.iter().any(|ops| !origins.is_swap(&ops[0]) && tells(ops));
+    let (swaps, others): (Vec<_>, Vec<_>) = by_origin.iter().partition(|ops| origins.is_swap(&ops[0]));
+    if let (Some(_), false, [swap, ..], [other, ..]) = (declared, some_tell, &swaps[..], &others[..]) {
+        let (swap, other) = (origins.name(&swap[0]), origins.name(&other[0]));
+        return Err(format!(
+            "--answers: `{swap}` needs no flag, and `{other}` answers no value; omit the flag, or pass --function {other}=getset if null is its \
+             previous value"
+        ));
+    }
     let mut all = Vec::new();
     for ops in &by_origin {
         let (origin, own) =
@@ -157,6 +205,9 @@ pub(super) fn functions(
         let example = match object {
             _ if is_declared => Some(&ops[0]),
             Object::Set => own().rfind(|op| says_no && flag(op).is_some()),
+            Object::Sum if is_unread && declared.is_none() && ops[0].f == "increment" => {
+                ops.iter().rfind(is_value)
+            }
             _ if declared.is_some() || is_about_the_request(ops, object, &written) => None,
             _ => own().rfind(is_value),
         };

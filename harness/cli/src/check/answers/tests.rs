@@ -145,7 +145,9 @@ fn versions_and_statuses_are_no_previous_values() {
 #[test]
 fn a_meaning_that_applies_to_nothing_is_refused() {
     let text = "{\"f\":\"write\",\"value\":1,\"start\":0,\"end\":1}\n{\"f\":\"read\",\"value\":1,\"start\":2,\"end\":3}\n";
-    assert!(valid(text, "--answers previous").unwrap_err().contains("no `write` has such an answer"));
+    assert!(
+        valid(text, "--answers previous").unwrap_err().contains("no `write` or `insert` has such an answer")
+    );
     assert!(valid(text, "--answers changed").unwrap_err().contains("can answer that"));
 }
 
@@ -163,7 +165,7 @@ fn answers_are_read_as_recorders_write_them() {
         (
             vec![put(5, none()), getset(6, json!(5)), put(7, none())],
             "--function getAndSet=write --answers previous",
-            yes,
+            Err("needs no flag"),
         ),
         (vec![getset(5, json!(5)), getset(6, json!(6))], "", Err("equals its argument")),
         (vec![("cas", json!([null, ""]), json!(true)), getset(6, json!(""))], "", yes),

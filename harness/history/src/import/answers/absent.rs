@@ -9,6 +9,10 @@ use crate::{History, NEVER, Op, Outcome, Value};
 const OF_ROWS: [&str; 8] = ["write", "cas", "insert", "delete", "txn", "append", "scan", "delete-range"];
 const READS: [&str; 3] = ["r", "read", "get"];
 
+fn has_rows(known: &Functions) -> bool {
+    known.0.iter().all(|f| f == "read") || OF_ROWS.iter().any(|f| known.has(f)) && !known.has("add")
+}
+
 /// Says which errors were read as a missing row. A counter, set or bank has no rows, so there such a read has failed.
 pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Notation) -> Option<String> {
     let error =
@@ -16,9 +20,7 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
     let reads = history.told.read_finds_none.then(|| known.ops(history, "read"))?;
     let found_none = Vec::from_iter(reads.filter(|op| op.outcome == Outcome::Ok && op.output.is_nil()));
     let with_error = Vec::from_iter(found_none.iter().filter(|op| error(op).is_some()).copied());
-    let has_rows =
-        known.0.iter().all(|f| f == "read") || OF_ROWS.iter().any(|f| known.has(f)) && !known.has("add");
-    if has_rows {
+    if has_rows(known) {
         let error = error(with_error.first()?)
             .filter(|it| notation.status_of(it).is_none() && *it != NOT_FOUND || notation.is_usual())?;
         return Some(format!(
@@ -28,9 +30,13 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
     let failed = Vec::from_iter(
         if with_error.is_empty() { found_none } else { with_error }.iter().map(|op| op.index as usize),
     );
-    failed.iter().for_each(|&index| history.set_failed(index));
     history.told.read_finds_none = false;
+    if notation.absent.as_ref().is_some_and(|empty| !empty.is_nil()) {
+        return None;
+    }
+    failed.iter().for_each(|&index| history.set_failed(index));
     let count = Some(failed.len()).filter(|&count| count > 0)?;
+    history.declined.reads = failed;
     Some(format!("{count} reads did not find their key: they count as failed, and are not judged"))
 }
 
@@ -94,6 +100,14 @@ pub(super) fn settle(
     // The user has confirmed that it is nil.
     if absent.is_nil() {
         history.absent = Some(absent);
+        return Ok(None);
+    }
+    // A counter or set that is missing has that value.
+    if given.is_some() && !has_rows(known) && ["add", "increment", "decrement"].iter().any(|f| known.has(f)) {
+        let missing = known.ops(history, "read").filter(|op| op.outcome == Outcome::Ok && op.output.is_nil());
+        for index in Vec::from_iter(missing.map(|op| op.index as usize)) {
+            history.set_output(index, absent.clone());
+        }
         return Ok(None);
     }
     let returns = |op: &Op<'_>, value: &Value| match known.name(op) {

@@ -13,6 +13,9 @@ const MISMATCH: &str = "mismatch";
 /// The names that languages give to the kind which answers what it found.
 const EXCHANGES: [&str; 2] = ["compare-exchange", "compare-and-exchange"];
 
+/// The names of a write that only fills a missing row.
+const CONDITIONAL_PUTS: [&str; 5] = ["put-if-absent", "set-if-absent", "insert-if-absent", "setnx", "set-nx"];
+
 /// How the results of compare-and-sets are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Reading {
@@ -64,6 +67,27 @@ impl Reading {
         };
         if done { Became::Done } else { Became::Declined }
     }
+}
+
+/// Takes each write that only fills a missing row for a `cas` from nil.
+pub(super) fn of_conditional_puts(history: &mut History) {
+    let is_conditional =
+        Vec::from_iter(history.functions().iter().map(|f| CONDITIONAL_PUTS.contains(&&*plain_name(f))));
+    if !is_conditional.contains(&true) {
+        return;
+    }
+    for index in 0..history.len() {
+        let op = history.op(index);
+        if is_conditional[usize::from(op.f_id)] {
+            let pair = Value::list([Value::Nil, op.input.clone()]);
+            if op.outcome == Outcome::Ok && op.output == op.input && took_effect(op.output).is_none() {
+                history.set_output(index, pair.clone());
+            }
+            history.set_input(index, pair);
+        }
+    }
+    history
+        .rename_functions(|f| if CONDITIONAL_PUTS.contains(&&*plain_name(f)) { "cas" } else { f }.to_owned());
 }
 
 pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled, ImportError> {
@@ -159,6 +183,12 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
 fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
     let mut versions = FxHashSet::default();
     let (mut named, mut zero) = (false, false);
+    // A reply may leave out its flag where that is false.
+    if said.iter().any(|op| op.output.as_map().is_some())
+        && said.iter().any(|op| *op.output == Value::Bool(true))
+    {
+        return false;
+    }
     for op in said {
         let is_version = match op.output {
             Value::Int(_) => !is_value(op.output),

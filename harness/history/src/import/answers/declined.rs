@@ -2,8 +2,9 @@
 
 use rustc_hash::FxHashSet;
 
-use super::{Functions, took_effect, unclear};
+use super::{Functions, held, took_effect, unclear};
 use crate::import::ImportError;
+use crate::notation::USUAL;
 use crate::{History, Op, Outcome, Value};
 
 /// Functions for which a false result means no effect. For `write` or `add` it may instead tell whether the key or
@@ -17,7 +18,9 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, Im
     }
     let mut declined: Vec<usize> = Vec::new();
     for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
-        declined.extend(of_function(history, known, f)?);
+        let of_function = of_function(history, known, f)?;
+        history.declined.has_inserts |= f == "insert" && !of_function.is_empty();
+        declined.extend(of_function);
     }
     declined.iter().for_each(|&i| history.set_failed(i));
     Ok(declined.len() as u64)
@@ -30,6 +33,11 @@ fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usiz
     }
     // A result that echoes the input carries no information.
     let said = || all().filter(|op| !op.output.is_nil() && op.output != op.input);
+    // The `insert` of a map answers the previous value, whatever that looks like.
+    let written = if f == "insert" { held(history, known, &USUAL) } else { FxHashSet::default() };
+    if all().any(|op| op.output.is_nil()) && said().all(|op| written.contains(&(op.key, op.output))) {
+        return Ok(Vec::new());
+    }
     let is_zero = |op: &Op<'_>| matches!(op.output, Value::Int(0));
     let numbers_are_rows = match said().find(is_zero) {
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {

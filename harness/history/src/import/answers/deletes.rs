@@ -7,7 +7,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
-use crate::notation::Notation;
+use crate::notation::{NOT_FOUND, Notation};
 use crate::reply::{is_unset, removed, was_found};
 use crate::{History, Op, Outcome, Value, plain_name};
 
@@ -51,20 +51,24 @@ pub(super) fn settle(
     notation: &Notation,
 ) -> Result<Vec<String>, ImportError> {
     // Sets and queues have a `remove` of their own.
-    if known.has("add") || known.has("enqueue") || !known.has("delete") && !known.has("txn") {
+    let reads_lists = || known.ops(history, "read").any(|op| op.output.as_list().is_some());
+    let is_of_set = known.has("add") || known.0.iter().all(|f| f == "read" || f == "delete") && reads_lists();
+    if is_of_set || known.has("enqueue") || !known.has("delete") && !known.has("txn") {
         return Ok(Vec::new());
     }
     let echoed = clear_arguments(history, known)?;
     let answering = history.ops().filter(|op| echoed.binary_search(&op.index).is_err());
     let answers: Vec<_> =
         answering.flat_map(|op| answers(&op, known).into_iter().map(move |it| (op, it))).collect();
-    if answers.iter().all(|(_, (_, answer))| answer.is_nil()) {
+    if answers.iter().all(|(_, (_, answer))| answer.is_nil()) && notation.status_of("null") != Some(NOT_FOUND)
+    {
         return Ok(Vec::new());
     }
     let reading = Reading::of(history, known, notation, &answers)?;
     // Single deletes may answer what steps of transactions do not, or the reverse.
     let tells = |is_step: bool| {
         answers.iter().any(|(op, (_, answer))| (known.name(op) == "txn") == is_step && !answer.is_nil())
+            || notation.status_of("null") == Some(NOT_FOUND)
     };
     let (tells, mut changed, mut silent) = ([tells(false), tells(true)], Vec::new(), 0);
     for (op, (key, answer)) in &answers {
@@ -239,6 +243,15 @@ impl<'a> Reading<'a> {
                 values.iter().find(|(_, pair)| !reading.written.contains(pair)).unwrap_or(&values[0]);
             return refuse(&strange.0, "this is no flag, and most such answers are no values of their keys");
         }
+        let texts: FxHashSet<&Value> = reading.written.iter().map(|(_, value)| *value).collect();
+        let is_message = |answer: &Value| {
+            answer.as_str().is_some_and(|text| !text.contains(|c: char| c.is_ascii_digit()))
+                && !texts.contains(answer)
+                && *answer != notation.initial
+        };
+        if let Some((op, _)) = values.iter().find(|(_, (_, answer))| is_message(answer)) {
+            return refuse(op, "nobody writes this, so it may be a status");
+        }
         let are_numbers = !are_flags && values.iter().all(|(_, (_, answer))| answer.as_int().is_some());
         if let Some((op, _)) =
             values.first().filter(|_| are_numbers && !removes_a_last_value(history, known, notation))
@@ -248,7 +261,9 @@ impl<'a> Reading<'a> {
         let counts_none = are_flags && values.iter().any(|(_, (_, answer))| *count_in(answer) == zero);
         let has_yes = !of(Said::Yes).is_empty();
         let silence = match (no.is_empty() && unfound.is_empty(), has_yes) {
-            _ if !are_flags && !values.is_empty() => Some(false),
+            _ if !are_flags && !values.is_empty() || notation.status_of("null") == Some(NOT_FOUND) => {
+                Some(false)
+            }
             // Where a missing row is an error, a delete without one has found a row.
             (false, false) if history.told.delete_fails && !has_been_found => Some(true),
             _ => None,

@@ -11,6 +11,7 @@ mod deletes;
 mod evidence;
 mod ranges;
 mod rows;
+mod statuses;
 #[cfg(test)]
 mod tests;
 
@@ -28,6 +29,8 @@ pub(super) fn settle(
     notation: &Notation,
     may_have_empty_text: bool,
 ) -> Result<Vec<String>, ImportError> {
+    cas::of_conditional_puts(history);
+    let refused = statuses::settle(history, &Functions::of(history), notation);
     ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
     let found = cas::settle(history, &Functions::of(history))?;
@@ -38,7 +41,7 @@ pub(super) fn settle(
         warnings.extend(absent::settle(history, &known, notation)?);
     }
     warnings.extend(deletes::settle(history, &known, notation)?);
-    let declined = found.declined + declined::settle(history, &known)?;
+    let declined = refused + found.declined + declined::settle(history, &known)?;
     if declined > 0 {
         warnings.push(format!(
             "{declined} operations returned `false` or an equivalent: they are treated as having no effect"

@@ -125,7 +125,6 @@ pub struct History {
     // The value that its file had for a missing row, which is nil here.
     pub(crate) absent: Option<Value>,
     pub(crate) told: crate::reply::Told,
-    pub(crate) declined: crate::reply::Declined,
     /// The log's header; `None` for imported histories.
     pub run: Option<Box<RunHeader>>,
     /// Processes, in the order in which they were opened.

@@ -1,9 +1,10 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
-pub use crate::import::answers::is_empty_text_unclear;
+pub use crate::import::answers::{answer_values, is_empty_text_unclear};
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
+pub use crate::reply::{DECLINED, MISSED};
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
 
 /// Whether the file of a history said of a read that there was no row, and not just that the value was nil.
@@ -14,16 +15,6 @@ pub fn tells_missing_rows(history: &crate::History) -> bool {
 /// The value that the file of a history had for a missing row. The history has nil instead.
 pub fn absent_value(history: &crate::History) -> Option<&crate::Value> {
     history.absent.as_ref()
-}
-
-/// Whether the file had inserts that answered a refusal. They have failed in the history.
-pub fn declined_inserts(history: &crate::History) -> bool {
-    history.declined.has_inserts
-}
-
-/// The reads of a counter or set that did not find their key. They have failed in the history.
-pub fn missed_reads(history: &crate::History) -> &[usize] {
-    &history.declined.reads
 }
 
 /// A copy in which the outcome of these completed operations is unknown.

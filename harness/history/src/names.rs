@@ -6,6 +6,9 @@ const SCANS: [&str; 6] = ["scan", "range", "range-scan", "get-range", "list-keys
 /// The writes that answer the previous value.
 const SWAPS: [&str; 3] = ["getset", "get-and-set", "get-and-put"];
 
+/// The writes that only fill a missing row.
+const CONDITIONAL_PUTS: [&str; 5] = ["put-if-absent", "set-if-absent", "insert-if-absent", "setnx", "set-nx"];
+
 /// Names here, and those that mean the same elsewhere.
 const NAMES: [(&str, &[&str]); 13] = [
     ("read", &["get", "r", "load"]),
@@ -44,7 +47,14 @@ pub fn usual_name(plain: &str) -> Option<&'static str> {
 
 /// The same for a name in any spelling.
 pub(crate) fn meant(f: &str) -> Option<&'static str> {
-    usual_name(f).or_else(|| usual_name(&plain_name(f)))
+    usual_name(f).or_else(|| {
+        let plain = plain_name(f);
+        usual_name(&plain).or(CONDITIONAL_PUTS.contains(&&*plain).then_some("cas"))
+    })
+}
+
+pub(crate) fn is_conditional_put(f: &str) -> bool {
+    CONDITIONAL_PUTS.contains(&&*plain_name(f))
 }
 
 /// Whether a function acts on a range of keys, so that its pair is no `[key value]` tuple.

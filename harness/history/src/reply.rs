@@ -12,11 +12,20 @@ use crate::object::is_error;
 use crate::scan::Stop;
 use crate::{History, Value, plain_name};
 
+/// The error of an insert that has answered a refusal. Errors survive an export.
+pub const DECLINED: &str = "declined";
+/// That of a read which did not find a counter or set.
+pub const MISSED: &str = "no such counter or set";
+
+/// What a reply may have beside the flag of a `cas`.
+const STAMPS: [&str; 5] = ["header", "revision", "rev", "version", "index"];
+
 /// What replies call the rows of a scan.
 pub(crate) const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
 
 /// The functions that change an object whatever it holds.
-const CHANGES: [&str; 10] = [
+const CHANGES: [&str; 11] = [
+    "txn",
     "write",
     "insert",
     "append",
@@ -71,14 +80,6 @@ pub(crate) struct Told {
     pub has_flat_parts: bool,
     /// Invocations stand apart, so a value in one is an argument.
     pub has_events: bool,
-}
-
-/// The answers that were read as failures, although they may say something of the state.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Declined {
-    pub has_inserts: bool,
-    /// Reads of a counter or set that did not find their key.
-    pub reads: Vec<usize>,
 }
 
 /// Reads the structures that operations return.
@@ -202,13 +203,16 @@ impl Replies {
             let is_rows =
                 || is_ranged(f) && ROWS.contains(&&*name) && (part.is_nil() || part.as_list().is_some());
             match (name.as_str(), self.notation.field(&written).0, part.as_bool()) {
-                ("ok" | "success" | "succeeded", _, Some(yes)) => {
+                ("ok" | "success" | "succeeded", _, Some(yes))
+                    if parts.succeeded.is_none_or(|before| before == yes) =>
+                {
                     (parts.succeeded, parts.has_outcome) = (Some(yes), true)
                 }
                 ("unknown", _, Some(yes)) => (parts.is_unknown, parts.has_outcome) = (yes, true),
                 (_, Field::Found, Some(yes)) => parts.found = Some(yes),
                 (_, Field::Error, _) => {
-                    (parts.error, parts.has_outcome) = (Some(part).filter(|it| is_error(it)), true)
+                    let is_one = is_error(part) && self.notation.status_of(&part.as_map_key()) != Some("ok");
+                    (parts.error, parts.has_outcome) = (is_one.then_some(part), true)
                 }
                 _ if is_rows() && parts.value.is_some() && part.as_list().is_none_or(<[_]>::is_empty) => {}
                 _ if is_rows() => parts.value = Some(part),
@@ -218,7 +222,8 @@ impl Replies {
                     && part.as_list().map_or(part.is_nil(), <[_]>::is_empty) => {}
                 (_, Field::Value | Field::Output, _) if is_ranged(f) && is_unset(part) => {}
                 (_, Field::Value | Field::Output, _) if parts.value.is_none() => parts.value = Some(part),
-                _ if name == IGNORED => {}
+                _ if name == IGNORED
+                    || meant(f) == Some("cas") && STAMPS.contains(&&*name) && all.len() > 1 => {}
                 _ => parts.other = Some(name),
             }
         }
@@ -234,6 +239,20 @@ impl Replies {
         is_structure
     }
 
+    /// Whether the `output` of a flat record has `ok: false` and no error. Go's `value, ok` means a missing row by that.
+    pub fn may_be_comma_ok(&self, f: &str, output: &Value) -> bool {
+        let takes =
+            matches!(meant(f), Some("read" | "delete" | "dequeue")) && !self.documents.contains(output);
+        let parts = output.as_map().filter(|_| takes).map(|all| self.parts(f, all));
+        parts.is_some_and(|it| {
+            it.succeeded == Some(false)
+                && it.error.is_none()
+                && it.found.is_none()
+                && !it.is_unknown
+                && it.other.is_none()
+        })
+    }
+
     fn has_parts(&self, f: &str, output: &Value) -> bool {
         let Some(all) = output.as_map().filter(|_| !is_ranged(f)) else { return false };
         let parts = self.parts(f, all);
@@ -241,7 +260,11 @@ impl Replies {
             "read" | "delete" | "dequeue" => {
                 parts.other.is_none() && (parts.found.is_some() || parts.has_outcome)
             }
-            "cas" => parts.has_failed() || parts.succeeded.is_some(),
+            "cas" => {
+                parts.has_failed()
+                    || parts.succeeded.is_some()
+                    || parts.other.is_none() && parts.value.is_some()
+            }
             // Beside a success, a change may answer anything.
             f if CHANGES.contains(&f) => parts.has_failed() || parts.other.is_none() && parts.has_outcome,
             _ => false,
@@ -258,9 +281,9 @@ impl Replies {
             return Ok(Some(if is_ranged(f) { returned } else { Value::Nil }));
         }
         let mut parts = self.parts(f, all);
-        // What else a reply has does not matter if it tells of a failure, or whether a `cas` has matched.
+        // What else a reply has does not matter if it tells of a failure.
         if parts.has_failed() && CHANGES.contains(&meant(f).unwrap_or(f))
-            || meant(f) == Some("cas") && (parts.has_failed() || parts.succeeded.is_some())
+            || meant(f) == Some("cas") && parts.error.is_some()
         {
             parts.other = None;
         }
@@ -276,7 +299,13 @@ impl Replies {
             }
             (Some(_), _) => Some(returned),
             _ if is_unknown => None,
+            // The status that the user has given to it is applied later, as for any answer.
+            _ if error.is_some_and(|it| self.notation.status_of(&it.as_map_key()) == Some("fail")) => {
+                error.map(|it| Value::str(it.as_map_key()))
+            }
             _ if error.is_some() => error.and_then(|error| self.of_error(f, &error.as_map_key())),
+            // Beside a flag of its own, `ok` is about the request.
+            (_, Some(true)) if meant(f) == Some("cas") && value.as_bool().is_some() => Some(value),
             (_, Some(matched)) if meant(f) == Some("cas") => Some(Value::Bool(matched)),
             (_, Some(false)) if found != Some(false) || self.told.get().has_successes => None,
             _ if meant(f).is_some_and(|f| f.ends_with("scan")) && value.is_nil() => Some(Value::list([])),

@@ -54,9 +54,7 @@ pub(super) enum Unreadable {
 
 /// Whether a history inserts, deletes or selects rows.
 pub(crate) fn has_rows(history: &History) -> bool {
-    let is_of_rows = |step: &Value| {
-        parts(step).is_some_and(|(name, _)| OF_ROWS.contains(&name) || matches!(name, "get" | "put"))
-    };
+    let is_of_rows = |step: &Value| parts(step).is_some_and(|(name, _)| OF_ROWS.contains(&name));
     OF_ROWS.iter().any(|f| history.function(f).is_some())
         || history
             .ops()

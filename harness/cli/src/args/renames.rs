@@ -40,7 +40,7 @@ impl Renames {
                 .long(id)
                 .value_name("FROM=TO")
                 .action(ArgAction::Append)
-                .value_parser(pair)
+                .value_parser(if id == "status" { status } else { pair })
                 .help(help)
         });
         let absent = Arg::new(ABSENT).long(ABSENT).value_name("VALUE").allow_negative_numbers(true);
@@ -109,6 +109,16 @@ fn pairs(matches: &ArgMatches, id: &str) -> Result<Vec<(String, String)>, Refuse
         return Err(Refused(format!("--{id}: `{from}` cannot be read as both `{one}` and `{other}`")));
     }
     Ok(pairs)
+}
+
+/// An error may have any text, such as `code = Unavailable`.
+fn status(text: &str) -> Result<(String, String), String> {
+    let is_list =
+        |from: &str| ["=ok,", "=fail,", "=info,", "=not-found,"].iter().any(|pair| from.contains(pair));
+    match text.rsplit_once('=').filter(|(from, _)| from.contains('=') && !is_list(from)) {
+        Some((from, to)) => Ok((from.to_owned(), to.trim().to_owned())),
+        None => pair(text),
+    }
 }
 
 fn pair(text: &str) -> Result<(String, String), String> {

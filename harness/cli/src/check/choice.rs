@@ -64,11 +64,14 @@ impl Case<'_> {
             }
             Held::Columns(columns) => {
                 let model = if columns.has_lists() { "list-append" } else { "rw-register" };
+                let is_inferred = by.is_none();
                 let by = by.cloned().map_or_else(|| self.inferred(Reading::Model(model), warnings), Ok)?;
                 let verdict = match self.args.version_order {
                     None => by.judge_held(Held::Columns(columns), self.format, self.budget),
                     Some(order) => by.judge_in_order(order, &columns.history(), self.format, self.budget),
                 };
+                warnings
+                    .extend(hints::weak_default(&by).filter(|_| is_inferred && verdict.valid == Valid::Yes));
                 return if verdict.misfit {
                     Err(verdict.reason.unwrap_or_default())
                 } else {
@@ -98,7 +101,7 @@ impl Case<'_> {
         if let Some(why) = hints::misplaced_argument(&history, &by, verdict.valid) {
             return Err(why);
         }
-        doubts::settle(self, &by, (&history, &origins), verdict.valid)?;
+        doubts::settle(self, &by, (&history, &origins), &verdict)?;
         if verdict.valid != Valid::Yes {
             return Ok((by, verdict));
         }
@@ -217,7 +220,13 @@ impl Case<'_> {
             match judged {
                 Ok(verdict) => verdicts.push((reading, verdict)),
                 Err(why) => {
-                    error = error.or(Some(format!("{why} (the operations suggest {})", reading.flag())));
+                    let of_cache = if history.function("add").is_some() {
+                        "; for the `add` of a cache, pass --function add=put-if-absent"
+                    } else {
+                        ""
+                    };
+                    error = error
+                        .or(Some(format!("{why} (the operations suggest {}{of_cache})", reading.flag())));
                 }
             }
         }
@@ -242,7 +251,9 @@ impl Case<'_> {
         warnings.extend(stale.map(|count| {
             format!("{count} elements were missing from reads for a while, which only --model set forbids")
         }));
-        Ok((self.inferred(reading, warnings)?, verdict))
+        let by = self.inferred(reading, warnings)?;
+        warnings.extend(hints::weak_default(&by).filter(|_| verdict.valid == Valid::Yes));
+        Ok((by, verdict))
     }
 }
 

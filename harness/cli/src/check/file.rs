@@ -182,6 +182,8 @@ fn judge(
     let has_judged_answers = renames.meanings.iter().any(|it| *it != Meaning::Nothing);
     let untested = read::untested(&history).filter(|_| !has_judged_answers);
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
+    let mut said = std::collections::HashSet::new();
+    warnings.retain(|warning| said.insert(warning.clone()));
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {
         verdict = Verdict::unknown(&verdict.check, why);
     }

@@ -45,6 +45,8 @@ pub(crate) fn settle(history: &mut History, known: &[&'static str]) -> Vec<Strin
         let name = match known.iter().copied().find(|name| *name == plain).or_else(|| usual_name(&plain))? {
             // Jepsen's tests of several keys name a transaction after what it does.
             "read" | "write" if known == ["txn"] => "txn",
+            "write" if known.contains(&"put") => "put",
+            "read" if known.contains(&"get") => "get",
             "delete" if is_of_registers && history.ops().all(|op| op.f != f || is_blind(&op)) => "write",
             name => name,
         };

@@ -44,10 +44,16 @@ pub(super) fn initial_value(history: &History, by: &By) -> Option<String> {
         let is_elsewhere = !is_counter && op.key != read.key && op.f == "write" && *value != Value::Int(0);
         (op.outcome == Outcome::Fail || is_elsewhere) && op.invoked < read.completed && op.input == value
     });
+    let is_default = !is_counter && (matches!(value, Value::Int(-1..=0)) || value.as_str() == Some(""));
+    let of_missing = if is_default {
+        format!("; if it stands for a missing row, --absent='{value}'")
+    } else {
+        String::new()
+    };
     (!explains && !has_leaked && *value != usual).then(|| {
         format!(
             "the first {} found {value}, which nobody had written: if it was there from the beginning, pass \
-             --initial '{value}'",
+             --initial '{value}'{of_missing}",
             read.f
         )
     })
@@ -118,6 +124,20 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
     Some(format!(
         "{what}. If that value stands for a missing row, pass --absent '{initial}'; if not, --absent null"
     ))
+}
+
+/// Says what a model that the user has not chosen allows.
+pub(super) fn weak_default(by: &By) -> Option<String> {
+    let text = match (by.model(), by.consistency()) {
+        ("rw-register", "causal") => {
+            "causal consistency allows stale reads and lost updates; pass --consistency if the store promises more"
+        }
+        ("queue" | "total-queue", _) => {
+            "the order of the elements is not checked; pass --model fifo-queue if the queue promises it"
+        }
+        _ => return None,
+    };
+    Some(text.to_owned())
 }
 
 /// Says so if a model of registers is asked to judge what a delete has found.

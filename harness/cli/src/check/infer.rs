@@ -67,7 +67,9 @@ fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
     let reads_maps = reads_all(|answer| answer.as_map().is_some());
     let is_scan = |f: &&str| matches!(usual_name(&plain_name(f)), Some("scan" | "delete-range"));
     let of_rows = |f: &&str| matches!(usual_name(&plain_name(f)), Some("read" | "write" | "cas" | "delete"));
-    let has_rows_deleted = || functions.iter().all(of_rows) && history.ops().any(|op| tells_of_rows(&op));
+    let is_of_set = only(&["remove", "read"]) && reads_lists;
+    let has_rows_deleted =
+        || !is_of_set && functions.iter().all(of_rows) && history.ops().any(|op| tells_of_rows(&op));
     let fitting: &[Reading] = match () {
         () if has("poll") && has("send") || micros.contains(&"poll") || micros.contains(&"send") => {
             &[Check("log")]
@@ -89,8 +91,8 @@ fn candidates(history: &History) -> (&'static [Reading], &'static [Reading]) {
         () if has("broadcast") => &[Check("broadcast")],
         () if has("watch") => &[Check("watch")],
         () if has("digest") => &[Check("replicas")],
-        () if only(&["put", "append", "get"]) && has("append") => &[Model("kv-append")],
-        () if has("add") && has("remove") => &[Model("set")],
+        () if only(&["put", "set", "append", "get"]) && has("append") => &[Model("kv-append")],
+        () if has("remove") && (has("add") || is_of_set) => &[Model("set")],
         () if has("increment") && reads_maps => &[Check("monotonic")],
         () if reads_lists && has_subkeys(history) => &[Check("sequential")],
         () if has("add") && (reads_lists || reads_maps) => {

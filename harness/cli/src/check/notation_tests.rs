@@ -514,7 +514,7 @@ fn answers_mean_what_the_rest_of_the_history_shows() {
     assert_eq!(valid(&events("write", "write", not_found), "--initial 7"), Ok(Valid::No));
     let counted =
         not_found.to_owned() + "{:process 0 :type :invoke :f :read}{:process 0 :type :ok :f :read :value 2}";
-    assert!(judged(&events("add", "add", &counted), "--model counter").unwrap().1.contains("not judged"));
+    assert!(judged(&events("add", "add", &counted), "--model counter").unwrap_err().contains("--absent '0'"));
 }
 
 #[test]

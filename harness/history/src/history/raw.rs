@@ -237,6 +237,10 @@ impl History {
         }
     }
 
+    pub(crate) fn set_error(&mut self, index: usize, error: &str) {
+        self.meta.entry(index as u32).or_default().error = Some(error.to_owned());
+    }
+
     pub(crate) fn set_key(&mut self, index: usize, key: Value) {
         if !key.is_nil() || self.is_keyed() {
             self.key.resize(self.len(), Value::Nil);

@@ -1,12 +1,16 @@
 //! Answers that can be read in two ways. A verdict stands only if the other reading has it too.
 
-use std::collections::{BTreeMap, HashSet};
+mod strange;
+#[cfg(test)]
+mod tests;
 
-use squall_checkers::Valid;
-use squall_history::internal::{Rewritten, declined_inserts, missed_reads, rewritten, unanswered};
+use std::collections::HashSet;
+
+use squall_checkers::{Valid, Verdict};
+use squall_history::internal::{DECLINED, MISSED, Rewritten, answered, rewritten, unanswered};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
-use super::answers::{Meaning, Origins, is_done};
+use super::answers::{Meaning, Origins};
 use super::checker::By;
 use super::choice::Case;
 
@@ -21,87 +25,69 @@ pub(super) fn settle(
     case: Case<'_>,
     by: &By,
     (history, origins): (&History, &Origins),
-    valid: Valid,
+    verdict: &Verdict,
 ) -> Result<(), String> {
+    let valid = verdict.valid;
+    let is_counter = matches!(by.model(), "counter" | "pn-counter" | "g-counter");
     let doubts = match valid {
         _ if history.run.is_some() => Vec::new(),
-        Valid::No => Vec::from_iter(strange_answers(history, origins)),
-        Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => {
-            [silent_deletes(history, origins), conditional_inserts(history), vanished_object(history, by)]
-                .into_iter()
-                .flatten()
-                .collect()
-        }
+        Valid::No => vec![strange_answers(history, origins, is_counter)],
+        Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => vec![
+            silent_deletes(history, origins),
+            conditional_inserts(history),
+            declined_amounts(history, is_counter),
+            vanished_object(history, is_counter),
+        ],
         _ => Vec::new(),
     };
-    let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| other.valid != valid);
-    doubts.into_iter().find(differs).map_or(Ok(()), |doubt| Err(doubt.advice))
+    let agrees = |other: Verdict| {
+        other.valid == valid && other.details.get("strongest") == verdict.details.get("strongest")
+    };
+    let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| !agrees(other));
+    doubts.into_iter().flatten().find(differs).map_or(Ok(()), |doubt| Err(doubt.advice))
 }
 
-/// Changes that answer `false`, an error or another code than the rest may have had no effect.
-fn strange_answers(history: &History, origins: &Origins) -> Option<Doubt> {
-    const CHANGES: [&str; 13] = [
-        "write",
-        "put",
-        "insert",
-        "append",
-        "add",
-        "remove",
-        "increment",
-        "decrement",
-        "enqueue",
-        "push",
-        "acquire",
-        "release",
-        "transfer",
-    ];
-    let changes = || history.ops().filter(|op| op.outcome == Outcome::Ok && CHANGES.contains(&op.f));
-    let own = Vec::from_iter(
-        changes().filter(|op| op.output != op.input && !op.output.is_nil() && !is_done(op.output)),
-    );
-    let values: HashSet<&Value> = own.first().map(|_| history.ops().map(|op| op.input).collect())?;
-    let has_code = |codes: std::ops::Range<i64>| {
-        own.iter().any(|op| op.output.as_int().is_some_and(|code| codes.contains(&code)))
-    };
-    let (has_ones, has_http) = (has_code(1..2), has_code(200..300));
-    let is_strange = |op: &&Op<'_>| match op.output {
-        // These flags and numbers are what a set, a counter or a text has to say.
-        Value::Bool(_) if matches!(op.f, "add" | "remove") => false,
-        Value::Int(_) if !matches!(op.f, "write" | "insert") => false,
-        Value::Bool(yes) => !yes,
-        Value::Int(code) => *code == 0 && has_ones || has_http && (400..600).contains(code),
-        Value::Map(parts) => parts.iter().any(|(_, part)| *part == Value::Bool(false)),
-        answer => answer.as_str().is_some_and(|text| is_message(text, op.f == "append")),
-    };
-    let mut strange = Vec::from_iter(
-        own.iter().filter(is_strange).filter(|op| !values.contains(op.output) && !origins.is_swap(op)),
-    );
-    // If all answer so, the most frequent answer is the one for success.
-    let mut counts: BTreeMap<&Value, usize> = BTreeMap::new();
-    strange.iter().for_each(|op| *counts.entry(op.output).or_default() += 1);
-    let usual = counts.into_iter().max_by_key(|(_, count)| *count).map(|(answer, _)| answer);
-    if strange.len() == changes().count() && strange.len() > 2 {
-        strange.retain(|op| Some(op.output) != usual);
-    }
+/// Changes that answer `false`, an error or something else than the rest may have had no effect.
+fn strange_answers(history: &History, origins: &Origins, is_counter: bool) -> Option<Doubt> {
+    let strange = strange::changes(history, origins, is_counter);
     let first = strange.first()?;
     let word =
         first.output.as_str().map_or_else(|| first.output.to_string(), str::to_owned).replace('\'', r"'\''");
+    let of_cache = if first.f == "add" {
+        ". If `add` only fills a missing row, pass --function add=put-if-absent"
+    } else {
+        ""
+    };
     Some(Doubt {
         other: unanswered(history, &Vec::from_iter(strange.iter().map(|op| op.index as usize))),
         advice: format!(
             "the history is invalid only if changes took effect that answer as operation #{} does: {}. Pass --status '{word}=fail' if they had \
-             no effect, --status '{word}=info' if that is unknown, or --status '{word}=ok'",
+             no effect, --status '{word}=info' if that is unknown, or --status '{word}=ok'{of_cache}",
             first.index, first.output
         ),
     })
 }
 
-/// Whether a text is made of words, unlike a version or an identifier. An append may answer any text of its key.
-fn is_message(text: &str, is_of_append: bool) -> bool {
-    let lower = text.to_ascii_lowercase();
-    let is_error =
-        ["err", "timeout", "timed out", "fail", "exception"].iter().any(|word| lower.contains(word));
-    is_error || !is_of_append && !text.is_empty() && !text.contains(|c: char| c.is_ascii_digit())
+/// A change of a counter that answers `false` should not count.
+fn declined_amounts(history: &History, is_counter: bool) -> Option<Doubt> {
+    let is_declined = |op: &Op<'_>| *op.output == Value::Bool(false) && op.f != "read";
+    let first = is_counter.then(|| history.ops().find(is_declined))??;
+    let nothing = |op: &Op<'_>| {
+        is_declined(op).then(|| Rewritten {
+            f: "add",
+            key: op.key.clone(),
+            input: 0.into(),
+            output: 0.into(),
+        })
+    };
+    Some(Doubt {
+        other: rewritten(history, nothing),
+        advice: format!(
+            "the history is valid only if changes count that answer false, such as operation #{}. Pass --status false=fail if they should not, \
+             or --status false=ok",
+            first.index
+        ),
+    })
 }
 
 /// Where some deletes answer, one that does not may have left out its default: that there was no row.
@@ -140,7 +126,8 @@ fn conditional_inserts(history: &History) -> Option<Doubt> {
         let pair = || Value::list([Value::Nil, op.input.clone()]);
         is_insert(op).then(|| Rewritten { f: "cas", key: op.key.clone(), input: pair(), output: pair() })
     };
-    declined_inserts(history).then(|| Doubt {
+    let is_declined = |op: Op<'_>| op.f == "insert" && has_failed_with(history, &op, DECLINED);
+    (history.function("insert").is_some() && history.ops().any(is_declined)).then(|| Doubt {
         other: rewritten(history, cas),
         advice: "some inserts are declined, and the history is valid only if the others may overwrite a row. Pass --function \
                  insert=put-if-absent if they may not, or else --answers nothing"
@@ -149,12 +136,13 @@ fn conditional_inserts(history: &History) -> Option<Doubt> {
 }
 
 /// A counter or set that is not found may be empty, and so have lost what was added.
-fn vanished_object(history: &History, by: &By) -> Option<Doubt> {
-    let (missed, functions) = (missed_reads(history), by.functions());
-    let empty = if functions.contains(&"add-and-get") { Value::Int(0) } else { Value::list([]) };
-    let first = missed.first().filter(|_| matches!(by, By::Linear(_)) && functions.contains(&"add"))?;
+fn vanished_object(history: &History, is_counter: bool) -> Option<Doubt> {
+    let missed = (is_counter || history.function("add").is_some())
+        .then(|| history.ops().filter(|op| has_failed_with(history, op, MISSED)))?;
+    let missed = Vec::from_iter(missed.map(|op| op.index as usize));
+    let (first, empty) = (missed.first()?, if is_counter { Value::Int(0) } else { Value::list([]) });
     Some(Doubt {
-        other: squall_history::internal::answered(history, missed, &empty),
+        other: answered(history, &missed, &empty),
         advice: format!(
             "the history is valid only without the reads that do not find their key, such as operation #{first}. Pass --absent '{empty}' if the \
              key was missing, or --answers nothing if they have failed"
@@ -162,5 +150,7 @@ fn vanished_object(history: &History, by: &By) -> Option<Doubt> {
     })
 }
 
-#[cfg(test)]
-mod tests;
+fn has_failed_with(history: &History, op: &Op<'_>, error: &str) -> bool {
+    op.outcome == Outcome::Fail
+        && history.meta(op.index as usize).is_some_and(|meta| meta.error.as_deref() == Some(error))
+}

@@ -134,5 +134,63 @@ fn an_operation_on_several_keys_is_no_object_of_its_own() {
     }
     let txn = |steps: Json| json!(["txn", null, steps, steps]);
     let update = |new: i64| txn(json!([["get", "a", 1], ["put", "a", new]]));
-    expect(&json!([txn(json!([["put", "a", 1]])), update(2), update(3)]), "", NO);
+    expect(&json!([txn(json!([["put", "a", 1]])), update(2), update(3)]), "--consistency serializable", NO);
+}
+
+#[test]
+fn any_answer_that_differs_from_the_usual_one_may_be_an_error() {
+    for (usual, error, word) in [
+        (json!("200 OK"), json!("503 Service Unavailable"), "503 Service Unavailable"),
+        (json!({"ok": 1}), json!({"ok": 0, "errmsg": "not primary"}), "not primary"),
+        (json!({"status": 200}), json!({"status": 503}), "503"),
+        (json!(["ok", 1]), json!(["error", "timeout"]), "error"),
+        (json!(0), json!(14), "14"),
+        (json!("OK"), Json::Null, "null"),
+        (json!("CREATED"), json!("EXISTS"), "EXISTS"),
+    ] {
+        let put = |value: i64, answer: &Json| json!(["put", "a", value, answer]);
+        let ops =
+            |read: i64| json!([put(503, &usual), put(2, &usual), put(3, &error), ["get", "a", null, read]]);
+        expect(&ops(2), "", Err("=fail"));
+        expect(&ops(503), "", NO);
+        if !word.contains(' ') {
+            expect(&ops(2), &format!("--status {word}=fail"), YES);
+            expect(&ops(3), &format!("--status {word}=fail"), NO);
+        }
+    }
+    for versions in [json!([1, 2]), json!([{"rev": 403}, {"rev": 404}]), json!(["1-9f", "2-3f"])] {
+        expect(
+            &json!([["put", "a", 7, versions[0]], ["put", "a", 8, versions[1]], ["get", "a", null, 7]]),
+            "",
+            NO,
+        );
+    }
+    let cache = |read: i64| json!([["add", "a", 5, true], ["add", "a", 7, false], ["get", "a", null, read]]);
+    expect(&cache(5), "", Err("add=put-if-absent"));
+    expect(&cache(12), "", Err("false=fail"));
+    expect(&cache(5), "--function add=put-if-absent", YES);
+}
+
+#[test]
+fn a_conditional_write_has_happened_only_if_its_answer_says_so() {
+    let swap =
+        |answer: Json| json!([["put", "a", 1, true], ["cas", "a", [5, 6], answer], ["get", "a", null, 1]]);
+    expect(&swap(Json::Null), "", Err("null=fail"));
+    expect(&swap(Json::Null), "--status null=fail", YES);
+    expect(&swap(json!({"ok": true, "result": false})), "", YES);
+    expect(&swap(json!({"ok": true, "swapped": false})), "", Err("`swapped`"));
+    expect(&swap(json!({"success": true, "succeeded": false})), "", Err("only value"));
+    expect(&json!([["setnx", "a", 1, {"ok": true, "created": false}]]), "", Err("`created`"));
+    expect(&json!([["setnx", "a", 5, 5], ["setnx", "a", 6, 5]]), "", Err("whether it has written"));
+    expect(
+        &json!([["put", "a", 1, null], ["get", "a", null, {"value": 0, "ok": false}]]),
+        "",
+        Err("ok=found"),
+    );
+    let fill = |value: i64, found: Json| json!(["putIfAbsent", "a", value, found]);
+    expect(
+        &json!([fill(5, Json::Null), fill(6, json!(5)), fill(5, json!(5)), ["get", "a", null, 5]]),
+        "",
+        YES,
+    );
 }

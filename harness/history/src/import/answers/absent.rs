@@ -3,7 +3,7 @@
 use super::{Functions, steps, with_steps, written};
 use crate::import::ImportError;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
-use crate::reply::was_found;
+use crate::reply::{MISSED, was_found};
 use crate::{History, NEVER, Op, Outcome, Value};
 
 const OF_ROWS: [&str; 8] = ["write", "cas", "insert", "delete", "txn", "append", "scan", "delete-range"];
@@ -17,7 +17,11 @@ fn has_rows(known: &Functions) -> bool {
 pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Notation) -> Option<String> {
     let error =
         |op: &Op<'_>| history.meta(op.index as usize)?.error.as_deref().filter(|it| notation.says_absent(it));
-    let reads = history.told.read_finds_none.then(|| known.ops(history, "read"))?;
+    // No sum is nil, so there it needs no flag.
+    let is_counter =
+        known.has("increment") && known.ops(history, "read").all(|op| op.output.as_map().is_none());
+    let reads = (history.told.read_finds_none || is_counter && !has_rows(known))
+        .then(|| known.ops(history, "read"))?;
     let found_none = Vec::from_iter(reads.filter(|op| op.outcome == Outcome::Ok && op.output.is_nil()));
     let with_error = Vec::from_iter(found_none.iter().filter(|op| error(op).is_some()).copied());
     if has_rows(known) {
@@ -36,7 +40,7 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
     }
     failed.iter().for_each(|&index| history.set_failed(index));
     let count = Some(failed.len()).filter(|&count| count > 0)?;
-    history.declined.reads = failed;
+    failed.iter().for_each(|&index| history.set_error(index, MISSED));
     Some(format!("{count} reads did not find their key: they count as failed, and are not judged"))
 }
 
@@ -104,9 +108,14 @@ pub(super) fn settle(
     }
     // A counter or set that is missing has that value.
     if given.is_some() && !has_rows(known) && ["add", "increment", "decrement"].iter().any(|f| known.has(f)) {
-        let missing = known.ops(history, "read").filter(|op| op.outcome == Outcome::Ok && op.output.is_nil());
+        let was_exported = |op: &Op<'_>| {
+            history.meta(op.index as usize).is_some_and(|meta| meta.error.as_deref() == Some(MISSED))
+        };
+        let missing = known.ops(history, "read").filter(|op| {
+            op.outcome == Outcome::Ok && op.output.is_nil() || op.outcome == Outcome::Fail && was_exported(op)
+        });
         for index in Vec::from_iter(missing.map(|op| op.index as usize)) {
-            history.set_output(index, absent.clone());
+            history.set_answered(index, absent.clone());
         }
         return Ok(None);
     }

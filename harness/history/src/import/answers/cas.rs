@@ -1,10 +1,11 @@
 //! Compare-and-sets: some answer whether they took effect, some the value that they found, some the one that they left.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evidence::{contradicts, shows_other_values};
 use super::{Functions, took_effect, unclear};
 use crate::import::ImportError;
+use crate::names::is_conditional_put;
 use crate::{History, Op, Outcome, Value, plain_name};
 
 /// The answer of a cas that found another value.
@@ -12,9 +13,6 @@ const MISMATCH: &str = "mismatch";
 
 /// The names that languages give to the kind which answers what it found.
 const EXCHANGES: [&str; 2] = ["compare-exchange", "compare-and-exchange"];
-
-/// The names of a write that only fills a missing row.
-const CONDITIONAL_PUTS: [&str; 5] = ["put-if-absent", "set-if-absent", "insert-if-absent", "setnx", "set-nx"];
 
 /// How the results of compare-and-sets are interpreted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,24 +68,37 @@ impl Reading {
 }
 
 /// Takes each write that only fills a missing row for a `cas` from nil.
-pub(super) fn of_conditional_puts(history: &mut History) {
-    let is_conditional =
-        Vec::from_iter(history.functions().iter().map(|f| CONDITIONAL_PUTS.contains(&&*plain_name(f))));
+pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportError> {
+    let is_conditional = Vec::from_iter(history.functions().iter().map(|f| is_conditional_put(f)));
     if !is_conditional.contains(&true) {
-        return;
+        return Ok(());
+    }
+    let puts = || history.ops_of(|f| is_conditional[usize::from(f)]).filter(|op| op.outcome == Outcome::Ok);
+    let is_echo = |op: &Op<'_>| op.output == op.input && took_effect(op.output).is_none();
+    // Where a success answers nil, the argument is the value that was found.
+    let finds_own = puts().any(|op| op.output.is_nil());
+    let mut writes: FxHashMap<(&Value, &Value), u32> = FxHashMap::default();
+    history.ops().for_each(|op| *writes.entry((op.key, op.input)).or_default() += 1);
+    let are_echoes = puts().all(|op| is_echo(&op));
+    let is_unclear = |op: &Op<'_>| {
+        op.output.as_map().is_some() && !writes.contains_key(&(op.key, op.output))
+            || is_echo(op) && !finds_own && (!are_echoes || writes[&(op.key, op.input)] > 1)
+    };
+    if let Some(op) = puts().find(is_unclear) {
+        return Err(unclear(&op, "this does not say whether it has written. Write true or false"));
     }
     for index in 0..history.len() {
         let op = history.op(index);
         if is_conditional[usize::from(op.f_id)] {
             let pair = Value::list([Value::Nil, op.input.clone()]);
-            if op.outcome == Outcome::Ok && op.output == op.input && took_effect(op.output).is_none() {
+            if are_echoes && op.outcome == Outcome::Ok {
                 history.set_output(index, pair.clone());
             }
             history.set_input(index, pair);
         }
     }
-    history
-        .rename_functions(|f| if CONDITIONAL_PUTS.contains(&&*plain_name(f)) { "cas" } else { f }.to_owned());
+    history.rename_functions(|f| if is_conditional_put(f) { "cas" } else { f }.to_owned());
+    Ok(())
 }
 
 pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled, ImportError> {
@@ -101,6 +112,8 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled
     for (i, became) in became {
         match became {
             // Normalize a success to echo its input, so that checkers need not interpret the result.
+            // Whether no answer means success may be asked later.
+            Became::Done if history.op(i).output.is_nil() && reading != Reading::Found => {}
             Became::Done => history.set_output(i, history.op(i).input.clone()),
             Became::Declined => {
                 settled.declined += 1;
@@ -128,7 +141,7 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     let Some(first) = said.first() else { return Ok(None) };
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
-        let what = "this is not true, false or a value that the operation could have found";
+        let what = "this is not true, false or a value that the operation could have found; if it is a status, pass --status ANSWER=ok, =fail or =info";
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
     };
@@ -174,7 +187,10 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
         possible.push(Reading::Left);
     }
     match nothing.filter(|_| possible.is_empty() && yes && no) {
-        Some(op) => Err(unclear(&op, "other results say whether they took effect. Write true or false")),
+        Some(op) => Err(unclear(
+            &op,
+            "other results say whether they took effect. Write true or false, or pass --status null=fail",
+        )),
         None => Ok(possible),
     }
 }
@@ -202,6 +218,17 @@ fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
             None if is_version && versions.insert((op.key, op.output)) => named = true,
             None => return false,
         }
+    }
+    let is_code = |(_, answer): &(&Value, &Value)| {
+        answer.as_int().is_some_and(|code| code / 100 == 2 || (400..600).contains(&code))
+    };
+    let is_error = |(_, answer): &(&Value, &Value)| answer.as_int().is_some_and(|code| code >= 400);
+    if versions.len() < 10
+        && versions.iter().all(is_code)
+        && versions.iter().any(is_error)
+        && !versions.iter().all(is_error)
+    {
+        return false;
     }
     // The first version may be 0.
     !(named && zero)

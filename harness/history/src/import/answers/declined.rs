@@ -5,6 +5,7 @@ use rustc_hash::FxHashSet;
 use super::{Functions, held, took_effect, unclear};
 use crate::import::ImportError;
 use crate::notation::USUAL;
+use crate::reply::DECLINED;
 use crate::{History, Op, Outcome, Value};
 
 /// Functions for which a false result means no effect. For `write` or `add` it may instead tell whether the key or
@@ -19,7 +20,7 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, Im
     let mut declined: Vec<usize> = Vec::new();
     for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
         let of_function = of_function(history, known, f)?;
-        history.declined.has_inserts |= f == "insert" && !of_function.is_empty();
+        of_function.iter().filter(|_| f == "insert").for_each(|&index| history.set_error(index, DECLINED));
         declined.extend(of_function);
     }
     declined.iter().for_each(|&i| history.set_failed(i));

@@ -14,7 +14,7 @@ use crate::{History, Op, Outcome, Value, plain_name};
 const DONE: [&str; 6] = ["ok", "true", "yes", "success", "deleted", "removed"];
 /// What replies call the number of deleted rows.
 const COUNTS: [&str; 4] = ["deleted", "removed", "count", "deleted-count"];
-const ADVICE: &str = "say what an answer means with --status ANSWER=ok or --status ANSWER=not-found, or write false for no row, and \
+const ADVICE: &str = "say what an answer means with --status ANSWER=ok, =not-found, =fail or =info, or write false for no row, and \
                       else {\"found\": true} or {\"value\": OLD}";
 
 /// What one answer looks like.
@@ -94,6 +94,14 @@ pub(super) fn settle(
             Some("all deletes answer 1, which is read as success and not as a number of rows")
         }
         (_, true) => Some("the answers of deletes are read as numbers of rows"),
+        _ if !reading.tells_rows
+            && answers.len() > 1
+            && answers.iter().all(|(_, (_, answer))| **answer == Value::Bool(true)) =>
+        {
+            Some(
+                "all deletes answer true, which is read as success; write {\"found\": true} if it means that there was a row",
+            )
+        }
         _ => None,
     };
     changed.into_iter().for_each(|(index, output)| history.set_output(index, output));

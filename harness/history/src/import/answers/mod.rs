@@ -18,6 +18,7 @@ mod tests;
 use rustc_hash::FxHashSet;
 
 pub use absent::is_empty_text_unclear;
+pub use statuses::answer_values;
 
 use super::ImportError;
 use crate::notation::Notation;
@@ -29,7 +30,8 @@ pub(super) fn settle(
     notation: &Notation,
     may_have_empty_text: bool,
 ) -> Result<Vec<String>, ImportError> {
-    cas::of_conditional_puts(history);
+    cas::of_conditional_puts(history)?;
+    name_steps(history);
     let refused = statuses::settle(history, &Functions::of(history), notation);
     ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
@@ -55,6 +57,20 @@ pub(super) fn settle(
         ));
     }
     Ok(warnings)
+}
+
+/// Gives the steps `get`, `put` and `set` the names that all checkers know.
+fn name_steps(history: &mut History) {
+    let Some(txn) = history.function("txn") else { return };
+    let step = |name: &str, rest: &[Value]| {
+        let name = match name {
+            "get" => "r",
+            "put" | "set" => "w",
+            _ => return Ok(None),
+        };
+        Ok(Some(Value::list([&[name.into()], rest].concat())))
+    };
+    history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
 }
 
 /// Canonical function names, indexed by function id.

@@ -1,61 +1,42 @@
 //! Answers that are a status: recorders often write the error or the code of a reply where its value belongs.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, took_effect};
-use crate::notation::{NOT_FOUND, Notation};
+use super::{Functions, held};
+use crate::names::is_swap;
+use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::reply::of_absence;
 use crate::{History, Op, Outcome, Value};
 
-/// The changes whose numbers and flags are no part of a model.
+/// The changes whose answers are no part of a model, unless they are previous values.
 const BLIND: [&str; 6] = ["write", "insert", "enqueue", "acquire", "release", "transfer"];
+/// Those that may answer a sum, a length or a flag.
+const COUNTING: [&str; 4] = ["append", "increment", "decrement", "add"];
+/// More different answers than these are no codes.
+const CODES_MAX: usize = 6;
+/// What Memcached answers to a write without effect.
+const NOT_STORED: &str = "not_stored";
 
-/// Those whose numbers may be. The last two, of a set, have flags too.
-const ANSWERING: [&str; 5] = ["append", "increment", "decrement", "add", "delete"];
-
-/// Gives operations the status that the user has given to their answer, and fails the writes that answer a refusal in words.
-/// Returns the number of the latter.
+/// Gives operations the status that the user has given to their answer, and fails those that answer `NOT_STORED`. Returns the number of
+/// the latter.
 pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notation) -> u64 {
-    if !notation.has_statuses() && !known.has_own_answers(history, &["write"]) {
+    if !notation.has_statuses() && !known.has_own_answers(history, &["write", "append"]) {
         return 0;
     }
-    let is_refusal = |op: &Op<'_>| {
-        known.name(op) == "write"
-            && op.output.as_str().is_some_and(|word| word.len() > 1)
-            && took_effect(op.output) == Some(false)
-    };
-    let status = |op: &Op<'_>| {
-        let f = known.name(op);
-        let is_word = op.output.as_str().is_some() || op.output.as_map().is_some();
-        // A code that is no flag or count cannot be a delete's own answer.
-        let is_code = BLIND.contains(&f)
-            || ANSWERING[..3].contains(&f) && op.output.as_bool().is_some()
-            || matches!(f, "delete" | "cas") && op.output.as_int().is_some_and(|code| code > 1);
-        let given = (notation.has_statuses() && (is_word || is_code))
-            .then(|| notation.status_of(&op.output.as_map_key()));
-        given.flatten().or(is_refusal(op).then_some("fail"))
-    };
-    let answered =
-        history.ops().filter(|op| op.outcome == Outcome::Ok && op.output != op.input && !op.output.is_nil());
-    let mut found = Vec::from_iter(answered.filter_map(|op| Some((op.index as usize, status(&op)?))));
-    if !found.is_empty() {
-        let values = values(history, known, notation);
-        found.retain(|&(index, _)| !values.contains(history.op(index).output));
-    }
+    let found = Vec::from_iter((0..known.0.len()).flat_map(|f| of_function(history, known, notation, f)));
     let (mut unanswered, mut refused) = (Vec::new(), 0);
     for (index, status) in found {
         let op = history.op(index);
         match (status, known.name(&op), of_absence(op.f)) {
             ("info", ..) => unanswered.push(index),
-            // Deletes have their own reading of these two.
+            // Deletes of rows have their own reading of these two.
             ("ok" | NOT_FOUND, "delete", _) if !known.has("add") => {}
+            ("ok", "read" | "dequeue" | "scan" | "reverse-scan" | "txn", _) => {}
             ("ok", "cas", _) => history.set_output(index, Value::Bool(true)),
-            ("ok", f, _) if BLIND.contains(&f) || ANSWERING.contains(&f) => {
-                history.set_output(index, op.input.clone())
-            }
+            ("ok", ..) => history.set_output(index, op.input.clone()),
             (NOT_FOUND, _, Some(none)) => history.set_output(index, none),
-            ("fail" | NOT_FOUND, ..) => {
-                refused += u64::from(notation.status_of(&op.output.as_map_key()).is_none());
+            ("fail" | NOT_FOUND | NOT_STORED, ..) => {
+                refused += u64::from(status == NOT_STORED);
                 history.set_failed(index);
             }
             _ => {}
@@ -65,10 +46,74 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
     refused
 }
 
-/// What the history may have stored, in a row or as an element.
-fn values<'a>(history: &'a History, known: &Functions, notation: &'a Notation) -> FxHashSet<&'a Value> {
-    let rows = super::held(history, known, notation).into_iter().map(|(_, value)| value);
-    let elements =
-        history.ops().filter(|op| matches!(known.name(op), "enqueue" | "add" | "append")).map(|op| op.input);
-    rows.chain(elements).chain([&notation.initial]).collect()
+/// The operations of one function whose answer is a status, each with that.
+fn of_function(
+    history: &History,
+    known: &Functions,
+    notation: &Notation,
+    id: usize,
+) -> Vec<(usize, &'static str)> {
+    let f = &*known.0[id];
+    let is_change = BLIND.contains(&f) || COUNTING.contains(&f);
+    let all = history.ops_of(|its| usize::from(its) == id).filter(|op| op.outcome == Outcome::Ok);
+    let status = |op: &Op<'_>| match op.output {
+        Value::Nil if is_swap(op.f) || !is_change && f != "cas" => None,
+        Value::Nil => notation.status_of("null"),
+        _ if op.output == op.input => None,
+        // Reads answer any number, and these are the flags and counts of a delete or a `cas`.
+        Value::Int(_) | Value::Bool(_) if !is_change && !matches!(f, "delete" | "cas") => None,
+        Value::Int(0..=1) | Value::Bool(_) if !is_change => None,
+        Value::List(_) | Value::Map(_) if !is_change && !matches!(f, "delete" | "cas") => None,
+        answer if is_change && answer.as_str().is_some_and(|it| it.eq_ignore_ascii_case(NOT_STORED)) => {
+            status_in(answer, notation).or(Some(NOT_STORED))
+        }
+        answer => status_in(answer, notation),
+    };
+    let mut found = Vec::from_iter(all.clone().filter_map(|op| Some((op, status(&op)?))));
+    if !found.is_empty() {
+        let (all, written) = (Vec::from_iter(all), held(history, known, notation));
+        let elements =
+            known.ops(history, "enqueue").chain(known.ops(history, "append")).map(|op| (op.key, op.input));
+        let written: FxHashSet<_> = written.into_iter().chain(elements).collect();
+        let may_be_values =
+            matches!(f, "read" | "dequeue") || is_swap(all[0].f) || are_values(&all, &written);
+        let is_value = |op: &Op<'_>| written.contains(&(op.key, op.output)) || *op.output == notation.initial;
+        // A sum or a length passes through the numbers of codes.
+        let numbers: FxHashSet<i64> = all.iter().filter_map(|op| op.output.as_int()).collect();
+        let is_sum = |op: &Op<'_>| {
+            COUNTING.contains(&f)
+                && op.output.as_int().is_some_and(|sum| sum > 1 && numbers.len() > CODES_MAX)
+        };
+        found.retain(|(op, _)| op.output.is_nil() || !(may_be_values && is_value(op) || is_sum(op)));
+    }
+    found.into_iter().map(|(op, status)| (op.index as usize, status)).collect()
+}
+
+/// The status that the user has given to an answer, or to one of its parts.
+fn status_in(answer: &Value, notation: &Notation) -> Option<&'static str> {
+    let of = |part: &Value| notation.has_statuses().then(|| notation.status_of(&part.as_map_key())).flatten();
+    let named = |name: &Value| {
+        ["status", "code", "type", "error", "err"]
+            .iter()
+            .any(|it| crate::plain_name(&name.as_map_key()).ends_with(it))
+    };
+    let parts =
+        answer.as_map().unwrap_or_default().iter().filter(|(name, _)| named(name)).map(|(_, part)| part);
+    let first = answer.as_list().and_then(<[Value]>::first).filter(|tag| tag.as_str().is_some());
+    [answer].into_iter().chain(parts).chain(first).find_map(of)
+}
+
+/// Whether the answers of one function are mostly values of their keys. A code may be one by chance, but then it hardly varies.
+fn are_values(ops: &[Op<'_>], written: &FxHashSet<(&Value, &Value)>) -> bool {
+    let own = Vec::from_iter(ops.iter().filter(|op| !op.output.is_nil() && op.output != op.input));
+    let mut counts: FxHashMap<&Value, usize> = FxHashMap::default();
+    own.iter().for_each(|op| *counts.entry(op.output).or_default() += 1);
+    let arguments: FxHashSet<&Value> = ops.iter().map(|op| op.input).collect();
+    let hardly_vary = arguments.len() > 2 * CODES_MAX && counts.len() <= CODES_MAX;
+    !hardly_vary && 2 * own.iter().filter(|op| written.contains(&(op.key, op.output))).count() > own.len()
+}
+
+/// The same for operations of a history that has been read.
+pub fn answer_values(history: &History, ops: &[Op<'_>]) -> bool {
+    are_values(ops, &held(history, &Functions::of(history), &USUAL))
 }

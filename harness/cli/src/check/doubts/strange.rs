@@ -1,0 +1,131 @@
+//! Finds the changes whose answer may say that they had no effect.
+//!
+//! No list of errors is complete. So every answer is strange unless it is known to mean success: it says so, is a value, a sum or a
+//! version, or is what most calls of its function answer.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_history::internal::answer_values;
+use squall_history::{History, Op, Outcome, Value};
+
+use crate::check::answers::{Origins, is_done};
+
+const CHANGES: [&str; 14] = [
+    "write",
+    "put",
+    "insert",
+    "append",
+    "add",
+    "remove",
+    "increment",
+    "decrement",
+    "enqueue",
+    "push",
+    "acquire",
+    "release",
+    "transfer",
+    "cas",
+];
+
+/// `is_counter` tells an `add` of an amount from one of an element.
+pub(super) fn changes<'a>(history: &'a History, origins: &Origins, is_counter: bool) -> Vec<Op<'a>> {
+    let mut functions: BTreeMap<&str, Vec<Op<'a>>> = BTreeMap::new();
+    for op in history.ops().filter(|op| op.outcome == Outcome::Ok && CHANGES.contains(&op.f)) {
+        functions.entry(origins.name(&op)).or_default().push(op);
+    }
+    let has_flags =
+        functions.values().flatten().any(|op| is_done(op.output) || op.output.as_str() == Some("mismatch"));
+    let of_function = |ops: Vec<Op<'a>>| match ops[0].f {
+        // Reading has left only this open.
+        "cas" => ops.into_iter().filter(|op| has_flags && op.output.is_nil()).collect(),
+        _ if ops.iter().all(|op| op.output == op.input || op.output.is_nil()) || origins.is_swap(&ops[0]) => {
+            Vec::new()
+        }
+        _ => strange(history, &ops, is_counter),
+    };
+    let mut all = Vec::from_iter(functions.into_values().flat_map(of_function));
+    all.sort_by_key(|op| op.index);
+    all
+}
+
+fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a>> {
+    let f = ops[0].f;
+    let is_of_set = !is_counter && matches!(f, "add" | "remove");
+    let (says_done, are_values) =
+        (!is_of_set && ops.iter().any(|op| is_done(op.output)), answer_values(history, ops));
+    let arguments: BTreeSet<&Value> = history.ops().map(|op| op.input).collect();
+    let is_own = |op: &&Op<'a>| match op.output {
+        Value::Nil => says_done,
+        answer
+            if answer == op.input
+                || is_done(answer)
+                || says_ok(answer)
+                || are_values && arguments.contains(answer) =>
+        {
+            false
+        }
+        Value::Bool(_) | Value::Int(0..=1) if is_of_set => false,
+        answer => !(f == "append" && answer.as_str().is_some_and(|text| !is_error(text))),
+    };
+    let own = Vec::from_iter(ops.iter().filter(is_own).copied());
+    // Versions, sums and lengths differ from call to call, so their digits are left out.
+    let (counts_up, is_sum) =
+        (are_versions(&own), matches!(f, "append" | "increment" | "decrement") || is_counter);
+    let has_codes = own
+        .iter()
+        .all(|op| op.output.as_int().is_some_and(|code| code / 100 == 2 || (400..600).contains(&code)));
+    let form = |op: &Op<'_>| match op.output {
+        Value::Int(_) if is_sum && !has_codes => String::new(),
+        Value::Int(number) if counts_up && *number > 0 => String::new(),
+        answer if counts_up && answer.as_int().is_none() => {
+            answer.to_string().replace(|c: char| c.is_ascii_digit(), "")
+        }
+        answer => answer.to_string(),
+    };
+    let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    own.iter().for_each(|op| *counts.entry(form(op)).or_default() += 1);
+    let is_usual = |op: &Op<'_>| {
+        let form = form(op);
+        let is_code_of_success = op.output.as_int().is_some_and(|code| code == 1 || code / 100 == 2);
+        let is_most = 2 * counts[&form] > ops.len()
+            && !is_error(&form)
+            && !matches!(&*form, "false" | "null")
+            && !says_done;
+        let has_success = own.iter().any(|it| it.output.as_int().is_some_and(|code| code / 100 == 2));
+        form.is_empty() || is_code_of_success || is_most && !(has_success && op.output.as_int().is_some())
+    };
+    // One look at each form keeps this linear.
+    let mut usual: BTreeMap<String, bool> = BTreeMap::new();
+    own.iter().filter(|op| !*usual.entry(form(op)).or_insert_with(|| is_usual(op))).copied().collect()
+}
+
+/// Whether answers hardly repeat for a key, and are not just a few codes of HTTP.
+fn are_versions(ops: &[Op<'_>]) -> bool {
+    let distinct: BTreeSet<(&Value, &Value)> = ops.iter().map(|op| (op.key, op.output)).collect();
+    let answers: BTreeSet<&Value> = ops.iter().map(|op| op.output).collect();
+    let has_code = |first: &[char]| {
+        let is_code = |digits: &str| digits.len() == 3 && digits.starts_with(first);
+        answers.iter().any(|answer| answer.to_string().split(|c: char| !c.is_ascii_digit()).any(is_code))
+    };
+    let are_codes =
+        answers.len() < 10 && (has_code(&['2']) && has_code(&['4', '5']) || answers.contains(&Value::Int(0)));
+    2 * distinct.len() > ops.len() && !are_codes
+}
+
+/// Whether a structure has a flag for its success, and no flag that is false.
+fn says_ok(answer: &Value) -> bool {
+    let parts = answer.as_map().unwrap_or_default();
+    let is_ok = |(name, part): &(Value, Value)| {
+        matches!(name.as_str(), Some("ok" | "success" | "acknowledged" | "status" | "error"))
+            && is_done(part)
+            && (name.as_str() != Some("error") || part.as_str().is_some())
+    };
+    parts.iter().any(is_ok) && parts.iter().all(|(_, part)| *part != Value::Bool(false))
+}
+
+fn is_error(text: &str) -> bool {
+    let lower = text.to_ascii_lowercase();
+    ["err", "timeout", "timed out", "fail", "exception", "unavailable"]
+        .iter()
+        .any(|word| lower.contains(word))
+}

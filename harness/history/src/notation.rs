@@ -101,6 +101,22 @@ impl Notation {
         STATUSES.into_iter().find(|status| status == to)
     }
 
+    /// The code or tag in a structure that the user has given a status to.
+    pub(crate) fn named_part<'a>(&self, whole: &'a Value) -> Option<&'a Value> {
+        let is_code = |name: &Value| {
+            ["status", "code", "type", "error", "err"]
+                .iter()
+                .any(|it| crate::plain_name(&name.as_map_key()).ends_with(it))
+        };
+        let codes =
+            whole.as_map().unwrap_or_default().iter().filter(|(name, _)| is_code(name)).map(|(_, part)| part);
+        let tag = whole.as_list().and_then(<[Value]>::first).filter(|tag| tag.as_str().is_some());
+        codes
+            .chain(tag)
+            .take_while(|_| self.has_statuses())
+            .find(|part| self.status_of(&part.as_map_key()).is_some())
+    }
+
     /// The same for a word or a number, such as a status of HTTP.
     pub(crate) fn status(&self, written: Value) -> Value {
         if self.statuses.is_empty() {

@@ -373,10 +373,11 @@ pub(crate) fn is_error(error: &Value) -> bool {
     const NONE: [&str; 11] =
         ["", "ok", "success", "nil", "<nil>", "null", "none", "no_error", "noerror", "zok", "200"];
     let says_none = |text: &str| NONE.iter().any(|word| text.eq_ignore_ascii_case(word));
-    let is_empty = error.as_list().is_some_and(<[Value]>::is_empty)
-        || error.as_map().is_some_and(|parts| {
-            parts.iter().any(|(name, code)| name.as_str() == Some("code") && *code == Value::Int(0))
-        });
+    // Maelstrom's code 0 is a timeout, and has a text beside it.
+    let is_zero = |parts: &[(Value, Value)]| {
+        !parts.is_empty() && parts.iter().all(|(_, part)| crate::reply::is_unset(part))
+    };
+    let is_empty = error.as_list().is_some_and(<[Value]>::is_empty) || error.as_map().is_some_and(is_zero);
     !matches!(error, Value::Nil | Value::Bool(false) | Value::Int(0 | 200))
         && !is_empty
         && !error.as_str().is_some_and(says_none)

@@ -7,7 +7,7 @@ use rustc_hash::FxHashSet;
 use crate::fields::Field;
 use crate::import::ImportError;
 use crate::names::{is_ranged, is_swap, meant};
-use crate::notation::{IGNORED, Notation};
+use crate::notation::{IGNORED, NOT_FOUND, Notation};
 use crate::object::is_error;
 use crate::scan::Stop;
 use crate::{History, Value, plain_name};
@@ -211,6 +211,7 @@ impl Replies {
                 ("unknown", _, Some(yes)) => (parts.is_unknown, parts.has_outcome) = (yes, true),
                 (_, Field::Found, Some(yes)) => parts.found = Some(yes),
                 (_, Field::Error, _) => {
+                    let part = self.notation.named_part(part).unwrap_or(part);
                     let is_one = is_error(part) && self.notation.status_of(&part.as_map_key()) != Some("ok");
                     (parts.error, parts.has_outcome) = (is_one.then_some(part), true)
                 }
@@ -239,18 +240,30 @@ impl Replies {
         is_structure
     }
 
-    /// Whether the `output` of a flat record has `ok: false` and no error. Go's `value, ok` means a missing row by that.
-    pub fn may_be_comma_ok(&self, f: &str, output: &Value) -> bool {
-        let takes =
-            matches!(meant(f), Some("read" | "delete" | "dequeue")) && !self.documents.contains(output);
-        let parts = output.as_map().filter(|_| takes).map(|all| self.parts(f, all));
-        parts.is_some_and(|it| {
-            it.succeeded == Some(false)
-                && it.error.is_none()
-                && it.found.is_none()
-                && !it.is_unknown
-                && it.other.is_none()
-        })
+    /// The `output` of a flat record, with `false` for a change that only says `ok: false`. It is refused if its `ok` may be about the
+    /// request or about the result.
+    pub fn without_flag(&self, f: &str, output: Value, at: usize) -> Result<Value, Stop> {
+        let all = output.as_map().filter(|_| !is_ranged(f) && !self.documents.contains(&output));
+        let parts = all.map(|all| self.parts(f, all));
+        let is_bare =
+            |it: &Parts<'_>| it.error.is_none() && it.found.is_none() && !it.is_unknown && it.other.is_none();
+        let Some(Parts { succeeded: Some(succeeded), value, .. }) = parts.filter(is_bare) else {
+            return Ok(output);
+        };
+        match (meant(f).unwrap_or(f), succeeded) {
+            // Go's `value, ok` means a missing row.
+            ("read" | "delete" | "dequeue", false) => Stop::bad(
+                at,
+                "an `error` beside `ok: false`; pass --field ok=found if it means that there was nothing",
+            ),
+            ("cas", _) if value.is_some_and(|it| it.as_bool().is_none()) => {
+                Stop::bad(at, format!("either a flag or a value as the answer of `{f}`, not {output}"))
+            }
+            ("write" | "insert" | "enqueue" | "acquire" | "release" | "transfer", false) if !is_swap(f) => {
+                Ok(Value::Bool(false))
+            }
+            _ => Ok(output),
+        }
     }
 
     fn has_parts(&self, f: &str, output: &Value) -> bool {
@@ -266,7 +279,9 @@ impl Replies {
                     || parts.other.is_none() && parts.value.is_some()
             }
             // Beside a success, a change may answer anything.
-            f if CHANGES.contains(&f) => parts.has_failed() || parts.other.is_none() && parts.has_outcome,
+            f if CHANGES.contains(&f) => {
+                parts.is_unknown || parts.error.is_some() || parts.other.is_none() && parts.has_outcome
+            }
             _ => false,
         }
     }
@@ -315,6 +330,9 @@ impl Replies {
 
     /// The answer that an error gives, if it only says that there is no such key.
     pub fn of_error(&self, f: &str, error: &str) -> Option<Value> {
+        if self.notation.status_of(error) == Some(NOT_FOUND) && meant(f) == Some("dequeue") {
+            return Some(Value::Nil);
+        }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;
         self.tell(|told| {
             *(if answer.is_nil() { &mut told.read_finds_none } else { &mut told.delete_fails }) = true

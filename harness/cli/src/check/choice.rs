@@ -208,6 +208,10 @@ impl Case<'_> {
                 &[functions::REGISTER, functions::LOCK, &["increment", "decrement", "add-and-get"]].concat(),
             ));
             readings = infer::readings(history, hint.as_deref());
+            // A list that `get` answers is a row of SQL; Jepsen's test has its own names.
+            if readings.contains(&Reading::Check("causal-reverse")) {
+                readings.clear();
+            }
         }
         let mut error = None;
         let mut verdicts: Vec<(Reading, Verdict)> = Vec::new();

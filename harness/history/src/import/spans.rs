@@ -142,7 +142,8 @@ impl Spans {
         }
         if failed_somehow > 0 {
             warnings.push(format!(
-                "{failed_somehow} operations have an error and no `type`: whether they took effect counts as unknown"
+                "{failed_somehow} operations have an error and no `type`: whether they took effect counts as unknown. \
+                 --status ERROR=fail or ERROR=not-found says more"
             ));
         }
         if inexact > 0 {

@@ -88,12 +88,11 @@ impl Object<'_> {
         is_returned: bool,
         replies: &crate::reply::Replies,
     ) -> Result<Option<Value>, Stop> {
-        if !is_returned && !self.has_parts && replies.may_be_comma_ok(f, &answer) {
-            return Stop::bad(
-                self.from,
-                "an `error` beside `ok: false`; pass --field ok=found if it means that there was nothing",
-            );
-        }
+        let answer = if is_returned || self.has_parts {
+            answer
+        } else {
+            replies.without_flag(f, answer, self.from)?
+        };
         let answer = match is_returned || self.has_parts || replies.is_structure(f, &answer) {
             true => replies.answer(f, answer, self.from)?,
             false => Some(answer),

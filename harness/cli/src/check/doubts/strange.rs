@@ -65,7 +65,7 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
             false
         }
         Value::Bool(_) | Value::Int(0..=1) if is_of_set => false,
-        answer => !(f == "append" && answer.as_str().is_some_and(|text| !is_error(text))),
+        answer => says_done || !(f == "append" && answer.as_str().is_some_and(|text| !is_error(text))),
     };
     let own = Vec::from_iter(ops.iter().filter(is_own).copied());
     // Versions, sums and lengths differ from call to call, so their digits are left out.
@@ -74,8 +74,11 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
     let has_codes = own
         .iter()
         .all(|op| op.output.as_int().is_some_and(|code| code / 100 == 2 || (400..600).contains(&code)));
+    let are_return_codes = own.iter().all(|op| matches!(op.output, Value::Int(-1..=0))) && f != "decrement";
+    // Go records the error as the answer, and so nothing for a success.
+    let is_silent_on_success = !counts_up && ops.iter().any(|op| op.output.is_nil());
     let form = |op: &Op<'_>| match op.output {
-        Value::Int(_) if is_sum && !has_codes => String::new(),
+        Value::Int(_) if is_sum && !has_codes && !are_return_codes => String::new(),
         Value::Int(number) if counts_up && *number > 0 => String::new(),
         answer if counts_up && answer.as_int().is_none() => {
             answer.to_string().replace(|c: char| c.is_ascii_digit(), "")
@@ -90,7 +93,8 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
         let is_most = 2 * counts[&form] > ops.len()
             && !is_error(&form)
             && !matches!(&*form, "false" | "null")
-            && !says_done;
+            && !says_done
+            && !is_silent_on_success;
         let has_success = own.iter().any(|it| it.output.as_int().is_some_and(|code| code / 100 == 2));
         form.is_empty() || is_code_of_success || is_most && !(has_success && op.output.as_int().is_some())
     };
@@ -112,7 +116,7 @@ fn are_versions(ops: &[Op<'_>]) -> bool {
     2 * distinct.len() > ops.len() && !are_codes
 }
 
-/// Whether a structure has a flag for its success, and no flag that is false.
+/// Whether a structure has a flag for its success, and no flag that is false or count that is 0.
 fn says_ok(answer: &Value) -> bool {
     let parts = answer.as_map().unwrap_or_default();
     let is_ok = |(name, part): &(Value, Value)| {
@@ -120,7 +124,8 @@ fn says_ok(answer: &Value) -> bool {
             && is_done(part)
             && (name.as_str() != Some("error") || part.as_str().is_some())
     };
-    parts.iter().any(is_ok) && parts.iter().all(|(_, part)| *part != Value::Bool(false))
+    parts.iter().any(is_ok)
+        && parts.iter().all(|(_, part)| !matches!(part, Value::Bool(false) | Value::Int(0)))
 }
 
 fn is_error(text: &str) -> bool {

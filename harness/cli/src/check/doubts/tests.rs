@@ -187,10 +187,38 @@ fn a_conditional_write_has_happened_only_if_its_answer_says_so() {
         "",
         Err("ok=found"),
     );
+    expect(&swap(json!({"ok": true, "result": 0})), "", Err("either a flag or a value"));
     let fill = |value: i64, found: Json| json!(["putIfAbsent", "a", value, found]);
     expect(
         &json!([fill(5, Json::Null), fill(6, json!(5)), fill(5, json!(5)), ["get", "a", null, 5]]),
         "",
         YES,
+    );
+}
+
+#[test]
+fn an_error_may_be_frequent_nested_or_answered_by_any_change() {
+    let put = |value: i64, answer: Json| json!(["put", "a", value, answer]);
+    let late = || json!("context deadline exceeded");
+    expect(
+        &json!([put(1, Json::Null), put(2, late()), put(3, late()), ["get", "a", null, 1]]),
+        "",
+        Err("=fail"),
+    );
+    expect(
+        &json!([["append", "a", "x", "OK"], ["append", "a", "y", "not leader"], ["get", "a", null, "x"]]),
+        "",
+        Err("=fail"),
+    );
+    expect(&puts(json!({"error": {"code": "Denied"}}), "v2"), "--status Denied=fail", NO);
+    expect(&puts(json!({"error": {"code": 0, "text": "timed out"}}), "v1"), "", YES);
+    expect(&puts(json!({"success": false}), "v2"), "--status false=fail", NO);
+    let take = |answer: Json| json!(["dequeue", "q", null, answer]);
+    let queue = json!([["enqueue", "q", 1, null], take(json!({"error": "empty"})), take(json!(1))]);
+    expect(&queue, "--model fifo-queue --status empty=not-found", NO);
+    expect(
+        &json!([put(5, Json::Null), put(6, Json::Null), ["get", "a", null, [6]]]),
+        "",
+        Err("cannot infer"),
     );
 }

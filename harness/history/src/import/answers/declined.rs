@@ -4,7 +4,7 @@ use rustc_hash::FxHashSet;
 
 use super::{Functions, held, took_effect, unclear};
 use crate::import::ImportError;
-use crate::notation::USUAL;
+use crate::notation::Notation;
 use crate::reply::DECLINED;
 use crate::{History, Op, Outcome, Value};
 
@@ -13,13 +13,17 @@ use crate::{History, Op, Outcome, Value};
 const ALL_OR_NOTHING: [&str; 5] = ["acquire", "release", "enqueue", "transfer", "insert"];
 
 /// Resolves declined operations and returns their number.
-pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, ImportError> {
+pub(super) fn settle(
+    history: &mut History,
+    known: &Functions,
+    notation: &Notation,
+) -> Result<u64, ImportError> {
     if !known.has_own_answers(history, &ALL_OR_NOTHING) {
         return Ok(0);
     }
     let mut declined: Vec<usize> = Vec::new();
     for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
-        let of_function = of_function(history, known, f)?;
+        let of_function = of_function(history, known, notation, f)?;
         of_function.iter().filter(|_| f == "insert").for_each(|&index| history.set_error(index, DECLINED));
         declined.extend(of_function);
     }
@@ -27,7 +31,12 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<u64, Im
     Ok(declined.len() as u64)
 }
 
-fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usize>, ImportError> {
+fn of_function(
+    history: &History,
+    known: &Functions,
+    notation: &Notation,
+    f: &str,
+) -> Result<Vec<usize>, ImportError> {
     let all = || known.ops(history, f).filter(|op| op.outcome == Outcome::Ok);
     if all().all(|op| op.output == op.input) {
         return Ok(Vec::new());
@@ -35,7 +44,7 @@ fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usiz
     // A result that echoes the input carries no information.
     let said = || all().filter(|op| !op.output.is_nil() && op.output != op.input);
     // The `insert` of a map answers the previous value, whatever that looks like.
-    let written = if f == "insert" { held(history, known, &USUAL) } else { FxHashSet::default() };
+    let written = if f == "insert" { held(history, known, notation) } else { FxHashSet::default() };
     if all().any(|op| op.output.is_nil()) && said().all(|op| written.contains(&(op.key, op.output))) {
         return Ok(Vec::new());
     }
@@ -44,7 +53,7 @@ fn of_function(history: &History, known: &Functions, f: &str) -> Result<Vec<usiz
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {
             are_rows(history, known, f).ok_or_else(|| {
                 let what = "this could mean that the operation had no effect, or be a number such as a position or \
-                     a token. Write true or false";
+                     a token. Write true or false, or pass --function insert=put-if-absent for an insert that only fills a missing row";
                 unclear(&zero, what)
             })?
         }

@@ -43,7 +43,7 @@ pub(super) fn settle(
         warnings.extend(absent::settle(history, &known, notation)?);
     }
     warnings.extend(deletes::settle(history, &known, notation)?);
-    let declined = refused + found.declined + declined::settle(history, &known)?;
+    let declined = refused + found.declined + declined::settle(history, &known, notation)?;
     if declined > 0 {
         warnings.push(format!(
             "{declined} operations returned `false` or an equivalent: they are treated as having no effect"

@@ -91,16 +91,8 @@ fn of_function(
 
 /// The status that the user has given to an answer, or to one of its parts.
 fn status_in(answer: &Value, notation: &Notation) -> Option<&'static str> {
-    let of = |part: &Value| notation.has_statuses().then(|| notation.status_of(&part.as_map_key())).flatten();
-    let named = |name: &Value| {
-        ["status", "code", "type", "error", "err"]
-            .iter()
-            .any(|it| crate::plain_name(&name.as_map_key()).ends_with(it))
-    };
-    let parts =
-        answer.as_map().unwrap_or_default().iter().filter(|(name, _)| named(name)).map(|(_, part)| part);
-    let first = answer.as_list().and_then(<[Value]>::first).filter(|tag| tag.as_str().is_some());
-    [answer].into_iter().chain(parts).chain(first).find_map(of)
+    let of = |part: &Value| notation.status_of(&part.as_map_key());
+    notation.has_statuses().then(|| of(answer).or_else(|| of(notation.named_part(answer)?))).flatten()
 }
 
 /// Whether the answers of one function are mostly values of their keys. A code may be one by chance, but then it hardly varies.

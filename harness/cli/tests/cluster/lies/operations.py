@@ -84,8 +84,8 @@ def ordered_map(view, f, key, value):
         for key in sorted(keys, reverse="reverse" in value)
     )
     rows = [row for row in found if row[1] is not None][: value.get("limit")]
-    for key, _ in rows if f == "delete-range" else ():
-        view.put("map", key, None)
+    for gone, _ in rows if f == "delete-range" else ():
+        view.put("map", gone, None)
     return [row[0] if "keys-only" in value else row for row in rows]
 
 

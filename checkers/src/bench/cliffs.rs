@@ -112,6 +112,14 @@ mod tests {
     use crate::Valid;
 
     #[test]
+    fn versions_need_no_search_where_unanswered_changes_took_effect() {
+        let family = families().into_iter().find(|it| it.name == "versioned-register").unwrap();
+        let (history, answered) = (family.history(100_000, 10, false, 7), family.history(400, 0, false, 1));
+        let [verdict, plain] = [history, answered].map(|it| family.judge(&it, false, &Budget::default()));
+        assert_eq!((verdict.valid, verdict.algorithm), (Valid::Yes, plain.algorithm));
+    }
+
+    #[test]
     fn every_family_is_decided_rightly_with_a_certificate_that_is_accepted() {
         for family in families() {
             for (unanswered, is_broken) in [(0, false), (10, false), (0, true), (10, true)] {

@@ -18,7 +18,10 @@ use super::vanished::VANISHED;
 use super::versions;
 use super::zones::{self, Broken, Zones};
 use crate::Certificate;
-use crate::models::{Counter, FencedMutex, FencedOp, Model, Mutex, OwnerOp, Register, Rule, Set};
+use crate::models::{
+    Counter, FencedMutex, FencedOp, LockOp, Model, Mutex, OwnerOp, Register, Rule, Semaphore, SemaphoreOp,
+    Set,
+};
 
 /// The result of a specialized algorithm.
 pub(crate) enum Fast<M> {
@@ -242,7 +245,31 @@ pub(crate) fn counter(history: &History, object: &Object, model: &Counter, keyed
 
 /// Locks that anyone may release: acquires and releases in turn.
 pub(crate) fn mutex(history: &History, object: &Object) -> Fast<Mutex> {
-    locks(history, object, &Mutex, TURNS, lock::anyones)
+    locks(history, object, &Mutex, TURNS, |problem| lock::anyones(problem, 1, |op| Some(*op)))
+}
+
+/// Semaphores, where every operation takes or returns one permit.
+pub(crate) fn semaphore(history: &History, object: &Object, model: &Semaphore) -> Fast<Semaphore> {
+    let kind = |op: &SemaphoreOp| match op {
+        SemaphoreOp::Acquire(1) => Some(LockOp::Acquire),
+        SemaphoreOp::Release(1) => Some(LockOp::Release),
+        _ => None,
+    };
+    match locks(history, object, model, TURNS, |problem| lock::anyones(problem, model.permits, kind)) {
+        // The general search names the anomaly by its function, which signatures of findings contain.
+        Fast::Broken(suspects) => Fast::Broken(Suspects {
+            shape: match suspects.last.map(|last| history.op(last as usize).f) {
+                Some("acquire") => "acquire",
+                _ => "release",
+            },
+            sentence: format!(
+                "The number of permits in use cannot have stayed between 0 and {}.",
+                model.permits
+            ),
+            ..suspects
+        }),
+        fast => fast,
+    }
 }
 
 /// Locks that their holder releases: intervals that must not overlap.

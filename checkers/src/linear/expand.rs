@@ -1,5 +1,7 @@
 //! One step of the search: all that can have happened by the next completion.
 
+use rustc_hash::FxHashMap;
+
 use super::frontier::{Config, Frontier};
 use super::mask::Mask;
 use super::problem::Call;
@@ -74,6 +76,8 @@ pub(super) struct Expansion<'a, K> {
     pending: Vec<Option<Pending<K>>>,
     /// Slots of operations that may never take effect.
     open: K,
+    /// The same by class.
+    open_of: FxHashMap<u32, K>,
     opened: u32,
     next: Frontier<K>,
     reached: Frontier<K>,
@@ -125,6 +129,7 @@ impl<'a, K: Mask> Expansion<'a, K> {
             slots,
             pending: vec![None; slots],
             open: K::empty(slots),
+            open_of: FxHashMap::default(),
             opened: 0,
             next: Frontier::new(),
             reached: Frontier::new(),
@@ -169,13 +174,20 @@ impl<'a, K: Mask> Expansion<'a, K> {
     pub(super) fn restore(&mut self, pending: Vec<Option<Pending<K>>>) {
         self.pending = pending;
         self.open = K::empty(self.slots);
+        self.open_of.clear();
         self.opened = 0;
-        for (slot, pending) in self.pending.iter().enumerate() {
-            if pending.as_ref().is_some_and(|p| p.completed == squall_history::NEVER) {
-                self.open.set(slot);
-                self.opened += 1;
+        for slot in 0..self.slots {
+            if self.pending[slot].as_ref().is_some_and(|p| p.completed == squall_history::NEVER) {
+                self.note_open(slot);
             }
         }
+    }
+
+    fn note_open(&mut self, slot: usize) {
+        let (class, slots) = (self.at(slot).class, self.slots);
+        self.open.set(slot);
+        self.open_of.entry(class).or_insert_with(|| K::empty(slots)).set(slot);
+        self.opened += 1;
     }
 
     /// An operation becomes pending.
@@ -193,8 +205,7 @@ impl<'a, K: Mask> Expansion<'a, K> {
         self.pending[slot] =
             Some(Pending { call: number, class: call.class, completed: call.completed, sooner });
         if call.is_open() {
-            self.open.set(slot);
-            self.opened += 1;
+            self.note_open(slot);
         }
         for config in configs {
             let unchanged = call.is_open() || self.spec.step(config.state, call.class) == config.state;
@@ -321,7 +332,8 @@ impl<'a, K: Mask> Expansion<'a, K> {
 
     /// Lets every other operation take effect next, towards the one in `slot`.
     fn extend(&mut self, config: &Config<K>, slot: usize, observer: bool) {
-        for other in config.owed.slots().chain(config.spare.slots()) {
+        let spare = self.distinct(&config.spare);
+        for other in config.owed.slots().chain(spare.slots()) {
             if other == slot || !self.goes_first(config, other) {
                 continue;
             }
@@ -337,6 +349,22 @@ impl<'a, K: Mask> Expansion<'a, K> {
             moved.spare.clear(slot);
             self.next.add(moved);
         }
+    }
+
+    /// These slots with only the first open one of each class. The others never go first, and there may be thousands.
+    fn distinct(&self, slots: &K) -> K {
+        let mut left = slots.clone();
+        // With few of each class, this would cost more than it saves.
+        let pays = self.open_of.len() * 4 < self.opened as usize;
+        for all in self.open_of.values().take_while(|_| pays) {
+            let mut is_first = true;
+            for (word, &open) in left.words_mut().iter_mut().zip(all.words()) {
+                let equal = *word & open;
+                *word &= !(if is_first { equal & equal.wrapping_sub(1) } else { equal });
+                is_first &= equal == 0;
+            }
+        }
+        left
     }
 
     fn spend(&mut self, budget: &mut Share<'_>) -> Result<(), Exhausted> {

@@ -6,10 +6,10 @@
 //! whether the answers (tokens) fit. An acquire without an answer by a process that did nothing more could
 //! only keep the others out: it did not happen.
 //!
-//! Where anyone may release, acquires and releases take turns, and it does not matter which. Each waits as
-//! long as it can: when an acquire completes while the lock is held, the release that completes first goes
-//! before it, and the other way round. Whatever else can be reached, can be reached from there, by pairs of
-//! an acquire and a release that wait. So this is complete.
+//! Where anyone may release, only the number of acquires and releases matters. Each waits as long as it can: when
+//! an acquire completes while all permits are taken, the release that completes first goes before it, and the other
+//! way round. Whatever else can be reached, can be reached from there, by acquires and releases that wait. So this
+//! is complete, for a mutex and for a semaphore whose permits are taken one at a time.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -138,17 +138,19 @@ fn holds<O>(
     Some((holds, out_of_turn))
 }
 
-/// Judges a lock that anyone may release, initially free.
-pub(crate) fn anyones(problem: &Problem<LockOp>) -> Locks {
+/// Judges a lock that anyone may release, with all permits free at first. `kind` is `None` for an operation on several permits.
+pub(crate) fn anyones<O>(problem: &Problem<O>, permits: i64, kind: impl Fn(&O) -> Option<LockOp>) -> Locks {
+    let kinds = Option::<Vec<LockOp>>::from_iter(problem.classes.iter().map(kind));
+    let Some(kinds) = kinds.filter(|_| permits > 0) else { return Locks::NotThisShape };
     let mut ends: Vec<(u32, u32)> = (0..).zip(&problem.calls).map(|(i, c)| (c.completed, i)).collect();
     ends.retain(|(completed, _)| *completed != NEVER);
     ends.sort_unstable();
-    let acquires = |call: &Call| problem.classes[call.class as usize] == LockOp::Acquire;
+    let acquires = |call: &Call| kinds[call.class as usize] == LockOp::Acquire;
     // Those that wait, earliest completion first: releases, acquires.
     let mut waiting: [BinaryHeap<Reverse<(u32, u32)>>; 2] = Default::default();
     let mut used = vec![false; problem.calls.len()];
     let mut order = Vec::with_capacity(problem.calls.len());
-    let mut held = false;
+    let mut taken = 0;
     let mut invoked = 0;
     for (completed, call) in ends {
         while let Some(next) = problem.calls.get(invoked).filter(|c| c.invoked < completed) {
@@ -158,9 +160,10 @@ pub(crate) fn anyones(problem: &Problem<LockOp>) -> Locks {
         if used[call as usize] {
             continue;
         }
-        if acquires(&problem.calls[call as usize]) == held {
+        let change = if acquires(&problem.calls[call as usize]) { 1 } else { -1 };
+        if !(0..=permits).contains(&(taken + change)) {
             let other = loop {
-                match waiting[usize::from(!held)].pop() {
+                match waiting[usize::from(change < 0)].pop() {
                     None => return Locks::Broken { shape: TURN, call },
                     Some(Reverse((_, other))) if used[other as usize] => {}
                     Some(Reverse((_, other))) => break other,
@@ -168,11 +171,11 @@ pub(crate) fn anyones(problem: &Problem<LockOp>) -> Locks {
             };
             used[other as usize] = true;
             order.push(other);
-            held = !held;
+            taken -= change;
         }
         used[call as usize] = true;
         order.push(call);
-        held = !held;
+        taken += change;
     }
     Locks::Order(order)
 }

@@ -113,7 +113,10 @@ pub fn check_model(history: &History, options: &Options, budget: &Budget) -> Ver
         }
         ModelName::FencedMutex => by.either(&FencedMutex, |object| choose::fenced(history, object)),
         ModelName::Semaphore => match number(1).filter(|&n| n >= 0) {
-            Some(permits) => by.model(&Semaphore { permits }),
+            Some(permits) => {
+                let model = Semaphore { permits };
+                by.either(&model, |object| choose::semaphore(history, object, &model))
+            }
             None => Verdict::misfit(
                 NAME,
                 format!("the initial value of a semaphore must be a number of permits, not {initial}"),

@@ -206,10 +206,10 @@ pub(super) fn versioned(shape: &[(u32, u32)], did: &[(Did, Option<i64>)]) -> His
 fn versions_agree_with_brute_force_on_random_histories() {
     let register = Register { initial: 0.into(), nil_reads_unknown: false };
     let mut dice = Dice::new(5);
-    let (mut valid, mut refused) = (0, 0);
-    for round in 0..20_000 {
+    let (mut valid, mut refused, mut filled) = (0, 0, 0);
+    for round in 0..60_000 {
         let n = 2 + dice.roll(5) as usize;
-        let shape = random_shape(&mut dice, n, 3, if round % 4 == 0 { 6 } else { 0 });
+        let shape = random_shape(&mut dice, n, 3, [0, 2, 6][round % 3]);
         let mut did: Vec<(Did, Option<i64>)> = Vec::new();
         for _ in 0..n {
             let v = 1 + dice.roll(3) as i64;
@@ -229,6 +229,8 @@ fn versions_agree_with_brute_force_on_random_histories() {
         assert!(says || !expected || open, "{:?}", history.ops().collect::<Vec<_>>());
         valid += usize::from(says);
         refused += usize::from(!says && !open);
+        let answered = (0..history.len() as u32).filter(|&i| history.op(i as usize).completed != u32::MAX);
+        filled += usize::from(says && !versions::linearizable(&history, answered, &register));
     }
-    assert!(valid > 200 && refused > 200, "{valid} {refused}");
+    assert!(valid > 200 && refused > 200 && filled > 200, "{valid} {refused} {filled}");
 }

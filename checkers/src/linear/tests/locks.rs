@@ -7,7 +7,9 @@ use super::{brute, enumerate};
 use crate::bench::Dice;
 use crate::linear::lock::{self, Locks};
 use crate::linear::problem::{Call, Problem, project};
-use crate::models::{FencedMutex, FencedOp, LockOp, Model, Mutex, OwnerMutex, OwnerOp};
+use crate::models::{
+    FencedMutex, FencedOp, LockOp, Model, Mutex, OwnerMutex, OwnerOp, Semaphore, SemaphoreOp,
+};
 
 /// Whether a lock's answer is right; an order is tried out.
 fn right<M: Model>(model: &M, problem: &Problem<M::Op>, answer: &Locks, truth: bool) -> bool {
@@ -33,7 +35,7 @@ fn every_mutex(n: usize) {
             enumerate::labels(n, 2, &mut |label| {
                 problem.calls = enumerate::calls(shape, label);
                 let truth = brute::linearizable(&Mutex, &problem);
-                let answer = lock::anyones(&problem);
+                let answer = lock::anyones(&problem, 1, |op| Some(*op));
                 assert!(right(&Mutex, &problem, &answer, truth), "{answer:?} {truth} {:?}", problem.calls);
                 seen[usize::from(truth)] += 1;
             });
@@ -71,11 +73,31 @@ fn anyones_locks_agree_with_the_general_search_on_random_histories() {
         let calls: Vec<Call> = enumerate::calls(&shape, &label);
         let problem = Problem { calls, classes: vec![LockOp::Acquire, LockOp::Release] };
         let truth = searched(&Mutex, &problem);
-        let answer = lock::anyones(&problem);
+        let answer = lock::anyones(&problem, 1, |op| Some(*op));
         assert!(right(&Mutex, &problem, &answer, truth), "{answer:?} {truth} {:?}", problem.calls);
         seen[usize::from(truth)] += 1;
     }
     assert!(seen.iter().all(|&n| n > 500), "{seen:?}");
+}
+
+#[test]
+fn semaphores_agree_with_the_general_search_on_random_histories() {
+    let mut dice = Dice::new(31);
+    let mut seen = [0, 0];
+    for round in 0..10_000 {
+        let (n, model) = (3 + dice.roll(24) as usize, Semaphore { permits: 2 + dice.roll(3) as i64 });
+        let shape = random_shape(&mut dice, n, 6, if round % 2 == 0 { 5 } else { 0 });
+        let label: Vec<u32> = (0..n).map(|at| u32::from(at > 0 && dice.roll(2) == 0)).collect();
+        let classes = vec![SemaphoreOp::Acquire(1), SemaphoreOp::Release(1)];
+        let problem = Problem { calls: enumerate::calls(&shape, &label), classes };
+        let kind = |op: &SemaphoreOp| {
+            Some(if *op == SemaphoreOp::Acquire(1) { LockOp::Acquire } else { LockOp::Release })
+        };
+        let (truth, answer) = (searched(&model, &problem), lock::anyones(&problem, model.permits, kind));
+        assert!(right(&model, &problem, &answer, truth), "{answer:?} {truth} {:?}", problem.calls);
+        seen[usize::from(truth)] += 1;
+    }
+    assert!(seen.iter().all(|&n| n > 2000), "{seen:?}");
 }
 
 /// Every way to give operations to processes that do one at a time, and nothing after one without an answer.

@@ -438,14 +438,20 @@ impl History {
 
     /// Whether an operation of a function that is `wanted` has an answer other than its argument.
     pub(crate) fn has_own_answers(&self, wanted: &[bool]) -> bool {
-        let values = self.input.iter().zip(&self.output);
-        self.f.iter().zip(&self.outcome).zip(values).any(|((&f, &outcome), (input, output))| {
-            wanted.get(usize::from(f)) == Some(&true) && outcome == Outcome::Ok && input != output
+        const CHUNK: usize = 256;
+        (0..self.len()).step_by(CHUNK).any(|from| {
+            // Functions alternate at random, so they are picked without a branch, which the processor could not predict.
+            let (mut picked, mut count) = ([0; CHUNK], 0);
+            for i in from..self.len().min(from + CHUNK) {
+                picked[count] = i;
+                count += usize::from(wanted[usize::from(self.f[i])] & (self.outcome[i] == Outcome::Ok));
+            }
+            picked[..count].iter().any(|&i| self.input[i] != self.output[i])
         })
     }
 
-    /// Whether a key, argument or answer has a text or a float that is `wanted`, at any depth.
-    pub(crate) fn has_text(&self, wanted: impl Fn(&str) -> bool) -> bool {
+    /// Whether a key, argument or answer from the operation `from` on has a text or a float that is `wanted`, at any depth.
+    pub(crate) fn has_text(&self, from: usize, wanted: impl Fn(&str) -> bool) -> bool {
         fn has(values: &[Value], wanted: &impl Fn(&str) -> bool) -> bool {
             values.iter().any(|value| match value {
                 Value::Nil | Value::Bool(_) | Value::Int(_) => false,
@@ -454,7 +460,9 @@ impl History {
                 Value::Map(pairs) => pairs.iter().any(|(_, value)| has(std::slice::from_ref(value), wanted)),
             })
         }
-        [&self.key, &self.input, &self.output].into_iter().any(|values| has(values, &wanted))
+        [&self.key, &self.input, &self.output]
+            .into_iter()
+            .any(|values| has(values.get(from..).unwrap_or_default(), &wanted))
     }
 
     fn permute(&mut self, order: &[u32]) {

@@ -83,13 +83,14 @@ impl Spans {
     /// Adds the operation that begins at `object.from` in the window. [`Spans::note_line`] must follow.
     pub fn push(&mut self, mut object: Object<'_>, window: &Window<'_>) -> Result<(), ImportError> {
         object.settle_kind();
-        self.may_have_text = true;
         self.unknown.note(&object.unknown, true, || window.line(object.from));
         let says_end = object.end.or(object.duration).or(object.other.returned).is_some() || object.endless;
         if !says_end && object.kind.as_deref().and_then(crate::fields::kind).is_none() {
             self.unknown.note(object.measurement.as_slice(), true, || window.line(object.from));
         }
-        self.add(object).map_err(|stop| window.error(stop))
+        self.add(object).map_err(|stop| window.error(stop))?;
+        self.may_have_text = self.may_have_text || self.history.has_text(self.history.len() - 1, |_| true);
+        Ok(())
     }
 
     /// Adds the row at `at` in `bytes`. [`Spans::note_line`] must follow.

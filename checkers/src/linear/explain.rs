@@ -92,7 +92,7 @@ impl About<'_> {
         } else {
             text.push_str(&format!("{} operations together have no legal order. ", found.calls.len()));
         }
-        text.push_str(&format!("#{} {} ", fatal.index, happened(&fatal)));
+        text.push_str(&format!("#{} {}{} ", fatal.index, happened(&fatal), self.own_key(&fatal)));
         let before =
             found.calls.iter().filter(|c| c.completed < fatal.invoked).map(|c| format!("#{}", c.index));
         let before: Vec<String> = before.collect();
@@ -122,7 +122,12 @@ impl About<'_> {
             (true, _) => " (whenever it took effect)",
             (false, _) => "",
         };
-        format!("#{} {}{weaker}. ", op.index, happened(&op))
+        format!("#{} {}{}{weaker}. ", op.index, happened(&op), self.own_key(&op))
+    }
+
+    /// The key of an operation, if its object has several.
+    fn own_key(&self, op: &Op<'_>) -> String {
+        if op.key.is_nil() || op.key == self.key { String::new() } else { format!(" (key {})", op.key) }
     }
 
     /// Diagram data: one row per process, times, the last legal states and why each is a dead end.

@@ -100,9 +100,9 @@ impl Unanswered {
     /// Takes a change from one value to another that was invoked before `deadline`. A write serves any value, so it is kept if possible.
     fn take(&mut self, from: &Value, to: &Value, deadline: u32) -> Option<Placed> {
         let ways = self.0.get_mut(to)?;
-        [Some(from.clone()), None]
-            .iter()
-            .find_map(|old| ways.get_mut(old)?.pop_front_if(|it| it.invoked < deadline))
+        [Some(from.clone()), None].iter().find_map(|old| {
+            ways.get_mut(old).filter(|all| all.front().is_some_and(|it| it.invoked < deadline))?.pop_front()
+        })
     }
 
     /// The same with two changes if one does not do, and there is room for two versions.

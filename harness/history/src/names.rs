@@ -6,6 +6,9 @@ const SCANS: [&str; 6] = ["scan", "range", "range-scan", "get-range", "list-keys
 /// The writes that answer the previous value.
 const SWAPS: [&str; 3] = ["getset", "get-and-set", "get-and-put"];
 
+/// The deletes that answer the removed value. On a map, `pop` is one too.
+const TAKES: [&str; 3] = ["getdel", "get-and-delete", "get-and-remove"];
+
 /// The writes that only fill a missing row.
 const CONDITIONAL_PUTS: [&str; 5] = ["put-if-absent", "set-if-absent", "insert-if-absent", "setnx", "set-nx"];
 
@@ -14,7 +17,7 @@ const NAMES: [(&str, &[&str]); 13] = [
     ("read", &["get", "r", "load"]),
     ("write", &["put", "set", "w", "store", SWAPS[0], SWAPS[1], SWAPS[2]]),
     ("cas", &["compare-and-set", "compare-and-swap", "compare-exchange", "compare-and-exchange"]),
-    ("delete", &["del", "remove", "erase"]),
+    ("delete", &["del", "remove", "erase", TAKES[0], TAKES[1], TAKES[2]]),
     ("scan", &SCANS),
     ("reverse-scan", &["scan-reverse", "rscan", "reverse-range", "range-reverse"]),
     ("delete-range", &["range-delete", "remove-range", "del-range", "clear-range"]),
@@ -55,6 +58,12 @@ pub(crate) fn meant(f: &str) -> Option<&'static str> {
 
 pub(crate) fn is_conditional_put(f: &str) -> bool {
     CONDITIONAL_PUTS.contains(&&*plain_name(f))
+}
+
+/// Whether a function of a map is a delete that answers the removed value.
+pub(crate) fn is_take(f: &str) -> bool {
+    let plain = plain_name(f);
+    plain == "pop" || TAKES.contains(&&*plain)
 }
 
 /// Whether a function acts on a range of keys, so that its pair is no `[key value]` tuple.

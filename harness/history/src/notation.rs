@@ -2,6 +2,7 @@
 
 use crate::Value;
 use crate::fields::{self, Field};
+use crate::object::is_error;
 
 /// The status of an operation that found no row.
 pub(crate) const NOT_FOUND: &str = "not-found";
@@ -115,6 +116,14 @@ impl Notation {
             .chain(tag)
             .take_while(|_| self.has_statuses())
             .find(|part| self.status_of(&part.as_map_key()).is_some())
+    }
+
+    /// An operation's error, or the code in it, with the status that the user has given to it.
+    pub(crate) fn named_error<'a>(&self, error: &'a Value) -> Option<(&'a Value, &'static str)> {
+        let named = |part: &'a Value| Some((part, self.status_of(&part.as_map_key())?));
+        let found = (self.has_statuses() && is_error(error))
+            .then(|| named(error).or_else(|| named(self.named_part(error)?)));
+        found.flatten().filter(|(_, status)| *status != "invoke")
     }
 
     /// The same for a word or a number, such as a status of HTTP.

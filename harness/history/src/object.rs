@@ -13,7 +13,7 @@ use crate::json::Json;
 use crate::names::meant;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
-use crate::{Meta, Value, times};
+use crate::{Meta, Value, plain_name, times};
 
 /// Porcupine's users give a call without an answer the largest time. As a float it has lost its last digits.
 pub(crate) const ENDLESS: u64 = i64::MAX as u64 - (1 << 16);
@@ -295,6 +295,28 @@ impl Object<'_> {
         }
     }
 
+    /// Gives the operation the status that the user has given to its error.
+    fn settle_error(&mut self, notation: &Notation, has_no_return: bool) -> Result<(), Stop> {
+        let Some(error) = self.error.as_ref() else { return Ok(()) };
+        let Some((code, status)) = notation.named_error(error) else {
+            if (self.kind.is_none() || self.has_returned) && is_blank(error) && is_error(error) {
+                let advice = format!(
+                    "pass --status '{error}=ok' if it means success, or else --status '{error}=info'"
+                );
+                return Stop::bad(self.from, format!("an error that says what went wrong ({advice})"));
+            }
+            return Ok(());
+        };
+        let is_open = has_no_return || self.start.is_some() && self.end.or(self.duration).is_none();
+        let has_ended =
+            self.kind.as_deref().is_none_or(|kind| fields::kind(kind).is_some_and(|it| it != "invoke"));
+        self.error = (status != "ok").then(|| code.clone());
+        if has_ended && !is_open && status != NOT_FOUND {
+            self.kind = Some(Cow::Borrowed(status));
+        }
+        Ok(())
+    }
+
     /// Moves values from alternative names to the standard fields. Conflicting values are an error.
     pub fn settle(&mut self, notation: &Notation) -> Result<(), Stop> {
         let at = self.from;
@@ -313,7 +335,9 @@ impl Object<'_> {
                 .or(others.function.as_deref())
                 .or(self.kind.as_deref().filter(|it| fields::kind(it).is_none()));
             // A change that needs a row fails without one.
-            match f.filter(|f| !found && crate::reply::of_absence(f).is_none()) {
+            let is_empty =
+                |f: &str| meant(f) == Some("dequeue") && word == Some(NOT_FOUND) && notation.has_statuses();
+            match f.filter(|f| !found && crate::reply::of_absence(f).is_none() && !is_empty(f)) {
                 Some(_) => others.status = Some("fail".into()),
                 None if found => (self.found, others.status) = (Some(true), Some("ok".into())),
                 None => (self.error, others.status) = (Some(NOT_FOUND.into()), Some("info".into())),
@@ -343,6 +367,7 @@ impl Object<'_> {
                 }
             }
         }
+        self.settle_error(notation, others.called.is_some() && others.returned.is_none())?;
         self.process = self.process.take().or(others.client);
         self.f = self.f.take().or(others.function.map(Cow::Owned));
         self.time = self.time.or(others.stamp);
@@ -372,15 +397,25 @@ impl Object<'_> {
 pub(crate) fn is_error(error: &Value) -> bool {
     const NONE: [&str; 11] =
         ["", "ok", "success", "nil", "<nil>", "null", "none", "no_error", "noerror", "zok", "200"];
-    let says_none = |text: &str| NONE.iter().any(|word| text.eq_ignore_ascii_case(word));
-    // Maelstrom's code 0 is a timeout, and has a text beside it.
-    let is_zero = |parts: &[(Value, Value)]| {
-        !parts.is_empty() && parts.iter().all(|(_, part)| crate::reply::is_unset(part))
-    };
-    let is_empty = error.as_list().is_some_and(<[Value]>::is_empty) || error.as_map().is_some_and(is_zero);
-    !matches!(error, Value::Nil | Value::Bool(false) | Value::Int(0 | 200))
-        && !is_empty
-        && !error.as_str().is_some_and(says_none)
+    match error {
+        Value::Nil | Value::Bool(false) | Value::Int(0 | 200) => false,
+        Value::List(items) => !items.is_empty(),
+        // gRPC's status has a code and a message. Maelstrom's code 0 is a timeout, with a `text` or alone.
+        Value::Map(parts) => {
+            let has = |names: &[&str]| {
+                parts.iter().any(|(name, _)| names.contains(&&*plain_name(&name.as_map_key())))
+            };
+            !has(&["code", "status"])
+                || !has(&["message", "msg"])
+                || parts.iter().any(|(_, part)| is_error(part))
+        }
+        _ => !error.as_str().is_some_and(|text| NONE.iter().any(|word| text.eq_ignore_ascii_case(word))),
+    }
+}
+
+/// Whether an error is a structure in which no field is set.
+fn is_blank(error: &Value) -> bool {
+    error.as_map().is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)))
 }
 
 /// Keeps a value. One that was said before, and differently, is an error.

@@ -72,6 +72,8 @@ pub(crate) struct Told {
     pub read_finds_empty: bool,
     /// An error says that a delete found no row.
     pub delete_fails: bool,
+    /// Some delete has no field for its answer, so a null may be none.
+    pub delete_omits: bool,
     /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
     pub has_successes: bool,
     /// The `{}` of a read was taken for an answer without parts.
@@ -168,6 +170,11 @@ impl Replies {
         })
     }
 
+    /// Notes that a completed `f` has no field for its answer.
+    pub fn note_omission(&self, f: &str) {
+        self.tell(|told| told.delete_omits |= matches!(meant(f), Some("delete" | "dequeue")));
+    }
+
     fn tell(&self, note: impl FnOnce(&mut Told)) {
         let mut told = self.told.get();
         note(&mut told);
@@ -197,6 +204,7 @@ impl Replies {
 
     fn parts<'a>(&self, f: &str, all: &'a [(Value, Value)]) -> Parts<'a> {
         let mut parts = Parts::default();
+        let is_count = |part: &Value| *part == Value::Int(0) && meant(f) == Some("delete-range");
         for (written, part) in all {
             let written = written.as_map_key();
             let name = self.notation.name(&written).to_ascii_lowercase();
@@ -221,7 +229,9 @@ impl Replies {
                 _ if !is_ranged(f)
                     && ROWS.contains(&&*name)
                     && part.as_list().map_or(part.is_nil(), <[_]>::is_empty) => {}
-                (_, Field::Value | Field::Output, _) if is_ranged(f) && is_unset(part) => {}
+                (_, Field::Value | Field::Output, _) if is_ranged(f) && is_unset(part) && !is_count(part) => {
+                }
+                (_, Field::Value | Field::Output, _) if is_count(part) && parts.value.is_some() => {}
                 (_, Field::Value | Field::Output, _) if parts.value.is_none() => parts.value = Some(part),
                 _ if name == IGNORED
                     || meant(f) == Some("cas") && STAMPS.contains(&&*name) && all.len() > 1 => {}
@@ -280,7 +290,13 @@ impl Replies {
             }
             // Beside a success, a change may answer anything.
             f if CHANGES.contains(&f) => {
-                parts.is_unknown || parts.error.is_some() || parts.other.is_none() && parts.has_outcome
+                let is_named = || {
+                    let code = self.notation.named_part(output).unwrap_or(output);
+                    self.notation.status_of(&code.as_map_key()).is_some()
+                };
+                parts.is_unknown
+                    || parts.error.is_some()
+                    || parts.has_outcome && (parts.other.is_none() || parts.has_failed() && !is_named())
             }
             _ => false,
         }
@@ -314,10 +330,6 @@ impl Replies {
             }
             (Some(_), _) => Some(returned),
             _ if is_unknown => None,
-            // The status that the user has given to it is applied later, as for any answer.
-            _ if error.is_some_and(|it| self.notation.status_of(&it.as_map_key()) == Some("fail")) => {
-                error.map(|it| Value::str(it.as_map_key()))
-            }
             _ if error.is_some() => error.and_then(|error| self.of_error(f, &error.as_map_key())),
             // Beside a flag of its own, `ok` is about the request.
             (_, Some(true)) if meant(f) == Some("cas") && value.as_bool().is_some() => Some(value),
@@ -328,9 +340,40 @@ impl Replies {
         })
     }
 
+    /// Whether the user has said that what `f` has returned, an error or `ok: false`, means that it had no effect.
+    pub fn says_failed(&self, f: &str, returned: &Value) -> bool {
+        let parts = self.parts(f, returned.as_map().unwrap_or_default());
+        let word = parts
+            .error
+            .map(Value::as_map_key)
+            .or((parts.succeeded == Some(false)).then(|| "false".to_owned()));
+        !parts.is_unknown && word.is_some_and(|word| self.notation.status_of(&word) == Some("fail"))
+    }
+
+    /// Refuses a `cas` that has returned `ok: true` with a value that is not its own: then `ok` is about the request.
+    pub fn check_swap(
+        &self,
+        f: &str,
+        asked: Option<&Value>,
+        returned: &Value,
+        at: usize,
+    ) -> Result<(), Stop> {
+        let Some((all, (old, new))) = returned.as_map().zip(asked.and_then(Value::as_pair)) else {
+            return Ok(());
+        };
+        let parts = self.parts(f, all);
+        let is_strange = |it: &Value| !is_unset(it) && it.as_bool().is_none() && it != old && it != new;
+        if meant(f) == Some("cas") && parts.succeeded == Some(true) && parts.value.is_some_and(is_strange) {
+            return Stop::bad(at, format!("either a flag or a value as the answer of `{f}`, not {returned}"));
+        }
+        Ok(())
+    }
+
     /// The answer that an error gives, if it only says that there is no such key.
     pub fn of_error(&self, f: &str, error: &str) -> Option<Value> {
-        if self.notation.status_of(error) == Some(NOT_FOUND) && meant(f) == Some("dequeue") {
+        let is_named = self.notation.status_of(error) == Some(NOT_FOUND)
+            || error == NOT_FOUND && self.notation.has_statuses();
+        if is_named && meant(f) == Some("dequeue") {
             return Some(Value::Nil);
         }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;

@@ -105,6 +105,7 @@ impl Case<'_> {
         if verdict.valid != Valid::Yes {
             return Ok((by, verdict));
         }
+        hints::lacks_revisions(&history, &by).map_or(Ok(()), Err)?;
         warnings.extend(hints::free_lock(&history, &by));
         warnings.extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
         let verdict = answers::judge(self, &by, (&history, &origins), verdict)?;

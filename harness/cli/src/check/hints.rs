@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashSet};
 use squall_checkers::internal::has_rows;
 use squall_checkers::{Valid, Verdict};
 use squall_history::internal::{absent_value, tells_missing_rows};
-use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
+use squall_history::{History, Meta, Op, Outcome, Value, plain_name, usual_name};
 
 use super::checker::By;
 use super::functions::{LOCK, REGISTER, tells_of_rows};
@@ -234,6 +234,20 @@ pub(super) fn free_lock(history: &History, by: &By) -> Option<String> {
         refused[0],
         refused.len()
     ))
+}
+
+/// Without its revisions, `versioned-register` would only check the values.
+pub(super) fn lacks_revisions(history: &History, by: &By) -> Option<String> {
+    let metas = || {
+        history.ops().filter(|op| op.outcome == Outcome::Ok).filter_map(|op| history.meta(op.index as usize))
+    };
+    let is_unread = |meta: &Meta| meta.more.get("revision").is_some_and(|it| !it.is_null());
+    let are_read = || metas().any(|meta| meta.revision.is_some()) && !metas().any(is_unread);
+    (by.model() == "versioned-register" && !are_read()).then(|| {
+        "`versioned-register` needs revisions as integers, in a field `commit_ts` or as `revision` in `meta`. For another field, pass \
+         --field NAME=commit_ts; to check only the values, pass --model cas-register"
+            .to_owned()
+    })
 }
 
 /// `read-your-writes` alone lets a process read a write that it has itself replaced.

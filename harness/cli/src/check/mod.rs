@@ -9,6 +9,8 @@ mod checker;
 mod choice;
 mod command;
 mod doubts;
+#[cfg(test)]
+mod error_tests;
 mod etcd;
 mod file;
 mod folder;

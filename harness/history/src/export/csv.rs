@@ -21,9 +21,12 @@ const COLUMNS: [&str; 12] = [
 ];
 
 /// Writes a history as CSV with a header row. Keys and values stand as JSON, absence as an empty field; times
-/// are nanoseconds since the run began, and an operation that never ended has no `end_nanos`.
+/// are nanoseconds since the run began, and an operation that never ended has no `end_nanos`. If there are revisions, a last
+/// column `commit_ts` has them.
 pub fn csv(history: &History, mut out: impl Write) -> io::Result<()> {
-    write!(out, "{}\r\n", COLUMNS.join(","))?;
+    let revision = |index: usize| history.meta(index)?.revision;
+    let has_revisions = (0..history.len()).any(|index| revision(index).is_some());
+    write!(out, "{}{}\r\n", COLUMNS.join(","), if has_revisions { ",commit_ts" } else { "" })?;
     for op in history.ops() {
         let meta = history.meta(op.index as usize);
         let node = meta.and_then(|m| m.node.as_deref()).or_else(|| history.node_of(op.process));
@@ -47,7 +50,9 @@ pub fn csv(history: &History, mut out: impl Write) -> io::Result<()> {
             if op.end == u64::MAX { String::new() } else { op.end.to_string() },
             text(error.unwrap_or_default()),
         ];
-        write!(out, "{}\r\n", fields.map(quoted).join(","))?;
+        let last =
+            has_revisions.then(|| revision(op.index as usize).map_or(String::new(), |it| it.to_string()));
+        write!(out, "{}\r\n", Vec::from_iter(fields.map(quoted).into_iter().chain(last)).join(","))?;
     }
     Ok(())
 }

@@ -78,6 +78,10 @@ fn write_event(history: &History, index: usize, step: EventStep, as_tuples: bool
         line.extend_from_slice(b", :node ");
         write_json_str(node, line);
     }
+    if let Some(revision) = meta.and_then(|m| m.revision) {
+        line.extend_from_slice(b", :commit-ts ");
+        write_int(revision, line);
+    }
     if mismatch {
         line.extend_from_slice(b", :error :mismatch, :squall/mismatch true");
     } else if let Some(error) = meta.and_then(|m| m.error.as_deref()) {

@@ -2,6 +2,7 @@
 
 use super::ImportError;
 use super::keyed::is_transaction;
+use super::sink::error_meta;
 use crate::{EventKind, History, Meta, NEVER, Outcome, RawEvent, RawOperation, Value};
 
 /// Where a checker of logs finds what an operation had got before it failed, and which keys moved while it ran.
@@ -21,6 +22,13 @@ pub(super) fn keep_partial(event: &mut RawEvent) {
     };
     if event.value.as_list().is_some_and(|micros| micros.iter().any(answered)) {
         note(&mut event.meta, PARTIAL, &event.value);
+    }
+}
+
+/// Keeps an operation's error beside what its `meta` has.
+pub(super) fn keep_error(meta: &mut Option<Box<Meta>>, error: Option<&Value>) {
+    if let Some(text) = error.and_then(error_meta).and_then(|it| it.error) {
+        meta.get_or_insert_default().error.get_or_insert(text);
     }
 }
 

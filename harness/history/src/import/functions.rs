@@ -2,7 +2,7 @@
 
 use super::keyed::is_transaction;
 use super::{ImportError, Reader};
-use crate::names::{is_swap, meant};
+use crate::names::{is_swap, is_take, meant};
 use crate::scan::{Stop, text};
 use crate::{History, Value};
 
@@ -32,8 +32,11 @@ struct Rename {
 
 impl Functions {
     pub fn new(renames: &[(String, String)]) -> Self {
-        let rename =
-            |(from, to): &(String, String)| Rename { from: from.clone(), to: to.clone(), used: false };
+        let rename = |(from, to): &(String, String)| {
+            // A `pop` that is a delete still answers the removed value.
+            let to = if is_take(from) && to == "delete" { "getdel" } else { to };
+            Rename { from: from.clone(), to: to.to_owned(), used: false }
+        };
         // A `getset` is a write already, and only its name tells its answers from those of others.
         let is_needed =
             |(from, to): &&(String, String)| !(is_swap(from) && meant(to) == Some("write") && !is_swap(to));
@@ -81,6 +84,9 @@ impl Functions {
 
     /// Renames the steps of transactions. Returns a warning for each rename that applied to nothing.
     pub fn finish(mut self, history: &mut History) -> Vec<String> {
+        // A delete that answers the old value may now share its name with one that answers nothing.
+        history.told.delete_omits |=
+            self.renames.iter().any(|it| it.used && meant(&it.to) == Some("delete") && !is_take(&it.to));
         if let Some(txn) = history.function("txn").filter(|_| !self.renames.is_empty()) {
             history.change_values(txn, |value| self.renamed_steps(value));
         }
@@ -95,7 +101,7 @@ impl Functions {
         let renamed = |step: &Value| {
             let mut parts = step.as_list().unwrap_or_default().to_vec();
             if let Some(name) = parts[0].as_str().and_then(|name| self.renamed(name)) {
-                parts[0] = Value::str(name);
+                parts[0] = Value::str(if name == "getdel" { "delete" } else { name });
             }
             Value::list(parts)
         };

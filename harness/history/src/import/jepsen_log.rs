@@ -7,7 +7,7 @@
 
 use super::ImportError;
 use super::edn::Forms;
-use super::sink::{Finished, Found, Key, Origin, Sink, error_meta};
+use super::sink::{Finished, Found, Key, Origin, Sink, with_error};
 use super::window::Window;
 use crate::pool::Pool;
 use crate::scan::{Cursor, Stop, text};
@@ -156,7 +156,7 @@ fn event(bytes: &[u8], at: usize, pool: &mut Pool, sink: &mut Sink) -> Result<Op
         error => error,
     };
     let process = who.parse().or_else(|_| Stop::bad(at, "a process below 2^32"))?;
-    let meta = error_meta(&error);
+    let (kind, meta) = with_error(kind, &error, &sink.replies.notation);
     let f = sink.function(f, at)?;
     let origin = Origin::default();
     Ok(Some(Found { kind, process: Some(process), time: None, f, key: Key::None, value, meta, origin, at }))

@@ -1,16 +1,16 @@
 //! JSON lines: one event a line, in any order of fields.
 
 use super::ImportError;
-use super::completions::{keep_commit, keep_rebalanced};
+use super::completions::{keep_commit, keep_error, keep_rebalanced};
 use super::keyed::is_transaction;
-use super::sink::{Finished, Found, Key, Origin, Sink, error_meta};
+use super::sink::{Finished, Found, Key, Origin, Sink};
 use super::window::Window;
 use crate::json::Json;
 use crate::notation::Notation;
 use crate::object::{self, Actor, Object, Spelling};
 use crate::pool::Pool;
 use crate::scan::Stop;
-use crate::{EventKind, Value};
+use crate::{EventKind, Outcome, Value};
 
 /// Types of lines that only a run's log has.
 pub(super) const LOG_ONLY: [&str; 6] = ["run", "mark", "process", "phase", "fault", "note"];
@@ -138,6 +138,7 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     };
     let written = o.f.clone().unwrap_or_default();
     o.settle_argument(sink.functions.meant(&written));
+    let is_omitted = kind == EventKind::Ok && o.output.is_none() && o.value.is_none() && o.found.is_none();
     let mut value = match kind {
         EventKind::Ok => o.output.take().or(o.value.take()).or(o.input.take()),
         EventKind::Invoke | EventKind::Fail | EventKind::Info => {
@@ -155,9 +156,15 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     if kind == EventKind::Invoke {
         sink.replies.note_argument(sink.functions.meant(f), &value);
     } else if kind == EventKind::Ok && (value.as_map().is_some() || o.found.is_some()) {
-        let answer =
-            o.reply(sink.functions.meant(f), value, called.is_some() && name.is_none(), &sink.replies)?;
-        (kind, value) = answer.map_or((EventKind::Info, Value::Nil), |answer| (kind, answer));
+        let asked = called.as_ref().and_then(|call| sink.builder.open_input(call.process));
+        let is_returned = called.is_some() && name.is_none();
+        (kind, value) = match o.reply((sink.functions.meant(f), asked), value, is_returned, &sink.replies)? {
+            (Outcome::Ok, answer) => (kind, answer),
+            (Outcome::Fail, answer) => (EventKind::Fail, answer),
+            (Outcome::Info, answer) => (EventKind::Info, answer),
+        };
+    } else if is_omitted {
+        sink.replies.note_omission(sink.functions.meant(f));
     }
     let is_absent =
         |error: &Value| sink.replies.of_error(sink.functions.meant(f), &error.as_map_key()).is_some();
@@ -180,7 +187,8 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
         }
         (None, None) => process,
     };
-    let mut meta = o.meta.or_else(|| o.error.as_ref().and_then(error_meta));
+    let mut meta = o.meta;
+    keep_error(&mut meta, o.error.as_ref());
     keep_commit(&mut meta, o.commit);
     if let Some(log) = &o.rebalances {
         keep_rebalanced(&mut meta, log);

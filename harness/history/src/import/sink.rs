@@ -14,6 +14,7 @@ use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
 use crate::names::{is_ranged, is_swap};
+use crate::notation::Notation;
 use crate::reply::{Replies, Told, is_unset};
 use crate::scan::Stop;
 use crate::{
@@ -598,6 +599,19 @@ fn is_race(time: u64, last: u64) -> bool {
     const LONGEST_NANOS: u64 = 10_000_000;
     let by = last - time;
     by <= LONGEST_NANOS && by <= last / 100
+}
+
+/// The kind of an event with this error, and the error to keep, after what the user has said about it.
+pub(crate) fn with_error(
+    kind: EventKind,
+    error: &Value,
+    notation: &Notation,
+) -> (EventKind, Option<Box<Meta>>) {
+    match notation.named_error(error).filter(|_| kind != EventKind::Invoke) {
+        Some((_, "ok")) => (EventKind::Ok, None),
+        Some((code, status)) => (EventKind::of(status).unwrap_or(kind), error_meta(code)),
+        None => (kind, error_meta(error)),
+    }
 }
 
 /// The text of an operation's `error`.

@@ -8,11 +8,11 @@ use std::collections::BinaryHeap;
 
 use rustc_hash::FxHashMap;
 
-use super::completions::{keep_commit, require_arguments};
+use super::completions::{keep_commit, keep_error, require_arguments};
 use super::csv::plain::Row;
 use super::functions::Functions;
 use super::keyed::is_transaction;
-use super::sink::{Finished, Words, error_meta};
+use super::sink::{Finished, Words};
 use super::window::Window;
 use super::{ImportError, Reader, jsonl};
 use crate::fields::Unknowns;
@@ -195,6 +195,7 @@ impl Spans {
         }
         let process = self.process(o.process.take(), at)?;
         o.settle_argument(self.functions.meant(name.unwrap_or_default()));
+        let has_value = o.value.is_some();
         let value = o.value.take().or_else(|| o.input.clone()).unwrap_or(Value::Nil);
         let f = match name {
             Some(f) => f,
@@ -202,6 +203,14 @@ impl Spans {
             None => return Stop::bad(at, "an operation with an `f`"),
         };
         self.replies.note_argument(self.functions.meant(f), o.input.as_ref().unwrap_or(&value));
+        if outcome == Outcome::Ok
+            && absence.is_none()
+            && o.output.is_none()
+            && !has_value
+            && o.found.is_none()
+        {
+            self.replies.note_omission(self.functions.meant(f));
+        }
         let answer = match (absence, o.output.take()) {
             (Some(absence), _) => absence,
             _ if outcome != Outcome::Ok => Value::Nil,
@@ -211,18 +220,19 @@ impl Spans {
                 let answer = output.unwrap_or_else(|| value.clone());
                 match answer.as_map().is_some() || o.found.is_some() {
                     true => {
-                        o.reply(self.functions.meant(f), answer, false, &self.replies)?.unwrap_or_else(|| {
-                            outcome = Outcome::Info;
-                            self.failed_somehow += 1;
-                            Value::Nil
-                        })
+                        let call = (self.functions.meant(f), o.input.as_ref());
+                        let (ended, answer) = o.reply(call, answer, false, &self.replies)?;
+                        outcome = ended;
+                        self.failed_somehow += u64::from(ended == Outcome::Info);
+                        answer
                     }
                     false => answer,
                 }
             }
         };
         let f = self.functions.id(&mut self.history, f, at)?;
-        let mut meta = o.meta.or_else(|| o.error.as_ref().and_then(error_meta));
+        let mut meta = o.meta;
+        keep_error(&mut meta, o.error.as_ref());
         keep_commit(&mut meta, o.commit);
         self.history.append(RawOperation {
             process,

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use super::Object;
-use crate::Value;
 use crate::fields::{self, Field};
 use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::Notation;
-use crate::reply::is_unset;
+use crate::reply::{Replies, is_unset};
 use crate::scan::Stop;
+use crate::{Outcome, Value};
 
 impl Object<'_> {
     /// Takes the parts out of the argument, if the function stands nowhere else.
@@ -80,13 +80,29 @@ impl Object<'_> {
         }
     }
 
-    /// The answer of a completed `f`, with what a structure or the flag `found` say. `None` if it tells of an error.
+    /// The outcome and answer of a completed `f`, with what a structure or the flag `found` say.
     pub fn reply(
+        &self,
+        (f, asked): (&str, Option<&Value>),
+        answer: Value,
+        is_returned: bool,
+        replies: &Replies,
+    ) -> Result<(Outcome, Value), Stop> {
+        replies.check_swap(f, asked, &answer, self.from)?;
+        Ok(match self.answer_in(f, answer.clone(), is_returned, replies)? {
+            Some(answer) => (Outcome::Ok, answer),
+            None if replies.says_failed(f, &answer) => (Outcome::Fail, Value::Nil),
+            None => (Outcome::Info, Value::Nil),
+        })
+    }
+
+    /// `None` if it tells of an error.
+    fn answer_in(
         &self,
         f: &str,
         answer: Value,
         is_returned: bool,
-        replies: &crate::reply::Replies,
+        replies: &Replies,
     ) -> Result<Option<Value>, Stop> {
         let answer = if is_returned || self.has_parts {
             answer

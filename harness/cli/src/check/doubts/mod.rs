@@ -31,7 +31,12 @@ pub(super) fn settle(
     let is_counter = matches!(by.model(), "counter" | "pn-counter" | "g-counter");
     let doubts = match valid {
         _ if history.run.is_some() => Vec::new(),
-        Valid::No => vec![strange_answers(history, origins, is_counter)],
+        Valid::No => vec![
+            strange_answers(history, origins, is_counter),
+            flags_as_values(history).filter(|_| case.args.initial.is_none()),
+            keys_as_prefixes(history),
+            idle_deletes(history, origins).filter(|_| by.model() == "versioned-register"),
+        ],
         Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => vec![
             silent_deletes(history, origins),
             conditional_inserts(history),
@@ -64,6 +69,71 @@ fn strange_answers(history: &History, origins: &Origins, is_counter: bool) -> Op
             "the history is invalid only if changes took effect that answer as operation #{} does: {}. Pass --status '{word}=fail' if they had \
              no effect, --status '{word}=info' if that is unknown, or --status '{word}=ok'{of_cache}",
             first.index, first.output
+        ),
+    })
+}
+
+/// Reads that answer flags, which nobody writes, may ask whether the key exists.
+fn flags_as_values(history: &History) -> Option<Doubt> {
+    let flags = Vec::from_iter(history.ops().filter(|op| op.f == "read" && op.output.as_bool().is_some()));
+    let has_flag = |value: &Value| value.as_pair().map_or(value, |(_, new)| new).as_bool().is_some();
+    let first = flags.first().filter(|_| !history.ops().any(|op| op.f != "read" && has_flag(op.input)))?;
+    Some(Doubt {
+        other: unanswered(history, &Vec::from_iter(flags.iter().map(|op| op.index as usize))),
+        advice: format!(
+            "operation #{} reads {}, and nobody writes a flag. If it asks whether the key exists, pass --function NAME=exists; if the key \
+             began so, pass --initial",
+            first.index, first.output
+        ),
+    })
+}
+
+/// The key of a scan is its lower bound, but some stores take it for a prefix.
+fn keys_as_prefixes(history: &History) -> Option<Doubt> {
+    let is_open = |op: &Op<'_>| {
+        op.f == "scan" && op.key.as_str().is_some() && (op.input.is_nil() || op.input.as_int().is_some())
+    };
+    let first = history.function("scan").and_then(|_| history.ops().find(is_open))?;
+    let by_prefix = |op: &Op<'_>| {
+        let limit = (!op.input.is_nil()).then(|| ("limit".into(), op.input.clone()));
+        let input = || Value::map([("prefix".into(), op.key.clone())].into_iter().chain(limit).collect());
+        is_open(op).then(|| Rewritten {
+            f: "scan",
+            key: Value::Nil,
+            input: input(),
+            output: op.output.clone(),
+        })
+    };
+    Some(Doubt {
+        other: rewritten(history, by_prefix),
+        advice: format!(
+            "the history is invalid only if the key of a scan is its lower bound. Record the range of operation #{} as its input: \
+             {{\"prefix\": {key}}} or {{\"from\": {key}}}",
+            first.index,
+            key = first.key
+        ),
+    })
+}
+
+/// A delete that finds no row may keep the revision, as in etcd.
+fn idle_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
+    let is_delete = origins.those(|f| usual_name(&plain_name(f)) == Some("delete"));
+    let revision = |op: &Op<'_>| Some((op.key.clone(), history.meta(op.index as usize)?.revision?));
+    let deletes = || history.ops().filter(|op| op.outcome == Outcome::Ok && is_delete(op));
+    let mut seen = HashSet::new();
+    let repeated: HashSet<_> =
+        deletes().filter_map(|op| revision(&op)).filter(|it| !seen.insert(it.clone())).collect();
+    let idle = Vec::from_iter(
+        deletes()
+            .filter(|op| revision(op).is_some_and(|it| repeated.contains(&it)))
+            .map(|op| op.index as usize),
+    );
+    let first = idle.first()?;
+    Some(Doubt {
+        other: unanswered(history, &idle),
+        advice: format!(
+            "operation #{first} and another delete have the same revision. If a delete of a missing key makes none, record it as a read of \
+             null; otherwise as a write of null"
         ),
     })
 }

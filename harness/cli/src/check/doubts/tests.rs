@@ -222,3 +222,33 @@ fn an_error_may_be_frequent_nested_or_answered_by_any_change() {
         Err("cannot infer"),
     );
 }
+
+#[test]
+fn a_name_may_say_what_a_function_answers() {
+    let asks = |f: &str, answer: Json| json!([["put", "a", "v", null], [f, "a", null, answer]]);
+    expect(&asks("exists", json!(true)), "", YES);
+    expect(&asks("containsKey", json!(0)), "", NO);
+    expect(&asks("exists", Json::Null), "", Err("true or false"));
+    expect(&asks("probe", json!(true)), "--function probe=read", Err("NAME=exists"));
+    for flags in ["", "--function pop=delete"] {
+        expect(&asks("pop", json!("v")), flags, YES);
+        expect(&asks("pop", Json::Null), flags, NO);
+    }
+    let scan =
+        |rows: Json| json!([["put", "a1", 1, null], ["put", "b1", 2, null], ["scan", "a", null, rows]]);
+    expect(&scan(json!([["a1", 1]])), "", Err("prefix"));
+    expect(&scan(json!([])), "", NO);
+}
+
+#[test]
+fn a_flag_beside_other_fields_still_tells_of_a_failure() {
+    let put = |value: i64, ok: bool| json!(["put", "a", value, {"ok": ok, "leader": "n2"}]);
+    let ops = |read: i64| json!([put(1, true), put(2, false), put(3, false), ["get", "a", null, read]]);
+    expect(&ops(1), "", YES);
+    expect(&ops(3), "--status false=fail", NO);
+    let found_none = json!([["put", "a", 1, null], ["delete", "a", null, {"found": false}]]);
+    expect(&found_none, r#"--status {"found":false}=not-found"#, NO);
+    let queue =
+        json!([["enqueue", "q", 1, null], ["dequeue", "q", null, "empty"], ["dequeue", "q", null, 1]]);
+    expect(&queue, "--model fifo-queue --status empty=not-found", NO);
+}

@@ -269,9 +269,8 @@ impl<'a> Reading<'a> {
         let counts_none = are_flags && values.iter().any(|(_, (_, answer))| *count_in(answer) == zero);
         let has_yes = !of(Said::Yes).is_empty();
         let silence = match (no.is_empty() && unfound.is_empty(), has_yes) {
-            _ if !are_flags && !values.is_empty() || notation.status_of("null") == Some(NOT_FOUND) => {
-                Some(false)
-            }
+            _ if notation.status_of("null") == Some(NOT_FOUND) => Some(false),
+            _ if !are_flags && !values.is_empty() => (!history.told.delete_omits).then_some(false),
             // Where a missing row is an error, a delete without one has found a row.
             (false, false) if history.told.delete_fails && !has_been_found => Some(true),
             _ => None,
@@ -305,7 +304,10 @@ impl<'a> Reading<'a> {
                 }
             }
             _ if self.written.contains(&(key, answer)) => Said::Value,
-            _ if *answer == was_found(false) => Said::Unfound,
+            _ if *answer == was_found(false) && !self.notation.says_absent(&answer.as_map_key()) => {
+                Said::Unfound
+            }
+            _ if *answer == was_found(false) => Said::No,
             Value::Map(parts)
                 if *answer == was_found(true)
                     || parts.len() == 1 && *answer == removed(parts[0].1.clone()) =>

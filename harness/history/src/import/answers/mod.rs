@@ -9,6 +9,7 @@ mod cas;
 mod declined;
 mod deletes;
 mod evidence;
+mod probes;
 mod ranges;
 mod rows;
 mod statuses;
@@ -33,6 +34,7 @@ pub(super) fn settle(
     cas::of_conditional_puts(history)?;
     name_steps(history);
     let refused = statuses::settle(history, &Functions::of(history), notation);
+    probes::settle(history, &Functions::of(history))?;
     ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
     let found = cas::settle(history, &Functions::of(history))?;

@@ -14,7 +14,7 @@ use crate::{History, Op, Value, plain_name};
 const PARTS: [(&str, &[&str]); 8] = [
     ("from", &["gte", "start", "start-key", "begin"]),
     ("after", &["gt", "start-after"]),
-    ("to", &["lt", "end", "end-key", "range-end"]),
+    ("to", &["lt", "end", "stop", "end-key", "range-end"]),
     ("through", &["lte"]),
     ("prefix", &[]),
     ("limit", &["count", "max-keys"]),
@@ -23,7 +23,8 @@ const PARTS: [(&str, &[&str]); 8] = [
 ];
 
 /// The names of bounds that may be the upper or the lower one in a reverse scan.
-const DIRECTED: [&str; 7] = ["start", "start-key", "begin", "start-after", "end", "end-key", "range-end"];
+const DIRECTED: [&str; 8] =
+    ["start", "start-key", "begin", "start-after", "end", "stop", "end-key", "range-end"];
 const EITHER_BOUND: &str = "its only bound may be the upper or the lower one; give it a range such as {\"through\": 9} or {\"from\": 1}";
 
 pub(super) fn settle(

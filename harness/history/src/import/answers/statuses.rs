@@ -34,6 +34,7 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
             ("ok", "read" | "dequeue" | "scan" | "reverse-scan" | "txn", _) => {}
             ("ok", "cas", _) => history.set_output(index, Value::Bool(true)),
             ("ok", ..) => history.set_output(index, op.input.clone()),
+            (NOT_FOUND, "dequeue", _) => history.set_output(index, Value::Nil),
             (NOT_FOUND, _, Some(none)) => history.set_output(index, none),
             ("fail" | NOT_FOUND | NOT_STORED, ..) => {
                 refused += u64::from(status == NOT_STORED);

@@ -6,10 +6,10 @@ use super::form::Forms;
 use crate::fields::{self, Field};
 use crate::import::completions::{keep_commit, keep_final, keep_rebalanced};
 use crate::import::keyed::is_transaction;
-use crate::import::sink::{Found, Key, Origin, Sink, error_meta};
+use crate::import::sink::{Found, Key, Origin, Sink, with_error};
 use crate::notation::{NOT_FOUND, Notation};
 use crate::scan::{Stop, text};
-use crate::{EventKind, Meta, Value};
+use crate::{EventKind, Value};
 
 /// Who acts, as written.
 enum Actor<'a> {
@@ -28,7 +28,7 @@ struct Fields<'a> {
     value: Value,
     // Whether there was a value at all.
     valued: bool,
-    meta: Option<Box<Meta>>,
+    error: Value,
     origin: Origin,
     rebalances: Value,
     commit: Option<i64>,
@@ -74,9 +74,10 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
     forms.cursor.at += 1;
     let mut fields = fields(forms, sink)?;
     fields.settle();
-    let Some(mut kind) = fields.kind else {
+    let Some(kind) = fields.kind else {
         return Stop::bad(at, "an operation with a `:type` of :invoke, :ok, :fail or :info");
     };
+    let (mut kind, mut meta) = with_error(kind, &fields.error, &sink.replies.notation);
     let f = match fields.f {
         Some(f) => f,
         None if is_transaction(&fields.value) => Cow::Borrowed("txn"),
@@ -101,6 +102,9 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
             at,
         )?;
     }
+    if kind == EventKind::Ok && !fields.valued && fields.found.is_none() {
+        sink.replies.note_omission(sink.functions.meant(&f));
+    }
     sink.is_nil_seen |= fields.is_nil_seen;
     if fields.is_mismatch && kind == EventKind::Fail {
         (kind, fields.value) = (EventKind::Ok, "mismatch".into());
@@ -113,7 +117,7 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
     };
     let names = fields.unknown.iter().map(|&name| name.to_owned()).collect();
     let unknown = Unknown { names, matter: !fields.valued };
-    let Fields { time, value, mut meta, origin, rebalances, commit, is_final, .. } = fields;
+    let Fields { time, value, origin, rebalances, commit, is_final, .. } = fields;
     keep_final(&mut meta, is_final);
     keep_commit(&mut meta, commit);
     keep_rebalanced(&mut meta, &rebalances);
@@ -169,7 +173,7 @@ fn fields<'a>(forms: &mut Forms<'a, '_>, sink: &Sink) -> Result<Fields<'a>, Stop
                 fields.valued = true;
             }
             b"key" => fields.key = Some(forms.value(None)?),
-            b"error" => fields.meta = error_meta(&forms.value(None)?),
+            b"error" => fields.error = forms.value(None)?,
             b"final?" => fields.is_final = forms.value(None)?.as_bool() == Some(true),
             b"index" => forms.skip()?,
             b"squall/session" => fields.origin.session = session(forms)?,
@@ -225,7 +229,7 @@ fn other<'a>(
 fn status(word: &Value, notation: &Notation, fields: &mut Fields<'_>) -> Option<EventKind> {
     let word = word.as_str()?;
     if notation.says_absent(word) {
-        fields.meta = error_meta(&NOT_FOUND.into());
+        fields.error = NOT_FOUND.into();
         return Some(EventKind::Fail);
     }
     fields::status(word).and_then(EventKind::of)

@@ -44,6 +44,8 @@ pub(crate) enum Field {
     /// Whether there was a row.
     Found,
     Error,
+    /// A code such as HTTP's, which may be an error.
+    Code,
     Meta,
     Session,
     Initial,
@@ -129,7 +131,7 @@ fn spelled(name: &str) -> (Field, u64) {
         (false, false) if ["complete", "completion", "done"].contains(&stem) => (Field::End, nanos),
         // A unit that stands behind anything else is part of a measurement.
         (false, false) if known == Field::Unknown => (Field::Measurement, 1),
-        (false, false) if matches!(known, Field::Beside | Field::Id) => (Field::Beside, 1),
+        (false, false) if matches!(known, Field::Beside | Field::Id | Field::Code) => (Field::Beside, 1),
         (false, false) => (Field::Unknown, 1),
     }
 }
@@ -198,6 +200,7 @@ fn synonym(name: &str) -> Field {
         | "output_value" => Field::Output,
         "found" | "exists" | "existed" => Field::Found,
         "err" | "error_message" | "exception" => Field::Error,
+        "code" | "http_status" => Field::Code,
         "commit_ts" | "commit_order" | "transaction_order" => Field::Commit,
         "rebalance_log" => Field::Rebalances,
         // What Jepsen's clients, other harnesses and people put beside an operation.
@@ -206,10 +209,8 @@ fn synonym(name: &str) -> Field {
         | "attempt" | "attempts" | "retries" | "clock" | "clock_offsets" | "debug" | "log" | "msg"
         | "message" | "comment" | "note" | "notes" | "remark" | "remarks" | "description" | "reason"
         | "cause" | "details" | "info" | "stacktrace" | "stack_trace" | "trace" | "tags" | "label"
-        | "labels" | "final" | "final?" | "warning" | "warnings" | "code" | "http_status"
-        | "seek_to_beginning?" | "unseen" | "sql" | "ext" | "extra" | "more" | "other" | "metadata" => {
-            Field::Beside
-        }
+        | "labels" | "final" | "final?" | "warning" | "warnings" | "seek_to_beginning?" | "unseen"
+        | "sql" | "ext" | "extra" | "more" | "other" | "metadata" => Field::Beside,
         _ => Field::Unknown,
     }
 }

@@ -32,7 +32,10 @@ impl Notation {
         absent: Option<Value>,
     ) -> Result<Notation, String> {
         let is_field = |name: &str| {
-            !matches!(fields::field(name).0, Field::Unknown | Field::Measurement | Field::Beside)
+            !matches!(
+                fields::field(name).0,
+                Field::Unknown | Field::Measurement | Field::Beside | Field::Code
+            )
         };
         if let Some((from, to)) = fields.iter().find(|(_, to)| !is_field(to)) {
             return Err(format!(

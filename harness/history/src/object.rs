@@ -86,6 +86,7 @@ pub(crate) struct Others<'a> {
     pub status: Option<Value>,
     pub kind: Option<Value>,
     pub id: Option<Value>,
+    pub code: Option<Value>,
     pub old: Option<Value>,
     pub new: Option<Value>,
     pub client: Option<Actor<'a>>,
@@ -197,6 +198,7 @@ pub(crate) fn read<'a, 'v>(
                 o.other.kind = Some(notation.status(json.value(None)?)).filter(|kind| !kind.is_nil())
             }
             Field::Id if matches!(json.peek()?, b'"' | b'0'..=b'9') => o.other.id = Some(json.value(None)?),
+            Field::Code => o.other.code = Some(json.value(None)?),
             Field::Old => o.other.old = Some(json.value(None)?),
             Field::New => o.other.new = Some(json.value(None)?),
             Field::Client if o.other.client.is_none() => o.other.client = actor(json)?,
@@ -299,13 +301,8 @@ impl Object<'_> {
     fn settle_error(&mut self, notation: &Notation, has_no_return: bool) -> Result<(), Stop> {
         let Some(error) = self.error.as_ref() else { return Ok(()) };
         let Some((code, status)) = notation.named_error(error) else {
-            if (self.kind.is_none() || self.has_returned) && is_blank(error) && is_error(error) {
-                let advice = format!(
-                    "pass --status '{error}=ok' if it means success, or else --status '{error}=info'"
-                );
-                return Stop::bad(self.from, format!("an error that says what went wrong ({advice})"));
-            }
-            return Ok(());
+            let has_outcome = self.kind.is_some() && !self.has_returned;
+            return if has_outcome { Ok(()) } else { refuse_blank(error, notation, self.from) };
         };
         let is_open = has_no_return || self.start.is_some() && self.end.or(self.duration).is_none();
         let has_ended =
@@ -367,6 +364,17 @@ impl Object<'_> {
                 }
             }
         }
+        // A code beside an operation is its error if the user has named it, or if it is one of HTTP and nothing else tells.
+        let is_silent = self.kind.is_none() && self.output.as_ref().is_none_or(Value::is_nil);
+        let is_failure = |code: &Value| {
+            notation.named_error(code).is_some()
+                || is_silent && matches!(code, Value::Int(400..=403 | 405..600))
+        };
+        if let Some(code) =
+            others.code.filter(|code| is_failure(code) && !self.error.as_ref().is_some_and(is_error))
+        {
+            self.error = Some(code);
+        }
         self.settle_error(notation, others.called.is_some() && others.returned.is_none())?;
         self.process = self.process.take().or(others.client);
         self.f = self.f.take().or(others.function.map(Cow::Owned));
@@ -413,9 +421,17 @@ pub(crate) fn is_error(error: &Value) -> bool {
     }
 }
 
-/// Whether an error is a structure in which no field is set.
-fn is_blank(error: &Value) -> bool {
-    error.as_map().is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)))
+/// Refuses an error in which no field is set, unless it has a known meaning.
+pub(crate) fn refuse_blank(error: &Value, notation: &Notation, at: usize) -> Result<(), Stop> {
+    let is_blank = error
+        .as_map()
+        .is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)));
+    if is_blank && is_error(error) && notation.status_of(&error.as_map_key()).is_none() {
+        let advice =
+            format!("pass --status '{error}=ok' if it means success, or else --status '{error}=info'");
+        return Stop::bad(at, format!("an error that says what went wrong ({advice})"));
+    }
+    Ok(())
 }
 
 /// Keeps a value. One that was said before, and differently, is an error.

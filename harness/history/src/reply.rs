@@ -8,7 +8,7 @@ use crate::fields::Field;
 use crate::import::ImportError;
 use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::{IGNORED, NOT_FOUND, Notation};
-use crate::object::is_error;
+use crate::object::{is_error, refuse_blank};
 use crate::scan::Stop;
 use crate::{History, Value, plain_name};
 
@@ -93,6 +93,8 @@ pub(crate) struct Replies {
     tells_presence: Cell<bool>,
     /// The maps that are values of this history, and so no structures. `{}` is otherwise one whose fields were all left out.
     documents: FxHashSet<Value>,
+    /// Whether one of them has a field such as `ok: false`, so that an answer which repeats it is no failure.
+    has_flagged_documents: bool,
 }
 
 /// The parts of one structure.
@@ -136,6 +138,8 @@ impl Replies {
             && !is_ranged(f)
         {
             self.documents.insert(written.clone());
+            self.has_flagged_documents |=
+                self.parts(f, written.as_map().unwrap_or_default()).succeeded == Some(false);
         }
     }
 
@@ -296,7 +300,9 @@ impl Replies {
                 };
                 parts.is_unknown
                     || parts.error.is_some()
-                    || parts.has_outcome && (parts.other.is_none() || parts.has_failed() && !is_named())
+                    || parts.has_outcome
+                        && (parts.other.is_none()
+                            || parts.has_failed() && !self.has_flagged_documents && !is_named())
             }
             _ => false,
         }
@@ -319,6 +325,7 @@ impl Replies {
             parts.other = None;
         }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = parts;
+        error.map_or(Ok(()), |error| refuse_blank(error, &self.notation, at))?;
         let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
         self.tells_presence.set(self.tells_presence.get() || is_present && meant(f) == Some("read"));
         let value = value.cloned().unwrap_or_default();

@@ -87,6 +87,8 @@ fn an_error_without_content_is_a_success_only_as_a_status_of_grpc() {
     assert_eq!(valid(&text(json!({"code": 0, "message": "OK"})), ""), NO);
     assert_eq!(valid(&text(json!({"code": 0, "message": "", "details": []})), ""), NO);
     assert!(valid(&text(json!({"message": ""})), "").unwrap_err().contains("=ok"));
+    let nested = notations(&[put(2, json!({"output": {"error": {"code": 0}}})), get(2)]);
+    assert!(nested.iter().all(|text| valid(text, "").unwrap_err().contains("=ok")));
     let alone = text(json!({"code": 0}));
     assert!(valid(&alone, "").unwrap_err().contains(r#"--status '{"code":0}=ok'"#));
     assert_eq!([valid(&alone, r#"--status {"code":0}=ok"#), valid(&alone, "--status 0=info")], [NO, YES]);
@@ -134,4 +136,21 @@ fn versions_are_judged_or_asked_for() {
     let idle =
         notations(&[put(1, json!({"commit_ts": 5})), delete(), delete(), ("get", Json::Null, json!({}))]);
     assert!(valid(&idle[0], flags).unwrap_err().contains("same revision"));
+}
+
+#[test]
+fn a_code_of_http_may_be_the_only_sign_of_a_failure() {
+    let text = |code: i64, read| {
+        notations(&[put(1, json!({})), put(2, json!({"code": code})), get(read)])[0].clone()
+    };
+    assert_eq!(
+        [valid(&text(503, 1), ""), valid(&text(204, 1), ""), valid(&text(503, 2), "--status 503=fail")],
+        [YES, NO, NO]
+    );
+}
+
+#[test]
+fn a_flag_in_a_document_is_no_outcome() {
+    let write = ("put", json!({"success": false}), json!({"output": {"success": false, "id": 7}}));
+    assert_eq!(valid(&notations(&[write, ("get", Json::Null, json!({"output": null}))])[0], ""), NO);
 }

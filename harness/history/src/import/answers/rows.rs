@@ -137,7 +137,7 @@ fn row(object: &Value) -> Option<Value> {
         match field(name.as_str()?).0 {
             Field::Key => key = Some(part.clone()),
             Field::Value => value = Some(part.clone()),
-            Field::Beside => {}
+            Field::Beside | Field::Code => {}
             _ => return None,
         }
     }

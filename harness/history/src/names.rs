@@ -6,7 +6,9 @@ const SCANS: [&str; 6] = ["scan", "range", "range-scan", "get-range", "list-keys
 /// The writes that answer the previous value.
 const SWAPS: [&str; 3] = ["getset", "get-and-set", "get-and-put"];
 
-/// The deletes that answer the removed value. On a map, `pop` is one too.
+/// The delete that answers the removed value.
+pub(crate) const GETDEL: &str = TAKES[0];
+/// All its names.
 const TAKES: [&str; 3] = ["getdel", "get-and-delete", "get-and-remove"];
 
 /// The writes that only fill a missing row.
@@ -64,6 +66,11 @@ pub(crate) fn is_conditional_put(f: &str) -> bool {
 pub(crate) fn is_take(f: &str) -> bool {
     let plain = plain_name(f);
     plain == "pop" || TAKES.contains(&&*plain)
+}
+
+/// Whether a function of a map says if its key has a row.
+pub(crate) fn is_exists(f: &str) -> bool {
+    ["exists", "contains", "contains-key", "has", "has-key", "key-exists"].contains(&&*plain_name(f))
 }
 
 /// Whether a function acts on a range of keys, so that its pair is no `[key value]` tuple.

@@ -2,7 +2,7 @@
 
 use crate::Value;
 use crate::fields::{self, Field};
-use crate::object::is_error;
+use crate::object::errors::is_error;
 
 /// The status of an operation that found no row.
 pub(crate) const NOT_FOUND: &str = "not-found";
@@ -58,10 +58,10 @@ impl Notation {
         Notation { initial, ..self }
     }
 
-    /// The same without these fields, if they would say whether there was a row.
+    /// The same without these fields, if they would say whether there was a row or an error.
     #[must_use]
     pub fn ignoring<'a>(mut self, names: impl Iterator<Item = &'a String>) -> Notation {
-        let flags = names.filter(|name| fields::field(name).0 == Field::Found);
+        let flags = names.filter(|name| matches!(fields::field(name).0, Field::Found | Field::Code));
         self.fields.extend(flags.map(|name| (name.clone(), IGNORED.to_owned())));
         self
     }
@@ -115,16 +115,23 @@ impl Notation {
         let codes =
             whole.as_map().unwrap_or_default().iter().filter(|(name, _)| is_code(name)).map(|(_, part)| part);
         let tag = whole.as_list().and_then(<[Value]>::first).filter(|tag| tag.as_str().is_some());
-        codes
-            .chain(tag)
-            .take_while(|_| self.has_statuses())
-            .find(|part| self.status_of(&part.as_map_key()).is_some())
+        let named = |part: &'a Value| {
+            self.status_of(&part.as_map_key()).map(|_| part).or_else(|| self.named_part(part))
+        };
+        codes.chain(tag).take_while(|_| self.has_statuses()).find_map(named)
+    }
+
+    /// Whether the user has given a status to an answer, or to the code in it.
+    pub(crate) fn names(&self, answer: &Value) -> bool {
+        self.status_of(&self.named_part(answer).unwrap_or(answer).as_map_key()).is_some()
     }
 
     /// An operation's error, or the code in it, with the status that the user has given to it.
     pub(crate) fn named_error<'a>(&self, error: &'a Value) -> Option<(&'a Value, &'static str)> {
         let named = |part: &'a Value| Some((part, self.status_of(&part.as_map_key())?));
-        let found = (self.has_statuses() && is_error(error))
+        // The 0 of curl and Maelstrom. Any other status of 0 is meant for answers.
+        let is_timeout = || *error == Value::Int(0) && self.status_of("0") == Some("info");
+        let found = (self.has_statuses() && (is_error(error) || is_timeout()))
             .then(|| named(error).or_else(|| named(self.named_part(error)?)));
         found.flatten().filter(|(_, status)| *status != "invoke")
     }

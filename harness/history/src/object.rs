@@ -4,6 +4,7 @@
 //! import leniently, both from the same fields.
 
 mod argument;
+pub(crate) mod errors;
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -13,7 +14,8 @@ use crate::json::Json;
 use crate::names::meant;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
-use crate::{Meta, Value, plain_name, times};
+use crate::{Meta, Value, times};
+use errors::is_error;
 
 /// Porcupine's users give a call without an answer the largest time. As a float it has lost its last digits.
 pub(crate) const ENDLESS: u64 = i64::MAX as u64 - (1 << 16);
@@ -184,7 +186,7 @@ pub(crate) fn read<'a, 'v>(
             Field::Meta if json.peek()? == b'{' => o.meta = Some(Box::new(meta(json)?)),
             Field::Session => o.session = number(json)?,
             Field::Initial => o.initial = json.value(None)?.as_bool() == Some(true),
-            Field::Commit => o.commit = json.value(None)?.as_int(),
+            Field::Commit => o.commit = revision(&json.value(None)?),
             Field::Rebalances => o.rebalances = Some(json.value(None)?),
             Field::Status => o.other.status = Some(notation.status(json.value(None)?)),
             Field::Found if !matches!(json.peek()?, b'[' | b'{' | b'n') => {
@@ -297,23 +299,6 @@ impl Object<'_> {
         }
     }
 
-    /// Gives the operation the status that the user has given to its error.
-    fn settle_error(&mut self, notation: &Notation, has_no_return: bool) -> Result<(), Stop> {
-        let Some(error) = self.error.as_ref() else { return Ok(()) };
-        let Some((code, status)) = notation.named_error(error) else {
-            let has_outcome = self.kind.is_some() && !self.has_returned;
-            return if has_outcome { Ok(()) } else { refuse_blank(error, notation, self.from) };
-        };
-        let is_open = has_no_return || self.start.is_some() && self.end.or(self.duration).is_none();
-        let has_ended =
-            self.kind.as_deref().is_none_or(|kind| fields::kind(kind).is_some_and(|it| it != "invoke"));
-        self.error = (status != "ok").then(|| code.clone());
-        if has_ended && !is_open && status != NOT_FOUND {
-            self.kind = Some(Cow::Borrowed(status));
-        }
-        Ok(())
-    }
-
     /// Moves values from alternative names to the standard fields. Conflicting values are an error.
     pub fn settle(&mut self, notation: &Notation) -> Result<(), Stop> {
         let at = self.from;
@@ -364,18 +349,6 @@ impl Object<'_> {
                 }
             }
         }
-        // A code beside an operation is its error if the user has named it, or if it is one of HTTP and nothing else tells.
-        let is_silent = self.kind.is_none() && self.output.as_ref().is_none_or(Value::is_nil);
-        let is_failure = |code: &Value| {
-            notation.named_error(code).is_some()
-                || is_silent && matches!(code, Value::Int(400..=403 | 405..600))
-        };
-        if let Some(code) =
-            others.code.filter(|code| is_failure(code) && !self.error.as_ref().is_some_and(is_error))
-        {
-            self.error = Some(code);
-        }
-        self.settle_error(notation, others.called.is_some() && others.returned.is_none())?;
         self.process = self.process.take().or(others.client);
         self.f = self.f.take().or(others.function.map(Cow::Owned));
         self.time = self.time.or(others.stamp);
@@ -397,41 +370,13 @@ impl Object<'_> {
             self.endless = true;
             self.kind.take_if(|kind| fields::kind(kind) == Some("ok"));
         }
-        Ok(())
+        self.settle_error(others.code, notation)
     }
 }
 
-/// Whether an `error` says that there was one.
-pub(crate) fn is_error(error: &Value) -> bool {
-    const NONE: [&str; 11] =
-        ["", "ok", "success", "nil", "<nil>", "null", "none", "no_error", "noerror", "zok", "200"];
-    match error {
-        Value::Nil | Value::Bool(false) | Value::Int(0 | 200) => false,
-        Value::List(items) => !items.is_empty(),
-        // gRPC's status has a code and a message. Maelstrom's code 0 is a timeout, with a `text` or alone.
-        Value::Map(parts) => {
-            let has = |names: &[&str]| {
-                parts.iter().any(|(name, _)| names.contains(&&*plain_name(&name.as_map_key())))
-            };
-            !has(&["code", "status"])
-                || !has(&["message", "msg"])
-                || parts.iter().any(|(_, part)| is_error(part))
-        }
-        _ => !error.as_str().is_some_and(|text| NONE.iter().any(|word| text.eq_ignore_ascii_case(word))),
-    }
-}
-
-/// Refuses an error in which no field is set, unless it has a known meaning.
-pub(crate) fn refuse_blank(error: &Value, notation: &Notation, at: usize) -> Result<(), Stop> {
-    let is_blank = error
-        .as_map()
-        .is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)));
-    if is_blank && is_error(error) && notation.status_of(&error.as_map_key()).is_none() {
-        let advice =
-            format!("pass --status '{error}=ok' if it means success, or else --status '{error}=info'");
-        return Stop::bad(at, format!("an error that says what went wrong ({advice})"));
-    }
-    Ok(())
+/// A revision, which the JSON of Protocol Buffers has as a text.
+pub(crate) fn revision(written: &Value) -> Option<i64> {
+    written.as_int().or_else(|| written.as_str()?.parse().ok())
 }
 
 /// Keeps a value. One that was said before, and differently, is an error.

@@ -6,9 +6,9 @@ use rustc_hash::FxHashSet;
 
 use crate::fields::Field;
 use crate::import::ImportError;
-use crate::names::{is_ranged, is_swap, meant};
+use crate::names::{is_exists, is_ranged, is_swap, is_take, meant};
 use crate::notation::{IGNORED, NOT_FOUND, Notation};
-use crate::object::{is_error, refuse_blank};
+use crate::object::errors::{is_error, refuse_unclear};
 use crate::scan::Stop;
 use crate::{History, Value, plain_name};
 
@@ -38,6 +38,9 @@ const CHANGES: [&str; 11] = [
     "transfer",
 ];
 
+/// The functions for which a false result means no effect. For `write` or `add` it may instead tell whether the key or element is new.
+pub(crate) const DECLINABLE: [&str; 5] = ["acquire", "release", "enqueue", "transfer", "insert"];
+
 /// The answer of a delete that says whether there was a row.
 pub(crate) fn was_found(found: bool) -> Value {
     Value::map(vec![("found".into(), found.into())])
@@ -55,7 +58,11 @@ pub(crate) fn is_unset(value: &Value) -> bool {
 
 /// The answer of `f` if it says that there is no such key. `None` if that is a failure of `f`.
 pub(crate) fn of_absence(f: &str) -> Option<Value> {
+    if is_exists(f) {
+        return Some(was_found(false));
+    }
     match meant(f)? {
+        "delete" if is_take(f) => Some(was_found(false)),
         "read" => Some(Value::Nil),
         "write" if is_swap(f) => Some(Value::Nil),
         "delete" => Some(Value::Bool(false)),
@@ -74,6 +81,8 @@ pub(crate) struct Told {
     pub delete_fails: bool,
     /// Some delete has no field for its answer, so a null may be none.
     pub delete_omits: bool,
+    /// The same for a `pop` or `getdel`.
+    pub take_omits: bool,
     /// Another function than `cas` has returned `ok: true`, so `ok: false` is not just its default.
     pub has_successes: bool,
     /// The `{}` of a read was taken for an answer without parts.
@@ -176,7 +185,12 @@ impl Replies {
 
     /// Notes that a completed `f` has no field for its answer.
     pub fn note_omission(&self, f: &str) {
-        self.tell(|told| told.delete_omits |= matches!(meant(f), Some("delete" | "dequeue")));
+        if let Some(meant @ ("delete" | "dequeue")) = meant(f) {
+            self.tell(|told| {
+                told.take_omits |= is_take(f);
+                told.delete_omits |= meant == "delete" && !is_take(f);
+            });
+        }
     }
 
     fn tell(&self, note: impl FnOnce(&mut Told)) {
@@ -194,6 +208,7 @@ impl Replies {
             });
         }
         match (meant(f), found) {
+            (None, _) if is_exists(f) => Ok(was_found(found)),
             (Some("read" | "dequeue" | "delete"), false) if !is_unset(&value) => {
                 Stop::bad(at, format!("no value where nothing was found, not {value}"))
             }
@@ -259,6 +274,18 @@ impl Replies {
     pub fn without_flag(&self, f: &str, output: Value, at: usize) -> Result<Value, Stop> {
         let all = output.as_map().filter(|_| !is_ranged(f) && !self.documents.contains(&output));
         let parts = all.map(|all| self.parts(f, all));
+        let may_be_declined = |it: &Parts<'_>| {
+            it.succeeded == Some(false) && it.other.is_some() && it.error.is_none() && !it.is_unknown
+        };
+        if DECLINABLE.contains(&meant(f).unwrap_or(f))
+            && parts.as_ref().is_some_and(may_be_declined)
+            && self.notation.status_of("false").is_none()
+            && !self.notation.names(&output)
+        {
+            let advice =
+                "pass --status false=fail if it means that nothing happened, or else --status false=info";
+            return Stop::bad(at, format!("an `error` or nothing beside `ok: false` ({advice})"));
+        }
         let is_bare =
             |it: &Parts<'_>| it.error.is_none() && it.found.is_none() && !it.is_unknown && it.other.is_none();
         let Some(Parts { succeeded: Some(succeeded), value, .. }) = parts.filter(is_bare) else {
@@ -292,17 +319,16 @@ impl Replies {
                     || parts.succeeded.is_some()
                     || parts.other.is_none() && parts.value.is_some()
             }
+            f if is_exists(f) => parts.other.is_none() && (parts.found.is_some() || parts.error.is_some()),
             // Beside a success, a change may answer anything.
             f if CHANGES.contains(&f) => {
-                let is_named = || {
-                    let code = self.notation.named_part(output).unwrap_or(output);
-                    self.notation.status_of(&code.as_map_key()).is_some()
-                };
                 parts.is_unknown
                     || parts.error.is_some()
                     || parts.has_outcome
                         && (parts.other.is_none()
-                            || parts.has_failed() && !self.has_flagged_documents && !is_named())
+                            || parts.has_failed()
+                                && !self.has_flagged_documents
+                                && !self.notation.names(output))
             }
             _ => false,
         }
@@ -325,7 +351,7 @@ impl Replies {
             parts.other = None;
         }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = parts;
-        error.map_or(Ok(()), |error| refuse_blank(error, &self.notation, at))?;
+        error.map_or(Ok(()), |error| refuse_unclear(Some(f), error, &self.notation, at))?;
         let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
         self.tells_presence.set(self.tells_presence.get() || is_present && meant(f) == Some("read"));
         let value = value.cloned().unwrap_or_default();
@@ -385,7 +411,8 @@ impl Replies {
         }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;
         self.tell(|told| {
-            *(if answer.is_nil() { &mut told.read_finds_none } else { &mut told.delete_fails }) = true
+            told.read_finds_none |= answer.is_nil();
+            told.delete_fails |= answer == Value::Bool(false);
         });
         Some(answer)
     }

@@ -49,6 +49,9 @@ fn the_status_of_an_error_holds_wherever_the_error_stands() {
             json!({"error": code}),
             json!({"error": nested}),
             json!({"error": code, "meta": {"node": "n1"}}),
+            json!({"code": code}),
+            json!({"code": code, "error": "no"}),
+            json!({"error": {"error": nested}}),
             json!({"output": {"error": code}}),
             json!({"output": {"error": nested}}),
         ];
@@ -90,7 +93,7 @@ fn an_error_without_content_is_a_success_only_as_a_status_of_grpc() {
     let nested = notations(&[put(2, json!({"output": {"error": {"code": 0}}})), get(2)]);
     assert!(nested.iter().all(|text| valid(text, "").unwrap_err().contains("=ok")));
     let alone = text(json!({"code": 0}));
-    assert!(valid(&alone, "").unwrap_err().contains(r#"--status '{"code":0}=ok'"#));
+    assert!(valid(&alone, "").unwrap_err().contains(r#"--status '{"code":0}'=ok"#));
     assert_eq!([valid(&alone, r#"--status {"code":0}=ok"#), valid(&alone, "--status 0=info")], [NO, YES]);
 }
 
@@ -135,18 +138,34 @@ fn versions_are_judged_or_asked_for() {
     let delete = || ("delete", Json::Null, json!({"commit_ts": 6}));
     let idle =
         notations(&[put(1, json!({"commit_ts": 5})), delete(), delete(), ("get", Json::Null, json!({}))]);
+    assert_eq!(valid(&falls(|it| json!({"commit_ts": it.to_string()}))[0], flags), NO);
+    let gone =
+        notations(&[put(1, json!({"commit_ts": 5})), delete(), ("get", Json::Null, json!({"commit_ts": 0}))]);
+    assert!(valid(&gone[0], flags).unwrap_err().contains("revision 0"));
     assert!(valid(&idle[0], flags).unwrap_err().contains("same revision"));
 }
 
 #[test]
-fn a_code_of_http_may_be_the_only_sign_of_a_failure() {
-    let text = |code: i64, read| {
-        notations(&[put(1, json!({})), put(2, json!({"code": code})), get(read)])[0].clone()
-    };
-    assert_eq!(
-        [valid(&text(503, 1), ""), valid(&text(204, 1), ""), valid(&text(503, 2), "--status 503=fail")],
-        [YES, NO, NO]
-    );
+fn a_code_or_an_error_that_may_change_the_verdict_is_asked_for() {
+    let text = |op: (&str, Json, Json)| notations(&[put(1, json!({})), get(1), op, get(1)]);
+    for code in [json!(503), json!("UNAVAILABLE"), json!(404)] {
+        let [whole, _, returned] = text(put(2, json!({"code": code})));
+        for text in [whole, returned] {
+            assert!(valid(&text, "").unwrap_err().contains("an outcome for the code"), "{text}");
+            assert_eq!(valid(&text, "--ignore-field code"), NO);
+        }
+    }
+    assert_eq!(valid(&text(put(2, json!({"code": "204"})))[0], ""), NO);
+    assert_eq!(valid(&text(put(2, json!({"code": 0})))[0], "--status 0=info"), YES);
+    let read = |error: &str| text(("get", Json::Null, json!({"error": error})))[0].clone();
+    for error in ["MDBX_NOTFOUND", "KeyError"] {
+        assert!(valid(&read(error), "").unwrap_err().contains(error));
+        assert_eq!(valid(&read(error), &format!("--status {error}=not-found")), NO);
+    }
+    assert_eq!([valid(&read("leader not found"), ""), valid(&read("port 24040 is closed"), "")], [YES, YES]);
+    for end in [json!({"error": "key not found"}), json!({"output": {"found": false, "value": 1}})] {
+        assert!(text(("exists", Json::Null, end)).iter().all(|text| valid(text, "") == NO));
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use super::keyed::is_transaction;
 use super::{ImportError, Reader};
-use crate::names::{is_swap, is_take, meant};
+use crate::names::{GETDEL, is_swap, is_take, meant};
 use crate::scan::{Stop, text};
 use crate::{History, Value};
 
@@ -34,7 +34,7 @@ impl Functions {
     pub fn new(renames: &[(String, String)]) -> Self {
         let rename = |(from, to): &(String, String)| {
             // A `pop` that is a delete still answers the removed value.
-            let to = if is_take(from) && to == "delete" { "getdel" } else { to };
+            let to = if is_take(from) && to == "delete" { GETDEL } else { to };
             Rename { from: from.clone(), to: to.to_owned(), used: false }
         };
         // A `getset` is a write already, and only its name tells its answers from those of others.
@@ -101,7 +101,7 @@ impl Functions {
         let renamed = |step: &Value| {
             let mut parts = step.as_list().unwrap_or_default().to_vec();
             if let Some(name) = parts[0].as_str().and_then(|name| self.renamed(name)) {
-                parts[0] = Value::str(if name == "getdel" { "delete" } else { name });
+                parts[0] = Value::str(if name == GETDEL { "delete" } else { name });
             }
             Value::list(parts)
         };

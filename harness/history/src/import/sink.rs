@@ -609,7 +609,7 @@ pub(crate) fn with_error(
 ) -> (EventKind, Option<Box<Meta>>) {
     match notation.named_error(error).filter(|_| kind != EventKind::Invoke) {
         Some((_, "ok")) => (EventKind::Ok, None),
-        Some((code, status)) => (EventKind::of(status).unwrap_or(kind), error_meta(code)),
+        Some((code, status)) => (EventKind::of(status).unwrap_or(EventKind::Fail), error_meta(code)),
         None => (kind, error_meta(error)),
     }
 }

@@ -113,8 +113,9 @@ impl Object<'_> {
             true => replies.answer(f, answer, self.from)?,
             false => Some(answer),
         };
-        let has_failed =
-            |error: &Value| super::is_error(error) && !replies.notation.says_absent(&error.as_map_key());
+        let has_failed = |error: &Value| {
+            super::errors::is_error(error) && !replies.notation.says_absent(&error.as_map_key())
+        };
         match (answer, self.found) {
             (Some(answer), Some(found)) if is_unjudged(f, &answer, found) => Stop::bad(
                 self.from,

@@ -35,6 +35,7 @@ pub(super) fn settle(
             strange_answers(history, origins, is_counter),
             flags_as_values(history).filter(|_| case.args.initial.is_none()),
             keys_as_prefixes(history),
+            unversioned_misses(history).filter(|_| by.model() == "versioned-register"),
             idle_deletes(history, origins).filter(|_| by.model() == "versioned-register"),
         ],
         Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => vec![
@@ -111,6 +112,20 @@ fn keys_as_prefixes(history: &History) -> Option<Doubt> {
              {{\"prefix\": {key}}} or {{\"from\": {key}}}",
             first.index,
             key = first.key
+        ),
+    })
+}
+
+/// A key that is missing has the revision 0 in etcd, also after a delete.
+fn unversioned_misses(history: &History) -> Option<Doubt> {
+    let is_zero = |index: &usize| history.meta(*index).is_some_and(|meta| meta.revision == Some(0));
+    let misses = history.ops().filter(|op| op.outcome == Outcome::Ok && op.f == "read" && op.output.is_nil());
+    let misses = Vec::from_iter(misses.map(|op| op.index as usize).filter(is_zero));
+    let first = misses.first()?;
+    Some(Doubt {
+        other: unanswered(history, &misses),
+        advice: format!(
+            "operation #{first} finds no row and has the revision 0. If that stands for no revision, leave it out"
         ),
     })
 }

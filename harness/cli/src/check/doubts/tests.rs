@@ -234,6 +234,18 @@ fn a_name_may_say_what_a_function_answers() {
         expect(&asks("pop", json!("v")), flags, YES);
         expect(&asks("pop", Json::Null), flags, NO);
     }
+    expect(&asks("pop", json!(1)), "", Err("nobody writes this"));
+    for answer in [Json::Null, json!(true), json!(1)] {
+        let put = json!(["put", "a", 1, null]);
+        let ops = |last: Json| {
+            json!([put, ["delete", "a", null, answer], put, ["pop", "a", null, 1], ["pop", "a", null, last]])
+        };
+        expect(&ops(Json::Null), "", YES);
+        expect(&ops(json!(1)), "", NO);
+    }
+    let full = json!([["enqueue", "q", 1, {"ok": false, "size": 8}], ["dequeue", "q", null, 1]]);
+    expect(&full, "--model fifo-queue", Err("false=fail"));
+    expect(&full, "--model fifo-queue --status false=fail", NO);
     let scan =
         |rows: Json| json!([["put", "a1", 1, null], ["put", "b1", 2, null], ["scan", "a", null, rows]]);
     expect(&scan(json!([["a1", 1]])), "", Err("prefix"));

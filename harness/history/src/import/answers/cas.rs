@@ -141,7 +141,7 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     let Some(first) = said.first() else { return Ok(None) };
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
-        let what = "this is not true, false or a value that the operation could have found; if it is a status, pass --status ANSWER=ok, =fail or =info";
+        let what = "this is not true, false or a value that the operation could have found; if it is a status, write false if it has found another value, or else pass --status ANSWER=ok (it has written), =fail or =info";
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
     };

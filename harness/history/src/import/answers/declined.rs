@@ -5,12 +5,8 @@ use rustc_hash::FxHashSet;
 use super::{Functions, held, took_effect, unclear};
 use crate::import::ImportError;
 use crate::notation::Notation;
-use crate::reply::DECLINED;
+use crate::reply::{DECLINABLE, DECLINED};
 use crate::{History, Op, Outcome, Value};
-
-/// Functions for which a false result means no effect. For `write` or `add` it may instead tell whether the key or
-/// element is new.
-const ALL_OR_NOTHING: [&str; 5] = ["acquire", "release", "enqueue", "transfer", "insert"];
 
 /// Resolves declined operations and returns their number.
 pub(super) fn settle(
@@ -18,11 +14,11 @@ pub(super) fn settle(
     known: &Functions,
     notation: &Notation,
 ) -> Result<u64, ImportError> {
-    if !known.has_own_answers(history, &ALL_OR_NOTHING) {
+    if !known.has_own_answers(history, &DECLINABLE) {
         return Ok(0);
     }
     let mut declined: Vec<usize> = Vec::new();
-    for f in ALL_OR_NOTHING.into_iter().filter(|f| known.has(f)) {
+    for f in DECLINABLE.into_iter().filter(|f| known.has(f)) {
         let of_function = of_function(history, known, notation, f)?;
         of_function.iter().filter(|_| f == "insert").for_each(|&index| history.set_error(index, DECLINED));
         declined.extend(of_function);

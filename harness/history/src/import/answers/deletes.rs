@@ -270,7 +270,10 @@ impl<'a> Reading<'a> {
         let has_yes = !of(Said::Yes).is_empty();
         let silence = match (no.is_empty() && unfound.is_empty(), has_yes) {
             _ if notation.status_of("null") == Some(NOT_FOUND) => Some(false),
-            _ if !are_flags && !values.is_empty() => (!history.told.delete_omits).then_some(false),
+            // Of two functions, one may answer nothing.
+            _ if !are_flags && !values.is_empty() => (!history.told.delete_omits
+                && known.0.iter().filter(|f| *f == "delete").count() < 2)
+                .then_some(false),
             // Where a missing row is an error, a delete without one has found a row.
             (false, false) if history.told.delete_fails && !has_been_found => Some(true),
             _ => None,

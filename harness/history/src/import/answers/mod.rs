@@ -22,6 +22,7 @@ pub use absent::is_empty_text_unclear;
 pub use statuses::answer_values;
 
 use super::ImportError;
+use crate::names::is_take;
 use crate::notation::Notation;
 use crate::{History, Op, Value, plain_name, usual_name};
 
@@ -45,6 +46,7 @@ pub(super) fn settle(
         warnings.extend(absent::settle(history, &known, notation)?);
     }
     warnings.extend(deletes::settle(history, &known, notation)?);
+    probes::settle_takes(history, &known, notation)?;
     let declined = refused + found.declined + declined::settle(history, &known, notation)?;
     if declined > 0 {
         warnings.push(format!(
@@ -75,6 +77,9 @@ fn name_steps(history: &mut History) {
     history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
 }
 
+/// What a delete that answers the removed value is called here, so that no rule for other deletes applies to it.
+const TAKE: &str = "take of a row";
+
 /// Canonical function names, indexed by function id.
 struct Functions(Vec<String>);
 
@@ -82,7 +87,10 @@ impl Functions {
     fn of(history: &History) -> Self {
         let name = |f: &std::sync::Arc<str>| {
             let plain = plain_name(f);
-            usual_name(&plain).map_or(plain, str::to_owned)
+            match usual_name(&plain) {
+                Some("delete") if is_take(f) => TAKE.to_owned(),
+                usual => usual.map_or(plain, str::to_owned),
+            }
         };
         Functions(history.functions().iter().map(name).collect())
     }
@@ -163,8 +171,8 @@ fn written<'a>(op: &Op<'a>, known: &Functions) -> Vec<(&'a Value, &'a Value)> {
 /// rows that it changed. `None`: it says something else.
 fn took_effect(answer: &Value) -> Option<bool> {
     const YES: [&str; 9] = ["true", "ok", "yes", "success", "succeeded", "stored", "swapped", "applied", "1"];
-    const NO: [&str; 9] =
-        ["false", "mismatch", "no", "fail", "failed", "not_stored", "exists", "not_found", "0"];
+    const NO: [&str; 10] =
+        ["false", "mismatch", "conflict", "no", "fail", "failed", "not_stored", "exists", "not_found", "0"];
     match answer {
         Value::Bool(yes) => Some(*yes),
         Value::Int(rows @ 0..=1) => Some(*rows == 1),

@@ -2,7 +2,7 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, held};
+use super::{Functions, TAKE, held};
 use crate::names::is_swap;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::reply::of_absence;
@@ -31,7 +31,7 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
             ("info", ..) => unanswered.push(index),
             // Deletes of rows have their own reading of these two.
             ("ok" | NOT_FOUND, "delete", _) if !known.has("add") => {}
-            ("ok", "read" | "dequeue" | "scan" | "reverse-scan" | "txn", _) => {}
+            ("ok", "read" | "dequeue" | TAKE | "scan" | "reverse-scan" | "txn", _) => {}
             ("ok", "cas", _) => history.set_output(index, Value::Bool(true)),
             ("ok", ..) => history.set_output(index, op.input.clone()),
             (NOT_FOUND, "dequeue", _) => history.set_output(index, Value::Nil),
@@ -77,7 +77,7 @@ fn of_function(
             known.ops(history, "enqueue").chain(known.ops(history, "append")).map(|op| (op.key, op.input));
         let written: FxHashSet<_> = written.into_iter().chain(elements).collect();
         let may_be_values =
-            matches!(f, "read" | "dequeue") || is_swap(all[0].f) || are_values(&all, &written);
+            matches!(f, "read" | "dequeue" | TAKE) || is_swap(all[0].f) || are_values(&all, &written);
         let is_value = |op: &Op<'_>| written.contains(&(op.key, op.output)) || *op.output == notation.initial;
         // A sum or a length passes through the numbers of codes.
         let numbers: FxHashSet<i64> = all.iter().filter_map(|op| op.output.as_int()).collect();

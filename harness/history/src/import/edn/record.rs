@@ -8,6 +8,7 @@ use crate::import::completions::{keep_commit, keep_final, keep_rebalanced};
 use crate::import::keyed::is_transaction;
 use crate::import::sink::{Found, Key, Origin, Sink, with_error};
 use crate::notation::{NOT_FOUND, Notation};
+use crate::object::revision;
 use crate::scan::{Stop, text};
 use crate::{EventKind, Value};
 
@@ -29,6 +30,7 @@ struct Fields<'a> {
     // Whether there was a value at all.
     valued: bool,
     error: Value,
+    code: Value,
     origin: Origin,
     rebalances: Value,
     commit: Option<i64>,
@@ -77,7 +79,9 @@ pub(super) fn read(forms: &mut Forms<'_, '_>, sink: &mut Sink) -> Result<Option<
     let Some(kind) = fields.kind else {
         return Stop::bad(at, "an operation with a `:type` of :invoke, :ok, :fail or :info");
     };
-    let (mut kind, mut meta) = with_error(kind, &fields.error, &sink.replies.notation);
+    let notation = &sink.replies.notation;
+    let error = [&fields.error, &fields.code].into_iter().find(|it| notation.named_error(it).is_some());
+    let (mut kind, mut meta) = with_error(kind, error.unwrap_or(&fields.error), notation);
     let f = match fields.f {
         Some(f) => f,
         None if is_transaction(&fields.value) => Cow::Borrowed("txn"),
@@ -214,7 +218,8 @@ fn other<'a>(
         Field::Value => other.value = Some(forms.value(None)?),
         Field::Input => other.input = Some(forms.value(None)?),
         Field::Output => other.output = Some(forms.value(None)?),
-        Field::Commit => fields.commit = forms.value(None)?.as_int(),
+        Field::Commit => fields.commit = revision(&forms.value(None)?),
+        Field::Code => fields.code = forms.value(None)?,
         Field::Rebalances => fields.rebalances = forms.value(None)?,
         Field::Unknown | Field::Found | Field::Kind | Field::Old | Field::New => {
             fields.unknown.push(name);

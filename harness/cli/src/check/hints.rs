@@ -196,7 +196,10 @@ pub(super) fn misplaced_argument(history: &History, by: &By, valid: Valid) -> Op
         ));
     }
     let is_composite = |value: &Value| value.as_list().is_some() || value.as_map().is_some();
-    let change = (valid == Valid::No && history.run.is_none()).then(|| changes().next())??;
+    // Jepsen's own checker of sets takes such elements as they stand.
+    let is_literal =
+        history.run.is_some() || matches!(by, By::Workload(..)) && history.nil_reads_may_be_unknown;
+    let change = (valid == Valid::No && !is_literal).then(|| changes().next())??;
     let reads = || history.ops().filter(|op| matches!(op.f, "read" | "get") && op.outcome == Outcome::Ok);
     let seen = || {
         reads().flat_map(|op| {

@@ -96,7 +96,8 @@ pub(crate) fn refuse_unclear(
     at: usize,
 ) -> Result<(), Stop> {
     const MISSES: [&str; 7] = ["notfound", "nosuch", "nokey", "keyerror", "notexist", "missing", "404"];
-    const NO_KEYS: [&str; 8] = ["leader", "table", "host", "node", "server", "route", "session", "bucket"];
+    const NO_KEYS: [&str; 9] =
+        ["apikey", "leader", "table", "host", "node", "server", "route", "session", "bucket"];
     let text = error.as_map_key();
     let is_blank = error
         .as_map()

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use crate::fields::{self, Field};
 use crate::json::Json;
-use crate::names::meant;
+use crate::names::{is_take, meant};
 use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
 use crate::{Meta, Value, times};
@@ -88,7 +88,7 @@ pub(crate) struct Others<'a> {
     pub status: Option<Value>,
     pub kind: Option<Value>,
     pub id: Option<Value>,
-    pub code: Option<Value>,
+    pub codes: Vec<Value>,
     pub old: Option<Value>,
     pub new: Option<Value>,
     pub client: Option<Actor<'a>>,
@@ -200,7 +200,7 @@ pub(crate) fn read<'a, 'v>(
                 o.other.kind = Some(notation.status(json.value(None)?)).filter(|kind| !kind.is_nil())
             }
             Field::Id if matches!(json.peek()?, b'"' | b'0'..=b'9') => o.other.id = Some(json.value(None)?),
-            Field::Code => o.other.code = Some(json.value(None)?),
+            Field::Code => o.other.codes.extend(errors::code(&name, json.value(None)?)),
             Field::Old => o.other.old = Some(json.value(None)?),
             Field::New => o.other.new = Some(json.value(None)?),
             Field::Client if o.other.client.is_none() => o.other.client = actor(json)?,
@@ -320,7 +320,10 @@ impl Object<'_> {
             let is_empty =
                 |f: &str| meant(f) == Some("dequeue") && word == Some(NOT_FOUND) && notation.has_statuses();
             match f.filter(|f| !found && crate::reply::of_absence(f).is_none() && !is_empty(f)) {
-                Some(_) => others.status = Some("fail".into()),
+                Some(f) => {
+                    self.error = self.error.take().or(is_take(f).then(|| NOT_FOUND.into()));
+                    others.status = Some("fail".into());
+                }
                 None if found => (self.found, others.status) = (Some(true), Some("ok".into())),
                 None => (self.error, others.status) = (Some(NOT_FOUND.into()), Some("info".into())),
             }
@@ -370,7 +373,7 @@ impl Object<'_> {
             self.endless = true;
             self.kind.take_if(|kind| fields::kind(kind) == Some("ok"));
         }
-        self.settle_error(others.code, notation)
+        self.settle_error(&others.codes, notation)
     }
 }
 

@@ -6,7 +6,7 @@ use rustc_hash::FxHashSet;
 
 use crate::fields::Field;
 use crate::import::ImportError;
-use crate::names::{is_exists, is_ranged, is_swap, is_take, meant};
+use crate::names::{is_conditional_put, is_exists, is_ranged, is_swap, is_take, meant};
 use crate::notation::{IGNORED, NOT_FOUND, Notation};
 use crate::object::errors::{is_error, refuse_unclear};
 use crate::scan::Stop;
@@ -24,7 +24,7 @@ const STAMPS: [&str; 5] = ["header", "revision", "rev", "version", "index"];
 pub(crate) const ROWS: [&str; 7] = ["rows", "kvs", "keys", "pairs", "items", "entries", "results"];
 
 /// The functions that change an object whatever it holds.
-const CHANGES: [&str; 11] = [
+pub(crate) const CHANGES: [&str; 11] = [
     "txn",
     "write",
     "insert",
@@ -208,6 +208,10 @@ impl Replies {
             });
         }
         match (meant(f), found) {
+            (None, _) if is_exists(f) && value == Value::Bool(!found) => {
+                Stop::bad(at, format!("one answer of `{f}`, not {value} beside `found: {found}`"))
+            }
+            (Some("delete"), true) if is_take(f) && !value.is_nil() => Ok(value),
             (None, _) if is_exists(f) => Ok(was_found(found)),
             (Some("read" | "dequeue" | "delete"), false) if !is_unset(&value) => {
                 Stop::bad(at, format!("no value where nothing was found, not {value}"))
@@ -312,7 +316,7 @@ impl Replies {
         let parts = self.parts(f, all);
         match meant(f).unwrap_or(f) {
             "read" | "delete" | "dequeue" => {
-                parts.other.is_none() && (parts.found.is_some() || parts.has_outcome)
+                parts.other.is_none() && (parts.found.is_some() || parts.has_outcome) || parts.error.is_some()
             }
             "cas" => {
                 parts.has_failed()
@@ -380,7 +384,9 @@ impl Replies {
             .error
             .map(Value::as_map_key)
             .or((parts.succeeded == Some(false)).then(|| "false".to_owned()));
-        !parts.is_unknown && word.is_some_and(|word| self.notation.status_of(&word) == Some("fail"))
+        let code = self.notation.named_part(returned).map(Value::as_map_key);
+        !parts.is_unknown
+            && code.iter().chain(&word).find_map(|word| self.notation.status_of(word)) == Some("fail")
     }
 
     /// Refuses a `cas` that has returned `ok: true` with a value that is not its own: then `ok` is about the request.
@@ -408,6 +414,11 @@ impl Replies {
             || error == NOT_FOUND && self.notation.has_statuses();
         if is_named && meant(f) == Some("dequeue") {
             return Some(Value::Nil);
+        }
+        match meant(f).filter(|_| self.notation.status_of(error) == Some(NOT_FOUND)) {
+            Some("scan" | "reverse-scan") => return Some(Value::list([])),
+            Some("cas") if !is_conditional_put(f) => return Some(Value::Bool(false)),
+            _ => {}
         }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;
         self.tell(|told| {

@@ -173,3 +173,58 @@ fn a_flag_in_a_document_is_no_outcome() {
     let write = ("put", json!({"success": false}), json!({"output": {"success": false, "id": 7}}));
     assert_eq!(valid(&notations(&[write, ("get", Json::Null, json!({"output": null}))])[0], ""), NO);
 }
+
+#[test]
+fn a_failure_is_not_hidden_by_other_fields() {
+    let check = |op: (&str, Json, Json), flags: &str| {
+        valid(&notations(&[put(1, json!({})), get(1), op, get(1)])[0], flags)
+    };
+    let read = |end: Json| ("get", Json::Null, end);
+    let unclear = [
+        ("cas", json!([1, 2]), json!({"output": false, "http_status": 503})),
+        put(2, json!({"http_status": 0})),
+        put(2, json!({"code": 503, "http_status": null})),
+        ("exists", Json::Null, json!({"output": true, "found": false})),
+        ("pop", Json::Null, json!({"status": "not_found"})),
+        ("getdel", Json::Null, json!({"output": {"value": 0, "found": true}})),
+        read(json!({"output": {"error": "timeout", "node": "n1"}})),
+        read(json!({"error": "404 Client Error: Not Found for url: http://localhost"})),
+        read(json!({"error": "sql: no rows in result set"})),
+        read(json!({"error": "request failed", "code": "NoSuchKey"})),
+    ];
+    for op in unclear {
+        assert!(check(op.clone(), "").is_err(), "{op:?}");
+    }
+    assert_eq!(check(read(json!({"error": "permission denied"})), ""), YES);
+    assert!(check(("fetch", Json::Null, json!({"error": "KeyError"})), "--function fetch=read").is_err());
+    assert_eq!(check(("pop", Json::Null, json!({"status": "not_found"})), "--function pop=getdel"), NO);
+    assert_eq!(check(("cas", json!([1, 2]), json!({"code": 404})), "--status 404=not-found"), NO);
+    assert_eq!(check(("scan", Json::Null, json!({"code": 404})), "--status 404=not-found"), NO);
+    let rejected = notations(&[put(2, json!({"output": {"error": "slow down", "code": 429}})), get(2)]);
+    assert!(rejected.iter().all(|text| valid(text, "--status 429=fail") == NO));
+    let scan = |row: Json| ("scan", Json::Null, json!({"output": [row]}));
+    let bare =
+        notations(&[put(1, json!({})), scan(json!({"key": "a", "value": 1})), scan(json!({"key": "a"}))]);
+    assert!(valid(&bare[0], "").unwrap_err().contains("keys-only"));
+    let insert = |value: i64, end: Json| ("insert", json!(value), end);
+    let twice = [
+        insert(1, json!({})),
+        insert(2, json!({"type": "fail", "error": "uniqueViolated"})),
+        insert(3, json!({})),
+        get(3),
+    ];
+    assert!(valid(&notations(&twice)[0], "--model ordered-map").unwrap_err().contains("put-if-absent"));
+}
+
+#[test]
+fn a_pop_without_answers_has_none_after_an_export() {
+    let text = notations(&[
+        put(1, json!({})),
+        ("pop", Json::Null, json!({})),
+        ("get", Json::Null, json!({"output": null})),
+    ]);
+    let history = squall_history::import::read(text[0].as_bytes(), &Default::default()).unwrap().history;
+    let mut csv = Vec::new();
+    squall_history::export::csv(&history, &mut csv).unwrap();
+    assert_eq!([valid(&text[0], ""), valid(str::from_utf8(&csv).unwrap(), "")], [YES, YES]);
+}

@@ -13,7 +13,7 @@ use super::keyed::{Judge, Known, is_transaction};
 use super::window::Window;
 use super::{ImportError, Reader};
 use crate::fields::{self, UnknownField, Unknowns};
-use crate::names::{is_ranged, is_swap};
+use crate::names::{is_ranged, is_swap, meant};
 use crate::notation::Notation;
 use crate::reply::{Replies, Told, is_unset};
 use crate::scan::Stop;
@@ -325,7 +325,7 @@ impl Sink {
             .meta
             .as_ref()
             .and_then(|meta| meta.error.as_deref())
-            .filter(|_| is_of_one_key || is_swap(name));
+            .filter(|_| is_of_one_key || is_swap(name) || is_ranged(name) || meant(name) == Some("cas"));
         if let Some(answer) = error.and_then(|error| self.replies.of_error(name, error)) {
             (event.kind, event.value) = (EventKind::Ok, answer);
         } else if event.kind == EventKind::Info

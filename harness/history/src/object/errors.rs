@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use super::Object;
 use crate::fields;
-use crate::names::is_take;
+use crate::names::{is_take, meant};
 use crate::notation::{NOT_FOUND, Notation};
-use crate::reply::of_absence;
+use crate::reply::{CHANGES, of_absence};
 use crate::scan::Stop;
 use crate::{Value, plain_name};
 
@@ -14,17 +14,16 @@ const STATUSES: &str = "=ok, =not-found, =fail or =info";
 
 impl Object<'_> {
     /// Gives the operation the status that the user has given to its error or code.
-    pub(super) fn settle_error(&mut self, code: Option<Value>, notation: &Notation) -> Result<(), Stop> {
+    pub(super) fn settle_error(&mut self, codes: &[Value], notation: &Notation) -> Result<(), Stop> {
         let noted = self
             .meta
             .as_ref()
             .and_then(|meta| meta.error.as_deref())
             .filter(|_| notation.has_statuses())
             .map(Value::from);
-        let named =
-            [&self.error, &code, &noted].into_iter().find_map(|it| notation.named_error(it.as_ref()?));
+        let named = self.error.iter().chain(codes).chain(&noted).find_map(|it| notation.named_error(it));
         let Some((word, status)) = named.map(|(word, status)| (word.clone(), status)) else {
-            return self.refuse_guess(code, notation);
+            return self.refuse_guess(codes, notation);
         };
         if self.kind.as_deref().is_some_and(|kind| fields::kind(kind).is_none_or(|it| it == "invoke")) {
             return Ok(());
@@ -40,7 +39,7 @@ impl Object<'_> {
         Ok(())
     }
 
-    fn refuse_guess(&self, code: Option<Value>, notation: &Notation) -> Result<(), Stop> {
+    fn refuse_guess(&self, codes: &[Value], notation: &Notation) -> Result<(), Stop> {
         if self.kind.is_some() && !self.has_returned || self.start.is_some() && self.end.is_none() {
             return Ok(());
         }
@@ -53,14 +52,16 @@ impl Object<'_> {
                 && is_read
                 && self.output.as_ref().or(self.value.as_ref()).is_none_or(Value::is_nil)
         };
-        let is_success =
-            |code: &Value| !is_error(code) || number(code).is_some_and(|it| it == 0 || it / 100 == 2);
-        let has_flag = self.output.as_ref().is_some_and(|it| it.as_bool().is_some());
-        let is_told = |code: &Value| {
-            error.is_some_and(|it| number(code) != Some(404) || notation.says_absent(&it.as_map_key()))
-                || has_flag
+        let is_success = |code: &Value| {
+            !is_error(code) || code.as_str() == Some("0") || number(code).is_some_and(|it| it / 100 == 2)
         };
-        if let Some(code) = code.filter(|it| !is_success(it) && !is_miss(it) && !is_told(it)) {
+        let is_false = self.output == Some(Value::Bool(false));
+        let is_told = |code: &Value| {
+            error.is_some_and(|it| {
+                !may_be_absent(&code.as_map_key()) || notation.says_absent(&it.as_map_key())
+            }) || is_false && matches!(number(code), Some(404 | 409 | 412))
+        };
+        if let Some(code) = codes.iter().find(|it| !is_success(it) && !is_miss(it) && !is_told(it)) {
             let advice = format!("pass --status {}{STATUSES}; or --ignore-field", code.as_map_key());
             return Stop::bad(self.from, format!("an outcome for the code {code} ({advice})"));
         }
@@ -95,26 +96,51 @@ pub(crate) fn refuse_unclear(
     notation: &Notation,
     at: usize,
 ) -> Result<(), Stop> {
-    const MISSES: [&str; 7] = ["notfound", "nosuch", "nokey", "keyerror", "notexist", "missing", "404"];
-    const NO_KEYS: [&str; 9] =
-        ["apikey", "leader", "table", "host", "node", "server", "route", "session", "bucket"];
     let text = error.as_map_key();
     let is_blank = error
         .as_map()
         .is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)));
-    let may_be_absent = || {
-        let words = Vec::from_iter(
-            text.split(|c: char| !c.is_ascii_alphanumeric())
-                .filter(|it| it.len() == 3 || it.parse::<u64>().is_err()),
-        );
-        let plain = words.concat().to_ascii_lowercase();
-        let has = |all: &[&str]| all.iter().any(|word| plain.contains(word));
-        let is_known = notation.says_absent(&text) && f.is_none_or(|f| of_absence(f).is_some());
-        f.is_none_or(|f| of_absence(f).is_some() || is_take(f)) && has(&MISSES) && !has(&NO_KEYS) && !is_known
-    };
-    if notation.status_of(&text).is_none() && (is_blank || may_be_absent()) {
+    // `--function` may make a read of a function with any other name.
+    let has_misses =
+        |f: &str| of_absence(f).is_some() || is_take(f) || meant(f).is_none() && !CHANGES.contains(&f);
+    let is_known = notation.says_absent(&text) && f.is_none_or(|f| meant(f) != Some("dequeue"));
+    if notation.status_of(&text).is_none()
+        && (is_blank || f.is_none_or(has_misses) && may_be_absent(&text) && !is_known)
+    {
         let advice = format!("pass --status '{}'{STATUSES}", text.replace('\'', r"'\''"));
         return Stop::bad(at, format!("an error with a known meaning ({advice})"));
     }
     Ok(())
+}
+
+/// Whether an error may say that there is no such key.
+fn may_be_absent(error: &str) -> bool {
+    const MISSES: [&str; 11] = [
+        "notfound",
+        "nosuch",
+        "nokey",
+        "nonode",
+        "norows",
+        "enoent",
+        "keyerror",
+        "notexist",
+        "doesntexist",
+        "miss",
+        "404",
+    ];
+    const OTHERS: [&str; 7] = ["apikey", "leader", "table", "host", "server", "route", "bucket"];
+    let is_word = |it: &&str| it.len() == 3 || it.parse::<u64>().is_err();
+    let plain = String::from_iter(error.split(|c: char| !c.is_ascii_alphanumeric()).filter(is_word))
+        .to_ascii_lowercase();
+    let of_other = |it: &str| {
+        [format!("{it}notfound"), format!("{it}doesnotexist"), format!("nosuch{it}"), format!("missing{it}")]
+    };
+    let is_miss = |word: &&str| plain.replace("mission", "").contains(word);
+    MISSES.iter().any(is_miss) && !OTHERS.into_iter().flat_map(of_other).any(|words| plain.contains(&words))
+}
+
+/// The code in the field `name`. HTTP's 0 is no success but the lack of a response, which curl writes as 000.
+pub(super) fn code(name: &str, code: Value) -> Option<Value> {
+    let is_unanswered = name.to_ascii_lowercase().starts_with("http") && code.as_map_key().parse() == Ok(0u8);
+    (!code.is_nil()).then(|| if is_unanswered { "000".into() } else { code })
 }

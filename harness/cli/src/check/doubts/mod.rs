@@ -211,7 +211,13 @@ fn conditional_inserts(history: &History) -> Option<Doubt> {
         let pair = || Value::list([Value::Nil, op.input.clone()]);
         is_insert(op).then(|| Rewritten { f: "cas", key: op.key.clone(), input: pair(), output: pair() })
     };
-    let is_declined = |op: Op<'_>| op.f == "insert" && has_failed_with(history, &op, DECLINED);
+    let is_declined = |op: Op<'_>| {
+        let error = || history.meta(op.index as usize)?.error.as_deref().map(str::to_ascii_lowercase);
+        let says_so = |error: String| {
+            [DECLINED, "unique", "duplicate", "exists", "conflict"].iter().any(|word| error.contains(word))
+        };
+        op.f == "insert" && op.outcome != Outcome::Ok && error().is_some_and(says_so)
+    };
     (history.function("insert").is_some() && history.ops().any(is_declined)).then(|| Doubt {
         other: rewritten(history, cas),
         advice: "some inserts are declined, and the history is valid only if the others may overwrite a row. Pass --function \

@@ -35,7 +35,7 @@ pub(super) fn settle(
     cas::of_conditional_puts(history)?;
     name_steps(history);
     let refused = statuses::settle(history, &Functions::of(history), notation);
-    probes::settle(history, &Functions::of(history))?;
+    probes::settle(history, &Functions::of(history), notation)?;
     ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
     let found = cas::settle(history, &Functions::of(history))?;
@@ -171,8 +171,8 @@ fn written<'a>(op: &Op<'a>, known: &Functions) -> Vec<(&'a Value, &'a Value)> {
 /// rows that it changed. `None`: it says something else.
 fn took_effect(answer: &Value) -> Option<bool> {
     const YES: [&str; 9] = ["true", "ok", "yes", "success", "succeeded", "stored", "swapped", "applied", "1"];
-    const NO: [&str; 10] =
-        ["false", "mismatch", "conflict", "no", "fail", "failed", "not_stored", "exists", "not_found", "0"];
+    const NO: [&str; 9] =
+        ["false", "mismatch", "no", "fail", "failed", "not_stored", "exists", "not_found", "0"];
     match answer {
         Value::Bool(yes) => Some(*yes),
         Value::Int(rows @ 0..=1) => Some(*rows == 1),

@@ -12,7 +12,11 @@ use crate::{History, Op, Outcome, Value};
 const NO_KEY: &str = "it has no `key`; record the key as for a write";
 
 /// Makes a listing of one key of each `exists`, and calls each `pop` a `getdel`.
-pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), ImportError> {
+pub(super) fn settle(
+    history: &mut History,
+    known: &Functions,
+    notation: &Notation,
+) -> Result<(), ImportError> {
     let is_map = known.has("write") && !["enqueue", "add", "append"].iter().any(|f| known.has(f));
     let names = history.functions().to_vec();
     if !is_map || !history.is_keyed() || !names.iter().any(|f| is_exists(f) || is_take(f)) {
@@ -31,6 +35,14 @@ pub(super) fn settle(history: &mut History, known: &Functions) -> Result<(), Imp
         if let Some(is_there) = is_there {
             history.set_output(index, Value::list(Vec::from_iter(is_there.then_some(key))));
         }
+    }
+    // A `pop` was read as that of a queue, for which a missing key is a failure.
+    let is_miss = |op: &Op<'_>| {
+        let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
+        op.outcome != Outcome::Ok && error.is_some_and(|error| notation.says_absent(error))
+    };
+    if let Some(op) = history.ops_of(|f| is_take(&names[usize::from(f)])).find(is_miss) {
+        return Err(unclear(&op, "its error says that there is no such key; pass --function pop=getdel"));
     }
     history.rename_functions(|f| match f {
         _ if is_take(f) => GETDEL.to_owned(),
@@ -101,6 +113,10 @@ pub(super) fn settle_takes(
     for (index, answer) in Result::<Vec<_>, _>::from_iter(known.ops(history, TAKE).map(answer))? {
         history.set_input(index, Value::Nil);
         history.set_output(index, answer);
+    }
+    // An export writes null for no answer, which a `getdel` would read as no row.
+    if is_blind {
+        history.rename_functions(|f| if is_take(f) { "erase" } else { f }.to_owned());
     }
     Ok(())
 }

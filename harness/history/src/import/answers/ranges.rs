@@ -3,7 +3,9 @@
 //! Afterwards a range is nil, a list, or a map of `from`, `after`, `to`, `through`, `prefix`, `limit`, `reverse` and `keys-only`, and a row in a list is
 //! a pair or a key.
 
-use super::rows::Stored;
+use std::collections::BTreeSet;
+
+use super::rows::{Stored, row};
 use super::{Functions, steps, unclear, with_steps};
 use crate::import::ImportError;
 use crate::names::meant;
@@ -41,6 +43,7 @@ pub(super) fn settle(
     {
         return Ok(());
     }
+    require_values(history, known)?;
     let stored = Stored::of(history, known, notation);
     for index in 0..history.len() {
         let op = history.op(index);
@@ -81,6 +84,25 @@ pub(super) fn settle(
         }
     }
     Ok(())
+}
+
+/// Refuses a scan whose rows have lost their values, which would pass as a listing of keys.
+fn require_values(history: &History, known: &Functions) -> Result<(), ImportError> {
+    let scans = || known.ops(history, "scan").chain(known.ops(history, "reverse-scan"));
+    let has_values = |op: &Op<'_>| Some(row(op.output.as_list()?.first()?)?.as_pair().is_some());
+    let is_listing = |op: &Op<'_>| {
+        let parts = op.input.as_map().unwrap_or_default();
+        parts.iter().any(|(name, part)| usual(name) == Ok("keys-only".into()) && *part == Value::Bool(true))
+    };
+    let valued = BTreeSet::from_iter(scans().filter(|op| has_values(op) == Some(true)).map(|op| op.f_id));
+    let bare =
+        scans().find(|op| valued.contains(&op.f_id) && has_values(op) == Some(false) && !is_listing(op));
+    bare.map_or(Ok(()), |op| {
+        Err(unclear(
+            &op,
+            "other scans answer values too; if this one has not asked for them, give its range `keys-only`",
+        ))
+    })
 }
 
 /// The function of a step that selects rows.

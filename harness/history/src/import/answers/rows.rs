@@ -131,7 +131,7 @@ impl Stored {
 }
 
 /// A row that is an object as a pair, or as a key if it has no value.
-fn row(object: &Value) -> Option<Value> {
+pub(super) fn row(object: &Value) -> Option<Value> {
     let (mut key, mut value) = (None, None);
     for (name, part) in object.as_map()? {
         match field(name.as_str()?).0 {

@@ -27,3 +27,8 @@ impl Check for ReentrantLock {
 pub fn has_rows(history: &History) -> bool {
     crate::txn::rows::has_rows(history)
 }
+
+/// Whether it does so, or its initial value is a map of rows.
+pub fn is_of_rows(history: &History, initial: &squall_history::Value) -> bool {
+    crate::txn::rows::is_of_rows(history, initial)
+}

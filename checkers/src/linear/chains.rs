@@ -17,8 +17,9 @@ pub(super) enum Chains {
     NotThisShape,
     /// A legal order.
     Linearizable(Vec<u32>),
-    /// These have no legal order, and the others cannot help them.
-    Broken(Vec<u32>),
+    /// `all` have no legal order, and the others cannot help them. They are the `few` that contradict each other, and the updates
+    /// whose texts these read.
+    Broken { few: Vec<u32>, all: Vec<u32> },
 }
 
 /// The updates of one object, by their texts.
@@ -56,8 +57,36 @@ pub(super) fn judge(history: &History, indexes: impl Iterator<Item = u32> + Clon
     };
     match texts.chains(gets).and_then(in_order) {
         Ok(order) => Chains::Linearizable(order),
-        Err(few) => Chains::Broken(texts.with_helpers(history, few)),
+        Err(mut few) => {
+            few.sort_unstable();
+            few.dedup();
+            Chains::Broken { all: texts.with_helpers(history, few.clone()), few }
+        }
     }
+}
+
+/// Says which of the few operations of a broken history wrote what, and which answers lack that.
+pub(super) fn contradiction(history: &History, few: &[u32]) -> String {
+    let ops = || few.iter().map(|&index| history.op(index as usize));
+    let tell = |op: Op<'_>| {
+        let text = op.input.as_str().unwrap_or_default();
+        let lacks = |get: &Op<'_>| {
+            get.f == "get"
+                && get.invoked > op.completed
+                && !get.output.as_str().unwrap_or_default().contains(text)
+        };
+        match ops().find(lacks) {
+            _ if op.f == "get" => format!("#{} `get`", op.index),
+            Some(get) => {
+                format!("#{} `{} {}`, whose text the later #{} lacks", op.index, op.f, op.input, get.index)
+            }
+            None => format!("#{} `{} {}`", op.index, op.f, op.input),
+        }
+    };
+    format!(
+        "No order of the texts explains these operations: {}.",
+        Vec::from_iter(ops().map(tell)).join("; ")
+    )
 }
 
 fn bytes(value: &Value) -> Option<&[u8]> {

@@ -52,6 +52,8 @@ pub(crate) struct Refutation {
 pub(crate) enum Proof {
     /// The operations have no legal order, and the others cannot help them.
     Listed,
+    /// The same holds for these, which are too many to show.
+    Among(Vec<u32>),
     Other(Option<Certificate>),
 }
 
@@ -86,6 +88,8 @@ const BOUNDS: &str = "counter-bounds";
 const SEARCHED_MAX: usize = 24;
 /// The same for strings, where it finds a shorter one than two whole chains.
 const STRINGS_SEARCHED_MAX: usize = 15_000;
+/// It takes cubic time to reduce a counterexample whose answers have more texts than this.
+const TEXTS_SEARCHED_MAX: usize = 200;
 
 /// Registers with versions: a sweep, where every completed operation has one.
 pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register, keyed: bool) -> Fast<M> {
@@ -93,9 +97,24 @@ pub(crate) fn versioned<M>(history: &History, object: &Object, model: &Register,
     if versions::linearizable(history, indexes.clone(), model) {
         return Fast::Linearizable(VERSIONS, None);
     }
-    let pair =
-        indexes.clone().nth(SEARCHED_MAX).and_then(|_| versions::contradiction(history, indexes, model));
-    let Some([(earlier, before), (fatal, after)]) = pair else { return Fast::NotThisShape };
+    if indexes.clone().nth(SEARCHED_MAX).is_none() {
+        return Fast::NotThisShape;
+    }
+    let Some([(earlier, before), (fatal, after)]) = versions::contradiction(history, indexes, model) else {
+        // Values that have no order without their versions have none with them. The general search would name the read too.
+        let Fast::Broken(Suspects { algorithm, sentence, operations, .. }) = register(history, object, model)
+        else {
+            return Fast::NotThisShape;
+        };
+        return Fast::Broken(Suspects {
+            algorithm,
+            shape: "read",
+            sentence,
+            operations,
+            only: None,
+            last: None,
+        });
+    };
     let sentence = match before == after {
         true => format!(
             "#{earlier} and #{fatal} both have revision {after}, which cannot stand for what each did."
@@ -115,7 +134,20 @@ pub(crate) fn strings<M>(history: &History, object: &Object) -> Fast<M> {
     let indexes = object.indexes(history);
     match chains::judge(history, indexes.clone()) {
         Chains::Linearizable(order) => Fast::Linearizable(CHAINS, Some(order)),
-        Chains::Broken(operations) if indexes.clone().nth(STRINGS_SEARCHED_MAX).is_some() => {
+        Chains::Broken { few, all } if all.len() > TEXTS_SEARCHED_MAX => {
+            let gets = few.iter().map(|&index| history.op(index as usize)).filter(|op| op.f == "get");
+            let fatal = gets.max_by_key(|op| op.completed).map_or(few[0], |op| op.index);
+            let sentence = chains::contradiction(history, &few);
+            Fast::Refuted(Refutation {
+                algorithm: CHAINS,
+                shape: None,
+                sentence,
+                operations: few,
+                fatal,
+                proof: Proof::Among(all),
+            })
+        }
+        Chains::Broken { all: operations, .. } if indexes.clone().nth(STRINGS_SEARCHED_MAX).is_some() => {
             Fast::Broken(Suspects {
                 algorithm: CHAINS,
                 // Updates never fail, so the general search names a `get` too.
@@ -126,7 +158,7 @@ pub(crate) fn strings<M>(history: &History, object: &Object) -> Fast<M> {
                 last: None,
             })
         }
-        Chains::Broken(_) | Chains::NotThisShape => Fast::NotThisShape,
+        Chains::Broken { .. } | Chains::NotThisShape => Fast::NotThisShape,
     }
 }
 

@@ -173,6 +173,10 @@ impl<'a, M: Model> Reducer<'a, M> {
         self.budget.spend(0) == Err(Exhausted::Time)
     }
 
+    fn is_spent(&self) -> bool {
+        self.spent > self.limit(TOGETHER) || self.is_late()
+    }
+
     fn observes(&self, call: &Call) -> bool {
         self.effects[call.class as usize] == Effect::Observes
     }
@@ -233,7 +237,7 @@ impl<'a, M: Model> Reducer<'a, M> {
         loop {
             let mut changed = false;
             let mut from = 0;
-            while from < calls.len() {
+            while from < calls.len() && !self.is_spent() {
                 let to = (from + size).min(calls.len());
                 let weaker = self.weakened(calls, from, to, fatal);
                 if weaker != *calls && self.still_fails(&weaker) {
@@ -245,7 +249,7 @@ impl<'a, M: Model> Reducer<'a, M> {
                     from = to;
                 }
             }
-            if size == 1 && !changed || self.spent > self.limit(TOGETHER) {
+            if size == 1 && !changed || self.is_spent() {
                 return;
             }
             size = size.div_ceil(2);
@@ -325,7 +329,7 @@ impl<'a, M: Model> Reducer<'a, M> {
     }
 
     fn still_fails(&mut self, calls: &[Call]) -> bool {
-        if self.spent > self.limit(TOGETHER) || self.is_late() {
+        if self.is_spent() {
             return false;
         }
         let (model, problem) = (self.model, self.problem);

@@ -303,7 +303,7 @@ impl<'a> Judge<'a> {
                 let before = problem.calls.iter().filter(|c| c.completed < end).count();
                 Answer::Unknown(format!(
                     "{why}; the first {before} completions are linearizable; {}",
-                    advice(self.name, &problem.calls)
+                    advice(self.name, self.history, &problem.calls)
                 ))
             }
         };
@@ -375,6 +375,11 @@ impl<'a> Judge<'a> {
         match proof {
             Proof::Listed => {
                 (about.anomaly(&found, Some((shape, &sentence))), Some(about.certificate(&found, None)))
+            }
+            Proof::Among(all) => {
+                let anomaly = about.told(&found, shape, &sentence);
+                let whole = Counterexample { calls: all.into_iter().map(call).collect(), ..found };
+                (anomaly, Some(about.certificate(&whole, None)))
             }
             Proof::Other(certificate) if sentence.is_empty() => (about.anomaly(&found, None), certificate),
             Proof::Other(certificate) => (about.told(&found, shape, &sentence), certificate),

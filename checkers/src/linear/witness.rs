@@ -33,8 +33,8 @@ const RECENT: usize = 48;
 const WORK: (u64, u64) = (20_000, 2_000);
 /// The limit on steps of the model without passing a new completion.
 const STALL: u64 = 2_000_000;
-/// Steps of the model between two looks at the budget.
-const BUDGET_INTERVAL: u64 = 1 << 12;
+/// Steps of the model between two looks at the budget. Each step may copy a large state.
+const BUDGET_INTERVAL: u64 = 1 << 8;
 
 /// No order was found. Holds the first call whose completion was never passed, if the search began: all completions
 /// before it are linearizable.

@@ -178,10 +178,10 @@ fn chains_agree_with_the_general_search_and_their_proofs_are_accepted() {
         let found = chains::judge(&history, 0..n);
         assert_ne!(found, Chains::NotThisShape);
         assert_eq!(matches!(found, Chains::Linearizable(_)), plain, "{did:?} {shape:?}");
-        if let Chains::Broken(few) = found {
+        if let Chains::Broken { all, .. } = found {
             let model = Strings::of(&history);
             assert!(
-                !searched(&model, &project(&model, &history, few.into_iter()).unwrap()),
+                !searched(&model, &project(&model, &history, all.into_iter()).unwrap()),
                 "{did:?} {shape:?}"
             );
         }
@@ -209,4 +209,18 @@ fn thousands_of_unanswered_appends_to_one_key_need_no_search() {
     let verdict = judge(&did);
     assert_eq!(verdict.anomalies[0].signature, "linearizable/nonlinearizable/kv-append/get");
     assert!(verdict.anomalies[0].operations.len() <= 24, "{verdict:?}");
+}
+
+#[test]
+fn an_append_that_is_lost_among_many_is_named_and_certified() {
+    let text = |n: u32| format!("x{n};");
+    let line = |at: u32, f: &str, value: String| {
+        format!("{{\"f\":\"{f}\",\"value\":\"{value}\",\"start\":{},\"end\":{}}}\n", 2 * at, 2 * at + 1)
+    };
+    let all = String::from_iter((0..300).map(|n| line(n, "append", text(n))))
+        + &line(300, "get", (0..300).filter(|&n| n != 120).map(text).collect());
+    let history = squall_history::import::read(all.as_bytes(), &Default::default()).unwrap().history;
+    let verdict = check_model(&history, &Options::new(ModelName::KvAppend), &Budget::default());
+    assert_eq!(verdict.anomalies[0].operations, [0, 120, 300]);
+    assert_eq!(accept(&history, &verdict.certificate.unwrap()), Ok(()));
 }

@@ -13,6 +13,7 @@ use super::table::Table;
 /// Why the history must be refused, if so.
 pub(super) fn why(entries: &[Entry<'_>], table: &Table) -> Option<String> {
     foreign_bound(table)
+        .or_else(|| marked_bound(table))
         .or_else(|| empty_range(entries))
         .or_else(|| other_order(entries))
         .or_else(|| other_bound(entries))
@@ -42,15 +43,26 @@ fn foreign_bound(table: &Table) -> Option<String> {
     ))
 }
 
+/// Redis puts a bracket before a bound, and a pattern ends with a star.
+fn marked_bound(table: &Table) -> Option<String> {
+    let is_marked = |key: &&Value| {
+        key.as_str().is_some_and(|text| {
+            text.starts_with(['[', '(']) || text.trim_end_matches(char::MAX).ends_with('*')
+        })
+    };
+    let bounds = Vec::from_iter(table.names.predicates.iter().flat_map(Predicate::bounds));
+    let marked = Vec::from_iter(bounds.iter().copied().filter(is_marked));
+    (2 * marked.len() >= bounds.len().max(1) && !table.names.keys.iter().any(|key| is_marked(&key))).then(|| {
+   format!("a range has the bound {}, but no key has such a mark; write a map of from, after, to, through or prefix with plain keys", marked[0])
+ })
+}
+
 /// A client that draws its bounds may get two equal ones now and then.
 fn empty_range(entries: &[Entry<'_>]) -> Option<String> {
     let are_all_empty = ranges(entries).all(|(_, range, _)| range.width() != Ordering::Less);
     let (index, range, _) = ranges(entries).find(|(_, range, rows)| match range.width() {
         Ordering::Less => false,
-        // etcd writes "all keys" so.
-        Ordering::Equal => {
-            are_all_empty || !rows.is_empty() || range.bounds().any(|it| it.as_str() == Some("\0"))
-        }
+        Ordering::Equal => are_all_empty || !rows.is_empty(),
         Ordering::Greater => true,
     })?;
     Some(format!(

@@ -5,6 +5,7 @@
 //! ([`table`]), and [`search`] chooses these versions together with an order. It needs no unique values, so the
 //! linearizability checker uses it too.
 
+mod cells;
 mod clauses;
 mod counted;
 mod cycle;
@@ -13,6 +14,7 @@ mod items;
 mod misread;
 mod part;
 mod predicate;
+mod prompt;
 mod rules;
 mod search;
 mod sources;

@@ -123,7 +123,8 @@ impl Predicate {
     /// How the lower bound compares with the upper one. From `Equal` on, no key is in the range.
     pub(super) fn width(&self) -> Ordering {
         match (&self.from, &self.to) {
-            (_, Some((to, _))) if to.as_str() == Some("") => Ordering::Greater,
+            // These stand for "no bound" in Go and in etcd.
+            (_, Some((to, _))) if matches!(to.as_str(), Some("" | "\0")) => Ordering::Greater,
             (Some(from), Some(to)) => from.0.cmp(&to.0).then(from.1.cmp(&to.1).min(Ordering::Equal)),
             _ => Ordering::Less,
         }

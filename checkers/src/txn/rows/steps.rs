@@ -61,7 +61,8 @@ pub(crate) fn has_rows(history: &History) -> bool {
             .any(|op| is_transaction(&op) && listed(&op).is_some_and(|all| all.iter().any(is_of_rows)))
 }
 
-/// The same, or whether it begins with rows: its initial value is a map, and it only reads and writes values that are none.
+/// The same, or whether it begins with rows: its initial value is a map, and it only reads and writes values that are none,
+/// or the map has one of its keys and is never read.
 pub(crate) fn is_of_rows(history: &History, initial: &Value) -> bool {
     let is_plain = |op: Op<'_>| match listed(&op).filter(|_| is_transaction(&op)) {
         Some(steps) => steps.iter().all(|step| {
@@ -76,7 +77,15 @@ pub(crate) fn is_of_rows(history: &History, initial: &Value) -> bool {
                 && op.output.as_map().is_none()
         }
     };
-    has_rows(history) || initial.as_map().is_some() && history.ops().all(is_plain)
+    let names_key = |rows: &[(Value, Value)]| {
+        history.keys().iter().any(|key| rows.binary_search_by(|(name, _)| name.cmp(key)).is_ok())
+            && history.ops().all(|op| SINGLE.contains(&op.f) && op.output != initial)
+    };
+    has_rows(history) || initial.as_map().is_some_and(|rows| history.ops().all(is_plain) || names_key(rows))
+}
+
+fn is_composite(key: &Value) -> bool {
+    key.as_list().is_some() || key.as_map().is_some()
 }
 
 fn parts(step: &Value) -> Option<(&str, &[Value])> {
@@ -105,8 +114,8 @@ pub(super) struct Reader {
     has_texts: bool,
     /// Whether one of the texts is the digits of a number.
     has_digits: bool,
-    /// Whether a key that is read or written is a list, so that a bound may be one.
-    has_lists: bool,
+    /// Whether a key that is read or written is a list or a map, so that a bound or a deleted key may be one.
+    has_composites: bool,
 }
 
 impl Reader {
@@ -115,17 +124,27 @@ impl Reader {
             let steps =
                 listed(&op).filter(|_| is_transaction(&op)).unwrap_or_default().iter().filter_map(parts);
             let steps = steps.filter(|(name, _)| !matches!(*name, "rp" | "scan" | "delete-range"));
-            steps.filter_map(|(name, rest)| Some((name, rest.first()?))).chain([(op.f, op.key)])
+            let scanned = op
+                .output
+                .as_list()
+                .filter(|_| op.f == "scan" && !history.is_keyed())
+                .and_then(<[Value]>::first);
+            let scanned = scanned.map(|row| (op.f, row.as_pair().map_or(row, |(key, _)| key)));
+            steps
+                .filter_map(|(name, rest)| Some((name, rest.first()?)))
+                .chain([(op.f, op.key)])
+                .chain(scanned)
         });
-        let mut reader = Reader { has_numbers: false, has_texts: false, has_digits: false, has_lists: false };
+        let mut reader =
+            Reader { has_numbers: false, has_texts: false, has_digits: false, has_composites: false };
         for (f, key) in keys.filter(|(_, key)| !key.is_nil()) {
-            if f.starts_with("delete") && key.as_list().is_some() {
+            if f.starts_with("delete") && is_composite(key) {
                 continue;
             }
             reader.has_numbers |= key.as_int().is_some();
             reader.has_texts |= key.as_int().is_none();
             reader.has_digits |= key.as_str().is_some_and(|text| text.parse::<i64>().is_ok());
-            reader.has_lists |= key.as_list().is_some();
+            reader.has_composites |= is_composite(key);
         }
         reader
     }
@@ -190,7 +209,7 @@ impl Reader {
     /// The range of a scan or a delete.
     fn range(self, written: &Value) -> Result<Predicate, Unreadable> {
         let are_keys =
-            |bounds: [&Value; 2]| self.has_lists || bounds.iter().all(|bound| bound.as_list().is_none());
+            |bounds: [&Value; 2]| self.has_composites || bounds.iter().all(|bound| bound.as_list().is_none());
         let range = match (written.as_list(), written.as_map()) {
             _ if written.is_nil() => Some(Predicate::default()),
             (Some([from, to]), _) if are_keys([from, to]) => Predicate::range(from, to, NIL),
@@ -220,9 +239,9 @@ impl Reader {
             .filter(|parts| parts.len() == 1)
             .and_then(|parts| Some((parts[0].0.as_str()?, &parts[0].1)));
         let seen = match (answer, part) {
-            _ if key.as_list().is_some() && !self.has_lists && (self.has_numbers || self.has_texts) => {
+            _ if is_composite(key) && !self.has_composites && (self.has_numbers || self.has_texts) => {
                 return misfit(format!(
-                    "no other key is a list like {key}; a delete of a range is `delete-range`"
+                    "no other key has the form of {key}; a delete of a range is `delete-range`"
                 ));
             }
             (Value::Bool(false), _) | (_, Some(("found", Value::Bool(false)) | ("value", Value::Nil))) => {

@@ -198,8 +198,14 @@ pub(super) fn read<'a>(
         .filter(|(op, _)| op.f != "init")
         .flat_map(|(_, acts)| acts)
         .filter(|act| !matches!(act, Act::Find(..)));
-    let kinds: Vec<bool> =
+    let mut kinds: Vec<bool> =
         items.flat_map(Act::keys).filter(|key| !key.is_nil()).map(|key| key.as_int().is_some()).collect();
+    if kinds.is_empty() {
+        let listings = all.iter().filter(|(op, _)| op.f == "scan" && op.output.as_list().is_some());
+        kinds.extend(
+            listings.flat_map(|(_, acts)| acts).flat_map(Act::keys).map(|key| key.as_int().is_some()),
+        );
+    }
     if model.is_none() && kinds.contains(&true) != kinds.contains(&false) {
         let are_numbers = kinds[0];
         let usual = |key: &Value| match key.as_int() {

@@ -9,6 +9,7 @@
 mod ends;
 mod events;
 mod raw;
+mod ticks;
 
 use std::sync::Arc;
 

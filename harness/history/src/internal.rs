@@ -1,10 +1,10 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
-pub use crate::import::answers::{answer_values, is_empty_text_unclear};
+pub use crate::import::answers::{answer_values, is_empty_text_unclear, may_mean_absent};
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
-pub use crate::reply::{DECLINED, MISSED};
+pub use crate::reply::{DECLINED, MISSED, UNMATCHED};
 pub use crate::runlog::append::{LogEnd, read_log_to_end};
 
 /// Whether the file of a history said of a read that there was no row, and not just that the value was nil.
@@ -57,4 +57,25 @@ pub fn rewritten(
         copy.set_output(index, if op.outcome == crate::Outcome::Ok { output } else { crate::Value::Nil });
     }
     copy
+}
+
+/// The function of each operation.
+pub fn function_ids(history: &crate::History) -> &[u16] {
+    history.function_ids()
+}
+
+/// Whether an operation has an error.
+pub fn has_errors(history: &crate::History) -> bool {
+    history.has_errors()
+}
+
+/// Whether one of these functions answers anything but its argument. This is several times quicker than a pass over the operations.
+pub fn has_own_answers(history: &crate::History, names: &[&str]) -> bool {
+    let wanted = Vec::from_iter(history.functions().iter().map(|f| names.contains(&&**f)));
+    wanted.contains(&true) && history.has_own_answers(&wanted)
+}
+
+/// Whether the file of a history said of a read that it found a row with `""`.
+pub fn tells_empty_rows(history: &crate::History) -> bool {
+    history.told.read_finds_empty
 }

@@ -6,9 +6,13 @@ use crate::object::errors::is_error;
 
 /// The status of an operation that found no row.
 pub(crate) const NOT_FOUND: &str = "not-found";
+/// That of a delete that found one.
+pub(crate) const FOUND: &str = "found";
 /// The name that a field is read as if the user has it ignored.
 pub(crate) const IGNORED: &str = "_ignored";
-const STATUSES: [&str; 5] = ["invoke", "ok", "fail", "info", NOT_FOUND];
+/// The status and the answer of a `cas` that found another value.
+pub(crate) const MISMATCH: &str = "mismatch";
+const STATUSES: [&str; 7] = ["invoke", "ok", "fail", "info", FOUND, NOT_FOUND, MISMATCH];
 
 /// The names that a history has for fields and statuses, and its value for a missing row.
 #[derive(Clone, Debug, Default)]
@@ -75,6 +79,11 @@ impl Notation {
     /// Whether the user has said what stands for a missing row.
     pub fn has_absent(&self) -> bool {
         self.absent.is_some()
+    }
+
+    /// Whether the user has given this status to some word.
+    pub(crate) fn gives(&self, status: &str) -> bool {
+        self.statuses.iter().any(|(_, to)| to == status)
     }
 
     pub(crate) fn has_statuses(&self) -> bool {

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use crate::fields::{self, Field};
 use crate::json::Json;
 use crate::names::{is_take, meant};
-use crate::notation::{NOT_FOUND, Notation, USUAL};
+use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
 use crate::scan::{Stop, text};
 use crate::{Meta, Value, times};
 use errors::is_error;
@@ -304,6 +304,16 @@ impl Object<'_> {
         let at = self.from;
         self.settle_kind();
         let mut others = std::mem::take(&mut self.other);
+        if others.status.is_none() {
+            others.status = self
+                .kind
+                .take_if(|word| fields::kind(word).is_none() && fields::status(word).is_some())
+                .map(Value::str);
+        }
+        if others.status.as_ref().and_then(Value::as_str) == Some(MISMATCH) && notation.gives(MISMATCH) {
+            (self.error, others.status) = (Some(MISMATCH.into()), Some("fail".into()));
+            self.kind.take_if(|kind| fields::kind(kind).is_some());
+        }
         let word =
             others.status.as_ref().and_then(Value::as_str).filter(|word| fields::status(word).is_none());
         let found = word.and_then(|word| match word.eq_ignore_ascii_case("found") {
@@ -321,7 +331,9 @@ impl Object<'_> {
                 |f: &str| meant(f) == Some("dequeue") && word == Some(NOT_FOUND) && notation.has_statuses();
             match f.filter(|f| !found && crate::reply::of_absence(f).is_none() && !is_empty(f)) {
                 Some(f) => {
-                    self.error = self.error.take().or(is_take(f).then(|| NOT_FOUND.into()));
+                    self.error =
+                        self.error.take().or((is_take(f) || matches!(meant(f), Some("cas" | "write")))
+                            .then(|| NOT_FOUND.into()));
                     others.status = Some("fail".into());
                 }
                 None if found => (self.found, others.status) = (Some(true), Some("ok".into())),

@@ -1,5 +1,7 @@
 //! Answers that have parts, such as `{"value": "", "found": false}`, and those that an error or a flag gives.
 
+mod flags;
+
 use std::cell::Cell;
 
 use rustc_hash::FxHashSet;
@@ -7,15 +9,19 @@ use rustc_hash::FxHashSet;
 use crate::fields::Field;
 use crate::import::ImportError;
 use crate::names::{is_conditional_put, is_exists, is_ranged, is_swap, is_take, meant};
-use crate::notation::{IGNORED, NOT_FOUND, Notation};
+use crate::notation::{IGNORED, MISMATCH, NOT_FOUND, Notation};
 use crate::object::errors::{is_error, refuse_unclear};
 use crate::scan::Stop;
 use crate::{History, Value, plain_name};
+use flags::Flags;
+pub(crate) use flags::{flagged_default, own_flag};
 
 /// The error of an insert that has answered a refusal. Errors survive an export.
 pub const DECLINED: &str = "declined";
 /// That of a read which did not find a counter or set.
 pub const MISSED: &str = "no such counter or set";
+/// That of a change that found no matching row.
+pub const UNMATCHED: &str = "matched nothing";
 
 /// What a reply may have beside the flag of a `cas`.
 const STAMPS: [&str; 5] = ["header", "revision", "rev", "version", "index"];
@@ -51,6 +57,11 @@ pub(crate) fn removed(value: Value) -> Value {
     Value::map(vec![("value".into(), value)])
 }
 
+/// The answer of a delete that has found a row, with a value that may only be the default of its field.
+pub(crate) fn perhaps_removed(value: Value) -> Value {
+    Value::map(vec![("found".into(), true.into()), ("value".into(), value)])
+}
+
 /// Whether this is what a typed language writes for a field that was not set.
 pub(crate) fn is_unset(value: &Value) -> bool {
     matches!(value, Value::Nil | Value::Bool(false) | Value::Int(0)) || value.as_str() == Some("")
@@ -79,6 +90,8 @@ pub(crate) struct Told {
     pub read_finds_empty: bool,
     /// An error says that a delete found no row.
     pub delete_fails: bool,
+    /// The user has said that `ok` is about the row, but all deletes answer true.
+    pub delete_flag_is_constant: bool,
     /// Some delete has no field for its answer, so a null may be none.
     pub delete_omits: bool,
     /// The same for a `pop` or `getdel`.
@@ -104,6 +117,7 @@ pub(crate) struct Replies {
     documents: FxHashSet<Value>,
     /// Whether one of them has a field such as `ok: false`, so that an answer which repeats it is no failure.
     has_flagged_documents: bool,
+    flags: Cell<Flags>,
 }
 
 /// The parts of one structure.
@@ -154,7 +168,11 @@ impl Replies {
 
     /// What the file has said. It is refused if an answer may have been a document that a later line writes, or a default that was left out.
     pub fn finish(&self, history: &History) -> Result<Told, ImportError> {
-        let told = self.told.get();
+        let told = Told {
+            delete_flag_is_constant: self.flags.get().is_constant_for_deletes(&self.notation),
+            ..self.told.get()
+        };
+        self.flags.get().require_clear(&self.notation)?;
         let is_of_strings = history.functions().iter().any(|f| plain_name(f) == "append");
         let writes = |f: u16| {
             told.has_empty_parts
@@ -219,7 +237,10 @@ impl Replies {
             (Some("read" | "dequeue"), true) if value.is_nil() => Stop::bad(at, "the value that was found"),
             (Some("read" | "dequeue"), false) => Ok(Value::Nil),
             (Some("write"), false) if is_unset(&value) => Ok(Value::Nil),
-            (Some("delete"), _) if is_unset(&value) || value == Value::Bool(true) => Ok(was_found(found)),
+            (Some("delete"), _) if value.is_nil() || !found => Ok(was_found(found)),
+            (Some("delete"), true) if is_unset(&value) || value == Value::Bool(true) => {
+                Ok(perhaps_removed(value))
+            }
             (Some("delete"), true) => Ok(removed(value)),
             _ => Ok(value),
         }
@@ -255,6 +276,11 @@ impl Replies {
                 (_, Field::Value | Field::Output, _) if is_ranged(f) && is_unset(part) && !is_count(part) => {
                 }
                 (_, Field::Value | Field::Output, _) if is_count(part) && parts.value.is_some() => {}
+                (_, Field::Value | Field::Output, _)
+                    if is_ranged(f) && parts.value.is_some_and(Value::is_nil) =>
+                {
+                    parts.value = Some(part)
+                }
                 (_, Field::Value | Field::Output, _) if parts.value.is_none() => parts.value = Some(part),
                 _ if name == IGNORED
                     || meant(f) == Some("cas") && STAMPS.contains(&&*name) && all.len() > 1 => {}
@@ -267,6 +293,11 @@ impl Replies {
     /// Whether the `output` of a flat record is such a structure, and not a value or the rows of a scan.
     pub fn is_structure(&self, f: &str, output: &Value) -> bool {
         let is_structure = self.has_parts(f, output) && !self.documents.contains(output);
+        if let Some(parts) =
+            output.as_map().map(|all| self.parts(f, all)).filter(|it| it.succeeded == Some(true))
+        {
+            self.flags.set(self.flags.get().with(f, &parts));
+        }
         self.tell(|told| {
             told.has_flat_parts |= is_structure && matches!(meant(f), Some("read" | "delete" | "dequeue"))
         });
@@ -296,6 +327,14 @@ impl Replies {
             return Ok(output);
         };
         match (meant(f).unwrap_or(f), succeeded) {
+            _ if meant(f) != Some("cas")
+                && matches!(self.notation.status_of("false"), Some("ok" | NOT_FOUND)) =>
+            {
+                Ok(output)
+            }
+            ("read" | "delete" | "dequeue", false) if self.notation.status_of("false").is_some() => {
+                Ok(output)
+            }
             // Go's `value, ok` means a missing row.
             ("read" | "delete" | "dequeue", false) => Stop::bad(
                 at,
@@ -354,6 +393,10 @@ impl Replies {
         {
             parts.other = None;
         }
+        self.flags.set(self.flags.get().with(f, &parts));
+        if let Some(flag) = flags::apply(f, &mut parts, &self.notation) {
+            return Ok(Some(flag));
+        }
         let Parts { value, succeeded, found, error, is_unknown, has_outcome, other } = parts;
         error.map_or(Ok(()), |error| refuse_unclear(Some(f), error, &self.notation, at))?;
         let is_present = found == Some(true) || value.is_some_and(|it| !it.is_nil() && is_unset(it));
@@ -410,14 +453,14 @@ impl Replies {
 
     /// The answer that an error gives, if it only says that there is no such key.
     pub fn of_error(&self, f: &str, error: &str) -> Option<Value> {
-        let is_named = self.notation.status_of(error) == Some(NOT_FOUND)
-            || error == NOT_FOUND && self.notation.has_statuses();
-        if is_named && meant(f) == Some("dequeue") {
-            return Some(Value::Nil);
-        }
-        match meant(f).filter(|_| self.notation.status_of(error) == Some(NOT_FOUND)) {
-            Some("scan" | "reverse-scan") => return Some(Value::list([])),
-            Some("cas") if !is_conditional_put(f) => return Some(Value::Bool(false)),
+        let named = self.notation.status_of(error).or(self.notation.gives(error).then_some(error));
+        match (meant(f), named) {
+            (Some("dequeue"), Some(NOT_FOUND)) => return Some(Value::Nil),
+            (Some("scan" | "reverse-scan" | "delete-range"), Some(NOT_FOUND)) => {
+                return Some(Value::list([]));
+            }
+            (Some("cas"), Some(NOT_FOUND)) if !is_conditional_put(f) => return Some(NOT_FOUND.into()),
+            (Some("cas"), Some(MISMATCH)) => return Some(MISMATCH.into()),
             _ => {}
         }
         let answer = of_absence(f).filter(|_| self.notation.says_absent(error))?;

@@ -20,7 +20,7 @@ const PAIRS: [(&str, &str); 3] = [
     ("field", "Read the history's field FROM as TO: row_id=key. Repeat for several"),
     (
         "status",
-        "Read the history's status FROM as ok, fail, info or not-found: 404=not-found. Repeat for several",
+        "Read the history's status FROM as ok, fail, info, found, not-found or mismatch: 404=not-found. Repeat for several",
     ),
 ];
 
@@ -40,6 +40,7 @@ impl Renames {
                 .long(id)
                 .value_name("FROM=TO")
                 .action(ArgAction::Append)
+                .allow_hyphen_values(id == "status")
                 .value_parser(if id == "status" { status } else { pair })
                 .help(help)
         });
@@ -113,8 +114,9 @@ fn pairs(matches: &ArgMatches, id: &str) -> Result<Vec<(String, String)>, Refuse
 
 /// An error may have any text, such as `code = Unavailable`.
 fn status(text: &str) -> Result<(String, String), String> {
-    let is_list =
-        |from: &str| ["=ok,", "=fail,", "=info,", "=not-found,"].iter().any(|pair| from.contains(pair));
+    let is_list = |from: &str| {
+        ["=ok,", "=fail,", "=info,", "=not-found,", "=mismatch,"].iter().any(|pair| from.contains(pair))
+    };
     match text.rsplit_once('=').filter(|(from, _)| from.contains('=') && !is_list(from)) {
         Some((from, to)) => Ok((from.to_owned(), to.trim().to_owned())),
         None => pair(text),

@@ -10,7 +10,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
 use std::time::Duration;
 
-use squall_checkers::internal::hardest_advice;
+use squall_checkers::internal::{hardest_advice, is_of_rows};
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
 use squall_history::History;
@@ -22,9 +22,13 @@ use super::command::{initial, with_flags};
 use super::infer::{self, Reading};
 use super::{doubts, folder, functions, hints, workload};
 use crate::args::{CheckArgs, KeyedArg};
+use crate::timer::Timer;
 
 /// How long a check may take before the user is told why.
 const PATIENCE: Duration = Duration::from_secs(3);
+
+/// The default time and memory of a search that only judges further answers. More states would take over a second to free.
+const FURTHER_LIMITS: (Duration, u64) = (Duration::from_secs(8), 400_000_000);
 
 /// How many names of functions an error lists.
 const NAMES_SHOWN: usize = 12;
@@ -79,7 +83,7 @@ impl Case<'_> {
                 };
             }
         };
-        hints::several_keys(&history).map_or(Ok(()), Err)?;
+        hints::several_keys(&history).or_else(|| hints::rows_without_values(&history)).map_or(Ok(()), Err)?;
         let origins = Origins::new(&history);
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
@@ -87,6 +91,12 @@ impl Case<'_> {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
                 hints::needs_rows(&history, &by).map_or(Ok(()), Err)?;
+                if matches!(by, By::Linear(_))
+                    && by.functions().starts_with(functions::REGISTER)
+                    && self.begins_with_rows(&history)
+                {
+                    return Err("--initial: all registers begin with the same value; for a map of rows, pass --model ordered-map".to_owned());
+                }
                 let verdict = self.run(&by, &history)?;
                 (by, verdict)
             }
@@ -102,6 +112,13 @@ impl Case<'_> {
             return Err(why);
         }
         doubts::settle(self, &by, (&history, &origins), &verdict)?;
+        if verdict.valid == Valid::No && history.run.is_none() {
+            let is_valid = |other: &History| self.run(&by, other).is_ok_and(|it| it.valid == Valid::Yes);
+            warnings.extend(
+                doubts::with_upper_bounds(&history).filter(is_valid).map(|_| hints::UPPER_BOUNDS.to_owned()),
+            );
+        }
+        warnings.extend(hints::other_functions(&history, &by).filter(|_| verdict.valid == Valid::Unknown));
         if verdict.valid != Valid::Yes {
             return Ok((by, verdict));
         }
@@ -114,6 +131,18 @@ impl Case<'_> {
 
     pub fn run(self, by: &By, history: &History) -> Result<Verdict, String> {
         answers::judge_clears(self, by, history, |history| self.run_as_it_is(by, history))
+    }
+
+    /// Runs a search that only judges further answers. It may take hours, so it has limits even if the user has set none.
+    pub fn bounded(self, search: impl FnOnce(&Budget) -> Verdict) -> Verdict {
+        let mut budget = if self.args.time_limit.is_some() { self.budget.clone() } else { Budget::default() };
+        budget.threads = self.budget.threads;
+        budget.memory_bytes =
+            self.budget.memory_bytes.min(self.args.memory_limit.unwrap_or(FURTHER_LIMITS.1));
+        let _timer = Timer::start(&budget, self.args.time_limit.is_none().then_some(FURTHER_LIMITS.0));
+        let verdict = search(&budget);
+        let more = if verdict.misfit { "" } else { "; --time-limit and --memory-limit can allow more" };
+        Verdict { reason: verdict.reason.map(|why| why + more), ..verdict }
     }
 
     /// A history that does not fit the checker gets no verdict.
@@ -169,6 +198,11 @@ impl Case<'_> {
         Some(recorded)
     }
 
+    /// Whether `--initial` is a map of keys, and not a value.
+    fn begins_with_rows(self, history: &History) -> bool {
+        initial(self.args).is_ok_and(|it| it.as_map().is_some() && is_of_rows(history, &it))
+    }
+
     fn select(self, reading: Reading) -> Result<By, String> {
         let by = initial(self.args).and_then(|initial| match reading {
             Reading::Check(name) => By::of_check(name, None, initial),
@@ -214,6 +248,11 @@ impl Case<'_> {
                 readings.clear();
             }
         }
+        if matches!(readings[..], [Reading::Model("register" | "cas-register")])
+            && self.begins_with_rows(history)
+        {
+            readings = vec![Reading::Model("ordered-map")];
+        }
         let mut error = None;
         let mut verdicts: Vec<(Reading, Verdict)> = Vec::new();
         for reading in readings {
@@ -248,7 +287,8 @@ impl Case<'_> {
                 Vec::from_iter(history.functions().iter().take(NAMES_SHOWN).map(|f| format!("`{f}`")))
                     .join(", ");
             return Err(error.unwrap_or(format!(
-                "cannot infer the model from the operations {names}: pass --model (see `squall list models`), and --function FROM=TO for names that it lacks"
+                "cannot infer the model from the operations {names}: pass --model (see `squall list models`), and \
+                 --function FROM=TO for names that it lacks"
             )));
         };
         let stale =

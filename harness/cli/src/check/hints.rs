@@ -13,8 +13,15 @@ use super::functions::{LOCK, REGISTER, tells_of_rows};
 /// So many attempts in a row are no longer bad luck.
 const REFUSALS_MIN: usize = 5;
 
+/// For a violation that is a bug in one store, and the meaning of a range in another.
+pub(super) const UPPER_BOUNDS: &str = "the history would be valid if ranges included their upper bounds; \
+     if the store promises that, record them as `through`";
+
 /// Suggests `--initial` if the first read returned a value that nobody can have written by then.
 pub(super) fn initial_value(history: &History, by: &By) -> Option<String> {
+    if by.model() == "semaphore" {
+        return Some("a semaphore has one permit, unless --initial gives their number".to_owned());
+    }
     let is_counter = by.functions().contains(&"add-and-get");
     // The initial value of rows is a map, which one read does not tell.
     if matches!(by, By::Workload(..))
@@ -84,7 +91,8 @@ pub(super) fn is_absent(history: &History, initial: &Value) -> bool {
 fn named<'a>(history: &'a History, wanted: &[&str]) -> impl Iterator<Item = Op<'a>> + use<'a> {
     let is_wanted = |f: &str| usual_name(&plain_name(f)).is_some_and(|name| wanted.contains(&name));
     let ids = Vec::from_iter(history.functions().iter().map(|f| is_wanted(f)));
-    history.ops().filter(move |op| ids[usize::from(op.f_id)] && op.outcome != Outcome::Fail)
+    let all = history.ops().take(if ids.contains(&true) { usize::MAX } else { 0 });
+    all.filter(move |op| ids[usize::from(op.f_id)] && op.outcome != Outcome::Fail)
 }
 
 /// Says so if the initial value may be what the store has for a missing row: it is read after a delete of its key, and null never
@@ -111,7 +119,7 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
             read.index
         )
     } else {
-        let deleted = first(&["delete"], |op| op.invoked);
+        let deleted = Some(first(&["delete"], |op| op.invoked)).filter(|keys| !keys.is_empty())?;
         let read = reads().find(|op| {
             op.output == initial && deleted.get(op.key).is_some_and(|&start| op.completed > start)
         });
@@ -123,6 +131,17 @@ pub(super) fn initial_may_be_absent(history: &History, initial: &Value) -> Optio
     };
     Some(format!(
         "{what}. If that value stands for a missing row, pass --absent '{initial}'; if not, --absent null"
+    ))
+}
+
+/// Names the functions that an ordered map lacks.
+pub(super) fn other_functions(history: &History, by: &By) -> Option<String> {
+    let is_known = |f: &str| {
+        by.functions().contains(&f) || matches!(f, "insert" | "init") || usual_name(&plain_name(f)).is_some()
+    };
+    let other = history.functions().iter().find(|f| by.model() == "ordered-map" && !is_known(f))?;
+    Some(format!(
+        "`{other}` is no function of a map; pass --function {other}=NAME, such as write, put-if-absent or delete-range"
     ))
 }
 
@@ -156,8 +175,11 @@ pub(super) fn needs_rows(history: &History, by: &By) -> Option<String> {
 
 /// Says so if a read or a write acts on several keys, which would otherwise be taken for one more object.
 pub(super) fn several_keys(history: &History) -> Option<String> {
-    let is_composite = |value: &Value| value.as_list().is_some() || value.as_map().is_some();
-    history.keys().iter().find(|key| key.is_nil() || is_composite(key)).filter(|_| history.run.is_none())?;
+    history
+        .keys()
+        .iter()
+        .find(|key| matches!(key, Value::Nil | Value::List(_) | Value::Map(_)))
+        .filter(|_| history.run.is_none())?;
     let keys: HashSet<&Value> = history.keys().iter().filter(|key| !key.is_nil()).collect();
     let changed: HashSet<&Value> = named(history, &["write", "cas"]).map(|op| op.key).collect();
     let names_key = |value: &Value| {
@@ -180,6 +202,26 @@ pub(super) fn several_keys(history: &History) -> Option<String> {
         op.index,
         op.f,
         if op.key.is_nil() { op.input } else { op.key }
+    ))
+}
+
+/// Says so if rows are listed, but no write has a value, as in a sorted set. Each write would be a delete.
+pub(super) fn rows_without_values(history: &History) -> Option<String> {
+    let name = |f: &str| usual_name(&plain_name(f)).map_or_else(|| plain_name(f), str::to_owned);
+    let names = Vec::from_iter(history.functions().iter().map(|f| name(f)));
+    names
+        .iter()
+        .find(|f| matches!(f.as_str(), "scan" | "delete" | "delete-range"))
+        .filter(|_| history.is_keyed())?;
+    let writes = || {
+        history.ops().filter(|op| matches!(&*names[usize::from(op.f_id)], "write" | "insert" | "cas" | "txn"))
+    };
+    let first = writes().next().filter(|_| {
+        writes().all(|op| op.input.is_nil() || op.input.as_pair() == Some((&Value::Nil, &Value::Nil)))
+    })?;
+    Some(format!(
+        "operation #{}, `{}`, has no value, and a row needs one; for a set of keys, record \"input\": true",
+        first.index, first.f
     ))
 }
 
@@ -221,7 +263,9 @@ pub(super) fn misplaced_argument(history: &History, by: &By, valid: Valid) -> Op
 pub(super) fn free_lock(history: &History, by: &By) -> Option<String> {
     // For each lock, how often it may be held, and the attempts that have failed since it is certainly free.
     let mut locks: BTreeMap<&Value, (i64, u32, Vec<u32>)> = BTreeMap::new();
-    for op in by.functions().starts_with(LOCK).then(|| history.ops())? {
+    for op in (by.functions().starts_with(LOCK) && history.ops().any(|op| op.outcome == Outcome::Fail))
+        .then(|| history.ops())?
+    {
         let (held, since, refused) = locks.entry(op.key).or_default();
         match (op.f, op.outcome) {
             ("acquire", Outcome::Fail) if *held <= 0 && op.invoked >= *since => refused.push(op.index),

@@ -6,6 +6,7 @@
 use rustc_hash::FxHashMap;
 
 use super::ends::Ends;
+use super::ticks::Ticks;
 use super::{BadEvent, Builder, History, NEVER, Op, Outcome};
 use crate::names::is_ranged;
 use crate::{EventKind, Meta, ProcessId, Value};
@@ -241,6 +242,14 @@ impl History {
         self.meta.entry(index as u32).or_default().error = Some(error.to_owned());
     }
 
+    /// Marks an operation whose answer had a number that may be its revision, so that no check of revisions passes without it.
+    pub(crate) fn note_unread_revision(&mut self, index: usize) {
+        let meta = self.meta.entry(index as u32).or_default();
+        if meta.revision.is_none() {
+            meta.more.insert("revision".to_owned(), "in the answer".into());
+        }
+    }
+
     pub(crate) fn set_key(&mut self, index: usize, key: Value) {
         if !key.is_nil() || self.is_keyed() {
             self.key.resize(self.len(), Value::Nil);
@@ -357,7 +366,7 @@ impl History {
     }
 
     /// Adds a row to every column. Ranks are left for the caller to set.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn append(&mut self, op: RawOperation) {
         if !op.key.is_nil() && self.key.is_empty() {
             self.key = vec![Value::Nil; self.process.len()];
@@ -395,6 +404,22 @@ impl History {
         if !self.start.is_sorted() {
             self.permute(&self.by_start());
         }
+        let ends = || {
+            self.end
+                .iter()
+                .zip(&self.outcome)
+                .map(|(end, outcome)| (*outcome != Outcome::Info).then_some(*end))
+        };
+        // The last start shows at once if times are far apart.
+        let times = self.start.iter().copied().rev().chain(ends().flatten());
+        if let Some(ticks) = self.start.first().and_then(|&first| Ticks::of(first, self.len() / 4, times)) {
+            self.invoked.iter_mut().zip(&self.start).for_each(|(rank, start)| *rank = ticks.rank(*start));
+            self.completed
+                .iter_mut()
+                .zip(ends())
+                .for_each(|(rank, end)| *rank = end.map_or(NEVER, |end| ticks.rank(end)));
+            return;
+        }
         let (mut open, mut rank) = (Ends::default(), 0);
         for i in 0..=self.len() {
             while let Some(done) = open.pop_before(self.start.get(i).copied()) {
@@ -404,6 +429,7 @@ impl History {
             let Some(invoked) = self.invoked.get_mut(i) else { break };
             *invoked = rank;
             rank += 1;
+            self.completed[i] = NEVER;
             if self.outcome[i] != Outcome::Info {
                 open.push(self.end[i], i as u32);
             }
@@ -429,6 +455,14 @@ impl History {
         order
     }
 
+    pub(crate) fn function_ids(&self) -> &[u16] {
+        &self.f
+    }
+
+    pub(crate) fn has_errors(&self) -> bool {
+        self.meta.values().any(|meta| meta.error.is_some())
+    }
+
     /// The operations of the functions that are `wanted`. This is quicker than a filter on all of them.
     pub(crate) fn ops_of(&self, wanted: impl Fn(u16) -> bool) -> impl Iterator<Item = Op<'_>> + Clone {
         let wanted: Vec<bool> = (0..self.functions.len() as u16).map(wanted).collect();
@@ -450,8 +484,8 @@ impl History {
         })
     }
 
-    /// Whether a key, argument or answer from the operation `from` on has a text or a float that is `wanted`, at any depth.
-    pub(crate) fn has_text(&self, from: usize, wanted: impl Fn(&str) -> bool) -> bool {
+    /// Whether a key, argument or answer has a text or a float that is `wanted`, at any depth.
+    pub(crate) fn has_text(&self, wanted: impl Fn(&str) -> bool) -> bool {
         fn has(values: &[Value], wanted: &impl Fn(&str) -> bool) -> bool {
             values.iter().any(|value| match value {
                 Value::Nil | Value::Bool(_) | Value::Int(_) => false,
@@ -460,9 +494,7 @@ impl History {
                 Value::Map(pairs) => pairs.iter().any(|(_, value)| has(std::slice::from_ref(value), wanted)),
             })
         }
-        [&self.key, &self.input, &self.output]
-            .into_iter()
-            .any(|values| has(values.get(from..).unwrap_or_default(), &wanted))
+        [&self.key, &self.input, &self.output].into_iter().any(|values| has(values, &wanted))
     }
 
     fn permute(&mut self, order: &[u32]) {

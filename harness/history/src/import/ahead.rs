@@ -10,7 +10,7 @@ use super::window::Window;
 use crate::pool::Pool;
 
 /// Less than this is not worth a thread.
-const PARALLEL_BYTES: usize = if cfg!(test) { 1 << 9 } else { 1 << 17 };
+const PARALLEL_BYTES: usize = if cfg!(test) { 1 << 9 } else { 1 << 19 };
 /// How many records the second thread hands over at a time.
 const BATCH: usize = if cfg!(test) { 3 } else { 512 };
 

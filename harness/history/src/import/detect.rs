@@ -165,11 +165,14 @@ fn read_as(
         }
     };
     warnings.extend(functions.finish(&mut history));
+    if format == Format::Csv && may_have_text {
+        twins::require_key_order(&history)?;
+    }
     // Answers are compared with values, so their types come first.
     let has_odd_texts = may_have_text
-        && history.has_text(0, |text| text.chars().next().is_none_or(|c| c.is_ascii_digit() || c == '-'));
+        && history.has_text(|text| text.chars().next().is_none_or(|c| c.is_ascii_digit() || c == '-'));
     warnings.extend(has_odd_texts.then(|| twins::settle(&mut history)).flatten());
-    warnings.extend(answers::settle(&mut history, reader.notation, has_odd_texts)?);
+    warnings.extend(answers::settle(&mut history, reader.notation, has_odd_texts, may_have_text)?);
     Ok(Imported { warnings, unknown_fields: unknown, ..imported(Held::General(history), format, &window) })
 }
 

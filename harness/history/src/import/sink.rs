@@ -608,7 +608,7 @@ pub(crate) fn with_error(
     notation: &Notation,
 ) -> (EventKind, Option<Box<Meta>>) {
     match notation.named_error(error).filter(|_| kind != EventKind::Invoke) {
-        Some((_, "ok")) => (EventKind::Ok, None),
+        Some((_, "ok" | crate::notation::FOUND)) => (EventKind::Ok, None),
         Some((code, status)) => (EventKind::of(status).unwrap_or(EventKind::Fail), error_meta(code)),
         None => (kind, error_meta(error)),
     }

@@ -75,6 +75,12 @@ pub(super) fn read(window: &mut Window<'_>, reader: &Reader<'_>) -> Result<Finis
     spans.finish(unit)
 }
 
+/// Whether a value has a text at any depth. The names of a map count.
+fn has_text(value: &Value) -> bool {
+    matches!(value, Value::Str(_) | Value::Map(_))
+        || value.as_list().is_some_and(|items| items.iter().any(has_text))
+}
+
 impl Spans {
     pub fn new(reader: &Reader<'_>) -> Self {
         let (functions, clock_error) = (Functions::new(reader.renames), reader.options.clock_error);
@@ -90,7 +96,8 @@ impl Spans {
             self.unknown.note(object.measurement.as_slice(), true, || window.line(object.from));
         }
         self.add(object).map_err(|stop| window.error(stop))?;
-        self.may_have_text = self.may_have_text || self.history.has_text(self.history.len() - 1, |_| true);
+        let op = self.history.op(self.history.len() - 1);
+        self.may_have_text = self.may_have_text || [op.key, op.input, op.output].into_iter().any(has_text);
         Ok(())
     }
 

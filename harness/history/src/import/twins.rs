@@ -3,10 +3,13 @@
 //! Clients of many stores get texts for whatever they wrote: `1` comes back as `"1"`. That is no fault of the store, so
 //! such an answer is taken for the value that was written. Where a history writes both, the two stay apart.
 
+use std::collections::BTreeSet;
+
 use rustc_hash::{FxHashMap, FxHashSet};
 
+use super::ImportError;
 use super::keyed::is_transaction;
-use crate::names::is_ranged;
+use crate::names::{is_ranged, meant};
 use crate::{History, Op, Value, float};
 
 /// Brings answers to the type in which their values were written. Gives what people should know of it.
@@ -17,8 +20,30 @@ pub(super) fn settle(history: &mut History) -> Option<String> {
         written_by(&op, has_scans, &mut |scalar| asked.note(scalar));
         each(op.output, &mut |scalar| answered.note(scalar));
     }
+    // A counter has a number, even if no operation brings one.
+    asked.numbers += u64::from(history.functions().iter().any(|f| meant(f) == Some("increment")));
     let floats = (asked.floats + answered.floats > 0).then(|| settle_floats(history)).flatten();
     settle_integers(history, &asked, &answered).or(floats)
+}
+
+/// Refuses a table whose cells have lost the quotes of their keys, if texts and numbers would be in different orders.
+pub(super) fn require_key_order(history: &History) -> Result<(), ImportError> {
+    let is_scan = Vec::from_iter(history.functions().iter().map(|f| is_ranged(f)));
+    let rows =
+        history.ops_of(|f| is_scan[usize::from(f)]).flat_map(|op| op.output.as_list().unwrap_or_default());
+    let key_of = |it: &Value| {
+        let row = super::answers::row(it).unwrap_or_else(|| it.clone());
+        row.as_pair().map_or(&row, |(key, _)| key).clone()
+    };
+    let Some(number) = rows.map(key_of).find_map(|key| as_number(&key)) else { return Ok(()) };
+    let keys = BTreeSet::from_iter(history.keys().iter().filter(|key| !key.is_nil()));
+    if keys.iter().is_sorted_by_key(|key| key.as_map_key()) {
+        return Ok(());
+    }
+    Err(ImportError::Unclear(format!(
+        "scans return keys such as \"{number}\" as texts, but the column `key` has numbers, which are ordered differently. Write its cells as \
+    JSON, such as \"\"\"{number}\"\"\", or let the scans return numbers"
+    )))
 }
 
 fn settle_floats(history: &mut History) -> Option<String> {

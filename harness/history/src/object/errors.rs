@@ -4,13 +4,13 @@ use std::borrow::Cow;
 
 use super::Object;
 use crate::fields;
-use crate::names::{is_take, meant};
-use crate::notation::{NOT_FOUND, Notation};
+use crate::names::{is_ranged, is_take, meant};
+use crate::notation::{FOUND, MISMATCH, NOT_FOUND, Notation};
 use crate::reply::{CHANGES, of_absence};
 use crate::scan::Stop;
 use crate::{Value, plain_name};
 
-const STATUSES: &str = "=ok, =not-found, =fail or =info";
+const STATUSES: &str = "=ok, =not-found, =mismatch, =fail or =info";
 
 impl Object<'_> {
     /// Gives the operation the status that the user has given to its error or code.
@@ -21,6 +21,13 @@ impl Object<'_> {
             .and_then(|meta| meta.error.as_deref())
             .filter(|_| notation.has_statuses())
             .map(Value::from);
+        let is_found = |code: &Value| notation.status_of(&code.as_map_key()) == Some(FOUND);
+        if notation.has_statuses()
+            && self.error.iter().chain(codes).any(is_found)
+            && self.f.as_deref().is_none_or(|f| meant(f) == Some("delete"))
+        {
+            self.found = Some(true);
+        }
         let named = self.error.iter().chain(codes).chain(&noted).find_map(|it| notation.named_error(it));
         let Some((word, status)) = named.map(|(word, status)| (word.clone(), status)) else {
             return self.refuse_guess(codes, notation);
@@ -28,13 +35,15 @@ impl Object<'_> {
         if self.kind.as_deref().is_some_and(|kind| fields::kind(kind).is_none_or(|it| it == "invoke")) {
             return Ok(());
         }
+        let status = if status == FOUND { "ok" } else { status };
         self.error = (status != "ok").then_some(word);
         self.meta.iter_mut().for_each(|meta| meta.error = None);
         // It does not matter when an operation without effect has ended.
         self.end = self.end.or(self.start.filter(|_| status == "fail"));
         if self.start.is_none() || self.end.is_some() {
-            // For a read or delete, the error later becomes the answer.
-            self.kind = Some(Cow::Borrowed(if status == NOT_FOUND { "fail" } else { status }));
+            // For a read, a delete or a `cas`, the error later becomes the answer.
+            self.kind =
+                Some(Cow::Borrowed(if matches!(status, NOT_FOUND | MISMATCH) { "fail" } else { status }));
         }
         Ok(())
     }
@@ -101,11 +110,22 @@ pub(crate) fn refuse_unclear(
         .as_map()
         .is_some_and(|parts| !parts.is_empty() && parts.iter().all(|(_, part)| !is_error(part)));
     // `--function` may make a read of a function with any other name.
-    let has_misses =
-        |f: &str| of_absence(f).is_some() || is_take(f) || meant(f).is_none() && !CHANGES.contains(&f);
-    let is_known = notation.says_absent(&text) && f.is_none_or(|f| meant(f) != Some("dequeue"));
+    let has_misses = |f: &str| {
+        of_absence(f).is_some()
+            || is_take(f)
+            || is_ranged(f)
+            || meant(f) == Some("write") && notation.says_absent(&text)
+            || meant(f).is_none() && !CHANGES.contains(&f)
+    };
+    let is_known =
+        notation.says_absent(&text) && f.is_none_or(|f| meant(f).is_none() || of_absence(f).is_some());
+    let is_of_queue = match f.map(meant) {
+        Some(Some("dequeue")) => notation.says_absent(&text) || may_be_empty(&text),
+        Some(Some(_)) => false,
+        _ => may_be_empty(&text),
+    };
     if notation.status_of(&text).is_none()
-        && (is_blank || f.is_none_or(has_misses) && may_be_absent(&text) && !is_known)
+        && (is_blank || is_of_queue || f.is_none_or(has_misses) && may_be_absent(&text) && !is_known)
     {
         let advice = format!("pass --status '{}'{STATUSES}", text.replace('\'', r"'\''"));
         return Stop::bad(at, format!("an error with a known meaning ({advice})"));
@@ -113,8 +133,14 @@ pub(crate) fn refuse_unclear(
     Ok(())
 }
 
+/// Whether an error may say that a collection is empty.
+pub(crate) fn may_be_empty(error: &str) -> bool {
+    let lower = error.to_ascii_lowercase();
+    lower.contains("empty") && !["reply", "response"].iter().any(|word| lower.contains(word))
+}
+
 /// Whether an error may say that there is no such key.
-fn may_be_absent(error: &str) -> bool {
+pub(crate) fn may_be_absent(error: &str) -> bool {
     const MISSES: [&str; 11] = [
         "notfound",
         "nosuch",

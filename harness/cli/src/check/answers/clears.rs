@@ -85,7 +85,10 @@ fn judge_answered(
     let with = match has_counts {
         false => judge(history)?,
         true if without.valid == Valid::Unknown => return Ok(without),
-        true => check_counts(history, &initial(case.args).map_err(|it| it.0)?, case.budget),
+        true => {
+            let initial = initial(case.args).map_err(|it| it.0)?;
+            case.bounded(|budget| check_counts(history, &initial, budget))
+        }
     };
     let is_exact = !has_counts || ["linearizable", "strict-serializable"].contains(&by.consistency());
     match with.valid {
@@ -94,6 +97,14 @@ fn judge_answered(
             &without.check,
             "the numbers that deletes of ranges answer are not linearizable, and are not judged for weaker models; let them answer the removed \
              rows, or pass --answers nothing",
+        )),
+        Valid::Unknown if has_counts => Ok(Verdict::unknown(
+            &without.check,
+            format!(
+                "the history is valid without the numbers that deletes of ranges answer; let them answer the removed rows, or pass --answers nothing. \
+  With the numbers, {}",
+                with.reason.unwrap_or_default()
+            ),
         )),
         Valid::No if !is_declared => Err(ask(CLEAR, &answered[0], &[Meaning::Removed])),
         _ => Ok(Verdict { certificate: with.certificate.clone().filter(|_| !has_counts), ..with }),

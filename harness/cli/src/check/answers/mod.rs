@@ -4,6 +4,8 @@
 //! versions or defaults, and so a failure convicts only if `--answers` or the function's name has said what they are.
 
 mod clears;
+mod lengths;
+mod presence;
 mod reading;
 mod telling;
 #[cfg(test)]
@@ -12,11 +14,14 @@ mod tests;
 use clap::ValueEnum;
 use squall_checkers::models::ModelName;
 use squall_checkers::{Valid, Verdict};
-use squall_history::{History, Op};
+use squall_history::internal::{has_own_answers, is_swap};
+use squall_history::{History, Op, Outcome};
 
 use super::checker::By;
 use super::choice::Case;
+use super::doubts::{foreign_values, is_default};
 pub(super) use clears::judge_clears;
+pub(super) use presence::flag as write_flag;
 use reading::Reading;
 use telling::{Function, functions};
 pub(super) use telling::{Origins, is_done};
@@ -28,10 +33,14 @@ pub(crate) enum Meaning {
     Previous,
     /// The text or sum after it
     Result,
-    /// The length of the text after an append
+    /// The length of the text after an append, or of a queue or stack after an addition
     Length,
     /// Whether a set was changed
     Changed,
+    /// Whether a write has made a new row
+    New,
+    /// Whether a write has replaced a row
+    Replaced,
     /// The rows that a delete of a range has removed, or their number
     Removed,
     /// Nothing that the model knows, such as a version
@@ -113,15 +122,43 @@ pub(super) fn judge(
     case: Case<'_>,
     by: &By,
     (history, origins): (&History, &Origins),
-    passed: Verdict,
+    mut passed: Verdict,
 ) -> Result<Verdict, String> {
     let said =
         Vec::from_iter(case.meanings.iter().filter(|it| !matches!(it, Meaning::Removed | Meaning::Nothing)));
+    // Nearly always, writes answer nothing of their own.
+    if said.is_empty()
+        && Object::of(by) == Some(Object::Value)
+        && !origins.has(is_swap)
+        && !has_own_answers(history, Object::Value.changes())
+    {
+        return Ok(passed);
+    }
+    let may_guess = case.meanings.iter().all(|it| *it == Meaning::Removed) && history.run.is_none();
+    match (&said[..], lengths::rule(by)) {
+        ([Meaning::Length], Some(rule)) => return lengths::judge(case, by, history, rule),
+        ([], Some(_)) if may_guess => return lengths::guess(case, by, history, passed),
+        ([said @ (Meaning::New | Meaning::Replaced)], _) => {
+            let strict = presence::judge(case, by, (history, origins), **said)?;
+            return if strict.valid == Valid::Yes {
+                judge(Case { meanings: &[Meaning::Nothing], ..case }, by, (history, origins), strict)
+            } else {
+                Ok(strict)
+            };
+        }
+        ([], _) if may_guess && Object::of(by) == Some(Object::Value) => {
+            if let Some(warning) = presence::guess(case, by, (history, origins))? {
+                passed.warnings.push(warning);
+                return judge(Case { meanings: &[Meaning::Nothing], ..case }, by, (history, origins), passed);
+            }
+        }
+        _ => {}
+    }
     let is_workload = matches!(by, By::Workload(..));
     if let (true, [said, ..]) = (is_workload, &said[..]) {
         return Err(format!(
-            "--answers {}: the check `{}` allows replicas to disagree for a while, so it judges no such answers; pass --model counter or \
-             --model set if the store is linearizable",
+            "--answers {}: the check `{}` allows replicas to disagree for a while, so it judges no such answers; pass --model counter, \
+             --model set or --model fifo-queue if the store is linearizable",
             said.name(),
             by.model()
         ));
@@ -157,6 +194,18 @@ pub(super) fn judge(
     verdict.warnings.extend(
         silent.iter().map(|f| format!("`{f}` answers nothing of its own, so only its effect is judged")),
     );
+    if may_guess && all.is_empty() && matches!(object, Object::Sum | Object::Text) {
+        let counts = |op: &Op<'_>| {
+            object.changes().contains(&op.f) && op.output != op.input && op.output.as_int().is_some()
+        };
+        verdict.warnings.extend(history.ops().find(counts).map(|op| {
+            format!(
+                "the answer {} of `{}` is read as a status; pass --answers if it is more",
+                op.output,
+                origins.name(&op)
+            )
+        }));
+    }
     if !known.is_empty() {
         let meaning = declared.unwrap_or(Meaning::Previous);
         let strict = judge(&known, meaning, true)?;
@@ -165,6 +214,27 @@ pub(super) fn judge(
                 "the history is invalid only if an answer of `{}` that equals its argument is a real one. A record without an answer repeats its \
                  argument too, so write every answer as {{\"value\": ANSWER}}",
                 known[0].name
+            ));
+        }
+        let is_foreign = foreign_values(history, &initial)
+            .filter(|_| strict.valid == Valid::No && object == Object::Value);
+        let mut answering = history.ops().filter(|op| {
+            op.outcome == Outcome::Ok
+                && op.output.as_map().is_none()
+                && known.iter().any(|it| it.origin == origins.of(op))
+        });
+        let default = answering.clone().map(|op| op.output).find(|it| is_default(it) && **it != initial);
+        let default = default.filter(|it| {
+            history.ops().all(|op| op.input != *it) && answering.clone().all(|op| !op.output.is_nil())
+        });
+        if let Some(op) = is_foreign
+            .and_then(|is_foreign| answering.find(|op| is_foreign(op.output) || Some(op.output) == default))
+        {
+            return Err(format!(
+                "operation #{} answers {}, which is unlike all that is written. If it is a status, pass --status \
+                 ANSWER=not-found, =fail or =info; if it stands for a missing row, --absent with it; if it is a whole \
+                 reply, record only its value; if it is what the store held, pass --absent null",
+                op.index, op.output
             ));
         }
         if strict.valid != Valid::Yes {

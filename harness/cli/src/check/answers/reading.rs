@@ -35,13 +35,15 @@ impl Reading<'_> {
         let judge =
             |by: &By, new: &dyn Fn(&Op<'_>) -> Option<Rewritten>| case.run(by, &rewritten(history, new));
         let mut verdict = match (self.object, by) {
-            (Object::Text, _) => Ok(check_with(
-                &Strings { answers: &answers, meaning: self.meaning },
-                "kv-append",
-                history,
-                true,
-                case.budget,
-            )),
+            (Object::Text, _) => Ok(case.bounded(|budget| {
+                check_with(
+                    &Strings { answers: &answers, meaning: self.meaning },
+                    "kv-append",
+                    history,
+                    true,
+                    budget,
+                )
+            })),
             (Object::Set, _) => {
                 judge(&exact("ordered-map")?, &|op| Some(as_row(op, answer(op), !is_workload)))
             }
@@ -58,16 +60,7 @@ impl Reading<'_> {
         }?;
         if verdict.valid == Valid::No && !matches!(by, By::Any(None, _)) {
             (verdict.check, verdict.details) = (passed.check.clone(), serde_json::Map::new());
-            for anomaly in &mut verdict.anomalies {
-                let told =
-                    anomaly.operations.iter().map(|&index| tell(&history.op(index as usize), self.origins));
-                let (told, meaning) = (Vec::from_iter(told).join("; "), self.meaning.name());
-                anomaly.explanation =
-                    format!("With the answers as `{meaning}`, no order explains these operations: {told}.");
-                (anomaly.kind, anomaly.signature) =
-                    ("wrong-answer".to_owned(), format!("{}/wrong-answer/{meaning}", by.model()));
-                anomaly.details.retain(|name, _| name == "key");
-            }
+            as_wrong_answers(&mut verdict, by, (history, self.origins), self.meaning);
         }
         Ok(Verdict { certificate: None, ..verdict })
     }
@@ -129,6 +122,24 @@ impl Reading<'_> {
         let amount = if op.f == "decrement" { size.wrapping_neg() } else { size };
         let sum = answer?.as_int()?.wrapping_add(if self.meaning == Meaning::Previous { amount } else { 0 });
         Some(Rewritten { f: "add-and-get", key: op.key.clone(), input: amount.into(), output: sum.into() })
+    }
+}
+
+/// Tells the anomalies of a rewritten history by the operations that the file has.
+pub(super) fn as_wrong_answers(
+    verdict: &mut Verdict,
+    by: &By,
+    (history, origins): (&History, &Origins),
+    meaning: Meaning,
+) {
+    for anomaly in &mut verdict.anomalies {
+        let told = anomaly.operations.iter().map(|&index| tell(&history.op(index as usize), origins));
+        let (told, meaning) = (Vec::from_iter(told).join("; "), meaning.name());
+        anomaly.explanation =
+            format!("With the answers as `{meaning}`, no order explains these operations: {told}.");
+        (anomaly.kind, anomaly.signature) =
+            ("wrong-answer".to_owned(), format!("{}/wrong-answer/{meaning}", by.model()));
+        anomaly.details.retain(|name, _| name == "key");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use squall_history::internal::is_swap;
+use squall_history::internal::{function_ids, is_swap};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::{Meaning, Object};
@@ -22,7 +22,7 @@ impl Origins {
     pub fn new(history: &History) -> Self {
         Origins {
             names: history.functions().iter().map(|f| f.to_string()).collect(),
-            of: history.ops().map(|op| op.f_id).collect(),
+            of: function_ids(history).to_vec(),
         }
     }
 
@@ -36,6 +36,11 @@ impl Origins {
 
     pub fn is_swap(&self, op: &Op<'_>) -> bool {
         is_swap(self.name(op))
+    }
+
+    /// Whether some function has a name that is `wanted`.
+    pub fn has(&self, wanted: impl Fn(&str) -> bool) -> bool {
+        self.names.iter().any(|name| wanted(name))
     }
 
     /// Tells whether an operation has one of the names that are `wanted`.
@@ -128,7 +133,7 @@ pub(super) fn flag(op: &Op<'_>) -> Option<bool> {
     let found = part(op.output, &["found", "existed", "exists"])
         .and_then(word)
         .map(|found| found == (op.f == "remove"));
-    found.or_else(|| word(part(op.output, &["value"]).unwrap_or(op.output)))
+    found.or_else(|| word(part(op.output, &["value", "ok"]).unwrap_or(op.output)))
 }
 
 pub(super) fn number(answer: &Value) -> Option<i64> {
@@ -153,7 +158,7 @@ pub(super) fn functions(
     // Nearly always the changes answer nothing of their own.
     if declared.is_some()
         || is_unread
-        || origins.names.iter().any(|f| is_swap(f))
+        || origins.has(is_swap)
         || answered().any(|op| op.output != op.input && !is_blank(&op))
     {
         answered().for_each(|op| by_origin[usize::from(origins.of(&op))].push(op));

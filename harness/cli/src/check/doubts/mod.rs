@@ -1,5 +1,10 @@
 //! Answers that can be read in two ways. A verdict stands only if the other reading has it too.
 
+#[cfg(test)]
+mod form_tests;
+mod ranges;
+mod reads;
+mod revisions;
 mod strange;
 #[cfg(test)]
 mod tests;
@@ -7,18 +12,24 @@ mod tests;
 use std::collections::HashSet;
 
 use squall_checkers::{Valid, Verdict};
-use squall_history::internal::{DECLINED, MISSED, Rewritten, answered, rewritten, unanswered};
+use squall_history::import::Format;
+use squall_history::internal::{DECLINED, MISSED, Rewritten, answered, has_errors, rewritten, unanswered};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
-use super::answers::{Meaning, Origins};
+use super::answers::{Meaning, Origins, write_flag};
 use super::checker::By;
 use super::choice::Case;
+use super::command::initial;
+pub(super) use ranges::with_upper_bounds;
+pub(super) use reads::{foreign_values, is_default};
 
 /// The history in the other reading, and what to say if that has another verdict.
 struct Doubt {
     other: History,
     advice: String,
 }
+
+type Finder<'a> = &'a dyn Fn(&History) -> Option<Doubt>;
 
 /// An error says which answer the verdict depends on, and how to say what it means.
 pub(super) fn settle(
@@ -29,33 +40,73 @@ pub(super) fn settle(
 ) -> Result<(), String> {
     let valid = verdict.valid;
     let is_counter = matches!(by.model(), "counter" | "pn-counter" | "g-counter");
-    let doubts = match valid {
-        _ if history.run.is_some() => Vec::new(),
-        Valid::No => vec![
-            strange_answers(history, origins, is_counter),
-            flags_as_values(history).filter(|_| case.args.initial.is_none()),
-            keys_as_prefixes(history),
-            unversioned_misses(history).filter(|_| by.model() == "versioned-register"),
-            idle_deletes(history, origins).filter(|_| by.model() == "versioned-register"),
-        ],
-        Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => vec![
-            silent_deletes(history, origins),
-            conditional_inserts(history),
-            declined_amounts(history, is_counter),
-            vanished_object(history, is_counter),
-        ],
-        _ => Vec::new(),
+    let (is_versioned, initial) =
+        (by.model() == "versioned-register", initial(case.args).unwrap_or_default());
+    let is_of_objects = !matches!(by, By::Workload(..)) || ["queue", "total-queue"].contains(&by.model());
+    let is_of_values = is_of_objects || by.model() == "set-full" && !history.nil_reads_may_be_unknown;
+    // In Jepsen's histories, a failure is never an answer.
+    let has_failures = is_of_objects && !history.nil_reads_may_be_unknown && has_errors(history);
+
+    let of_violation: [(bool, Finder<'_>); _] = [
+        (true, &|history| strange_answers(history, origins, is_counter, case.meanings)),
+        (case.args.initial.is_none(), &reads::flags_as_values),
+        (is_of_values, &|history| reads::foreign_answers(history, &initial)),
+        (is_of_values, &|history| reads::defaults(history, origins, &initial)),
+        (true, &ranges::keys_as_prefixes),
+        (true, &ranges::bounds_as_limits),
+        (has_errors(history), &reads::first_changes),
+        (true, &reads::stored_nulls),
+        (case.format == Format::Csv, &ranges::keys_as_texts),
+        (by.model() == "mutex", &arguments_as_flags),
+        (is_versioned, &revisions::unversioned_misses),
+        (is_versioned, &|history| revisions::idle_deletes(history, origins)),
+        (is_versioned, &revisions::of_the_store),
+    ];
+    let of_success: [(bool, Finder<'_>); _] = [
+        (true, &|history| silent_deletes(history, origins)),
+        (true, &conditional_inserts),
+        (has_errors(history), &reads::unmatched),
+        (true, &|history| declined_amounts(history, is_counter)),
+        (true, &|history| vanished_object(history, is_counter)),
+        (has_failures, &|history| reads::failed_misses(history, origins, by.model())),
+    ];
+    let finders = match valid {
+        _ if history.run.is_some() => &[][..],
+        Valid::No => &of_violation,
+        Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => &of_success,
+        _ => &[],
     };
     let agrees = |other: Verdict| {
         other.valid == valid && other.details.get("strongest") == verdict.details.get("strongest")
     };
     let differs = |doubt: &Doubt| case.run(by, &doubt.other).is_ok_and(|other| !agrees(other));
-    doubts.into_iter().flatten().find(differs).map_or(Ok(()), |doubt| Err(doubt.advice))
+    // A file may have several unclear answers, so each doubt is tried alone and on top of the earlier ones.
+    let mut so_far: Option<History> = None;
+    for (_, find) in finders.iter().filter(|(applies, _)| *applies) {
+        let (alone, together) = (find(history), so_far.as_ref().and_then(find));
+        if let Some(doubt) = alone.iter().chain(&together).find(|doubt| differs(doubt)) {
+            return Err(doubt.advice.clone());
+        }
+        so_far = together.map(|it| it.other).or(so_far).or(alone.map(|it| it.other));
+    }
+    Ok(())
 }
 
 /// Changes that answer `false`, an error or something else than the rest may have had no effect.
-fn strange_answers(history: &History, origins: &Origins, is_counter: bool) -> Option<Doubt> {
-    let strange = strange::changes(history, origins, is_counter);
+fn strange_answers(
+    history: &History,
+    origins: &Origins,
+    is_counter: bool,
+    meanings: &[Meaning],
+) -> Option<Doubt> {
+    let mut strange = strange::changes(history, origins, is_counter);
+    strange.retain(|op| {
+        !meanings.iter().any(|meaning| match (meaning, op.f) {
+            (Meaning::New | Meaning::Replaced, "write") => write_flag(op.output).is_some(),
+            (Meaning::Length, "enqueue" | "push") => matches!(op.output, Value::Int(1..)),
+            _ => false,
+        })
+    });
     let first = strange.first()?;
     let word =
         first.output.as_str().map_or_else(|| first.output.to_string(), str::to_owned).replace('\'', r"'\''");
@@ -74,83 +125,20 @@ fn strange_answers(history: &History, origins: &Origins, is_counter: bool) -> Op
     })
 }
 
-/// Reads that answer flags, which nobody writes, may ask whether the key exists.
-fn flags_as_values(history: &History) -> Option<Doubt> {
-    let flags = Vec::from_iter(history.ops().filter(|op| op.f == "read" && op.output.as_bool().is_some()));
-    let has_flag = |value: &Value| value.as_pair().map_or(value, |(_, new)| new).as_bool().is_some();
-    let first = flags.first().filter(|_| !history.ops().any(|op| op.f != "read" && has_flag(op.input)))?;
-    Some(Doubt {
-        other: unanswered(history, &Vec::from_iter(flags.iter().map(|op| op.index as usize))),
-        advice: format!(
-            "operation #{} reads {}, and nobody writes a flag. If it asks whether the key exists, pass --function NAME=exists; if the key \
-             began so, pass --initial",
-            first.index, first.output
-        ),
-    })
-}
-
-/// The key of a scan is its lower bound, but some stores take it for a prefix.
-fn keys_as_prefixes(history: &History) -> Option<Doubt> {
-    let is_open = |op: &Op<'_>| {
-        op.f == "scan" && op.key.as_str().is_some() && (op.input.is_nil() || op.input.as_int().is_some())
-    };
-    let first = history.function("scan").and_then(|_| history.ops().find(is_open))?;
-    let by_prefix = |op: &Op<'_>| {
-        let limit = (!op.input.is_nil()).then(|| ("limit".into(), op.input.clone()));
-        let input = || Value::map([("prefix".into(), op.key.clone())].into_iter().chain(limit).collect());
-        is_open(op).then(|| Rewritten {
-            f: "scan",
-            key: Value::Nil,
-            input: input(),
-            output: op.output.clone(),
-        })
-    };
-    Some(Doubt {
-        other: rewritten(history, by_prefix),
-        advice: format!(
-            "the history is invalid only if the key of a scan is its lower bound. Record the range of operation #{} as its input: \
-             {{\"prefix\": {key}}} or {{\"from\": {key}}}",
-            first.index,
-            key = first.key
-        ),
-    })
-}
-
-/// A key that is missing has the revision 0 in etcd, also after a delete.
-fn unversioned_misses(history: &History) -> Option<Doubt> {
-    let is_zero = |index: &usize| history.meta(*index).is_some_and(|meta| meta.revision == Some(0));
-    let misses = history.ops().filter(|op| op.outcome == Outcome::Ok && op.f == "read" && op.output.is_nil());
-    let misses = Vec::from_iter(misses.map(|op| op.index as usize).filter(is_zero));
-    let first = misses.first()?;
-    Some(Doubt {
-        other: unanswered(history, &misses),
-        advice: format!(
-            "operation #{first} finds no row and has the revision 0. If that stands for no revision, leave it out"
-        ),
-    })
-}
-
-/// A delete that finds no row may keep the revision, as in etcd.
-fn idle_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
-    let is_delete = origins.those(|f| usual_name(&plain_name(f)) == Some("delete"));
-    let revision = |op: &Op<'_>| Some((op.key.clone(), history.meta(op.index as usize)?.revision?));
-    let deletes = || history.ops().filter(|op| op.outcome == Outcome::Ok && is_delete(op));
-    let mut seen = HashSet::new();
-    let repeated: HashSet<_> =
-        deletes().filter_map(|op| revision(&op)).filter(|it| !seen.insert(it.clone())).collect();
-    let idle = Vec::from_iter(
-        deletes()
-            .filter(|op| revision(op).is_some_and(|it| repeated.contains(&it)))
-            .map(|op| op.index as usize),
+/// A mutex ignores arguments, so a field with 0 and 1 may say whether it was granted.
+fn arguments_as_flags(history: &History) -> Option<Doubt> {
+    let acquires = || history.ops().filter(|op| op.f == "acquire" && op.outcome == Outcome::Ok);
+    let are_flags = acquires().all(|op| matches!(op.input, Value::Int(0..=1)) && op.output == op.input)
+        && acquires().any(|op| *op.input == Value::Int(1))
+        && acquires().any(|op| *op.input != Value::Int(op.process.into()));
+    let zeros = Vec::from_iter(
+        acquires().filter(|op| are_flags && *op.input == Value::Int(0)).map(|op| op.index as usize),
     );
-    let first = idle.first()?;
-    Some(Doubt {
-        other: unanswered(history, &idle),
-        advice: format!(
-            "operation #{first} and another delete have the same revision. If a delete of a missing key makes none, record it as a read of \
-             null; otherwise as a write of null"
-        ),
-    })
+    let advice = format!(
+        "operation #{} has the value 0. If that means that it got no lock, record false as its `output`; if not, true",
+        zeros.first()?
+    );
+    Some(Doubt { other: unanswered(history, &zeros), advice })
 }
 
 /// A change of a counter that answers `false` should not count.
@@ -177,7 +165,8 @@ fn declined_amounts(history: &History, is_counter: bool) -> Option<Doubt> {
 
 /// Where some deletes answer, one that does not may have left out its default: that there was no row.
 fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
-    let is_delete = origins.those(|f| usual_name(&plain_name(f)) == Some("delete"));
+    let is_named = |f: &str| usual_name(&plain_name(f)) == Some("delete");
+    let is_delete = origins.has(is_named).then(|| origins.those(is_named))?;
     let deletes =
         || history.ops().filter(|op| op.outcome == Outcome::Ok && is_delete(op) && op.f != "remove");
     let answering: HashSet<&str> =
@@ -185,14 +174,7 @@ fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
     let is_silent =
         |op: &Op<'_>| op.output.is_nil() && !op.key.is_nil() && answering.contains(origins.name(op));
     let first = answering.iter().next().and_then(|_| deletes().find(is_silent))?;
-    let read = |op: &Op<'_>| {
-        (op.outcome == Outcome::Ok && is_silent(op)).then(|| Rewritten {
-            f: "read",
-            key: op.key.clone(),
-            input: Value::Nil,
-            output: Value::Nil,
-        })
-    };
+    let read = |op: &Op<'_>| (op.outcome == Outcome::Ok && is_silent(op)).then(|| reads::read_of_nothing(op));
     Some(Doubt {
         other: rewritten(history, read),
         advice: format!(

@@ -77,16 +77,17 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
     let are_return_codes = own.iter().all(|op| matches!(op.output, Value::Int(-1..=0))) && f != "decrement";
     // Go records the error as the answer, and so nothing for a success.
     let is_silent_on_success = !counts_up && ops.iter().any(|op| op.output.is_nil());
+    let are_lengths = matches!(f, "enqueue" | "push")
+        && (1..=3).all(|length| ops.iter().any(|op| *op.output == Value::Int(length)));
     let form = |op: &Op<'_>| match op.output {
         Value::Int(_) if is_sum && !has_codes && !are_return_codes => String::new(),
-        Value::Int(number) if counts_up && *number > 0 => String::new(),
-        answer if counts_up && answer.as_int().is_none() => {
-            answer.to_string().replace(|c: char| c.is_ascii_digit(), "")
-        }
+        Value::Int(number) if (counts_up || are_lengths) && *number > 0 => String::new(),
+        answer if counts_up && answer.as_int().is_none() => without_stamps(&answer.to_string()),
         answer => answer.to_string(),
     };
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     own.iter().for_each(|op| *counts.entry(form(op)).or_default() += 1);
+    let has_success = own.iter().any(|it| it.output.as_int().is_some_and(|code| code / 100 == 2));
     let is_usual = |op: &Op<'_>| {
         let form = form(op);
         let is_code_of_success = op.output.as_int().is_some_and(|code| code == 1 || code / 100 == 2);
@@ -95,12 +96,26 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
             && !matches!(&*form, "false" | "null")
             && !says_done
             && !is_silent_on_success;
-        let has_success = own.iter().any(|it| it.output.as_int().is_some_and(|code| code / 100 == 2));
+
         form.is_empty() || is_code_of_success || is_most && !(has_success && op.output.as_int().is_some())
     };
     // One look at each form keeps this linear.
     let mut usual: BTreeMap<String, bool> = BTreeMap::new();
     own.iter().filter(|op| !*usual.entry(form(op)).or_insert_with(|| is_usual(op))).copied().collect()
+}
+
+/// An answer without its digits, hashes and identifiers.
+fn without_stamps(answer: &str) -> String {
+    const STAMP_MIN: usize = 6;
+    let is_stamp = |word: &str| {
+        word.len() >= STAMP_MIN
+            && !is_error(word)
+            && (word.contains(|c: char| c.is_ascii_digit()) || word.bytes().all(|b| b.is_ascii_hexdigit()))
+    };
+    let words = answer.split(|c: char| !c.is_alphanumeric() && !"-+/=".contains(c));
+    Vec::from_iter(words.map(|word| if is_stamp(word) { "" } else { word }))
+        .join(" ")
+        .replace(|c: char| c.is_ascii_digit(), "")
 }
 
 /// Whether answers hardly repeat for a key, and are not just a few codes of HTTP.
@@ -128,7 +143,7 @@ fn says_ok(answer: &Value) -> bool {
         && parts.iter().all(|(_, part)| !matches!(part, Value::Bool(false) | Value::Int(0)))
 }
 
-fn is_error(text: &str) -> bool {
+pub(super) fn is_error(text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     ["err", "timeout", "timed out", "fail", "exception", "unavailable"]
         .iter()

@@ -5,12 +5,12 @@ use squall_checkers::Valid;
 
 use crate::check::notation_tests::valid;
 
-const YES: Result<Valid, &str> = Ok(Valid::Yes);
-const NO: Result<Valid, &str> = Ok(Valid::No);
+pub(super) const YES: Result<Valid, &str> = Ok(Valid::Yes);
+pub(super) const NO: Result<Valid, &str> = Ok(Valid::No);
 
 /// Checks the operations of one client, each written as `[function, key, argument, answer]`. A refusal must contain the expected text.
 #[track_caller]
-fn expect(ops: &Json, flags: &str, expected: Result<Valid, &str>) {
+pub(super) fn expect(ops: &Json, flags: &str, expected: Result<Valid, &str>) {
     let line = |(at, op): (usize, &Json)| {
         let record = json!({"process": 0, "f": op[0], "key": op[1], "input": op[2], "output": op[3], "start": 2 * at, "end": 2 * at + 1});
         format!("{record}\n")

@@ -2,12 +2,24 @@
 
 use super::{Functions, steps, with_steps, written};
 use crate::import::ImportError;
+use crate::names::is_swap;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
+use crate::object::errors::{may_be_absent, may_be_empty};
 use crate::reply::{MISSED, was_found};
 use crate::{History, NEVER, Op, Outcome, Value};
 
 const OF_ROWS: [&str; 8] = ["write", "cas", "insert", "delete", "txn", "append", "scan", "delete-range"];
 const READS: [&str; 3] = ["r", "read", "get"];
+
+/// The end of an error that the user has said is no answer.
+const OVERRULED: &str = "outcome as given";
+
+/// Whether an error or an answer may say that there is no such key or element, and the user has not said otherwise.
+pub fn may_mean_absent(text: &str) -> bool {
+    (USUAL.says_absent(text) || may_be_absent(text) || may_be_empty(text))
+        && !text.ends_with(OVERRULED)
+        && text != MISSED
+}
 
 fn has_rows(known: &Functions) -> bool {
     known.0.iter().all(|f| f == "read") || OF_ROWS.iter().any(|f| known.has(f)) && !known.has("add")
@@ -49,13 +61,17 @@ pub(super) fn mark_unanswered(history: &mut History, notation: &Notation) {
     let is_overruled = |op: &Op<'_>| {
         let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
         op.outcome != Outcome::Ok
-            && error.is_some_and(|error| USUAL.says_absent(error) && !notation.says_absent(error))
+            && error.is_some_and(|error| {
+                (USUAL.says_absent(error) || may_mean_absent(error) && notation.status_of(error).is_some())
+                    && !notation.says_absent(error)
+            })
     };
     let overruled =
         (!notation.is_usual()).then(|| Vec::from_iter(history.ops().filter(is_overruled).map(|op| op.index)));
-    overruled.into_iter().flatten().for_each(|index| {
-        history.change_error(index, |error| format!("no answer ({error}), outcome as given"))
-    });
+    overruled
+        .into_iter()
+        .flatten()
+        .for_each(|index| history.change_error(index, |error| format!("no answer ({error}), {OVERRULED}")));
 }
 
 /// Whether an operation is a `cas` that has found this value.
@@ -153,6 +169,9 @@ pub(super) fn settle(
     }
     // A delete that answers `""` may answer nothing at all; one that answers 0 may count rows.
     let of_delete = if absent.as_str() == Some("") { Value::Nil } else { was_found(false) };
+    let writes = || known.ops(history, "write").filter(|op| op.outcome == Outcome::Ok && !is_swap(op.f));
+    let are_flags = writes().any(|op| *op.output == Value::Int(1))
+        && writes().all(|op| matches!(op.output, Value::Int(0..=1)));
     for index in 0..history.len() {
         let op = history.op(index);
         let step = |name: &str, rest: &[Value]| {
@@ -175,7 +194,9 @@ pub(super) fn settle(
             ("read" | "delete" | "dequeue", _) if *op.output == absent => {
                 history.set_output(index, Value::Nil)
             }
-            ("write" | "append", _) if *op.output == absent && op.output != op.input => {
+            ("write" | "append", _)
+                if (!are_flags || is_swap(op.f)) && *op.output == absent && op.output != op.input =>
+            {
                 history.set_output(index, Value::Nil)
             }
             ("txn", _) => {

@@ -3,13 +3,12 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evidence::{contradicts, shows_other_values};
-use super::{Functions, took_effect, unclear};
+use super::{Functions, may_mean_absent, took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::is_conditional_put;
+use crate::notation::{MISMATCH, NOT_FOUND, Notation};
+use crate::reply::UNMATCHED;
 use crate::{History, Op, Outcome, Value, plain_name};
-
-/// The answer of a cas that found another value.
-const MISMATCH: &str = "mismatch";
 
 /// The names that languages give to the kind which answers what it found.
 const EXCHANGES: [&str; 2] = ["compare-exchange", "compare-and-exchange"];
@@ -79,10 +78,12 @@ pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportErr
     let finds_own = puts().any(|op| op.output.is_nil());
     let mut writes: FxHashMap<(&Value, &Value), u32> = FxHashMap::default();
     history.ops().for_each(|op| *writes.entry((op.key, op.input)).or_default() += 1);
-    let are_echoes = puts().all(|op| is_echo(&op));
+    let is_declined = |op: &Op<'_>| op.output.as_str() == Some(MISMATCH);
+    let (are_echoes, has_declined) =
+        (puts().all(|op| is_echo(&op) || is_declined(&op)), puts().any(|op| is_declined(&op)));
     let is_unclear = |op: &Op<'_>| {
         op.output.as_map().is_some() && !writes.contains_key(&(op.key, op.output))
-            || is_echo(op) && !finds_own && (!are_echoes || writes[&(op.key, op.input)] > 1)
+            || is_echo(op) && !finds_own && (!are_echoes || !has_declined && writes[&(op.key, op.input)] > 1)
     };
     if let Some(op) = puts().find(is_unclear) {
         return Err(unclear(&op, "this does not say whether it has written. Write true or false"));
@@ -91,7 +92,7 @@ pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportErr
         let op = history.op(index);
         if is_conditional[usize::from(op.f_id)] {
             let pair = Value::list([Value::Nil, op.input.clone()]);
-            if are_echoes && op.outcome == Outcome::Ok {
+            if are_echoes && op.outcome == Outcome::Ok && !is_declined(&op) {
                 history.set_output(index, pair.clone());
             }
             history.set_input(index, pair);
@@ -101,9 +102,36 @@ pub(super) fn of_conditional_puts(history: &mut History) -> Result<(), ImportErr
     Ok(())
 }
 
-pub(super) fn settle(history: &mut History, known: &Functions) -> Result<Settled, ImportError> {
+pub(super) fn settle(
+    history: &mut History,
+    known: &Functions,
+    notation: &Notation,
+) -> Result<Settled, ImportError> {
     if !known.has_own_answers(history, &["cas"]) {
         return Ok(Settled::default());
+    }
+    // Where the others answer the value that they have found, a missing row is one more value.
+    let is_previous = |op: Op<'_>| {
+        let (old, new) = op.input.as_pair().unwrap_or((&Value::Nil, &Value::Nil));
+        op.output == old && old != new && !old.is_nil() && took_effect(old).is_none()
+    };
+    let are_previous = answered(history, known).any(is_previous);
+    let missed = answered(history, known).filter(|op| op.output.as_str() == Some(NOT_FOUND));
+    for index in Vec::from_iter(missed.map(|op| op.index as usize)) {
+        if are_previous {
+            history.set_output(index, Value::Nil);
+            continue;
+        }
+        // SQL's update finds no row if the value differs, too. Neither tells anything if a missing row was expected.
+        let expects_row = history.op(index).input.as_pair().is_some_and(|(old, _)| {
+            !old.is_nil() && *old != notation.initial && Some(old) != notation.absent.as_ref()
+        });
+        if expects_row {
+            history.set_output(index, MISMATCH.into())
+        } else {
+            history.set_failed(index)
+        }
+        history.set_error(index, UNMATCHED);
     }
     let Some(reading) = reading(history, known)? else { return Ok(Settled::default()) };
     let became: Vec<(usize, Became<Value>)> =
@@ -141,7 +169,8 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     let Some(first) = said.first() else { return Ok(None) };
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
-        let what = "this is not true, false or a value that the operation could have found; if it is a status, write false if it has found another value, or else pass --status ANSWER=ok (it has written), =fail or =info";
+        let what = "this is not true, false or a value that the operation could have found; if it is a status, \
+             pass --status ANSWER=ok (it has written), =mismatch (it has found another value), =fail or =info";
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
     };
@@ -240,6 +269,7 @@ fn values(history: &History, known: &Functions) -> FxHashSet<Value> {
     for op in history.ops() {
         match known.name(&op) {
             "write" => drop(values.insert(op.input.clone())),
+            "read" if op.output.as_str().is_some_and(may_mean_absent) => {}
             "read" => drop(values.insert(op.output.clone())),
             "cas" => {
                 if let Some((old, new)) = op.input.as_pair() {

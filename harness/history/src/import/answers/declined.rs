@@ -4,9 +4,9 @@ use rustc_hash::FxHashSet;
 
 use super::{Functions, held, took_effect, unclear};
 use crate::import::ImportError;
-use crate::notation::Notation;
+use crate::notation::{MISMATCH, Notation};
 use crate::reply::{DECLINABLE, DECLINED};
-use crate::{History, Op, Outcome, Value};
+use crate::{History, Op, Outcome, Value, plain_name};
 
 /// Resolves declined operations and returns their number.
 pub(super) fn settle(
@@ -14,6 +14,17 @@ pub(super) fn settle(
     known: &Functions,
     notation: &Notation,
 ) -> Result<u64, ImportError> {
+    let error =
+        |op: &Op<'_>| history.meta(op.index as usize)?.error.as_deref().filter(|_| notation.has_statuses());
+    if let Some(op) = known
+        .ops(history, "insert")
+        .find(|op| error(op).is_some_and(|it| notation.status_of(it).unwrap_or(it) == MISMATCH))
+    {
+        return Err(ImportError::Option(format!(
+            "--status: only a conditional write can mismatch; pass --function {}=put-if-absent",
+            op.f
+        )));
+    }
     if !known.has_own_answers(history, &DECLINABLE) {
         return Ok(0);
     }
@@ -25,6 +36,24 @@ pub(super) fn settle(
     }
     declined.iter().for_each(|&i| history.set_failed(i));
     Ok(declined.len() as u64)
+}
+
+/// No lock takes a flag. So where one field stands for argument and answer, a flag in it is the answer.
+pub(super) fn clear_flags(history: &mut History, known: &Functions) {
+    for id in (0..known.0.len()).filter(|&id| matches!(&*known.0[id], "acquire" | "release")) {
+        let ops = || history.ops_of(|f| usize::from(f) == id).filter(|op| op.outcome == Outcome::Ok);
+        let is_attempt = plain_name(&history.functions()[id]).starts_with("try");
+        let is_flag = |value: &Value| value.as_bool().is_some() || is_attempt && took_effect(value).is_some();
+        // A field that is always false may be unset.
+        if !history.told.has_events
+            && ops().all(|op| is_flag(op.input) && op.input == op.output)
+            && (is_attempt || ops().any(|op| *op.output == Value::Bool(true)))
+        {
+            Vec::from_iter(ops().map(|op| op.index as usize))
+                .into_iter()
+                .for_each(|index| history.set_input(index, Value::Nil));
+        }
+    }
 }
 
 fn of_function(
@@ -49,8 +78,9 @@ fn of_function(
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {
             are_rows(history, known, f).ok_or_else(|| {
                 let what = "this could mean that the operation had no effect, or be a number such as a position or \
-                     a token. Write true or false, or pass --function insert=put-if-absent for an insert that only fills a missing row";
-                unclear(&zero, what)
+                     a token. Write true or false, or pass --status 0=fail or --status 0=ok";
+ let of_insert = if f == "insert" { "; for an insert that only fills a missing row, pass --function insert=put-if-absent" } else { "" };
+ unclear(&zero, &format!("{what}{of_insert}"))
             })?
         }
         _ => false,

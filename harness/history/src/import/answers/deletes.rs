@@ -7,14 +7,15 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::{Functions, held, steps, took_effect, unclear, with_steps, written};
 use crate::import::ImportError;
-use crate::notation::{NOT_FOUND, Notation};
-use crate::reply::{is_unset, removed, was_found};
+use crate::notation::{FOUND, NOT_FOUND, Notation};
+use crate::reply::{is_unset, perhaps_removed, removed, was_found};
 use crate::{History, Op, Outcome, Value, plain_name};
 
 const DONE: [&str; 6] = ["ok", "true", "yes", "success", "deleted", "removed"];
 /// What replies call the number of deleted rows.
 const COUNTS: [&str; 4] = ["deleted", "removed", "count", "deleted-count"];
-const ADVICE: &str = "say what an answer means with --status ANSWER=ok, =not-found, =fail or =info, or write false for no row, and \
+const ADVICE: &str = "say what an answer means with --status ANSWER=ok (success, and nothing of the row), =found, =not-found, \
+                      =fail or =info, or write false for no row, and \
                       else {\"found\": true} or {\"value\": OLD}";
 
 /// What one answer looks like.
@@ -50,12 +51,22 @@ pub(super) fn settle(
     known: &Functions,
     notation: &Notation,
 ) -> Result<Vec<String>, ImportError> {
+    settle_defaults(history, known, notation)?;
     // Sets and queues have a `remove` of their own.
     let reads_lists = || known.ops(history, "read").any(|op| op.output.as_list().is_some());
     let is_of_set = known.has("add") || known.0.iter().all(|f| f == "read" || f == "delete") && reads_lists();
     if is_of_set || known.has("enqueue") || !known.has("delete") && !known.has("txn") {
         return Ok(Vec::new());
     }
+    // A flag that is always true may be about the request.
+    let flagged = known
+        .ops(history, "delete")
+        .filter(|op| history.told.delete_flag_is_constant && *op.output == was_found(true));
+    Vec::from_iter(flagged.map(|op| op.index as usize))
+        .into_iter()
+        .for_each(|index| history.set_output(index, Value::Bool(true)));
+    unwrap_tuples(history, known, notation);
+    move_keys(history, known);
     let echoed = clear_arguments(history, known)?;
     let answering = history.ops().filter(|op| echoed.binary_search(&op.index).is_err());
     let answers: Vec<_> =
@@ -90,16 +101,16 @@ pub(super) fn settle(
     }
     let warning = match (reading.are_values, reading.are_counts) {
         (true, _) => Some("the answers of deletes are read as the values that they removed"),
-        (_, true) if !reading.tells_rows => {
-            Some("all deletes answer 1, which is read as success and not as a number of rows")
-        }
+        (_, true) if !reading.tells_rows => Some(
+            "all deletes answer 1, which is read as success and not as a number of rows; if it is one, pass --status 1=found",
+        ),
         (_, true) => Some("the answers of deletes are read as numbers of rows"),
         _ if !reading.tells_rows
             && answers.len() > 1
             && answers.iter().all(|(_, (_, answer))| **answer == Value::Bool(true)) =>
         {
             Some(
-                "all deletes answer true, which is read as success; write {\"found\": true} if it means that there was a row",
+                "all deletes answer true, which is read as success; pass --status true=found if it means that there was a row",
             )
         }
         _ => None,
@@ -110,9 +121,76 @@ pub(super) fn settle(
     Ok(warning.map(str::to_owned).into_iter().chain(unjudged).collect())
 }
 
+/// A default beside `found: true` is the removed value if other deletes answer other values.
+fn settle_defaults(history: &mut History, known: &Functions, notation: &Notation) -> Result<(), ImportError> {
+    let value = |op: &Op<'_>| op.output.as_map()?.last().map(|(_, value)| value.clone());
+    let with_values = || known.ops(history, "delete").filter_map(|op| Some((value(&op)?, op)));
+    let open =
+        Vec::from_iter(with_values().filter(|(value, op)| *op.output == perhaps_removed(value.clone())));
+    let Some((first, example)) = open.first() else { return Ok(()) };
+    let are_values = open.iter().any(|(value, _)| value != first)
+        || with_values().any(|(value, op)| *op.output == removed(value.clone()) && value != *op.key);
+    if !are_values && !is_unset(first) && held(history, known, notation).contains(&(example.key, first)) {
+        return Err(unclear(
+            example,
+            "its value may be the removed one, or repeat the flag; record only one of the two",
+        ));
+    }
+    for (index, value) in Vec::from_iter(open.into_iter().map(|(value, op)| (op.index as usize, value))) {
+        history.set_output(index, if are_values { removed(value) } else { was_found(true) });
+    }
+    Ok(())
+}
+
+/// SQL's `RETURNING` gives the removed value as a row, or as a list of rows.
+fn unwrap_tuples(history: &mut History, known: &Functions, notation: &Notation) {
+    fn inner(answer: &Value) -> &Value {
+        match answer.as_list() {
+            Some([one]) => inner(one),
+            Some([]) => &Value::Nil,
+            _ => answer,
+        }
+    }
+    let wrapped = known
+        .ops(history, "delete")
+        .filter(|op| !op.key.is_nil() && op.output != op.input && inner(op.output) != op.output);
+    let wrapped = Vec::from_iter(wrapped.map(|op| {
+        (
+            op.index as usize,
+            if op.output.as_list() == Some(&[]) { false.into() } else { inner(op.output).clone() },
+        )
+    }));
+    if !wrapped.is_empty()
+        && held(history, known, notation).iter().all(|(_, value)| value.as_list().is_none())
+    {
+        wrapped.into_iter().for_each(|(index, value)| history.set_output(index, value));
+    }
+}
+
+/// Whether some delete answers something of its key's type that is not the key. Then an answer equals its key only by chance.
+fn has_own_like_keys(history: &History, known: &Functions) -> bool {
+    known.ops(history, "delete").any(|op| {
+        let key = if op.key.is_nil() { op.input } else { op.key };
+        key.as_int().is_some() && op.output.as_int().is_some() && op.output != key
+    })
+}
+
+/// Makes the argument of a delete its key, where its answer could be taken for a repetition of that.
+fn move_keys(history: &mut History, known: &Functions) {
+    if history.told.delete_omits || !has_own_like_keys(history, known) {
+        return;
+    }
+    let keyless = known.ops(history, "delete").filter(|op| op.key.is_nil());
+    for (index, key) in Vec::from_iter(keyless.map(|op| (op.index as usize, op.input.clone()))) {
+        history.set_key(index, key);
+        history.set_input(index, Value::Nil);
+    }
+}
+
 /// A delete with a key has no argument. One field may stand for its answer, and recorders write defaults there.
 /// Returns the deletes whose answer only repeated the argument.
 fn clear_arguments(history: &mut History, known: &Functions) -> Result<Vec<u32>, ImportError> {
+    let may_repeat = history.told.delete_omits || !has_own_like_keys(history, known);
     let mut echoed = Vec::new();
     for index in (0..history.len()).filter(|_| known.has("delete")) {
         let op = history.op(index);
@@ -124,14 +202,18 @@ fn clear_arguments(history: &mut History, known: &Functions) -> Result<Vec<u32>,
             && !is_unset(op.input)
             && op.input != op.key
             && op.outcome == Outcome::Ok
-            && op.output.as_map().is_none()
+            && *op.output != removed(op.input.clone())
+            && *op.output != was_found(true)
         {
             return Err(unclear(
                 &op,
                 "a delete with a key and an argument may be conditional; write it as a `cas` to null",
             ));
         }
-        if is_echoed && (history.told.has_events || op.input == op.key || op.input.as_str() == Some("")) {
+        if is_echoed
+            && (may_repeat && (history.told.has_events || op.input == op.key)
+                || op.input.as_str() == Some(""))
+        {
             echoed.extend((op.input.as_str() != Some("")).then_some(op.index));
             history.set_output(index, Value::Nil);
         }
@@ -233,19 +315,25 @@ impl<'a> Reading<'a> {
         }
         let are_flags = !values.is_empty() && values.iter().all(|(_, (_, answer))| is_count(answer));
         let old = Vec::from_iter(values.iter().filter(|(_, pair)| reading.written.contains(pair)));
+        let is_declared =
+            notation.status_of("0") == Some(NOT_FOUND) || notation.status_of("1") == Some(FOUND);
         let (zero, one) = (Value::Int(0), Value::Int(1));
         let could_be_stale =
             |key: &Value| reading.written.iter().any(|(its, value)| *its == key && **value != one);
-        if are_flags && values.iter().all(|(_, (_, answer))| *count_in(answer) == zero) {
+        if are_flags && !is_declared && values.iter().all(|(_, (_, answer))| *count_in(answer) == zero) {
             return refuse(&values[0].0, "this may mean success, or that there was no row");
         } else if are_flags
+            && !is_declared
             && let Some((op, _)) = old.iter().find(|(_, (_, answer))| **answer == zero).or_else(|| {
                 old.first().filter(|_| {
                     old.len() == values.len() && old.iter().take(100).any(|(_, (key, _))| could_be_stale(key))
                 })
             })
         {
-            return refuse(op, "this may be a number of rows, or the old value");
+            return refuse(
+                op,
+                "this may be a number of rows, or the old value (for a number, pass --status 0=not-found)",
+            );
         } else if !are_flags && 2 * old.len() < values.len() {
             let strange =
                 values.iter().find(|(_, pair)| !reading.written.contains(pair)).unwrap_or(&values[0]);
@@ -278,7 +366,13 @@ impl<'a> Reading<'a> {
             (false, false) if history.told.delete_fails && !has_been_found => Some(true),
             _ => None,
         };
-        let tells_rows = !no.is_empty() || !unfound.is_empty() || counts_none || silence == Some(false);
+
+        let is_found = |answer: &Value| notation.status_of(&answer.as_map_key()) == Some(FOUND);
+        let tells_rows = notation.has_statuses() && answers.iter().any(|(_, (_, answer))| is_found(answer))
+            || !no.is_empty()
+            || !unfound.is_empty()
+            || counts_none
+            || silence == Some(false);
         reading.silence = silence;
         (reading.tells_rows, reading.are_counts, reading.are_values) =
             (tells_rows, are_flags, !are_flags && !values.is_empty());
@@ -290,7 +384,9 @@ impl<'a> Reading<'a> {
             answer.as_str().is_some_and(|text| words.iter().any(|word| text.eq_ignore_ascii_case(word)))
         };
         match (self.notation.status_of(&answer.as_map_key()), count_in(answer)) {
+            (Some("ok"), _) if *answer == was_found(false) => return Said::Nothing,
             (Some("ok"), _) => return Said::Yes,
+            (Some(FOUND), count) if *count != Value::Int(1) => return Said::Yes,
             (_, Value::Bool(yes)) if !self.written.contains(&(key, answer)) => {
                 return if *yes { Said::Yes } else { Said::No };
             }

@@ -15,10 +15,12 @@ mod rows;
 mod statuses;
 #[cfg(test)]
 mod tests;
+mod wrappers;
 
 use rustc_hash::FxHashSet;
 
-pub use absent::is_empty_text_unclear;
+pub use absent::{is_empty_text_unclear, may_mean_absent};
+pub(super) use rows::row;
 pub use statuses::answer_values;
 
 use super::ImportError;
@@ -26,19 +28,26 @@ use crate::names::is_take;
 use crate::notation::Notation;
 use crate::{History, Op, Value, plain_name, usual_name};
 
-/// Derives the outcomes of operations from their results. Without `may_have_empty_text`, `""` is not looked for. Returns warnings.
+/// Derives the outcomes of operations from their results. Without `may_have_empty_text`, `""` is not looked for, and without
+/// `may_have_maps`, no structure is. Returns warnings.
 pub(super) fn settle(
     history: &mut History,
     notation: &Notation,
     may_have_empty_text: bool,
+    may_have_maps: bool,
 ) -> Result<Vec<String>, ImportError> {
+    let notation = &with_keys_of(history, notation);
     cas::of_conditional_puts(history)?;
     name_steps(history);
+    if may_have_maps {
+        wrappers::settle(history, &Functions::of(history), notation)?;
+    }
+    declined::clear_flags(history, &Functions::of(history));
     let refused = statuses::settle(history, &Functions::of(history), notation);
     probes::settle(history, &Functions::of(history), notation)?;
     ranges::settle(history, &Functions::of(history), notation)?;
     // What compare-and-sets answer is read while they still have the file's value for a missing row.
-    let found = cas::settle(history, &Functions::of(history))?;
+    let found = cas::settle(history, &Functions::of(history), notation)?;
     let known = Functions::of(history);
     let mut warnings = Vec::from_iter(absent::of_errors(history, &known, notation));
     absent::mark_unanswered(history, notation);
@@ -61,6 +70,16 @@ pub(super) fn settle(
         ));
     }
     Ok(warnings)
+}
+
+/// JSON cannot tell the initial row of the key 1 from that of "1", so the keys of the history decide.
+fn with_keys_of(history: &History, notation: &Notation) -> Notation {
+    let are_texts = || history.is_keyed() && history.keys().iter().all(|key| key.as_int().is_none());
+    let as_text = |(key, value): &(Value, Value)| (Value::str(key.as_map_key()), value.clone());
+    match notation.initial.as_map().filter(|_| are_texts()) {
+        Some(rows) => notation.clone().with_initial(Value::map(rows.iter().map(as_text).collect())),
+        None => notation.clone(),
+    }
 }
 
 /// Gives the steps `get`, `put` and `set` the names that all checkers know.

@@ -45,6 +45,8 @@ pub(super) fn settle(
     }
     require_values(history, known)?;
     let stored = Stored::of(history, known, notation);
+    let has_counts =
+        known.ops(history, "delete-range").any(|op| op.output.as_int().is_some() && op.output != op.input);
     for index in 0..history.len() {
         let op = history.op(index);
         let refuse = |why: String| unclear(&op, &why);
@@ -54,7 +56,7 @@ pub(super) fn settle(
             }
             f @ ("scan" | "reverse-scan" | "delete-range") => {
                 // Where one field stands for argument and answer, it has the rows of a scan, and the range of a delete.
-                let is_echoed = op.output == op.input;
+                let is_echoed = op.output == op.input && !(has_counts && op.output.as_int().is_some());
                 let input = if is_echoed && f != "delete-range" {
                     op.input.clone()
                 } else {
@@ -154,9 +156,25 @@ fn range(f: &str, written: &Value) -> Result<Value, String> {
         _ if reverse.is_some() => {
             return Err("the range of a reverse scan is [from, to], [from, to, limit] or a map".into());
         }
+        _ if written.as_str().is_some_and(|text| text.starts_with("{'")) => {
+            return Err("its range is a text; write it as JSON".into());
+        }
         _ => return Ok(written.clone()),
     };
     parts.extend(reverse.filter(|reverse| !parts.contains(reverse)));
+    let part =
+        |wanted: &str| parts.iter().find(|(name, _)| name.as_str() == Some(wanted)).map(|(_, part)| part);
+    if let Some([one, other]) = [["from", "after"], ["to", "through"]]
+        .into_iter()
+        .find(|two| two.iter().all(|name| part(name).is_some()))
+    {
+        return Err(format!(
+            "its range has both `{one}` and `{other}`, and stores differ in which counts; record only that one"
+        ));
+    }
+    if let Some(limit @ Value::Int(..=0)) = part("limit") {
+        return Err(format!("its limit is {limit}; for no limit, leave it out or write null"));
+    }
     let parts = Value::map(parts);
     match parts.as_map().unwrap_or_default().windows(2).find(|two| two[0].0 == two[1].0) {
         Some(two) => Err(format!("its range has {} twice", two[0].0)),

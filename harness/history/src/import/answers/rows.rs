@@ -33,6 +33,9 @@ impl Stored {
 
     /// The answer of `f` as a map of rows, or a list of pairs or keys. Any other stays as it is, for the checker to refuse.
     pub fn rows(&self, f: &str, range: &Value, answer: &Value) -> Result<Value, String> {
+        if let Value::Int(code @ ..0) = answer {
+            return Err(format!("this is no number of rows; pass --status={code}=fail, =info or =ok"));
+        }
         let has = |flag: &str| range.as_map().unwrap_or_default().contains(&(flag.into(), true.into()));
         if !has("keys-only") {
             return self.unwrapped(f, answer, false);
@@ -131,7 +134,7 @@ impl Stored {
 }
 
 /// A row that is an object as a pair, or as a key if it has no value.
-pub(super) fn row(object: &Value) -> Option<Value> {
+pub(in crate::import) fn row(object: &Value) -> Option<Value> {
     let (mut key, mut value) = (None, None);
     for (name, part) in object.as_map()? {
         match field(name.as_str()?).0 {

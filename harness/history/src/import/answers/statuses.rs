@@ -2,10 +2,10 @@
 
 use rustc_hash::{FxHashMap, FxHashSet};
 
-use super::{Functions, TAKE, held};
+use super::{Functions, TAKE, held, took_effect, with_steps};
 use crate::names::is_swap;
-use crate::notation::{NOT_FOUND, Notation, USUAL};
-use crate::reply::of_absence;
+use crate::notation::{MISMATCH, NOT_FOUND, Notation, USUAL};
+use crate::reply::{CHANGES, DECLINABLE, DECLINED, UNMATCHED, flagged_default, of_absence, own_flag};
 use crate::{History, Op, Outcome, Value};
 
 /// The changes whose answers are no part of a model, unless they are previous values.
@@ -16,6 +16,8 @@ const COUNTING: [&str; 4] = ["append", "increment", "decrement", "add"];
 const CODES_MAX: usize = 6;
 /// What Memcached answers to a write without effect.
 const NOT_STORED: &str = "not_stored";
+/// The status of a change that answers the previous value, and had none.
+const NO_PREVIOUS: &str = "no previous value";
 
 /// Gives operations the status that the user has given to their answer, and fails those that answer `NOT_STORED`. Returns the number of
 /// the latter.
@@ -23,6 +25,7 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
     if !notation.has_statuses() && !known.has_own_answers(history, &["write", "append"]) {
         return 0;
     }
+    settle_flagged_defaults(history, known, notation);
     let found = Vec::from_iter((0..known.0.len()).flat_map(|f| of_function(history, known, notation, f)));
     let (mut unanswered, mut refused) = (Vec::new(), 0);
     for (index, status) in found {
@@ -31,20 +34,109 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
             ("info", ..) => unanswered.push(index),
             // Deletes of rows have their own reading of these two.
             ("ok" | NOT_FOUND, "delete", _) if !known.has("add") => {}
-            ("ok", "read" | "dequeue" | TAKE | "scan" | "reverse-scan" | "txn", _) => {}
+            ("ok", "txn", _) => history.set_output(index, op.input.clone()),
+            ("ok", "read" | "dequeue" | TAKE | "scan" | "reverse-scan", _) => {}
             ("ok", "cas", _) => history.set_output(index, Value::Bool(true)),
             ("ok", ..) => history.set_output(index, op.input.clone()),
-            (NOT_FOUND, "dequeue", _) => history.set_output(index, Value::Nil),
+            (NOT_FOUND | MISMATCH, "cas", _) => history.set_output(index, status.into()),
+            (NOT_FOUND, "dequeue", _) | (NO_PREVIOUS, ..) => history.set_output(index, Value::Nil),
+            (NOT_FOUND, "scan" | "reverse-scan" | "delete-range", _) => {
+                history.set_output(index, Value::list([]))
+            }
             (NOT_FOUND, _, Some(none)) => history.set_output(index, none),
-            ("fail" | NOT_FOUND | NOT_STORED, ..) => {
+            ("fail" | NOT_FOUND | MISMATCH | NOT_STORED, ..) => {
                 refused += u64::from(status == NOT_STORED);
+                if known.name(&op) == "insert" && took_effect(op.output) == Some(false) {
+                    history.set_error(index, DECLINED);
+                }
+                if matches!(status, NOT_FOUND | MISMATCH) {
+                    history.set_error(index, status);
+                }
                 history.set_failed(index);
             }
             _ => {}
         }
     }
     history.set_unanswered(&unanswered);
+    settle_first_writes(history, known, notation);
+    settle_steps(history, known, notation);
+    mark_misses(history, known, notation);
     refused
+}
+
+/// The steps of a transaction may answer the status of a missing row too.
+fn settle_steps(history: &mut History, known: &Functions, notation: &Notation) {
+    let Some(txn) = history.function("txn").filter(|_| notation.gives(NOT_FOUND)) else { return };
+    let written =
+        FxHashSet::from_iter(held(history, known, notation).into_iter().map(|(_, value)| value.clone()));
+    let step = |name: &str, rest: &[Value]| {
+        let is_miss = |answer: &Value| {
+            !matches!(answer, Value::Nil | Value::Int(0))
+                && !written.contains(answer)
+                && notation.status_of(&answer.as_map_key()) == Some(NOT_FOUND)
+        };
+        Ok(match (name, rest) {
+            ("r" | "read", [key, answer]) if is_miss(answer) => {
+                Some(Value::list([name.into(), key.clone(), Value::Nil]))
+            }
+            ("scan", [range, answer]) if is_miss(answer) => {
+                Some(Value::list([name.into(), range.clone(), Value::list([])]))
+            }
+            _ => None,
+        })
+    };
+    history.change_values(txn, |value| with_steps(value, step).unwrap_or_default());
+}
+
+/// Marks the changes that only count as failed because of what they have found. The user has not said that they had no effect.
+fn mark_misses(history: &mut History, known: &Functions, notation: &Notation) {
+    let is_marked = |op: &Op<'_>| {
+        let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
+        let status = error.map(|it| notation.status_of(it).unwrap_or(it)).filter(|it| notation.gives(it));
+        let f = known.name(op);
+        status == Some(NOT_FOUND) && (CHANGES.contains(&f) || f == "cas")
+            || status == Some(MISMATCH) && f == "write"
+    };
+    let failed = history.ops().filter(|op| op.outcome == Outcome::Fail && is_marked(op));
+    Vec::from_iter(failed.map(|op| op.index as usize))
+        .into_iter()
+        .for_each(|index| history.set_error(index, UNMATCHED));
+}
+
+/// A write that answers previous values has not failed if it finds none.
+fn settle_first_writes(history: &mut History, known: &Functions, notation: &Notation) {
+    for id in (0..known.0.len()).filter(|&id| known.0[id] == "write" && notation.gives(NOT_FOUND)) {
+        let all = Vec::from_iter(history.ops_of(|its| usize::from(its) == id));
+        let error = |op: &Op<'_>| history.meta(op.index as usize)?.error.as_deref();
+        let first = all
+            .iter()
+            .filter(|op| op.outcome == Outcome::Fail && error(op).is_some_and(|it| notation.says_absent(it)));
+        let first = Vec::from_iter(first.map(|op| op.index as usize));
+        if !first.is_empty() && are_values(&all, &held(history, known, notation)) {
+            first.into_iter().for_each(|index| history.set_answered(index, Value::Nil));
+        }
+    }
+}
+
+/// A default beside `ok: true` is the answer of a change only if its other calls answer values.
+fn settle_flagged_defaults(history: &mut History, known: &Functions, notation: &Notation) {
+    let default = |op: &Op<'_>| {
+        op.output
+            .as_map()?
+            .last()
+            .map(|(_, value)| value.clone())
+            .filter(|value| *op.output == flagged_default(value.clone()))
+    };
+    for id in (0..known.0.len())
+        .filter(|&id| CHANGES.contains(&&*known.0[id]) && notation.status_of("false") == Some(NOT_FOUND))
+    {
+        let all = || history.ops_of(|its| usize::from(its) == id).filter(|op| op.outcome == Outcome::Ok);
+        let are_values = all().any(|op| op.output.as_map().is_none());
+        for (index, value) in Vec::from_iter(all().filter_map(|op| Some((op.index as usize, default(&op)?))))
+        {
+            history.set_output(index, if are_values { value } else { own_flag(true) });
+        }
+    }
 }
 
 /// The operations of one function whose answer is a status, each with that.
@@ -57,10 +149,38 @@ fn of_function(
     let f = &*known.0[id];
     let is_change = BLIND.contains(&f) || COUNTING.contains(&f);
     let all = history.ops_of(|its| usize::from(its) == id).filter(|op| op.outcome == Outcome::Ok);
+    // With this status, `ok` says whether there was a row. A change may leave it unset, have it beside the previous value, or set it alone.
+    let (yes, no) = (own_flag(true), own_flag(false));
+    let has_flags = is_change && notation.status_of("false") == Some(NOT_FOUND);
+    let is_alone = has_flags && all.clone().all(|op| *op.output == yes || *op.output == no);
+    let is_unset = has_flags && all.clone().all(|op| *op.output == no);
+    let is_void = all.clone().all(|op| op.output.is_nil());
+    let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
     let status = |op: &Op<'_>| match op.output {
-        Value::Nil if is_swap(op.f) || !is_change && f != "cas" => None,
-        Value::Nil => notation.status_of("null"),
+        Value::Nil if is_void && is_change || is_swap(op.f) || !is_change && f != "cas" => None,
+        Value::Nil => notation
+            .status_of("null")
+            .filter(|status| *status != NOT_FOUND && (*status != MISMATCH || f != "write")),
+        Value::Int(..0 | 2..) if finds_values && notation.absent.as_ref() != Some(op.output) => {
+            status_in(op.output, notation)
+        }
         _ if op.output == op.input => None,
+        _ if is_unset => Some("ok"),
+        answer if is_alone => {
+            status_in(answer, notation).or((*answer == no && DECLINABLE.contains(&f)).then_some("fail"))
+        }
+        answer if has_flags && *answer == no => {
+            Some(if DECLINABLE.contains(&f) && f != "insert" { "fail" } else { NO_PREVIOUS })
+        }
+        // A write needs no row, so these statuses are meant for the flags of a delete or a `cas`.
+        Value::Int(0..=1) | Value::Bool(_)
+            if is_change
+                && status_in(op.output, notation)
+                    .is_some_and(|it| it == NOT_FOUND || it == MISMATCH && f != "insert") =>
+        {
+            None
+        }
+        Value::Int(..0) if f == "delete-range" => status_in(op.output, notation),
         // Reads answer any number, and these are the flags and counts of a delete or a `cas`.
         Value::Int(_) | Value::Bool(_) if !is_change && !matches!(f, "delete" | "cas") => None,
         Value::Int(0..=1) | Value::Bool(_) if !is_change => None,
@@ -85,7 +205,10 @@ fn of_function(
             COUNTING.contains(&f)
                 && op.output.as_int().is_some_and(|sum| sum > 1 && numbers.len() > CODES_MAX)
         };
-        found.retain(|(op, _)| op.output.is_nil() || !(may_be_values && is_value(op) || is_sum(op)));
+        found.retain(|(op, _)| match op.output {
+            Value::Nil => !(may_be_values && f == "write"),
+            _ => !(may_be_values && is_value(op) || is_sum(op)),
+        });
     }
     found.into_iter().map(|(op, status)| (op.index as usize, status)).collect()
 }

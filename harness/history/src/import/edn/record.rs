@@ -7,7 +7,7 @@ use crate::fields::{self, Field};
 use crate::import::completions::{keep_commit, keep_final, keep_rebalanced};
 use crate::import::keyed::is_transaction;
 use crate::import::sink::{Found, Key, Origin, Sink, with_error};
-use crate::notation::{NOT_FOUND, Notation};
+use crate::notation::{MISMATCH, NOT_FOUND, Notation};
 use crate::object::revision;
 use crate::scan::{Stop, text};
 use crate::{EventKind, Value};
@@ -233,8 +233,8 @@ fn other<'a>(
 /// How an operation has ended by this word. That a key was not found is kept as its error.
 fn status(word: &Value, notation: &Notation, fields: &mut Fields<'_>) -> Option<EventKind> {
     let word = word.as_str()?;
-    if notation.says_absent(word) {
-        fields.error = NOT_FOUND.into();
+    if notation.says_absent(word) || word == MISMATCH && notation.gives(MISMATCH) {
+        fields.error = if word == MISMATCH { MISMATCH } else { NOT_FOUND }.into();
         return Some(EventKind::Fail);
     }
     fields::status(word).and_then(EventKind::of)

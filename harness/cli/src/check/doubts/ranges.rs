@@ -1,0 +1,99 @@
+//! Ranges that other stores read in another way.
+
+use squall_history::internal::{Rewritten, rewritten, unanswered};
+use squall_history::{History, Op, Value};
+
+use super::Doubt;
+
+type Parts = Vec<(Value, Value)>;
+
+/// The first operation for which `new` has another range, and the history with all of those.
+fn with_ranges(history: &History, new: impl Fn(&Op<'_>) -> Option<Parts>) -> Option<(Op<'_>, History)> {
+    const RANGED: [&str; 2] = ["scan", "delete-range"];
+    let rewrite = |op: &Op<'_>| {
+        let f = RANGED.into_iter().find(|f| *f == op.f)?;
+        Some(Rewritten { f, key: Value::Nil, input: Value::map(new(op)?), output: op.output.clone() })
+    };
+    RANGED.iter().find_map(|f| history.function(f))?;
+    let first = history.ops().find(|op| rewrite(op).is_some())?;
+    Some((first, rewritten(history, rewrite)))
+}
+
+/// The key of a range is its lower bound, but some stores take it for a prefix.
+pub(super) fn keys_as_prefixes(history: &History) -> Option<Doubt> {
+    let (first, other) = with_ranges(history, |op| {
+        let parts = match op.input {
+            Value::Nil => Vec::new(),
+            Value::Int(_) => vec![("limit".into(), op.input.clone())],
+            range => range.as_map()?.to_vec(),
+        };
+        let is_open =
+            parts.iter().all(|(name, _)| !matches!(name.as_str(), Some("to" | "through" | "prefix")));
+        (is_open && op.key.as_str().is_some())
+            .then(|| [parts, vec![("prefix".into(), op.key.clone())]].concat())
+    })?;
+    let advice = format!(
+        "the history is invalid only if the key of a scan is its lower bound. Record the range of operation #{} as its input: \
+         {{\"prefix\": {key}}} or {{\"from\": {key}}}",
+        first.index,
+        key = first.key
+    );
+    Some(Doubt { other, advice })
+}
+
+/// YCSB's scan has a key and a number of rows.
+pub(super) fn bounds_as_limits(history: &History) -> Option<Doubt> {
+    let (first, other) = with_ranges(history, |op| {
+        (op.f == "scan" && op.key.as_int().and(op.input.as_int()).is_some())
+            .then(|| vec![("from".into(), op.key.clone()), ("limit".into(), op.input.clone())])
+    })?;
+    let advice = format!(
+        "the history is invalid only if the argument of a scan is its upper bound. Record that of operation #{} as {{\"limit\": {number}}} or \
+         {{\"to\": {number}}}",
+        first.index,
+        number = first.input
+    );
+    Some(Doubt { other, advice })
+}
+
+/// Neither a table's cells nor the names of a map tell 10 from "10", so the first rows of a scan without bounds may be those of texts.
+pub(super) fn keys_as_texts(history: &History) -> Option<Doubt> {
+    let has_only_limit = |range: &Value| match range.as_map() {
+        Some(parts) => parts
+            .iter()
+            .filter(|(_, part)| part.as_bool().is_none())
+            .map(|(name, _)| name.as_str())
+            .eq([Some("limit")]),
+        None => matches!(range.as_list(), Some([Value::Nil, Value::Nil, Value::Int(_)])),
+    };
+    let scans = history.ops().filter(|op| {
+        op.f == "scan" && op.key.is_nil() && op.output.as_map().is_some() && has_only_limit(op.input)
+    });
+    let scans = Vec::from_iter(scans.map(|op| op.index as usize));
+    let first = scans.first().filter(|_| history.keys().iter().any(|key| matches!(key, Value::Int(10..))))?;
+    Some(Doubt {
+        other: unanswered(history, &scans),
+        advice: format!(
+            "the rows of operation #{first} do not show whether keys are ordered as numbers or as texts; record them as a \
+             list of [key, value]"
+        ),
+    })
+}
+
+/// The history in which ranges include their upper bounds, if one has such a bound.
+pub(in crate::check) fn with_upper_bounds(history: &History) -> Option<History> {
+    let closed = with_ranges(history, |op| {
+        let mut parts: Parts = match (op.input.as_map(), op.input.as_list()) {
+            (Some(parts), _) => parts.to_vec(),
+            (_, Some(list)) => {
+                ["from", "to", "limit"].map(Value::from).into_iter().zip(list.iter().cloned()).collect()
+            }
+            _ => vec![("to".into(), op.input.clone())],
+        };
+        parts.extend((!op.key.is_nil()).then(|| ("from".into(), op.key.clone())));
+        parts.iter_mut().find(|(name, bound)| name.as_str() == Some("to") && !bound.is_nil())?.0 =
+            "through".into();
+        Some(parts)
+    });
+    closed.map(|(_, other)| other)
+}

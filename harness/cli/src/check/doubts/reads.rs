@@ -1,0 +1,292 @@
+//! Answers of reads that may be no values: flags, statuses, structures and defaults.
+
+use std::collections::HashSet;
+
+use squall_history::internal::{
+    Rewritten, UNMATCHED, absent_value, answered, may_mean_absent, rewritten, tells_empty_rows, unanswered,
+};
+use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
+
+use super::Doubt;
+use super::strange::is_error;
+use crate::check::answers::Origins;
+
+const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
+/// What languages and stores print for nothing.
+const NOTHING: [&str; 8] = ["none", "nil", "<nil>", "(nil)", "null", "undefined", "empty", "absent"];
+/// How many characters the first piece of a string may have for it to be recognized.
+const PIECE_MAX: usize = 256;
+const AS_VALUES: &str = "if it is what the store held, pass --absent null";
+
+/// The name and the value of each step, if this is a transaction.
+fn steps(transaction: &Value) -> impl Iterator<Item = (&str, &Value)> {
+    let steps = transaction.as_list().unwrap_or_default().iter().filter_map(Value::as_list);
+    steps.filter_map(|step| step.first()?.as_str().zip(step.get(2)))
+}
+
+/// Each value that an operation or one of its steps has seen, with that operation.
+fn seen(history: &History) -> impl Iterator<Item = (Op<'_>, &Value)> {
+    let is_of_set = history.function("add").is_some();
+    history.ops().filter(|op| op.outcome == Outcome::Ok).flat_map(move |op| {
+        let answers = steps(if op.f == "txn" { op.output } else { &Value::Nil }).chain([(op.f, op.output)]);
+        answers.flat_map(move |(f, answer)| {
+            let read = answer.as_list().filter(|_| is_of_set).unwrap_or(std::slice::from_ref(answer));
+            let rows = if matches!(f, "scan" | "rp" | "delete-range") { answer } else { &Value::Nil };
+            let listed = rows.as_list().unwrap_or_default().iter().filter_map(|row| Some(row.as_pair()?.1));
+            let mapped = rows.as_map().unwrap_or_default().iter().map(|(_, value)| value);
+            read.iter()
+                .filter(move |_| f == "r" || READS.contains(&f))
+                .chain(listed)
+                .chain(mapped)
+                .map(move |value| (op, value))
+        })
+    })
+}
+
+/// The values that any key may have had. `None` if the user has said that answers are values, or if reads return lists of them.
+fn held<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Value>> {
+    let rows = |rows: &'a Value| rows.as_map().unwrap_or_default().iter().map(|(_, value)| value);
+    let mut all = HashSet::from_iter(rows(initial).chain([initial]));
+    for op in history.ops() {
+        match op.f {
+            _ if crate::check::infer::micro_names(&op).any(|name| name == "append" || op.f != "txn") => {
+                return None;
+            }
+            "txn" => all.extend(
+                steps(op.input)
+                    .filter(|(f, _)| matches!(*f, "w" | "write" | "insert"))
+                    .map(|(_, value)| value),
+            ),
+            "cas" => all.extend(op.input.as_pair().map(|(_, new)| new)),
+            "init" => all.extend(rows(op.input)),
+            "write" | "add" | "put" | "append" | "insert" | "enqueue" | "push" => all.extend([op.input]),
+            _ => {}
+        }
+    }
+    (absent_value(history) != Some(&Value::Nil)).then_some(all)
+}
+
+fn without<'a>(history: &History, reads: impl Iterator<Item = Op<'a>>) -> History {
+    let mut indices = Vec::from_iter(reads.map(|op| op.index as usize));
+    indices.dedup();
+    unanswered(history, &indices)
+}
+
+/// Reads that answer flags, which nobody writes, may ask whether the key exists.
+pub(super) fn flags_as_values(history: &History) -> Option<Doubt> {
+    let flags = Vec::from_iter(history.ops().filter(|op| op.f == "read" && op.output.as_bool().is_some()));
+    let has_flag = |value: &Value| value.as_pair().map_or(value, |(_, new)| new).as_bool().is_some();
+    let first = flags.first().filter(|_| !history.ops().any(|op| op.f != "read" && has_flag(op.input)))?;
+    Some(Doubt {
+        other: unanswered(history, &Vec::from_iter(flags.iter().map(|op| op.index as usize))),
+        advice: format!(
+            "operation #{} reads {}, and nobody writes a flag. If it asks whether the key exists, pass --function NAME=exists; if the key \
+             began so, pass --initial; if it stands for a missing row, --absent",
+            first.index, first.output
+        ),
+    })
+}
+
+/// The type of a structure, with the names of its parts.
+fn form(value: &Value) -> Option<Option<Vec<&Value>>> {
+    matches!(value, Value::List(_) | Value::Map(_))
+        .then(|| value.as_map().map(|parts| parts.iter().map(|(name, _)| name).collect()))
+}
+
+/// The class of a character: a capital, a small letter or digit, or else itself.
+fn class(c: char) -> char {
+    if c.is_uppercase() {
+        'A'
+    } else if c.is_alphanumeric() {
+        'a'
+    } else {
+        c
+    }
+}
+
+/// Tells whether an answer is unlike all values. No list of statuses is complete, so a text is foreign too if it has a class of
+/// characters that no value has. A structure is foreign if no value has its form.
+pub(in crate::check) fn foreign_values<'a>(
+    history: &'a History,
+    initial: &'a Value,
+) -> Option<impl Fn(&Value) -> bool + 'a> {
+    let (held, has_appends) = (held(history, initial)?, history.function("append").is_some());
+    let forms: HashSet<_> = held.iter().filter(|value| **value != initial).map(|value| form(value)).collect();
+    let classes: HashSet<char> =
+        held.iter().filter_map(|value| value.as_str()).flat_map(str::chars).map(class).collect();
+    Some(move |value: &Value| {
+        let is_appended = |text: &str| {
+            has_appends
+                && text
+                    .char_indices()
+                    .skip(1)
+                    .take(PIECE_MAX)
+                    .any(|(end, _)| held.contains(&Value::str(&text[..end])))
+        };
+        let sounds_so = |text: &str| {
+            is_error(text)
+                || may_mean_absent(text)
+                || NOTHING.iter().any(|word| text.eq_ignore_ascii_case(word))
+        };
+        let looks_so = |text: &str| !forms.is_empty() && text.chars().any(|c| !classes.contains(&class(c)));
+        match value.as_str() {
+            _ if held.contains(value) => false,
+            Some(text) => !is_appended(text) && (looks_so(text) || sounds_so(text)),
+            None => {
+                !has_appends && !forms.is_empty() && form(value).is_some() && !forms.contains(&form(value))
+            }
+        }
+    })
+}
+
+/// Such an answer may be a status, or a value as the client has wrapped or printed it.
+pub(super) fn foreign_answers(history: &History, initial: &Value) -> Option<Doubt> {
+    let is_unlike = foreign_values(history, initial)?;
+    let is_foreign = |(_, value): &(Op<'_>, &Value)| is_unlike(value);
+    let (first, value) = seen(history).find(is_foreign)?;
+    let remedy = match value.as_str() {
+        Some(word) if READS.contains(&first.f) => format!("If it is a status, pass --status '{}=not-found' or =fail; \
+             if the client has printed a value so, record it as JSON", word.replace('\'', r"'\''")),
+        _ => "If it stands for a missing row, pass it as --absent; if it is a whole reply, record only its value".to_owned(),
+    };
+    Some(Doubt {
+        other: without(history, seen(history).filter(is_foreign).map(|(op, _)| op)),
+        advice: format!(
+            "operation #{} reads {value}, which is unlike all that is written. {remedy}; {AS_VALUES}",
+            first.index
+        ),
+    })
+}
+
+/// Whether a typed language may answer this where it has no value.
+pub(in crate::check) fn is_default(value: &Value) -> bool {
+    matches!(value, Value::Int(-1..=0) | Value::Bool(false))
+        || value.as_str() == Some("")
+        || value.as_list() == Some(&[])
+        || value.as_map().is_some_and(|parts| parts.iter().all(|(_, part)| part.is_nil() || is_default(part)))
+}
+
+/// Where rows or elements are removed and no answer is null, a default of a typed language may stand for it.
+pub(super) fn defaults(history: &History, origins: &Origins, initial: &Value) -> Option<Doubt> {
+    let is_removal =
+        origins.those(|f| matches!(usual_name(&plain_name(f)), Some("delete" | "delete-range" | "dequeue")));
+    let is_delete = |step: &Value| {
+        step.as_list().and_then(|it| it.first()?.as_str()).is_some_and(|f| f.starts_with("delete"))
+    };
+    history.ops().find(|op| {
+        is_removal(op) || op.f == "txn" && op.input.as_list().unwrap_or_default().iter().any(is_delete)
+    })?;
+    let held = held(history, &Value::Nil).filter(|_| seen(history).all(|(_, value)| !value.is_nil()))?;
+    let is_default =
+        |value: &Value| is_default(value) && (value.as_str().is_none() || !tells_empty_rows(history));
+    let (first, value) = seen(history).find(|(_, value)| is_default(value) && !held.contains(value))?;
+    let as_nil = |op: &Op<'_>| {
+        let step = |step: &Value| match step.as_list() {
+            Some([name, key, read]) if read == value => Value::list([name.clone(), key.clone(), Value::Nil]),
+            _ => step.clone(),
+        };
+        let (f, output) = match op.f {
+            "txn" => ("txn", Value::list(Vec::from_iter(op.output.as_list()?.iter().map(step)))),
+            _ => (READS.into_iter().find(|f| *f == op.f && op.output == value)?, Value::Nil),
+        };
+        Some(Rewritten { f, key: op.key.clone(), input: op.input.clone(), output })
+    };
+    Some(Doubt {
+        other: if value == initial {
+            without(history, seen(history).filter(|it| it.1 == value).map(|it| it.0))
+        } else {
+            rewritten(history, as_nil)
+        },
+        advice: format!(
+            "operation #{} reads {value}, which nobody writes. If it stands for nothing, pass --absent='{value}'; {AS_VALUES}",
+            first.index
+        ),
+    })
+}
+
+fn error<'a>(history: &'a History, op: &Op<'_>) -> Option<&'a str> {
+    history.meta(op.index as usize)?.error.as_deref()
+}
+
+/// A `cas` that finds no row counts as one that found another value, as in SQL. Elsewhere it means that the key is missing.
+pub(super) fn unmatched(history: &History) -> Option<Doubt> {
+    let is_miss =
+        |op: &Op<'_>| op.f == "cas" && op.outcome == Outcome::Ok && error(history, op) == Some(UNMATCHED);
+    let first = history.ops().find(is_miss)?;
+    Some(Doubt {
+        other: rewritten(history, |op| is_miss(op).then(|| read_of_nothing(op))),
+        advice: format!(
+            "the history is valid only if a `cas` that finds no row, such as #{}, may have found another value. If so, \
+             pass --answers nothing; if its key was missing, record it as a read of null",
+            first.index
+        ),
+    })
+}
+
+/// A change that finds no row counts as failed, but it may only say that there was no previous value.
+pub(super) fn first_changes(history: &History) -> Option<Doubt> {
+    let missed =
+        || history.ops().filter(|op| op.outcome == Outcome::Fail && error(history, op) == Some(UNMATCHED));
+    let advice = format!(
+        "the history is invalid only if changes such as #{} had no effect where they found no matching row. If so, give \
+         them the status fail; if they answer the previous value, record null for none",
+        missed().next()?.index
+    );
+    Some(Doubt { other: without(history, missed()), advice })
+}
+
+/// A write of null is a delete, but a store that has deletes too may keep it as a value.
+pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
+    let is_null = |op: &Op<'_>| matches!(op.f, "write" | "insert") && op.input.is_nil() && !op.key.is_nil();
+    let first = history.ops().find(|op| op.f == "delete").and_then(|_| history.ops().find(is_null))?;
+    let keys: HashSet<&Value> = history.ops().filter(is_null).map(|op| op.key).collect();
+    let stored = rewritten(history, |op| {
+        is_null(op).then(|| Rewritten {
+            f: "write",
+            key: op.key.clone(),
+            input: "null".into(),
+            output: Value::Nil,
+        })
+    });
+    let unclear = history.ops().filter(|op| {
+        op.f == "read" && op.outcome == Outcome::Ok && op.output.is_nil() && keys.contains(op.key)
+    });
+    Some(Doubt {
+        other: without(&stored, unclear),
+        advice: format!(
+            "operation #{} writes null. If the store keeps that as a value, record another one; if not, a delete",
+            first.index
+        ),
+    })
+}
+
+pub(super) fn read_of_nothing(op: &Op<'_>) -> Rewritten {
+    Rewritten { f: "read", key: op.key.clone(), input: Value::Nil, output: Value::Nil }
+}
+
+/// An operation that is recorded as failed may have found nothing.
+pub(super) fn failed_misses(history: &History, origins: &Origins, model: &str) -> Option<Doubt> {
+    let is_delete = origins.those(|f| model != "set" && usual_name(&plain_name(f)) == Some("delete"));
+    let is_miss = |op: &Op<'_>| {
+        op.outcome == Outcome::Fail
+            && (READS.contains(&op.f) || op.f == "scan" || is_delete(op) && op.input.is_nil())
+            && error(history, op).is_some_and(may_mean_absent)
+    };
+    let misses = Vec::from_iter(history.ops().filter(is_miss).map(|op| op.index as usize));
+    let word = error(history, &history.op(*misses.first()?))?.replace('\'', r"'\''");
+    let nothing = match model {
+        "counter" => Value::Int(0),
+        "set" => Value::list([]),
+        _ => Value::Nil,
+    };
+    let scans = Vec::from_iter(misses.iter().copied().filter(|&index| history.op(index).f == "scan"));
+    let as_read = |op: &Op<'_>| (is_delete(op) && is_miss(op)).then(|| read_of_nothing(op));
+    Some(Doubt {
+        other: answered(&answered(&rewritten(history, as_read), &misses, &nothing), &scans, &Value::list([])),
+        advice: format!(
+            "the history is valid only if errors such as that of operation #{} do not mean that there was nothing. Pass \
+             --status '{word}=not-found' or =fail",
+            misses[0]
+        ),
+    })
+}

@@ -1,13 +1,13 @@
 //! Benchmarks the linearizability checker: parse time, check time and peak resident memory.
 //!
 //! Each input runs in its own process, so that its memory does not count for the next. Inputs of up to a million
-//! operations are written as a table and as Jepsen's EDN, and read back as in `squall check`; larger ones are checked directly. The
+//! operations are written as a table and as Jepsen's EDN, of which `squall check` gets the first; larger ones are checked directly. The
 //! peak is reset after generating the input.
 
 use std::env;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write as _};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
@@ -126,7 +126,6 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     let prefix = format!("checkers/linearizable/{name}");
     let mut whole = None;
     let history = if made.len() <= OPERATIONS_MAX {
-        let options = import::Options { keyed: Keyed::Auto, clock_error: 0 };
         let (edn, table) = (
             written(&made, |history, mut out| export::edn(history, &mut out).and_then(|()| out.flush()))?,
             written(&made, as_table)?,
@@ -134,13 +133,11 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
         // Where values are pairs, EDN does not tell whether they have keys.
         let is_keyed = made.is_keyed() && input.options().is_some();
         drop(made);
-        let begun = Instant::now();
-        let verdict = input.judge(&import::read_file(table.path(), &options)?.history);
-        whole = Some((begun.elapsed().as_secs_f64(), verdict.valid));
+        whole = Some(median(|| command(input, table.path()), |(seconds, _)| *seconds)?);
         reset_peak();
         let begun = Instant::now();
         let keyed = if is_keyed { Keyed::Yes } else { Keyed::No };
-        let read = import::read_file(edn.path(), &import::Options { keyed, ..options })?;
+        let read = import::read_file(edn.path(), &import::Options { keyed, clock_error: 0 })?;
         let seconds = begun.elapsed().as_secs_f64();
         emit(Row::new(format!("{prefix}/parse"), seconds, "s"))?;
         let rate = read.history.len() as f64 / seconds;
@@ -185,6 +182,45 @@ fn measure(input: &Input, emit: Emit) -> anyhow::Result<()> {
     emit(Row::new(format!("{prefix}/peak"), peak as f64, "bytes"))
 }
 
+/// The seconds that `squall check` reports for reading and checking a table, and its verdict.
+fn command(input: &Input, table: &Path) -> anyhow::Result<(f64, Valid)> {
+    let (model, initial) = input
+        .options()
+        .map_or(("ordered-map".to_owned(), Value::Nil), |it| (it.model.to_string(), it.initial));
+    let mut check = Command::new(env::current_exe().context("this program cannot be found")?);
+    check.args(["check", "--format", "json", "--model", &model]).arg(table);
+    let done = check
+        .args((!initial.is_nil()).then(|| format!("--initial={initial}")))
+        .output()
+        .context("`check` cannot be started")?;
+    let answer: serde_json::Value = serde_json::from_slice(&done.stdout).unwrap_or_default();
+    match (answer["parse_seconds"].as_f64(), answer["check_seconds"].as_f64(), answer["valid"].as_bool()) {
+        (Some(read), Some(check), Some(is_valid)) => {
+            Ok((read + check, if is_valid { Valid::Yes } else { Valid::No }))
+        }
+        _ => bail!(
+            "{}: `check` gave no verdict: {answer} {}",
+            input.name(),
+            String::from_utf8_lossy(&done.stderr)
+        ),
+    }
+}
+
+/// The middle one of several runs by their seconds. A slow run is not repeated.
+pub(super) fn median<T>(
+    mut run: impl FnMut() -> anyhow::Result<T>,
+    seconds: impl Fn(&T) -> f64,
+) -> anyhow::Result<T> {
+    const RUNS: usize = 7;
+    const SLOW_SECONDS: f64 = 2.5;
+    let mut all = vec![run()?];
+    while all.len() < RUNS && seconds(&all[0]) < SLOW_SECONDS {
+        all.push(run()?);
+    }
+    all.sort_by(|a, b| seconds(a).total_cmp(&seconds(b)));
+    Ok(all.swap_remove(all.len() / 2))
+}
+
 /// A temporary file with a history.
 fn written(
     history: &History,
@@ -196,7 +232,7 @@ fn written(
     Ok(file)
 }
 
-/// Writes a table of all operations. As in Porcupine's, the ranks of events stand for their times.
+/// Writes a table of the operations that Porcupine gets. As there, the ranks of events stand for their times.
 fn as_table(history: &History, mut out: BufWriter<File>) -> io::Result<()> {
     let cell = |value: &Value| match value.to_string() {
         _ if value.is_nil() => String::new(),
@@ -204,12 +240,11 @@ fn as_table(history: &History, mut out: BufWriter<File>) -> io::Result<()> {
         text => text,
     };
     writeln!(out, "process\tf\tkey\tinput\toutput\ttype\tstart\tend")?;
-    for op in history.ops() {
+    for op in history.ops().filter(porcupine::counts) {
         let [key, input, output] = [op.key, op.input, op.output].map(cell);
         let (outcome, end) = match op.outcome {
             Outcome::Ok => ("ok", op.completed.to_string()),
-            Outcome::Fail => ("fail", op.completed.to_string()),
-            Outcome::Info => ("info", String::new()),
+            _ => ("info", String::new()),
         };
         writeln!(
             out,

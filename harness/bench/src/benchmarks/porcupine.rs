@@ -13,6 +13,8 @@ use squall_checkers::models::ModelName;
 use squall_history::{History, NEVER, Op, Outcome, Value};
 use tempfile::TempDir;
 
+use super::checkers::median;
+
 /// The version that is measured.
 pub(super) const VERSION: &str = "Porcupine 1.3.1";
 
@@ -87,8 +89,12 @@ pub(super) fn judge(
     write(history, file.path())?;
     let initial = options.map(|options| plain(&options.initial)).unwrap_or_default();
     let limit = format!("{:.0}", (LIMIT.0 * seconds).clamp(LIMIT.1, LIMIT.2));
-    let done = Command::new(program).arg(model).arg(initial).arg(file.path()).arg(limit).output();
-    answer(&done.context("Porcupine cannot be started")?).map(Some)
+    let mut command = Command::new(program);
+    command.arg(model).arg(initial).arg(file.path()).arg(limit);
+    let seconds = |answer: &Answer| {
+        if let Answer::Said(_, check, read) = answer { check + read } else { f64::INFINITY }
+    };
+    median(|| answer(&command.output().context("Porcupine cannot be started")?), seconds).map(Some)
 }
 
 /// The wrapper's exit code for bad arguments or input.
@@ -111,13 +117,16 @@ fn answer(done: &Output) -> anyhow::Result<Answer> {
     }
 }
 
-/// Writes one line per operation that may have taken effect. Operations without a reply end after all others, which is
-/// Porcupine's convention. Reads without a reply constrain nothing and are omitted.
+/// Whether an operation constrains the order. Porcupine's histories have no failed ones, and no reads without a reply.
+pub(super) fn counts(op: &Op<'_>) -> bool {
+    op.outcome == Outcome::Ok || op.outcome == Outcome::Info && !matches!(op.f, "read" | "get" | "scan")
+}
+
+/// Writes one line per operation that counts. Those without a reply end after all others, which is Porcupine's convention.
 fn write(history: &History, path: &Path) -> anyhow::Result<()> {
     let cannot = || format!("cannot write {}", path.display());
     let mut out = BufWriter::new(File::create(path).with_context(cannot)?);
-    let reads = |op: &Op<'_>| matches!(op.f, "read" | "get" | "scan");
-    let counts = |op: &Op<'_>| op.outcome == Outcome::Ok || (op.outcome == Outcome::Info && !reads(op));
+
     for op in history.ops().filter(counts) {
         let end = if op.completed == NEVER { i64::MAX } else { i64::from(op.completed) };
         let asked = match op.input.as_pair() {

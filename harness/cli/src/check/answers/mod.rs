@@ -15,7 +15,7 @@ use clap::ValueEnum;
 use squall_checkers::models::ModelName;
 use squall_checkers::{Valid, Verdict};
 use squall_history::internal::{has_own_answers, is_swap};
-use squall_history::{History, Op, Outcome};
+use squall_history::{History, Op, Outcome, Value};
 
 use super::checker::By;
 use super::choice::Case;
@@ -194,13 +194,16 @@ pub(super) fn judge(
     verdict.warnings.extend(
         silent.iter().map(|f| format!("`{f}` answers nothing of its own, so only its effect is judged")),
     );
-    if may_guess && all.is_empty() && matches!(object, Object::Sum | Object::Text) {
+    if may_guess && all.is_empty() && object != Object::Set {
         let counts = |op: &Op<'_>| {
-            object.changes().contains(&op.f) && op.output != op.input && op.output.as_int().is_some()
+            object.changes().contains(&op.f)
+                && op.output != op.input
+                && (matches!(op.output, Value::List(_) | Value::Map(_))
+                    || object != Object::Value && op.output.as_int().is_some())
         };
         verdict.warnings.extend(history.ops().find(counts).map(|op| {
             format!(
-                "the answer {} of `{}` is read as a status; pass --answers if it is more",
+                "the answer {} of `{}` is read as a status; if it is more, record it plainly and pass --answers",
                 op.output,
                 origins.name(&op)
             )

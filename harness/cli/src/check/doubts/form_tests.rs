@@ -325,3 +325,14 @@ fn every_function_has_its_own_answer_for_a_missing_row() {
     ]);
     expect(&null, "", Err("writes null"));
 }
+
+#[test]
+fn a_structure_is_no_success_and_null_is_no_answer_by_itself() {
+    for answer in [json!([false, 1]), json!([]), json!({"[applied]": false}), json!({"rowcount": 0})] {
+        let ops = json!([["put", "a", 1, null], ["cas", "a", [2, 3], answer]]);
+        expect(&ops, "", Err("=mismatch"));
+        expect(&ops, &format!("--status {answer}=mismatch"), YES);
+    }
+    let clear = |rows: Json| json!({"f": "txn", "value": [["w", 1, 5], ["delete-range", [0, 9], rows]]});
+    expect_records(&json!([clear(json!([[1, 5]])), clear(Json::Null)]), "", Err("write [] for none"));
+}

@@ -114,6 +114,8 @@ pub(in crate::check) fn foreign_values<'a>(
     let forms: HashSet<_> = held.iter().filter(|value| **value != initial).map(|value| form(value)).collect();
     let classes: HashSet<char> =
         held.iter().filter_map(|value| value.as_str()).flat_map(str::chars).map(class).collect();
+    let are_texts =
+        !classes.is_empty() && held.iter().all(|value| value.is_nil() || value.as_str().is_some());
     Some(move |value: &Value| {
         let is_appended = |text: &str| {
             has_appends
@@ -131,6 +133,7 @@ pub(in crate::check) fn foreign_values<'a>(
         let looks_so = |text: &str| !forms.is_empty() && text.chars().any(|c| !classes.contains(&class(c)));
         match value.as_str() {
             _ if held.contains(value) => false,
+            None if are_texts && matches!(value, Value::Int(400..600)) => true,
             Some(text) => !is_appended(text) && (looks_so(text) || sounds_so(text)),
             None => {
                 !has_appends && !forms.is_empty() && form(value).is_some() && !forms.contains(&form(value))

@@ -170,7 +170,8 @@ pub(super) fn settle(
     // A delete that answers `""` may answer nothing at all; one that answers 0 may count rows.
     let of_delete = if absent.as_str() == Some("") { Value::Nil } else { was_found(false) };
     let writes = || known.ops(history, "write").filter(|op| op.outcome == Outcome::Ok && !is_swap(op.f));
-    let are_flags = writes().any(|op| *op.output == Value::Int(1))
+    let are_flags = writes().any(|op| *op.input != Value::Int(1))
+        && writes().any(|op| *op.output == Value::Int(1))
         && writes().all(|op| matches!(op.output, Value::Int(0..=1)));
     for index in 0..history.len() {
         let op = history.op(index);

@@ -169,7 +169,7 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     let Some(first) = said.first() else { return Ok(None) };
     let possible = possible(history, known, &said)?;
     let Some(&usual) = possible.first() else {
-        let what = "this is not true, false or a value that the operation could have found; if it is a status, \
+        let what = "this is not true, false or a value that the operation could have found. Record true or false; or, if it is a status, \
              pass --status ANSWER=ok (it has written), =mismatch (it has found another value), =fail or =info";
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
@@ -238,7 +238,8 @@ fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
         let is_version = match op.output {
             Value::Int(_) => !is_value(op.output),
             Value::Str(text) => text.as_str().contains(|c: char| c.is_ascii_digit()) && !is_value(op.output),
-            // A structured result implies that the operation succeeded.
+            structure if may_decline(structure) => return false,
+            // Any other structure is the reply to a success.
             Value::List(_) | Value::Map(_) => continue,
             Value::Nil | Value::Bool(_) => false,
         };
@@ -261,6 +262,21 @@ fn says_so(said: &[Op<'_>], is_value: &impl Fn(&Value) -> bool) -> bool {
     }
     // The first version may be 0.
     !(named && zero)
+}
+
+/// Whether a structure has no rows, a flag that is false, or a count of 0.
+fn may_decline(answer: &Value) -> bool {
+    match answer.as_list() {
+        Some(items) => {
+            matches!(items, [] | [Value::Int(0)])
+                || items.iter().any(|it| *it == Value::Bool(false) || may_decline(it))
+        }
+        None => answer
+            .as_map()
+            .unwrap_or_default()
+            .iter()
+            .any(|(_, part)| matches!(part, Value::Bool(false) | Value::Int(0))),
+    }
 }
 
 /// Every value that registers are known to have held, or were expected to.

@@ -44,6 +44,7 @@ pub(super) fn settle(
         return Ok(());
     }
     require_values(history, known)?;
+    require_removed_rows(history, known)?;
     let stored = Stored::of(history, known, notation);
     let has_counts =
         known.ops(history, "delete-range").any(|op| op.output.as_int().is_some() && op.output != op.input);
@@ -103,6 +104,24 @@ fn require_values(history: &History, known: &Functions) -> Result<(), ImportErro
         Err(unclear(
             &op,
             "other scans answer values too; if this one has not asked for them, give its range `keys-only`",
+        ))
+    })
+}
+
+/// Refuses a step that answers null where others answer the removed rows. Go writes that for an empty list.
+fn require_removed_rows(history: &History, known: &Functions) -> Result<(), ImportError> {
+    let answering = |wanted: fn(&Value) -> bool| {
+        known.ops(history, "txn").find(|op| {
+            steps(op.output)
+                .any(|(name, rest)| ranged(name) == Some("delete-range") && rest.get(1).is_some_and(wanted))
+        })
+    };
+    let silent = answering(|rows| matches!(rows, Value::List(_) | Value::Map(_)))
+        .and_then(|_| answering(Value::is_nil));
+    silent.map_or(Ok(()), |op| {
+        Err(unclear(
+            &op,
+            "other deletes of ranges answer rows; write [] for none, or leave out the step's answer",
         ))
     })
 }

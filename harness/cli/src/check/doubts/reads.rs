@@ -130,7 +130,12 @@ pub(in crate::check) fn foreign_values<'a>(
                 || may_mean_absent(text)
                 || NOTHING.iter().any(|word| text.eq_ignore_ascii_case(word))
         };
-        let looks_so = |text: &str| !forms.is_empty() && text.chars().any(|c| !classes.contains(&class(c)));
+        // Control characters are damaged data, and Jepsen's clients keep their errors apart.
+        let may_be_printed =
+            |text: &str| !history.nil_reads_may_be_unknown && !text.trim().contains(char::is_control);
+        let looks_so = |text: &str| {
+            !forms.is_empty() && may_be_printed(text) && text.chars().any(|c| !classes.contains(&class(c)))
+        };
         match value.as_str() {
             _ if held.contains(value) => false,
             None if are_texts && matches!(value, Value::Int(400..600)) => true,

@@ -126,6 +126,22 @@ impl Script {
         Script { seed, steps }
     }
 
+    /// Runs the steps from the index `first` on, in a main phase between these times.
+    #[doc(hidden)]
+    pub async fn run_steps_from(
+        self,
+        first: usize,
+        deployment: Arc<Deployment>,
+        (from, until): (u64, u64),
+    ) -> Result<(), Error> {
+        let mut steps = JoinSet::new();
+        for (index, (step, id)) in self.numbered().into_iter().enumerate().skip(first) {
+            let turn = Turn { index, seed: self.seed, deployment: deployment.clone(), from, until };
+            steps.spawn(async move { turn.run(step, id).await });
+        }
+        join_all(steps, &deployment).await
+    }
+
     /// Each step with the number of its first injection.
     fn numbered(&self) -> Vec<(Step, u32)> {
         let mut next = FIRST_ID;
@@ -158,12 +174,7 @@ impl Nemesis for Script {
 
     async fn run(self: Box<Self>, deployment: Arc<Deployment>, until: u64) -> Result<(), Error> {
         let from = deployment.recorder.clock().now();
-        let mut steps = JoinSet::new();
-        for (index, (step, id)) in self.numbered().into_iter().enumerate() {
-            let turn = Turn { index, seed: self.seed, deployment: deployment.clone(), from, until };
-            steps.spawn(async move { turn.run(step, id).await });
-        }
-        join_all(steps, &deployment).await
+        self.run_steps_from(0, deployment, (from, until)).await
     }
 }
 

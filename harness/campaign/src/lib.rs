@@ -27,8 +27,11 @@ pub mod internal {
     pub use crate::campaign::plan_file::{parse_plan, plan_text};
     pub use crate::declared::internal::*;
     pub use crate::registry::internal::*;
+    pub use crate::run::amendment::Amendment;
+    pub use crate::run::ending::error_of_run;
     pub use crate::run::fit::check;
     pub use crate::run::scrub::scrub_run;
+    pub use crate::store::leftovers::{Scratch, clear_leftovers};
     pub use crate::store::remove::remove_tree;
 }
 

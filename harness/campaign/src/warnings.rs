@@ -62,7 +62,7 @@ impl<'a> MakeWriter<'a> for Sink {
 impl Write for Sink {
     /// Writes one event. Write errors are ignored, so that a warning cannot end a run.
     fn write(&mut self, event: &[u8]) -> io::Result<usize> {
-        let text = crate::internal::masked(&String::from_utf8_lossy(event));
+        let text = squall_secrets::known::masked(&String::from_utf8_lossy(event));
         for run in runs().iter() {
             let log = OpenOptions::new().create(true).append(true).open(run.join(LOG_FILE));
             log.and_then(|mut log| log.write_all(text.as_bytes())).ok();

@@ -131,7 +131,7 @@ fn refuse(error: &clap::Error, args: &[OsString]) -> Exit {
             // A map of options that cannot be read cannot be searched for its secrets either.
             let maps =
                 args.iter().filter_map(|arg| arg.to_str()).filter_map(|arg| Some(&arg[arg.find('{')?..]));
-            let secret = maps.filter(|map| squall_campaign::internal::may_hold_secret(map));
+            let secret = maps.filter(|map| squall_secrets::known::may_hold_secret(map));
             say(secret.fold(error.render().to_string(), |text, map| text.replace(map, "{…}")).trim_end());
             if let Some(hint) = check::peer_hint(error, args) {
                 say(&format!("\n  hint: {hint}"));

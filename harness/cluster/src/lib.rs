@@ -9,6 +9,7 @@
 pub mod attach;
 mod capability;
 mod clock;
+mod confinement;
 #[doc(hidden)]
 pub mod connections;
 #[doc(hidden)]
@@ -72,6 +73,11 @@ pub mod internal {
     pub use crate::journals::{Commits, Flushed, Journals, Moment};
     pub use crate::placeholders::{Piece, pieces};
     pub use crate::undo::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX, is_within_page, whole_pages};
+
+    /// Confines programs outside of nodes.
+    pub mod confinement {
+        pub use crate::confinement::*;
+    }
 
     /// What each provider lacks.
     pub mod support {

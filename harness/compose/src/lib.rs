@@ -147,7 +147,6 @@ pub mod internal {
     }
 
     pub use crate::keys::honoured as honoured_keys;
-    pub use crate::project::{passwords, suggests_secret};
     pub use crate::snapshot::Snapshot;
     use crate::{Error, Options, Project, variables};
 

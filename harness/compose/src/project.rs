@@ -69,30 +69,8 @@ impl Variable {
     /// Whether the value should not be shown or stored: it is a secret, its name suggests one, or it contains a password.
     pub fn is_sensitive(&self) -> bool {
         self.secret
-            || suggests_secret(&self.name)
-            || self.value.as_deref().is_some_and(|it| passwords(it).next().is_some())
+            || squall_secrets::find::is_sensitive(&self.name, self.value.as_deref().unwrap_or_default())
     }
-}
-
-/// Whether the name of a variable suggests that its value is a secret.
-pub fn suggests_secret(name: &str) -> bool {
-    let name = name.to_uppercase();
-    ["PASS", "SECRET", "TOKEN", "KEY", "CREDENTIAL", "_PW"].iter().any(|word| name.contains(word))
-}
-
-/// The passwords in a text: of URLs, and settings such as `password=…` in a query, a connection string or a flag.
-pub fn passwords(text: &str) -> impl Iterator<Item = &str> {
-    let of_urls = text.split("://").skip(1).filter_map(|rest| {
-        // People do not always escape a `/` or an `@` in a password.
-        let (user, password) = rest.split(char::is_whitespace).next()?.rsplit_once('@')?.0.split_once(':')?;
-        (!user.contains('/')).then_some(password)
-    });
-    let settings =
-        text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
-            let (name, value) = word.split_once('=')?;
-            suggests_secret(name).then(|| value.trim_matches(['"', '\'']))
-        });
-    of_urls.chain(settings)
 }
 
 /// Something that Compose accepts too, but that is probably not meant.

@@ -216,7 +216,7 @@ async fn run_phases(
     };
     progress.phase("shut down");
     let down = cluster.shut_down().await;
-    // File calls are slow in a simulation, and most of its runs are not kept, so whoever keeps one does this.
+    // Simulated runs are made sparse only when they are stored, because file calls are slow in a simulation.
     if !provider.runs_in_simulator() {
         free_zeros(nodes).await;
     }
@@ -589,10 +589,11 @@ impl<'a> ActiveRun<'a> {
             self.phase("main");
             let floors = Floors::from_now(&*self.spec.workload, &deployment);
             let harmed = nemesis.run(deployment.clone(), until).await;
-            if harmed.is_ok() && is_whole && (deployment.was_harmed() || deployment.spared.get().is_some()) {
+            let goes_on = harmed.is_ok() && !deployment.signals.ended_early.is_stopped();
+            if goes_on && is_whole && (deployment.was_harmed() || deployment.spared.get().is_some()) {
                 floors.reach(until).await;
             }
-            if harmed.is_ok() && !has_clients {
+            if goes_on && !has_clients {
                 // No worker keeps the phase going.
                 tokio::time::timeout_at(clock.instant(until).into(), stop.stopped()).await.ok();
             }

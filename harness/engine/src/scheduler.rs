@@ -241,6 +241,11 @@ impl Load {
                 workers: count,
                 until: until.unwrap_or(u64::MAX),
                 over: over.clone(),
+                ended_early: self
+                    .observer
+                    .as_ref()
+                    .map(|it| it.signals.ended_early.clone())
+                    .unwrap_or_default(),
                 failover,
                 timer: Timer::new()?,
                 only: self.only.clone(),
@@ -278,6 +283,8 @@ struct Task {
     workers: usize,
     until: u64,
     over: Stop,
+    /// Ends the phase whatever `until` says.
+    ended_early: Stop,
     failover: bool,
     timer: Timer,
     only: Option<Arc<Selection>>,
@@ -289,7 +296,7 @@ impl Task {
         while !self.stage.stop.is_stopped() {
             let now = self.stage.recorder.clock().now();
             let over = self.over.is_stopped();
-            if over && now >= self.until {
+            if over && now >= self.until || self.ended_early.is_stopped() {
                 break;
             }
             if self.only.as_ref().is_some_and(|only| only.is_exhausted(worker.id, worker.index)) {
@@ -391,7 +398,7 @@ impl Task {
     /// Sleeps until `due`. Returns false if the run stops or the phase ends first. `over` says whether the
     /// `over` flag was already set.
     async fn sleep_until(&mut self, due: u64, over: bool) -> bool {
-        let Task { stage, over: flag, until, timer, .. } = self;
+        let Task { stage, over: flag, until, ended_early, timer, .. } = self;
         let at = stage.recorder.clock().instant(due);
         let ended = async {
             flag.stopped().await;
@@ -401,10 +408,11 @@ impl Task {
             }
         };
         tokio::select! {
-            () = timer.sleep_until(at) => true,
-            () = stage.stop.stopped() => false,
-            () = ended, if !over => false,
-        }
+                    () = timer.sleep_until(at) => true,
+                    () = stage.stop.stopped() => false,
+                    () = ended, if !over => false,
+        () = ended_early.stopped() => false,
+                }
     }
 
     async fn perform(&self, worker: &mut Worker, op: &Operation, due: u64) {

@@ -5,6 +5,8 @@ use std::ffi::OsString;
 use std::io::{BufRead, BufReader, Seek, Write};
 use std::path::PathBuf;
 
+use squall_secrets::find::is_sensitive;
+
 use crate::digest::Digest;
 use crate::engine::Engine;
 use crate::error::{Context, Result, bail};
@@ -81,6 +83,13 @@ impl Cache {
         // The command is a temporary, so that its ends of the pipe are closed before the output is read.
         let mut child =
             (engine.command().arg("build").args(engine.build_flags()).args(build.arguments(name)?))
+                .envs(
+                    build
+                        .args
+                        .iter()
+                        .filter(|(key, value)| is_sensitive(key, value))
+                        .map(|(key, value)| (key.as_str(), value.as_str())),
+                )
                 .stdin(input)
                 .stdout(writer.try_clone().context(failed)?)
                 .stderr(writer)
@@ -115,7 +124,9 @@ impl Build {
             arguments.extend(["--file".into(), "-".into()]);
         }
         for (key, value) in &self.args {
-            arguments.extend(["--build-arg".into(), format!("{key}={value}").into()]);
+            // Every user can read a process's arguments. Given only a name, builders take the value from their environment.
+            let argument = if is_sensitive(key, value) { key.clone() } else { format!("{key}={value}") };
+            arguments.extend(["--build-arg".into(), argument.into()]);
         }
         if let Some(target) = &self.target {
             arguments.extend(["--target".into(), target.into()]);

@@ -30,7 +30,7 @@ use nix::unistd::{Pid, getgid, getuid, pipe2, write};
 use squall_cluster::Error;
 
 use crate::protocol::{self, Failed};
-use crate::{bench, init, sys};
+use crate::{bench, confine, init, sys};
 
 /// First argument of an executable that is to become the keeper.
 const WORD: &str = "__squall-keeper";
@@ -61,6 +61,7 @@ pub fn run_if_asked() {
     #[cfg(target_env = "gnu")]
     crate::nss::use_built_in_sources();
     ASKED.store(true, Ordering::Relaxed);
+    squall_cluster::internal::confinement::set_launcher(Some(confine::launcher));
     let mut words = std::env::args_os().skip(1);
     let Some(word) = words.next() else { return };
     let done = if word == OsStr::new(WORD) {
@@ -68,6 +69,8 @@ pub fn run_if_asked() {
     } else if word == OsStr::new(bench::WORD) {
         let words: Vec<String> = words.map(|word| word.to_string_lossy().into_owned()).collect();
         bench::run(&words)
+    } else if word == OsStr::new(confine::WORD) {
+        confine::launch(words)
     } else if word == OsStr::new(NOTHING) {
         Ok(())
     } else {

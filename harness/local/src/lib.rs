@@ -26,6 +26,7 @@ pub mod allocator;
 pub mod bench;
 mod channel;
 pub mod clock;
+mod confine;
 mod descriptors;
 mod exec;
 mod fabric;

@@ -2,17 +2,17 @@
 //!
 //! This crate parses no flags and prints nothing. Each search takes options, sends events to a [`SearchObserver`] and
 //! returns a summary.
+//!
+//! A module uses only those before it: `run`, `experiment`, `reduce`, `replay`, `explain`, `shrink`, `hunt`.
 
-mod deadline;
+mod experiment;
 mod explain;
 mod hunt;
-mod lab;
 mod observer;
+mod reduce;
 mod replay;
-mod rerun;
+mod run;
 mod shrink;
-mod slots;
-mod stored;
 mod visit;
 
 #[cfg(test)]

@@ -25,10 +25,9 @@ use squall_simulated::internal::Listings;
 use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
-use crate::deadline::Pace;
-use crate::rerun::Rerunner;
-use crate::stored::{Stored, findings, has_roles};
-pub(crate) use branches::{Budget, deadline, origin};
+use crate::experiment::{FailureId, Pace, Reruns, Runner};
+use crate::run::stored::{Stored, findings, has_roles};
+pub(crate) use branches::NearbyLimits;
 use compare::Comparison;
 pub(crate) use compare::changes_since;
 pub use fix::Conclusion;
@@ -83,9 +82,9 @@ impl ReplayOptions {
         !self.trace.is_empty() || self.stop_at.is_some()
     }
 
-    fn budget(&self, time: Duration, pace: Pace) -> Budget {
+    fn budget(&self, time: Duration, pace: Pace) -> NearbyLimits {
         let processors = || std::thread::available_parallelism().map_or(1, NonZero::get);
-        Budget {
+        NearbyLimits {
             runs: self.nearby.unwrap_or(RUNS),
             time: self.time_limit.unwrap_or(time),
             parallel: self.parallel.unwrap_or_else(processors),
@@ -101,7 +100,7 @@ pub struct ReplaySummary {
     run: String,
     /// The anomaly types of the original run.
     pub anomalies: Vec<String>,
-    /// Replays that found one of these anomalies or, if there are none, had the same verdict.
+    /// Replays that had a signature of the original run or, if it has none, had the same verdict.
     pub again: u32,
     /// The number of replays.
     pub times: u32,
@@ -169,7 +168,7 @@ pub async fn replay(
              run without `expect`, such as the one that was found",
         );
     }
-    let runs = Rerunner::new(registry, &options.store, "replay", &plan.provider, stop.clone(), observer)?;
+    let runs = Reruns::new(Runner::of(registry, &plan, stop)?, &options.store, "replay", observer)?;
     let summary = ReplaySummary {
         schema_version: SCHEMA_VERSION,
         run: stored.dir.to_string_lossy().into_owned(),
@@ -220,6 +219,9 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
     if options.exact {
         plan.schedule = stored.steps(true)?;
         plan.faults = Vec::new();
+        let mut simulation = plan.simulation();
+        plan.time_limit = simulation.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
+        plan.set_simulation(&simulation);
     }
     if options.nearby.is_some() && !is_simulated_failure(stored) {
         return Err(
@@ -267,7 +269,7 @@ struct Replay<'a> {
     options: &'a ReplayOptions,
     stop: &'a Stop,
     observer: &'a dyn SearchObserver,
-    runs: Rerunner<'a>,
+    runs: Reruns<'a>,
     /// How the latest repetition compares with the stored run.
     comparison: Option<Comparison>,
     /// Whether the repetitions list folders as the stored run did, and not as they are now.
@@ -286,7 +288,7 @@ impl Replay<'_> {
         }
         let mut dir = self.runs.upcoming();
         let mut result = tokio::select! {
-            result = self.runs.once(plan, false) => result?,
+            result = self.runs.once(plan) => result?,
             never = inspect::announce(&dir, self.observer), if stops => match never {},
         };
         self.comparison = Comparison::of(&self.stored.dir, &dir);
@@ -317,7 +319,7 @@ impl Replay<'_> {
         summary.times += 1;
         summary.again += u32::from(match goal.is_empty() {
             true => result.valid == self.stored.result.valid,
-            false => !findings(&result).is_disjoint(&goal),
+            false => FailureId::any_symptom(&self.stored).is_in(&dir, &result),
         });
         summary.runs.push(result);
         Ok(())

@@ -12,7 +12,7 @@ use squall_cluster::{Cluster, ClusterSpec, Error, Probe, Provider};
 use squall_engine::Stop;
 use squall_reports::RunResult;
 
-use crate::shrink::campaign_file::as_written;
+use crate::reduce::campaign_file::as_written;
 use crate::{Hunt, HuntOptions, SearchObserver};
 
 #[derive(Debug, Default, Deserialize)]

@@ -9,9 +9,10 @@ use squall_engine::Stop;
 use squall_simulated::internal::{VISIT_OUTPUT, Visit, Visited};
 
 use crate::SearchObserver;
-use crate::replay::{changes_since, origin};
-use crate::rerun::Rerunner;
-use crate::stored::Stored;
+use crate::experiment::{Reruns, Runner};
+use crate::replay::changes_since;
+use crate::run::stored::Stored;
+use crate::run::times::origin;
 
 /// Where to look.
 #[derive(Clone, Debug)]
@@ -74,8 +75,8 @@ pub async fn visit(
     let mut simulation = plan.simulation();
     simulation.inspect = Some(inspection);
     plan.set_simulation(&simulation);
-    let mut runs = Rerunner::new(registry, &look.store, "visit", &plan.provider, stop.clone(), observer)?;
-    let (result, dir) = (runs.once(&plan, false).await?, runs.latest());
+    let mut runs = Reruns::new(Runner::of(registry, &plan, stop)?, &look.store, "visit", observer)?;
+    let (result, dir) = (runs.once(&plan).await?, runs.latest());
     if let Some(changes) = changes_since(&stored.dir, &dir) {
         observer
             .replay_note(&format!("warning: this may be another run than the stored one, because {changes}"));

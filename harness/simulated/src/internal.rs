@@ -3,10 +3,12 @@
 pub use crate::disk::{FileLoss, Loss};
 pub use crate::halt::{Culprit, Halt};
 pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
-pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_sequel};
-pub use crate::snapshot::{Snapshots, UNFAITHFUL};
+pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_amendment, read_sequel};
+pub use crate::snapshot::Snapshots;
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
 pub use crate::witness::{Blocked, Cut, Held, LostReply, Testimony, WITNESS_FILE, Witnessed};
+use std::ffi::OsString;
+
 use crate::{Controls, Inputs};
 
 /// Lets only the injections with these ids take place.
@@ -52,4 +54,15 @@ pub fn hardware_random(inputs: &Inputs) -> &[String] {
 /// The programs and libraries of a run that could read the real time from the processor's counter.
 pub fn real_counter(inputs: &Inputs) -> &[String] {
     &inputs.real_counter
+}
+
+/// Adds variables to the environment of the engine.
+pub fn set_engine_variables(controls: &mut Controls, variables: Vec<(OsString, OsString)>) {
+    controls.engine_variables = variables;
+}
+
+/// Gives the engine `plan` when it calls [`read_amendment`] for `tick`, and leaves out the `dropped` injections.
+pub fn amend(controls: &mut Controls, tick: u64, plan: Vec<u8>, dropped: std::collections::BTreeSet<u32>) {
+    (controls.amendment, controls.dropped_faults) =
+        (Some(crate::run::PlanChange { tick, plan }.into()), dropped);
 }

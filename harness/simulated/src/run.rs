@@ -1,5 +1,6 @@
 //! A whole run in a simulation: the engine, its clients and the nodes.
 
+mod amendment;
 mod debugger;
 mod differences;
 mod inputs;
@@ -23,6 +24,8 @@ use crate::root::{Search, Surroundings};
 use crate::simulation::{Kept, not_created, simulate_with};
 use crate::start::FOLDER;
 use crate::{Failed, Finished, Simulation, Start};
+pub(crate) use amendment::PlanChange;
+pub use amendment::read_amendment;
 pub use differences::Differences;
 pub use machine::Machine;
 use monitor::Controls;
@@ -130,7 +133,7 @@ fn monitored(
     stop: &dyn Fn() -> bool,
 ) -> Result<Finished, Failed> {
     let around = surroundings(dir, controls)?;
-    with_whole_path(engine, dir, seed, around, |simulation, around| {
+    with_whole_path((engine, controls), dir, seed, around, |simulation, around| {
         let mut monitor = Monitor::new(controls.clone(), dir).map_err(|e| unwritable(dir, e))?;
         if controls.is_discarded {
             return simulate_with(simulation, stop, &mut monitor, around, Kept::Nothing);
@@ -156,7 +159,7 @@ pub(crate) fn surroundings(dir: &Path, controls: &Controls) -> Result<Surroundin
 
 /// Simulates the engine, again from the start whenever a program needs another folder of the user's `PATH`.
 pub(crate) fn with_whole_path(
-    engine: &[OsString],
+    (engine, controls): (&[OsString], &Controls),
     dir: &Path,
     seed: u64,
     mut around: Surroundings,
@@ -165,7 +168,8 @@ pub(crate) fn with_whole_path(
     let unwritable = |e| unwritable(dir, e);
     let given = entries(dir).map_err(unwritable)?;
     loop {
-        let simulation = Simulation { seed, dir: dir.to_owned(), first: first(engine, around.begin()) };
+        let simulation =
+            Simulation { seed, dir: dir.to_owned(), first: first(engine, controls, around.begin()) };
         let finished = simulate(&simulation, &mut around);
         if !around.search.is_outdated() {
             return finished;
@@ -177,13 +181,13 @@ pub(crate) fn with_whole_path(
 
 /// How the engine starts. It gets nothing of the user's environment or working directory, which would make another run
 /// of the same seed.
-fn first(engine: &[OsString], path: OsString) -> Start {
+fn first(engine: &[OsString], controls: &Controls, path: OsString) -> Start {
     let log = Path::new(FOLDER).join(ENGINE_LOG);
     let env = [("PATH".into(), path), ("HOME".into(), "/".into()), ("LANG".into(), "C.UTF-8".into())];
     Start {
         host: HARNESS,
         argv: engine.to_vec(),
-        env: env.into(),
+        env: env.into_iter().chain(controls.engine_variables.clone()).collect(),
         folder: "/".into(),
         output: log.clone(),
         errors: log,

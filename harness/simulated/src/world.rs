@@ -310,6 +310,7 @@ impl<'a> World<'a> {
             Ask::Records => monitor.due_branch(&self.state.kernel).is_some(),
             Ask::Disk => match postcard::from_bytes::<Question>(self.state.message.get()).ok()?.ask {
                 disk::Ask::Permit(injection) => !monitor.permits(injection),
+                disk::Ask::Amendment { tick, part: 0 } if monitor.amends_at(tick) => true,
                 disk::Ask::Sequel(0) => return Some(Moment::Started),
                 _ => return None,
             },
@@ -460,6 +461,9 @@ impl<'a> World<'a> {
             Ok(Question { ask: disk::Ask::Permit(_), .. }) => Answer::Denied,
             Ok(Question { ask: disk::Ask::Sequel(part), .. }) => {
                 monitor.sequel(part, &mut self.state.kernel).map_or(Answer::Denied, Answer::Part)
+            }
+            Ok(Question { ask: disk::Ask::Amendment { tick, part }, .. }) => {
+                Answer::Part(monitor.amendment(tick, part))
             }
             Ok(question) => self.files.answer(question, &mut self.state.kernel),
             Err(e) => Answer::Refused(e.to_string()),

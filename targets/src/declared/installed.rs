@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use squall_cluster::internal::confinement::confined;
 use squall_engine::Error;
 
 use super::definition::{AS_NOBODY, CommandOf};
@@ -34,7 +35,7 @@ impl Part {
         let d = &self.definition;
         let Some(version) = &d.version else { return Ok(None) };
         let argv = version.argv(&self.common());
-        let shown = argv.join(" ");
+        let (shown, argv) = (argv.join(" "), confined(argv));
         let output = tokio::process::Command::new(&argv[0])
             .args(&argv[1..])
             .current_dir(&d.dir)

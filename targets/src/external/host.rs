@@ -7,6 +7,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use squall_cluster::internal::confinement::confined;
 use squall_cluster::{Conversation, Node, ProgramState};
 use squall_engine::Error;
 use tokio::process::Child;
@@ -46,7 +47,7 @@ impl Spec {
         all.filter(|path| path.exists()).collect()
     }
 
-    /// The program as a process of this machine. The packages are written into `dir`.
+    /// The program as a confined process of this machine. The packages are written into `dir`.
     pub(crate) fn on_this_machine(&self, dir: &Path) -> Result<std::process::Command, Error> {
         let mut env = self.env.clone();
         // The process would inherit these variables, if the packages were not added to them.
@@ -55,9 +56,9 @@ impl Spec {
                 env.entry(variable.to_owned()).or_insert(inherited);
             }
         }
-        // Here no overlay keeps bytecode out of the user's folder.
+        // Bytecode would be thrown away or refused.
         env.insert("PYTHONDONTWRITEBYTECODE".into(), "1".into());
-        Ok(Spec { env, ..self.clone() }.program(dir).command(dir)?)
+        Ok(Spec { env, argv: confined(&self.argv), ..self.clone() }.program(dir).command(dir)?)
     }
 
     /// Each program has its own copy of the packages, because another one may start while it imports these files.

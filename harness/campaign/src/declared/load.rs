@@ -8,12 +8,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 use serde_json::Value as Json;
 use squall_cluster::container::MountSource;
 use squall_compose::internal::{Snapshot, is_compose_file};
+use squall_secrets::{Mask, Secret, find};
 use squall_targets::declared::internal::System;
 use squall_targets::declared::{Declared, Definition};
 
-use super::mask::{assignments, small_file, unread};
-use super::secrets::Secret;
-use super::vault::with_secrets;
+use super::secrets::{around, with_secrets};
 use super::{compose, decode};
 use crate::Refused;
 use crate::campaign::Choice;
@@ -43,6 +42,8 @@ pub struct Loaded {
     pub system: System,
     /// Values in the system that must not be stored, beside those that their place or their name gives away.
     pub(super) secrets: Vec<Secret>,
+    /// Values that the system may not contain, but that its programs can read and print.
+    pub(super) secrets_around: Vec<Secret>,
     /// What squall makes of a Compose file, for people.
     pub summary: Option<String>,
     /// The Compose files and files of variables that it was read from.
@@ -145,9 +146,9 @@ impl Descriptions {
             return Ok(loaded.clone());
         }
         let dir = absolute.parent().unwrap_or(Path::new("/"));
-        let masked = |Refused(error)| {
-            Refused(unread(&error, &self.files.text(Path::new(path)).unwrap_or_default(), dir))
-        };
+        let secrets_around = around(&self.files.text(Path::new(path)).unwrap_or_default(), dir);
+        // An error quotes lines and values before there is a system whose secrets are known.
+        let masked = |Refused(error)| Refused(Mask::new(&secrets_around, &[]).text(&error));
         let (key, mut loaded) = if is_compose_file(Path::new(path), &self.files) {
             (with_variables, compose::load(path, &with_secrets(options)?, &self.files).map_err(masked)?)
         } else {
@@ -159,14 +160,24 @@ impl Descriptions {
             }
             let system =
                 parse(path, text, &dir.canonicalize().unwrap_or_else(|_| dir.to_owned())).map_err(masked)?;
-            (plain, Loaded { system, secrets: Vec::new(), summary: None, files: Vec::new() })
+            (
+                plain,
+                Loaded {
+                    system,
+                    secrets: Vec::new(),
+                    secrets_around: Vec::new(),
+                    summary: None,
+                    files: Vec::new(),
+                },
+            )
         };
         if self.finds_templates.load(Ordering::Relaxed) {
             // Building the target reports wrong options, with their place.
             loaded.system.find_templates(&with_secrets(options)?).ok();
         }
         // Programs may read this file themselves.
-        loaded.secrets.extend(assignments(&small_file(&loaded.system.whole.dir.join(".env"))));
+        loaded.secrets.extend(find::variables(&find::small_file(&loaded.system.whole.dir.join(".env"))));
+        loaded.secrets_around = secrets_around;
         loaded.mask_own_texts();
         Ok(all.entry(key).or_insert(Arc::new(loaded)).clone())
     }

@@ -8,7 +8,6 @@ mod compose;
 mod decode;
 mod image;
 mod load;
-pub(crate) mod mask;
 mod misspelt;
 mod nodes;
 mod promises;
@@ -19,7 +18,6 @@ pub(crate) mod stored;
 mod test;
 mod values;
 mod vary;
-pub(crate) mod vault;
 
 pub(crate) use compose::PROJECT_NAME;
 pub use compose::{compose_file_in, compose_summary, is_compose, read_compose_variables};
@@ -32,8 +30,8 @@ pub use vary::variations;
 /// What `crate::internal` exports of this module.
 pub(crate) mod internal {
     pub use super::load::{Descriptions, Loaded};
+    pub use super::secrets::withhold_secrets;
     pub use super::stored::{description_changes, weakened_key};
-    pub use super::vault::{masked, may_hold_secret, withhold_secrets};
 }
 
 #[cfg(test)]

@@ -1,164 +1,89 @@
-//! Takes secrets out of a system that is to be stored, and puts them back for the engine.
-//!
-//! Each is replaced with `<secret NAME>`. That can be undone exactly, so hiding too much does no harm.
+//! Where a described system has its secrets. `squall-secrets` decides what they are, and replaces them.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::path::Path;
 
-use serde_json::Value as Json;
-use squall_compose::internal::{passwords, suggests_secret};
+use serde_json::{Value as Json, json};
+use squall_cluster::container::MountSource;
+use squall_secrets::{Mask, Secret, find, known, placeholders};
 
 use super::load::Loaded;
+use crate::Refused;
+use crate::campaign::Choice;
 
-pub(super) const OPEN: &str = "<secret ";
-pub(super) const CLOSE: char = '>';
-/// A shorter value from a file of variables, such as `1` or `db`, is hidden only where it is a whole word.
-const WORD_CHARS_MAX: usize = 5;
-
-/// A value that must not be stored.
-#[derive(Clone, Debug)]
-pub(super) struct Secret {
-    name: String,
-    pub value: String,
-    /// Whether its name or its place says that it is a secret. Otherwise it only comes from a file of variables.
-    pub is_sensitive: bool,
-    /// Whether it is hidden within a longer word too, as in `-pPASSWORD`.
-    within_words: bool,
+/// Takes the secrets out of the options of a described target.
+pub fn withhold_secrets(target: &mut Choice) {
+    if super::is_path(&target.name) {
+        known::withhold(&mut target.options);
+    }
 }
 
-impl Secret {
-    /// The value of a variable. `sensitive` says that it is a secret whatever its name.
-    pub fn new(name: &str, value: &str, sensitive: bool) -> Secret {
-        let is_sensitive = sensitive || suggests_secret(name);
-        let within_words = is_sensitive || value.len() > WORD_CHARS_MAX;
-        Secret { name: name.replace([CLOSE, '='], "_"), value: value.to_owned(), is_sensitive, within_words }
-    }
+/// The options with their secrets.
+pub(crate) fn with_secrets(options: &Json) -> Result<Json, Refused> {
+    known::restore(options).map_err(Refused)
+}
 
-    fn is_at(&self, text: &str, at: usize) -> bool {
-        let Some(after) = text[at..].strip_prefix(&self.value) else { return false };
-        self.within_words
-            || !text[..at].ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
-    }
+/// The secrets in the `text` of a description, and in the files of variables in its folder.
+pub(super) fn around(text: &str, dir: &Path) -> Vec<Secret> {
+    [find::settings(text, "yaml"), find::in_folder(dir)].concat()
 }
 
 impl Loaded {
     /// Replaces the secrets in `json`, which is made from this description. Returns their values by name.
     pub(crate) fn hide_secrets(&self, json: &mut Json) -> BTreeMap<String, String> {
-        hide(json, self.secrets.clone())
+        // Of equal values the first gives its name, which must stay that of stored systems.
+        let around = self.secrets_around.iter().filter(|it| it.is_sensitive()).cloned().collect();
+        let secrets = [self.secrets.clone(), find::in_json(json), around].concat();
+        placeholders::hide(json, secrets)
     }
-}
 
-fn hide(json: &mut Json, mut secrets: Vec<Secret>) -> BTreeMap<String, String> {
-    find(json, "", &mut secrets);
-    // A text that looks like a replacement is replaced itself, so that it comes back as it was.
-    secrets.push(Secret::new("marker", OPEN, true));
-    secrets.retain(|secret| !secret.value.is_empty());
-    secrets.sort_by_key(|secret| Reverse(secret.value.len()));
-    let mut hidden = BTreeMap::new();
-    for_each_text(json, &mut |text| {
-        let (mut out, mut at) = (String::new(), 0);
-        while let Some(next) = text[at..].chars().next() {
-            let Some(secret) = secrets.iter().find(|secret| secret.is_at(text, at)) else {
-                out.push(next);
-                at += next.len_utf8();
-                continue;
-            };
-            // Services can give one variable different values.
-            let mut name = secret.name.clone();
-            while *hidden.entry(name.clone()).or_insert_with(|| secret.value.clone()) != secret.value {
-                name.push('\'');
-            }
-            out.push_str(&format!("{OPEN}{name}{CLOSE}"));
-            at += secret.value.len();
-        }
-        *text = out;
-    });
-    hidden
-}
+    /// The names that every report shows. A secret that is part of one cannot be kept.
+    pub fn public_names(&self) -> Vec<String> {
+        let (whole, roles) = (&self.system.whole, &self.system.roles);
+        let images = roles.iter().filter_map(|role| Some(json!(role.image.as_ref()?.name).to_string()));
+        images
+            .chain(roles.iter().map(|role| role.name.clone()))
+            .chain([whole.name.clone(), whole.dir.display().to_string()])
+            .collect()
+    }
 
-/// Undoes [`Loaded::hide_secrets`].
-pub(crate) fn reveal(json: &mut Json, hidden: &BTreeMap<&str, &str>) {
-    for_each_text(json, &mut |text| {
-        let mut pieces = text.split(OPEN);
-        let first = pieces.next().unwrap_or_default();
-        let revealed = pieces.flat_map(|piece| {
-            let (name, rest) = piece.split_once(CLOSE).unwrap_or((piece, ""));
-            [hidden.get(name).copied().unwrap_or(name), rest]
-        });
-        *text = [first].into_iter().chain(revealed).collect();
-    });
-}
-
-/// Adds the secrets that the description itself gives away: the values of variables and options whose names suggest
-/// one, and the passwords in URLs. `name` is that of the variable that `json` belongs to, if any.
-pub(super) fn find(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
-    match json {
-        Json::String(text) => {
-            secrets.extend(suggests_secret(name).then(|| Secret::new(name, text, true)));
-            secrets.extend(passwords(text).map(|password| Secret::new("password", password, true)));
-        }
-        Json::Array(items) => items.iter().for_each(|item| find(item, name, secrets)),
-        Json::Object(entries) => {
-            for (key, value) in entries {
-                match value {
-                    Json::Object(variables) if ["env", "options", "system_options"].contains(&&**key) => {
-                        variables.iter().for_each(|(name, value)| find(value, name, secrets));
-                    }
-                    Json::Array(pairs) if key == "args" => {
-                        pairs.iter().for_each(|pair| find(&pair[1], pair[0].as_str().unwrap_or(""), secrets));
-                    }
-                    _ if key == "placeholder" => {}
-                    _ => find(value, name, secrets),
-                }
+    /// The mask for a run of this system with these options.
+    pub(crate) fn mask(&self, options: &Json) -> Mask {
+        let given =
+            find::in_json(&json!({"system": self.system.portable(&Path::to_owned), "options": options}));
+        let mut secrets = [&self.secrets[..], &self.secrets_around, &given].concat();
+        for mount in self.system.roles.iter().flat_map(|role| &role.image).flat_map(|image| &image.mounts) {
+            if let MountSource::Text(text) = &mount.source {
+                let text = String::from_utf8_lossy(text);
+                secrets.extend(find::passwords(&text).chain(find::settings(&text, "")));
             }
         }
-        _ => {}
-    }
-}
-
-pub(crate) fn for_each_text(json: &mut Json, change: &mut dyn FnMut(&mut String)) {
-    match json {
-        Json::String(text) => change(text),
-        Json::Array(items) => items.iter_mut().for_each(|item| for_each_text(item, change)),
-        Json::Object(entries) => entries.values_mut().for_each(|value| for_each_text(value, change)),
-        _ => {}
+        let mask = Mask::new(&secrets, &self.public_names());
+        known::remember(&self.system.whole.dir, &mask);
+        mask
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
-    use super::*;
+    use super::super::load::load;
 
     #[test]
-    fn secrets_are_hidden_wherever_they_stand_and_come_back() {
-        let whole = json!({
-            "command": ["mysql -pabc --db=db1 db", "redis://me:p@ss@host/0", "<secret PW> ä"],
-            "urls": ["jdbc:pg://h/d?user=a&password=in-query&x=1", "host=db password='in-dsn'", "pg://a:with/slash@h/d"],
-            "a": {"env": {"API_TOKEN": ["t0k", {"placeholder": "name"}], "MODE": ["fast"]}},
-            "b": {"env": {"API_TOKEN": ["other"]}, "args": [["NPM_TOKEN", "npm-1"]]},
-        });
-        let mut json = whole.clone();
-        let hidden =
-            hide(&mut json, vec![Secret::new("DB_PASSWORD", "abc", false), Secret::new("HOST", "db", false)]);
-        assert_eq!(
-            json["command"],
-            json!([
-                "mysql -p<secret DB_PASSWORD> --<secret HOST>=db1 <secret HOST>",
-                "redis://me:<secret password>@host/0",
-                "<secret marker>PW> ä"
-            ])
-        );
-        let text = json.to_string();
-        assert!(
-            ["t0k", "other", "npm-1", "in-query", "in-dsn", "with/slash"]
-                .iter()
-                .all(|secret| !text.contains(secret)),
-            "{text}"
-        );
-        assert!(text.contains("fast") && text.contains("\"name\""), "{text}");
-        reveal(&mut json, &hidden.iter().map(|(name, value)| (&**name, &**value)).collect());
-        assert_eq!(json, whole);
+    fn errors_in_a_description_quote_no_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join(".env"), "DSN=http://u:Moose66@web/").unwrap();
+        for (file, text, complaint) in [
+            ("compose.yaml", "services: {a: {image: a, restart: '${DSN}'}}", "not a valid value"),
+            ("a.yaml", "name: a\nroles: {a: {comand: a, env: {DB_PASSWORD: Moose88}}}", "comand"),
+            ("b.yaml", "name: a\nroles: {a: {comand: a, env: {DSN: 'x://u:Moose77@a/'}}}", "comand"),
+        ] {
+            let path = dir.path().join(file);
+            std::fs::write(&path, text).unwrap();
+            let error = load(path.to_str().unwrap()).unwrap_err().0;
+            assert!(
+                error.contains(complaint) && error.contains("*****") && !error.contains("Moose"),
+                "{error}"
+            );
+        }
     }
 }

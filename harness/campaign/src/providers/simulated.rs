@@ -13,6 +13,7 @@ use squall_simulated::{Controls, Named, PROVIDER, Simulated};
 use super::ProviderKind;
 use crate::Refused;
 use crate::campaign::{ProviderChoice, RunPlan};
+use crate::run::amendment::Amendment;
 
 pub(crate) const SIMULATED: ProviderKind = ProviderKind {
     name: PROVIDER,
@@ -40,6 +41,10 @@ pub struct SimulationOptions {
     /// The ids in the run's log of the only injections that take place. The run is the same until it leaves one out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_faults: Option<std::collections::BTreeSet<u32>>,
+    /// Faults that are added or dropped, and an earlier end. The run is the same until then.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub amendment: Option<Amendment>,
     /// For each client, the numbers of the only operations that it sends until the main phase ends.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub only_operations: Option<Vec<std::collections::BTreeSet<u64>>>,
@@ -106,6 +111,7 @@ impl SimulationOptions {
         controls.branches = self.branches.iter().map(|branch| (branch.at, branch.seed)).collect();
         fix_listings(&mut controls, self.listings.clone());
         limit_faults(&mut controls, self.only_faults.clone());
+        self.amendment.iter().for_each(|amendment| amendment.apply(&mut controls));
         if let Some(inspect) = &self.inspect {
             visit(&mut controls, inspect.visit.clone());
             controls.origin = Duration::from_nanos(inspect.origin);

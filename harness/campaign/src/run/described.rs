@@ -4,13 +4,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use squall_engine::Error;
+use squall_secrets::Mask;
 use squall_targets::declared::Declared;
 use squall_targets::declared::internal::System;
 
 use crate::Registry;
 use crate::campaign::Choice;
-use crate::declared::mask::Mask;
-use crate::declared::vault::with_secrets;
+use crate::declared::secrets::with_secrets;
 use crate::internal::{Loaded, descriptions};
 
 /// A description, and the target that was built from it for one run.

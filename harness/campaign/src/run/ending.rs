@@ -40,6 +40,11 @@ pub(super) struct Ending {
     pub torn: Option<(u64, String)>,
 }
 
+/// The error that has ended the run in `dir`, if its log has one.
+pub fn error_of_run(history: &History, dir: &Path) -> Option<String> {
+    Ending::stored(history, dir).ok()?.error
+}
+
 impl Ending {
     /// The ending of the stored run in `dir`. Logs of older releases have no note, and the files beside them say it.
     pub fn stored(history: &History, dir: &Path) -> Result<Ending, String> {

@@ -20,6 +20,7 @@ use super::gaps::Simulated;
 use super::judge::judge;
 use super::options::JudgeOptions;
 use super::{gaps, logs, messages, model, scrub, simulation, watch};
+use crate::store::leftovers::Unmasked;
 use crate::store::{self, MESSAGES_PAGE, json, resume};
 
 /// The time limit for all checks of a run. Whatever is undecided by then is reported as unknown.
@@ -36,6 +37,25 @@ pub(crate) async fn run(
     provider: &dyn Provider,
     stop: Stop,
     progress: Progress,
+) -> Result<RunResult, Error> {
+    let (dir, mut unmasked) = (spec.dir.clone(), None);
+    let result = run_marked(spec, described, options, provider, stop, progress, &mut unmasked).await;
+    // After an error the secrets may not be masked yet. If that fails again, the folder stays private.
+    if let Some(unmasked) = unmasked.filter(|_| result.is_ok() || scrub::scrub_run(&dir).is_ok()) {
+        unmasked.clear().map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
+    }
+    result
+}
+
+/// Like [`run`]. `unmasked` gets the mark of a folder that may hold secrets.
+async fn run_marked(
+    spec: RunSpec,
+    described: Option<Described>,
+    options: &JudgeOptions,
+    provider: &dyn Provider,
+    stop: Stop,
+    progress: Progress,
+    unmasked: &mut Option<Unmasked>,
 ) -> Result<RunResult, Error> {
     let dir = spec.dir.clone();
     let (workload, target) = (spec.workload.clone(), spec.target.clone());
@@ -54,6 +74,10 @@ pub(crate) async fn run(
     resume::mark(&dir).map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?;
     store::write(&dir.join("run.yaml"), options.plan.as_bytes())?;
     let mask = described.as_ref().map(|described| described.mask.clone()).unwrap_or_default();
+    if let Some(described) = described.as_ref().filter(|_| !mask.is_empty() && !options.result_only) {
+        let marked = Unmasked::mark(&dir, &described.loaded.system.whole.dir);
+        *unmasked = Some(marked.map_err(|e| Error::io(format!("{} cannot be written", dir.display()), e))?);
+    }
     let stored = match &described {
         Some(described) => described.store(&dir).await,
         None => Ok(()),
@@ -186,7 +210,7 @@ fn unsupported_at_start(
     history.run = Some(Box::new(header));
     let mut facts = Facts {
         expected: options.expected.clone(),
-        error: Some(crate::internal::masked(&error.to_string())),
+        error: Some(squall_secrets::known::masked(&error.to_string())),
         ..Facts::default()
     };
     let mut verdicts = Vec::new();

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use squall_cluster::internal::support::failed_probes;
 use squall_cluster::{Probe, Provider};
+use squall_secrets::known::masked;
+use squall_secrets::placeholders::for_each_text;
 
 use crate::Registry;
 use crate::campaign::{Campaign, Choice, Dropped, RunPlan, check_capacity};
-use crate::declared::secrets::for_each_text;
-use crate::internal::masked;
 
 /// A campaign that its provider can run.
 #[derive(Debug)]

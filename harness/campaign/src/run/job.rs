@@ -10,6 +10,7 @@ use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_history::{History, RunHeader};
 use squall_reports::{Expected, Facts, RunResult};
+use squall_secrets::known::masked;
 use squall_simulated::internal::{Snapshots, Testimony};
 
 use super::described::Described;
@@ -18,7 +19,7 @@ use super::options::JudgeOptions;
 use super::watch::FOUND;
 use crate::Registry;
 use crate::campaign::{Liveness, RunPlan};
-use crate::internal::{masked, plan_text};
+use crate::internal::plan_text;
 use crate::store::{self, RESULTS, resume};
 
 /// A run that owns its specification, options and provider, so that it can be moved to a task.
@@ -50,12 +51,14 @@ impl Job {
         let reproduce = Some(plan.reproduce(&dir));
         plan.find_templates(registry);
         let described = Described::of(registry, &plan.target)?;
+        let spec = match &described {
+            Some(described) => plan.spec_of(described.target.clone(), registry, dir)?,
+            None => plan.spec(registry, dir)?,
+        };
+        plan.simulation().amendment.map(|it| it.check(plan, &spec, registry)).transpose()?;
         Ok(Job {
             name: plan.name.clone(),
-            spec: match &described {
-                Some(described) => plan.spec_of(described.target.clone(), registry, dir)?,
-                None => plan.spec(registry, dir)?,
-            },
+            spec,
             described,
             options: JudgeOptions {
                 faults: plan.kinds(),

@@ -1,8 +1,9 @@
 //! Executes and checks runs. Each run is checked and stored as soon as it ends.
 
+pub(crate) mod amendment;
 mod analyze;
 mod described;
-mod ending;
+pub(crate) mod ending;
 pub(crate) mod exceptions;
 mod execute;
 pub(crate) mod fit;

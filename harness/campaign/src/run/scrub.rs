@@ -1,7 +1,9 @@
 //! Masks secrets in the folder of a run that has ended, before anything is made from it.
 
+use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io;
+use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
 use std::sync::Arc;
@@ -13,12 +15,11 @@ use squall_engine::described::OWN;
 use squall_engine::run::LOG_FILE;
 use squall_history::runlog::{LogReader, LogWriter, read_log_file};
 use squall_history::{Entry, Value};
+use squall_secrets::Mask;
+use squall_secrets::placeholders::for_each_text;
 
 use super::ending::Ending;
 use super::execute::Log;
-use crate::declared::mask::Mask;
-use crate::declared::secrets::for_each_text;
-use crate::declared::vault;
 use crate::store;
 use squall_simulated::internal::WITNESS_FILE;
 
@@ -40,6 +41,8 @@ const NAMES: [&str; 14] = [
     "signature",
 ];
 const CHUNK_BYTES: usize = 1 << 20;
+/// The depth, as of `nodes/n1/data/FILE`, from which programs choose the names. squall finds the others by theirs.
+const NAMED_BY_PROGRAMS: usize = 3;
 
 /// Masks the run's log on disk, and returns it as it is now.
 pub(super) fn log(dir: &Path, mask: &Mask, mut log: Log) -> Result<Log, Error> {
@@ -67,10 +70,15 @@ pub(super) fn log(dir: &Path, mask: &Mask, mut log: Log) -> Result<Log, Error> {
 
 /// Masks all known secrets in the folder of a run that was executed without a [`super::Job`].
 pub fn scrub_run(dir: &Path) -> anyhow::Result<()> {
-    let (mask, path) = (vault::mask(), dir.join(LOG_FILE));
+    if dir.exists() { folder(dir, &squall_secrets::known::mask()) } else { Ok(()) }
+}
+
+/// Masks the files and the log of a run that is not judged.
+pub(crate) fn folder(dir: &Path, mask: &Mask) -> anyhow::Result<()> {
+    files(dir, mask)?;
+    let path = dir.join(LOG_FILE);
     if path.exists() {
-        files(dir, &mask)?;
-        masked_log(&path, &mask, true)?.map(|bytes| store::write(&path, &bytes)).transpose()?;
+        masked_log(&path, mask, true)?.map(|bytes| store::write(&path, &bytes)).transpose()?;
     }
     Ok(())
 }
@@ -156,7 +164,8 @@ pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
         fs::read_dir(dir)?.try_for_each(|entry| match entry?.path() {
             path if path.ends_with(WITNESS_FILE) => witness(&path, mask),
             path if is_own(&path) && !path.ends_with(super::model::FILE) => Ok(()),
-            path => tree(&path, mask),
+            path if path.ends_with(store::leftovers::UNMASKED) => Ok(()),
+            path => tree(&path, mask, 0),
         })
     };
     let result = if mask.is_empty() { Ok(()) } else { all() };
@@ -171,7 +180,7 @@ fn witness(path: &Path, mask: &Mask) -> io::Result<()> {
 }
 
 /// Links are never followed, because they may lead to the user's files.
-fn tree(path: &Path, mask: &Mask) -> io::Result<()> {
+fn tree(path: &Path, mask: &Mask, depth: usize) -> io::Result<()> {
     let about = path.symlink_metadata()?;
     let needed = if about.is_dir() { 0o700 } else { 0o400 };
     if (about.is_dir() || about.is_file()) && about.mode() & needed != needed {
@@ -179,12 +188,28 @@ fn tree(path: &Path, mask: &Mask) -> io::Result<()> {
     }
     if about.is_dir() {
         let entries: Vec<_> = fs::read_dir(path)?.collect::<io::Result<_>>()?;
-        entries.iter().try_for_each(|entry| tree(&entry.path(), mask))
+        entries.iter().try_for_each(|entry| tree(&entry.path(), mask, depth + 1))?;
     } else if about.is_file() {
-        file(path, about.len(), mask)
-    } else {
-        Ok(())
+        file(path, about.len(), mask)?;
     }
+    if depth >= NAMED_BY_PROGRAMS { name(path, mask) } else { Ok(()) }
+}
+
+/// Masks the name of a file, and the target if it is a link.
+fn name(path: &Path, mask: &Mask) -> io::Result<()> {
+    let masked = |text: &OsStr| {
+        let mut bytes = text.as_bytes().to_owned();
+        mask.bytes(&mut bytes).then(|| OsStr::from_bytes(&bytes).to_owned())
+    };
+    if let Some(target) = path.read_link().ok().and_then(|target| masked(target.as_os_str())) {
+        fs::remove_file(path).and_then(|()| std::os::unix::fs::symlink(target, path))?;
+    }
+    let Some(mut name) = path.file_name().and_then(masked) else { return Ok(()) };
+    // Two secrets of one length give the same name.
+    while path.with_file_name(&name).symlink_metadata().is_ok() {
+        name.push("*");
+    }
+    fs::rename(path, path.with_file_name(name))
 }
 
 /// Replaces a file with a masked copy, so that another name of the same file keeps its contents.
@@ -227,8 +252,7 @@ mod tests {
         fs::write(&original, &text).unwrap();
         fs::hard_link(&original, run.path().join("hard")).unwrap();
         std::os::unix::fs::symlink(user.path(), run.path().join("soft")).unwrap();
-        let mut mask = Mask::new();
-        mask.add("a\"b/cd");
+        let mask = Mask::new(&[squall_secrets::Secret::certain("", "a\"b/cd")], &[]);
         files(run.path(), &mask).unwrap();
         let masked = fs::read_to_string(run.path().join("hard")).unwrap();
         assert_eq!(masked.strip_prefix(&padding), Some("****** ******* **********"));

@@ -11,16 +11,17 @@ use squall_engine::{Error, Progress, RunSpec, Stop};
 use squall_maelstrom::Hosted;
 use squall_reports::Nearby;
 use squall_reports::internal::Story;
-use squall_simulated::internal::{discard, use_snapshots, witness};
+use squall_simulated::internal::{discard, set_engine_variables, use_snapshots, witness};
 use squall_simulated::{FOLDER, Named, show_containers};
 use squall_targets::declared::internal::System;
 
+use super::amendment::{Amendable, build_scripts};
 use super::described::Described;
 use super::handover::Handover;
 use super::options::JudgeOptions;
 use super::{shared_start, watch};
 use crate::campaign::RunPlan;
-use crate::declared::vault::with_secrets;
+use crate::declared::secrets::with_secrets;
 use crate::internal::parse_plan;
 use crate::providers::SimulationOptions;
 use crate::warnings::{self, RunWarnings};
@@ -67,7 +68,8 @@ pub(super) async fn run(
         shared_start::split(&mut handover, &spec, seed, &mut controls)?;
     }
     let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
-    let engine = ["/proc/self/exe", ENGINE].into_iter().map(OsString::from).chain(secrets).collect();
+    set_engine_variables(&mut controls, secrets);
+    let engine = ["/proc/self/exe", ENGINE].map(OsString::from).into();
     witness(&mut controls, judging.simulator.testimony);
     if judging.result_only {
         discard(&mut controls);
@@ -136,20 +138,24 @@ pub(super) fn with_later_sections(dir: &Path, page: String) -> String {
 }
 
 /// The engine's entry point inside the simulation.
-pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
+pub fn engine(registry: &Registry, _args: &[OsString]) -> anyhow::Result<Exit> {
     let dir = Path::new(FOLDER);
+    // The simulation confines every program already.
+    squall_cluster::internal::confinement::set_launcher(None);
     warnings::listen(None);
     let _warnings = RunWarnings::of(dir);
-    let Handover { plan, system, stop_on_anomaly, start } = Handover::read(dir, args)?;
+    let Handover { plan, system, stop_on_anomaly, start } = Handover::read(dir)?;
     let target = match system {
         Some(system) => Arc::new(system.target(&with_secrets(&plan.target.options)?)?),
         None => registry.make_target(&plan.target.name, &plan.target.options)?,
     };
     let (provider, stop) = (provider_inside(&plan)?, Stop::default());
+    let (builder, requests) = tokio::sync::mpsc::unbounded_channel();
     let build = {
         let (target, stop) = (target.clone(), stop.clone());
         move |plan: &RunPlan| {
             let mut spec = plan.spec_of(target, registry, dir.to_owned())?;
+            spec.nemesis = Box::new(Amendable { planned: spec.nemesis, plan: plan.clone(), builder });
             // Use flags instead of `squall replay`, because the folder's path is different outside the simulation.
             spec.options["reproduce"] = plan.command().into();
             if let Some(only) = plan.simulation().only_operations {
@@ -167,15 +173,12 @@ pub fn engine(registry: &Registry, args: &[OsString]) -> anyhow::Result<Exit> {
         .build()
         .context("cannot start the async runtime")?;
     if let Some(start) = start {
-        runtime.block_on(start.run(
-            plan.spec_of(target, registry, dir.to_owned())?,
-            &*provider,
-            stop,
-            build,
-        ))?;
+        let run = start.run(plan.spec_of(target, registry, dir.to_owned())?, &*provider, stop, build);
+        runtime.block_on(build_scripts(registry, requests, run))?;
     } else {
         let (spec, watcher) = build(&plan)?;
-        runtime.block_on(squall_engine::run(spec, &*provider, stop, Progress::default(), watcher))?;
+        let run = squall_engine::run(spec, &*provider, stop, Progress::default(), watcher);
+        runtime.block_on(build_scripts(registry, requests, run))?;
     }
     Ok(Exit::Valid)
 }

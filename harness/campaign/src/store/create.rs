@@ -29,6 +29,7 @@ impl Store {
             let advice = "`--store` names another folder for the results";
             Error::io(format!("the store {} cannot be written{why} ({advice})", parent.display()), e)
         })?;
+        super::leftovers::clear_leftovers(root);
         for attempt in 0..100 {
             let name = if attempt == 0 { time.to_owned() } else { format!("{time}-{attempt}") };
             let dir = parent.join(&name);

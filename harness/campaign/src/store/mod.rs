@@ -6,6 +6,7 @@
 mod campaign;
 mod create;
 mod find;
+pub(crate) mod leftovers;
 mod lock;
 mod past;
 pub(crate) mod remove;

@@ -101,6 +101,7 @@ pub(crate) fn ended(run: &Path) -> Option<RunResult> {
 
 /// Moves an unfinished run to `interrupted/`, so that it can start again.
 pub fn set_aside(folder: &Path, name: &str) -> Result<(), Error> {
+    super::leftovers::clear(&folder.join(name));
     let run = folder.join(name);
     if !run.exists() {
         return Ok(());

@@ -8,7 +8,7 @@ use anyhow::Context;
 use serde::Serialize;
 use serde_json::Value as Json;
 use squall_campaign::internal::descriptions;
-use squall_campaign::internal::{masked, scrub_run};
+use squall_campaign::internal::scrub_run;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
@@ -23,6 +23,7 @@ use squall_nemesis::Storm;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::HarmResult;
 use squall_reports::text::{counted, inert_lines};
+use squall_secrets::known::masked;
 
 use crate::args::{DoctorArgs, Format, MoreDoctorArgs};
 use crate::campaign::{Campaign, Cell, Prefer, Subject, read_campaign, subject};

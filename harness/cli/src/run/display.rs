@@ -101,8 +101,7 @@ impl Meter {
             line.push_str(&format!(", {} s left", left.as_secs()));
         }
         if let Some(what) = watched.deployment.as_ref().and_then(|deployment| deployment.awaited()) {
-            let what: String =
-                squall_campaign::internal::masked(&what).chars().take(AWAITED_CHARS_MAX).collect();
+            let what: String = squall_secrets::known::masked(&what).chars().take(AWAITED_CHARS_MAX).collect();
             return Some(format!("{line}, waiting for {}", inert(&what)));
         }
         if let Some(recorder) = &watched.recorder {

@@ -57,7 +57,8 @@ pub(crate) fn explain(registry: &Registry, flags: &ArgMatches) -> anyhow::Result
             squall_search::internal::explain(registry, &run, &options, stop, &Console).await?;
         let Some(mut story) = story else { return Ok(Exit::Unknown) };
         if let Some(to) = &to {
-            export(registry, (&folder, &story), (to, &options.store), stop).await?;
+            let warning = export(registry, (&folder, &story), (to, &options.store), stop).await?;
+            warning.iter().for_each(|text| say(&format!("warning: {text}")));
             let report = to.join("README.md");
             say(&format!(
                 "bug report: {}; read the folder for secrets before you publish it",

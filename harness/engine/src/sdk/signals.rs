@@ -13,6 +13,9 @@ use crate::Stop;
 pub struct Signals {
     /// Raised by the first `setup_complete`.
     pub set_up: Stop,
+    /// Raised when an experiment has ended the main phase before its time.
+    #[doc(hidden)]
+    pub ended_early: Stop,
     /// The end of the latest quiet period.
     quiet_until: watch::Sender<Option<Instant>>,
     /// The number of faults that are active.
@@ -62,6 +65,14 @@ impl Signals {
     pub async fn quiet_begins(&self) {
         // The sender lives as long as this borrow.
         self.quiet_until.subscribe().wait_for(|until| until.is_some_and(|it| it > Instant::now())).await.ok();
+    }
+
+    /// Ends all faults, and then the main phase.
+    #[doc(hidden)]
+    pub async fn end_main_phase(&self) {
+        // The schedules are dropped at once, so any period keeps their next faults away.
+        self.make_quiet(Duration::from_millis(100)).await;
+        self.ended_early.stop("an experiment has ended the main phase");
     }
 
     /// Ends all faults, and keeps new ones away for `time` from then on. Returns when they have ended.

@@ -115,6 +115,35 @@ fn build(plan: &Plan, node: &NodePlan) -> Result<View, Failed> {
     Ok(view)
 }
 
+/// Gives this process, in its fresh mount namespace, a copy of the machine's files that ends with it. Unlike a node, it keeps the
+/// machine's devices, processes and sockets. `project` is the folder that it works in.
+pub(crate) fn enter_copy(project: &Path) -> Result<(), Failed> {
+    const STEP: &str = "mounting a copy of the machine's files";
+    mount::<str, str, str, str>(None, "/", None, MsFlags::MS_REC | MsFlags::MS_PRIVATE, None)
+        .map_err(Failed::at(STEP))?;
+    let inherited = mounts::points().map_err(failed(STEP))?;
+    let shared = open_all(&["/proc", "/sys", "/dev", "/run"].map(PathBuf::from))?;
+    let is_apart = is_covered(project) && !project.starts_with("/tmp");
+    let copied = open_all(&Vec::from_iter(
+        std::iter::once("/tmp".into()).chain(is_apart.then(|| project.to_owned())),
+    ))?;
+    // /tmp must become a lower layer, so the new root is built elsewhere.
+    let place = Path::new("/dev/shm");
+    memory(place, "mode=1777").map_err(Failed::at(STEP))?;
+    let (root, layers) = (place.join("root"), place.join("layers"));
+    [&root, &layers].into_iter().try_for_each(fs::create_dir).map_err(failed(STEP))?;
+    memory(&root, "mode=0755").map_err(Failed::at(STEP))?;
+    let mut tree =
+        Tree::new(root.clone(), inherited, Layers::new(layers, None, true), vec![project.to_owned()]);
+    for (path, fd) in &shared {
+        fs::create_dir(tree.at(path)).map_err(failed(STEP))?;
+        bind(&by_descriptor(fd), &tree.at(path)).map_err(Failed::at(STEP))?;
+    }
+    tree.grow().map_err(failed(STEP))?;
+    copied.iter().try_for_each(|(path, fd)| tree.show(path, fd)).map_err(failed(STEP))?;
+    change_root(&root).map_err(Failed::at(STEP))
+}
+
 /// A folder of the machine that can be covered while the new root is built: what is needed below it is open.
 fn place() -> Result<PathBuf, Failed> {
     let step = "finding a mount point for a node's root";

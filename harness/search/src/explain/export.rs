@@ -1,41 +1,41 @@
 //! Writes a finding as a folder for the maintainers of the system: a bug report, and what reproduces it elsewhere.
 
-use std::collections::BTreeSet;
+mod files;
+
 use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context as _;
-use squall_campaign::internal::{Loaded, descriptions, masked, remove_tree};
+use squall_campaign::campaign::{Campaign, RunPlan};
+use squall_campaign::internal::{Loaded, descriptions, remove_tree};
 use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
 use squall_reports::internal::Story;
-use squall_reports::text::inert;
+use squall_reports::text::{gist, inert, shorten};
 use squall_simulated::Inputs;
 
-use super::logs;
-use super::secrets::Secrets;
+use crate::experiment::{FailureId, Lab, Plans, deadline};
+use crate::reduce::campaign_file::with_target;
 use crate::replay::changes_since;
-use crate::shrink::campaign_file::with_target;
-use crate::stored::Stored;
+use crate::run::logs;
+use crate::run::stored::Stored;
+use files::{Files, write};
 
 /// The campaign of the smallest run, in that run's folder and in an export.
 pub(super) const CAMPAIGN: &str = "smallest.yaml";
-/// The folder of an export that has the description and its files.
-const SYSTEM: &str = "system";
-/// Why a build context, a mount or a file of variables is not copied whole.
-const SOURCE: &str = "services are built or configured from it, and it may hold secrets";
-/// A larger file of the description's folder is named instead of copied.
-const FILE_MAX: u64 = 16 << 20;
+/// How many seeds an export is tried with, and for how long. Its folder has fewer files, which can change the timing.
+const TRIES: (u64, Duration) = (20, Duration::from_secs(30));
 
 /// Creates the folder `to` for the story of the run in `run`. Its smallest run is repeated in `store`, because the files that
-/// are copied must still be those of the story.
+/// are copied must still be those of the story. Then the export itself is run. Returns a warning if that has not failed.
 pub async fn export(
     registry: &Registry,
     (run, story): (&Path, &Story),
     (to, store): (&Path, &Path),
     stop: &Stop,
-) -> anyhow::Result<()> {
+) -> anyhow::Result<Option<String>> {
     let smallest = Stored::read(&run.join(&story.run))?;
     let campaign = fs::read_to_string(smallest.dir.join(CAMPAIGN)).map_err(|_| {
         Refused(format!(
@@ -62,105 +62,78 @@ pub async fn export(
         "nothing was exported, because the smallest run was not repeated to its end"
     );
     let loaded = descriptions(registry).of(&smallest.plan.target)?;
+    let files = Files::of(&smallest, loaded.as_deref(), campaign)?;
+    lab.wanted = FailureId::any_symptom(&smallest);
+    let tried = try_out(&mut lab, &files, true).await;
+    // Only if the same files fail with their secrets is the blanking to blame.
+    let changed = files.changed();
+    if tried.is_err() && !changed.is_empty() && try_out(&mut lab, &files, false).await.is_ok() {
+        return Err(Refused(format!(
+        "--export: the failure does not come again once the secrets in {} are replaced with `x`; give the test passwords that \
+         nothing else contains or depends on, and run it again",
+        changed.join(", ")
+    )).into());
+    }
+    anyhow::ensure!(!stop.is_stopped(), "nothing was exported, because squall was interrupted");
+    let outcome = match &tried {
+        Ok(0) => "A copy of this folder was run, and showed the failure.".to_owned(),
+        Ok(more) => format!(
+            "A copy of this folder was run, and showed the failure with `--seed {}`.",
+            smallest.plan.seed.wrapping_add(*more)
+        ),
+        Err(e) => format!(
+            "A copy of this folder was run, and did not show the failure: {}",
+            shorten(&gist(&files.mask.text(&format!("{e:#}"))), 300)
+        ),
+    };
     fs::create_dir(to).map_err(|e| {
         Refused(format!("--export: {} cannot be created: {e}; name a new folder", to.display()))
     })?;
-    let filled = fill(&smallest, loaded.as_deref(), campaign, story, to)
+    let filled = fill(&smallest, &files, &report(story, &files, &outcome), to)
         .with_context(|| format!("cannot write {}", to.display()));
     if filled.is_err() {
         remove_tree(to).ok();
     }
-    filled
+    filled.map(|()| tried.is_err().then_some(outcome))
 }
 
-fn fill(
-    smallest: &Stored,
-    loaded: Option<&Loaded>,
-    mut campaign: String,
-    story: &Story,
-    to: &Path,
-) -> anyhow::Result<()> {
-    let (mut secrets, mut copies) = (Secrets::default(), Vec::new());
-    let read: Vec<PathBuf> =
-        Inputs::of(&smallest.dir).unwrap_or_default().files.into_keys().map(PathBuf::from).collect();
-    let (description, mut missing, mut changed) =
-        (Path::new(&smallest.plan.target.name), Vec::new(), Vec::new());
-    if let (Some(folder), Some(name)) = (description.parent(), description.file_name())
-        && let Some(loaded) = loaded
-        && description.is_absolute()
-        && description.is_file()
-    {
-        let real = folder.canonicalize()?;
-        let sources = BTreeSet::from_iter(loaded.sources().iter().filter_map(|it| it.canonicalize().ok()));
-        let outside = sources.iter().filter(|it| !it.starts_with(&real)).filter_map(|it| it.file_name());
-        missing.extend(
-            outside.map(|name| format!("{}: it is outside the description's folder", name.display())),
-        );
-        // Files of variables and secrets are among the sources, and only Compose files are safe to hand on.
-        let (copied, named): (Vec<_>, Vec<_>) =
-            sources.iter().partition(|it| loaded.is_composed_of(it) || read.contains(it));
-        let named =
-            named.into_iter().filter_map(|it| Some(Path::new(SYSTEM).join(it.strip_prefix(&real).ok()?)));
-        missing.extend(named.map(|it| format!("{}: {SOURCE}", it.display())));
-        let own = read.iter().chain(copied).filter_map(|file| file.strip_prefix(&real).ok());
-        let own = own.filter(|it| !it.iter().any(|part| part == "__pycache__"));
-        for name in BTreeSet::from_iter(own.chain([Path::new(name)])) {
-            let (file, copy) = (real.join(name), Path::new(SYSTEM).join(name));
-            match withheld(&file) {
-                Some(why) => missing.push(format!("{}: {why}", copy.display())),
-                None => {
-                    let bytes = fs::read(&file)?;
-                    let ending = name.extension().unwrap_or_default().to_string_lossy();
-                    secrets.add_settings(std::str::from_utf8(&bytes).unwrap_or_default(), &ending);
-                    copies.push((copy, bytes, file.metadata()?.permissions()));
-                }
-            }
-        }
-        campaign = with_target(&campaign, &smallest.plan.target, &format!("./{SYSTEM}/{}", name.display()));
+/// Runs the export, with the files that it leaves out, as its receiver would. Returns how much higher the first seed is that fails.
+async fn try_out(lab: &mut Lab<'_>, files: &Files, is_blanked: bool) -> anyhow::Result<u64> {
+    let copy = lab.scratch_folder();
+    files.write_whole(&copy, is_blanked)?;
+    let file = copy.join(CAMPAIGN);
+    let mut campaign = Campaign::parse(CAMPAIGN, &fs::read_to_string(&file)?).map_err(Refused::from)?;
+    campaign.resolve_paths(&file);
+    let plan = campaign.resolve(lab.runner.registry)?.into_iter().next().context("it has no run")?;
+    lab.allow_until(None);
+    let first = lab.together(vec![plan.clone()], Plans::Whole).await?.pop().context("it was interrupted")?;
+    if first.failure.is_some() {
+        return Ok(0);
     }
-    let write = |name: &Path, bytes: &[u8]| {
-        let path = to.join(name);
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(path, secrets.blanked(bytes)))
-    };
-    for (copy, bytes, permissions) in copies {
-        changed.extend((secrets.blanked(&bytes) != bytes).then(|| copy.display().to_string()));
-        write(&copy, &bytes)?;
-        fs::set_permissions(to.join(&copy), permissions)?;
-    }
-    changed
-        .extend((secrets.blanked(campaign.as_bytes()) != campaign.as_bytes()).then(|| CAMPAIGN.to_owned()));
-    write(CAMPAIGN.as_ref(), campaign.as_bytes())?;
+    anyhow::ensure!(first.result.outcome != squall_reports::RunOutcome::Error, "{}", first.result.reason);
+    lab.allow_until(Some(deadline(TRIES.1)));
+    let others = Vec::from_iter(
+        (1..TRIES.0).map(|more| RunPlan { seed: plan.seed.wrapping_add(more), ..plan.clone() }),
+    );
+    Ok(lab.first(&others, Plans::Different).await?.context(first.result.reason)?.0 as u64 + 1)
+}
+
+fn fill(smallest: &Stored, files: &Files, readme: &str, to: &Path) -> std::io::Result<()> {
+    files.write_public(to)?;
     for name in ["report.html", "story.json", "inputs.json"]
         .into_iter()
         .filter(|name| smallest.dir.join(name).exists())
     {
-        write(name.as_ref(), &fs::read(smallest.dir.join(name))?)?;
+        write(&to.join(name), &fs::read(smallest.dir.join(name))?, &files.source_mask)?;
     }
     for log in logs::files(&smallest.dir) {
-        write(&Path::new("logs").join(&log.node).join(&log.name), &log.read())?;
+        write(&to.join("logs").join(&log.node).join(&log.name), &log.read(), &files.mask)?;
     }
-    Ok(write("README.md".as_ref(), report(story, &campaign, &missing, &changed).as_bytes())?)
+    write(&to.join("README.md"), readme.as_bytes(), &files.source_mask)
 }
 
-/// Why a file of the description's folder is not handed on.
-fn withheld(file: &Path) -> Option<&'static str> {
-    let Ok(about) = file.metadata() else { return Some("it no longer exists") };
-    let has_secret = || {
-        let bytes = fs::read(file).unwrap_or_default();
-        let text = String::from_utf8_lossy(&bytes);
-        let is_binary = text.as_bytes() != bytes;
-        is_binary && masked(&text) != text || text.contains("PRIVATE KEY-----")
-    };
-    match file.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".env")) {
-        _ if about.len() > FILE_MAX => Some("it is larger than 16 MiB"),
-        true => Some("it may hold secrets"),
-        false => has_secret().then_some("it holds a secret"),
-    }
-}
-
-fn report(story: &Story, campaign: &str, missing: &[String], changed: &[String]) -> String {
+fn report(story: &Story, files: &Files, outcome: &str) -> String {
+    let (campaign, missing, changed) = (&files.campaign, &files.missing, files.changed());
     // An indented block cannot be ended by its contents.
     let block = |text: &str| text.lines().fold(String::new(), |out, line| out + "    " + &inert(line) + "\n");
     let mut out = story.markdown();
@@ -175,7 +148,8 @@ fn report(story: &Story, campaign: &str, missing: &[String], changed: &[String])
         squall_simulated::internal::Machine::here(),
         block(campaign)
     );
-    if campaign.contains("<secret ") {
+    let _ = write!(out, "\n{}", block(outcome));
+    if campaign.contains(squall_secrets::placeholders::OPEN) {
         out +=
             "\nFor each `<secret NAME>` of the campaign, set the variable `SQUALL_SECRET_NAME` to a value.\n";
     }

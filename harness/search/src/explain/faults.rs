@@ -12,7 +12,7 @@ use squall_simulated::internal::{Cut, FileLoss, Loss, LostReply};
 use super::exchanges::gist;
 use super::operations::writes;
 use super::tell::{SAME_MOMENT, Teller};
-use crate::shrink::events::parts;
+use crate::reduce::events::parts;
 
 /// The number of files that one power loss names.
 const FILES_NAMED: usize = 3;
@@ -198,7 +198,7 @@ impl Teller<'_> {
         for reply in
             witnessed.replies.iter().filter(|it| self.since_origin(it.at) <= self.until).collect::<Vec<_>>()
         {
-            let kind = crate::hunt::features::template(&shorten(&gist(&reply.request), 30));
+            let kind = crate::run::logs::template(&shorten(&gist(&reply.request), 30));
             if kinds.insert(kind) {
                 let [client, server] = reply.hosts.map(|host| self.host(host));
                 let quoted = |what: &str, text: &str| {

@@ -4,12 +4,9 @@
 mod exchanges;
 mod export;
 mod faults;
-mod logs;
 pub(crate) mod needs;
 mod operations;
 mod quotes;
-mod secrets;
-pub(crate) mod siblings;
 mod tell;
 mod waits;
 
@@ -17,7 +14,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use squall_campaign::internal::remove_tree;
+use squall_campaign::internal::{clear_leftovers, remove_tree};
 use squall_campaign::run::simulation::{keep_story, story};
 use squall_campaign::store;
 use squall_campaign::{Refused, Registry, home};
@@ -30,14 +27,13 @@ use squall_reports::text::shorten;
 use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
 
 use crate::SearchObserver;
-use crate::lab::{Failure, Lab, Plans, Trial, shown};
-use crate::replay::{deadline, origin};
-use crate::shrink::reduce::{Smallest, reduce, with_only};
-use crate::shrink::{campaign_file, events, finer};
-use crate::stored::Stored;
+use crate::experiment::{Budget, Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
+use crate::reduce::{Smallest, reduce};
+use crate::reduce::{campaign_file, events, finer};
+use crate::run::stored::Stored;
+use crate::run::times::{origin, start_of, time_of};
 pub use export::export;
 use needs::Need;
-pub(crate) use tell::time_of;
 
 /// The share of the time that shrinking may take. The rest is for the experiments on the smallest run.
 const SHRINK_SHARE: f64 = 0.7;
@@ -68,6 +64,7 @@ pub async fn explain(
 ) -> anyhow::Result<(PathBuf, Option<Story>)> {
     let stored = Stored::read_failed(run)?;
     stored.check_reducible()?;
+    clear_leftovers(&home::expand(&options.store));
     if let Some(story) = story(&stored.dir).filter(|_| !options.again) {
         return Ok((stored.dir, Some(story)));
     }
@@ -100,27 +97,16 @@ pub(crate) fn lab_in<'a>(
     stored: &Stored,
     stop: &Stop,
 ) -> anyhow::Result<Lab<'a>> {
-    let provider = stored.plan.provider.make().map_err(Refused::from)?;
+    let store = home::expand(store);
+    clear_leftovers(&store);
     // The link `latest` must go on naming the run, so the folder is no campaign of the store.
-    let scratch = home::expand(store).join("shrink");
-    std::fs::create_dir_all(&scratch)
-        .map_err(|e| Refused(format!("{} cannot be created: {e}", scratch.display())))?;
-    let mut lab = Lab::new(registry, provider, wanted(stored, None), &scratch, stop);
+    let mut lab = Lab::new(
+        Runner::of(registry, &stored.plan, stop)?,
+        FailureId::main_symptoms(stored),
+        &store.join("shrink"),
+    )?;
     lab.parallel = std::thread::available_parallelism().map_or(1, usize::from);
     Ok(lab)
-}
-
-/// The signatures that smaller runs must keep: `signature`, or else the run's first, and the first that is no crash.
-pub(crate) fn wanted(stored: &Stored, signature: Option<&str>) -> Vec<String> {
-    let all: Vec<String> = shown(&stored.dir, &stored.result).into_iter().map(|it| it.signature).collect();
-    let mut wanted: Vec<String> = match signature {
-        Some(signature) => vec![signature.to_owned()],
-        None => {
-            all.iter().find(|it| !it.contains("/crash/")).into_iter().chain(all.first()).cloned().collect()
-        }
-    };
-    wanted.dedup();
-    wanted
 }
 
 /// One explanation.
@@ -157,14 +143,15 @@ impl Inquiry<'_> {
             return Ok(None);
         };
         if let Some(expected) = &smallest.expected {
-            let text = campaign_file::campaign(&smallest.failure.plan, expected, (1, 1), lab.registry)?;
+            let text =
+                campaign_file::campaign(&smallest.failure.plan, expected, (1, 1), lab.runner.registry)?;
             store::write(&self.file, text.as_bytes())?;
             observer.shrink_finished(&self.file, 1, 1);
         }
         // Shrinking may have used more than its share to make the failure come again.
-        lab.deadline = Some(
+        lab.allow_until(Some(
             end.max(Instant::now() + self.limit.mul_f64(1.0 - SHRINK_SHARE).min(Duration::from_secs(60))),
-        );
+        ));
         let story = self.tell(lab, &smallest).await?;
         Ok(Some(Explained { smallest, story }))
     }
@@ -192,7 +179,7 @@ impl Inquiry<'_> {
         if !stuck.is_empty()
             && let Some(calm) = lab.together(vec![with_only(plan, [])], Plans::Same).await?.pop()
         {
-            lab.wanted_waits = stuck.into_keys().filter(|wait| !calm.stuck.contains_key(wait)).collect();
+            lab.wanted.waits = stuck.into_keys().filter(|wait| !calm.stuck.contains_key(wait)).collect();
         }
         Ok(())
     }
@@ -205,16 +192,16 @@ impl Inquiry<'_> {
         let (Failure { history, plan, .. }, found) = (failure, &self.stored.dir);
         let anomalies = failure.result.checks.values().flat_map(|check| &check.anomalies);
         let first = anomalies.min_by_key(|it| time_of(history, it));
-        let since = first.map_or(0, |it| tell::start_of(history, it));
+        let since = first.map_or(0, |it| start_of(history, it));
         let tested = faults::nearest(history, (since, finer::first_anomaly(failure)));
         if lab.simulates() {
             // Experiments begin at snapshots, which must repeat this run.
-            let (deadline, begun) = (lab.deadline.take(), Instant::now());
+            let (deadline, begun) = (std::mem::take(&mut lab.budget).deadline(), Instant::now());
             lab.repeat(plan, failure.result.hash.as_ref()).await?;
             // What it needs is the most useful sentence, so slow runs get the time for one experiment.
             let one = begun.elapsed() * 3 * needs::ROUND as u32 / lab.parallel as u32;
             let is_due = self.is_thorough && self.limit >= HURRIED && !tested.is_empty();
-            lab.deadline = deadline.max(is_due.then(|| Instant::now() + one));
+            lab.allow_until(deadline.max(is_due.then(|| Instant::now() + one)));
         }
         let experiments = needs::experiments(lab, failure, &tested).await?;
         let is_beside = self.file.parent() == Some(found);
@@ -231,10 +218,11 @@ impl Inquiry<'_> {
         // What nodes say to each other does not stay in the store.
         let traffic = Traffic::of(&dir);
         std::fs::remove_file(dir.join(TRAFFIC_FILE)).ok();
-        let symptom = shown(&dir, &result).into_iter().find(|it| lab.wanted.first() == Some(&it.signature));
-        let Some(symptom) = symptom.filter(|_| !lab.stop.is_stopped()) else {
+        let symptom =
+            shown(&dir, &result).into_iter().find(|it| lab.wanted.signatures.first() == Some(&it.signature));
+        let Some(symptom) = symptom.filter(|_| !lab.runner.stop.is_stopped()) else {
             anyhow::ensure!(
-                lab.stop.is_stopped(),
+                lab.runner.stop.is_stopped(),
                 "the smallest run, {}, did not repeat its failure",
                 dir.display()
             );
@@ -244,7 +232,7 @@ impl Inquiry<'_> {
         let Some(anomaly) = anomalies.iter().find(|it| it.explanation == symptom.explanation) else {
             return Ok(None);
         };
-        let kept = crate::stored::history(&dir)?;
+        let kept = crate::run::stored::history(&dir)?;
         let original = self.stored.history()?;
         let (all, events, found_events) =
             (windows(history), events::count(history), events::count(&original));

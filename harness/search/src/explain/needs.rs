@@ -10,9 +10,9 @@ use squall_reports::internal::{Experiment, Sample};
 use squall_reports::text::counted;
 
 use super::faults::event;
-use crate::lab::{Failure, Lab};
-use crate::shrink::events::parts;
-use crate::shrink::reduce::with_only;
+use crate::experiment::with_only;
+use crate::experiment::{Failure, Lab};
+use crate::reduce::events::parts;
 
 /// The number of runs with a fault, and without it, in one round, and the most rounds.
 pub(super) const ROUND: u64 = 4;

@@ -9,7 +9,7 @@ use squall_reports::internal::StepKind;
 use squall_reports::text::{self, counted, operation, shorten, value};
 
 use super::tell::Teller;
-use crate::hunt::features::template;
+use crate::run::logs::template;
 
 /// The number of an anomaly's operations that are told.
 const TOLD: usize = 5;

@@ -8,9 +8,9 @@ use squall_checkers::Anomaly;
 use squall_reports::internal::{StepKind, Story};
 use squall_reports::text::shorten;
 
-use super::logs::{Line, lines, readable};
-use super::siblings::Siblings;
 use super::tell::{LINE, Teller};
+use crate::run::logs::{Line, lines, readable};
+use crate::run::siblings::Siblings;
 
 /// A kind of line sets failing runs apart if its share among them exceeds that among passing ones by this much.
 const CONTRAST: f64 = 0.25;

@@ -10,42 +10,17 @@ use squall_reports::internal::{Step, StepKind, Story};
 use squall_reports::text::{duration, shorten};
 use squall_simulated::internal::{Traffic, Witnessed};
 
-use super::logs::readable;
-use super::siblings::{Siblings, of_wait, still_blocked};
-use crate::hunt::signature::last_words;
-use crate::replay::origin;
+use crate::run::logs::readable;
+use crate::run::siblings::{Siblings, of_wait, still_blocked};
+use crate::run::signature::last_words;
+use crate::run::times::origin;
+use crate::run::times::{start_of, time_of};
 
 /// The characters of a log line, and of the anomaly's explanation.
 pub(super) const LINE: usize = 220;
 const EXPLANATION: usize = 500;
 /// The engine notes a fault at most this many nanoseconds after the simulator has carried it out.
 pub(super) const SAME_MOMENT: u64 = 2_000_000;
-
-/// When an anomaly shows, by the history's clock.
-pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
-    let ops = anomaly
-        .operations
-        .iter()
-        .filter(|it| (**it as usize) < history.len())
-        .map(|it| history.op(*it as usize));
-    let said = anomaly.details.get("time").and_then(|time| time.as_u64());
-    let said = said.or_else(|| Some((anomaly.details.get("at_seconds")?.as_f64()? * 1e9) as u64));
-    // When a client gave up on an operation says nothing, if the answer to another shows the anomaly.
-    let has_answer = ops.clone().any(|op| op.outcome == Outcome::Ok);
-    let is_open = |op: &Op<'_>| op.end == u64::MAX || has_answer && op.outcome == Outcome::Info;
-    let seen = ops.map(|op| if is_open(&op) { op.start } else { op.end }).max();
-    said.max(seen).unwrap_or_else(|| end_of(history))
-}
-
-/// When the first operation of an anomaly begins, or else when the anomaly shows.
-pub(super) fn start_of(history: &History, anomaly: &Anomaly) -> u64 {
-    let ops = anomaly.operations.iter().filter(|it| (**it as usize) < history.len());
-    ops.map(|it| history.op(*it as usize).start).min().unwrap_or_else(|| time_of(history, anomaly))
-}
-
-fn end_of(history: &History) -> u64 {
-    history.phase_start("end").unwrap_or_else(|| squall_checkers::run::span(history).1)
-}
 
 /// Collects facts, each with a rank. Those of the lowest ranks are told.
 pub(super) struct Teller<'a> {

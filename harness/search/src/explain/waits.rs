@@ -6,7 +6,7 @@ use squall_history::{Op, Outcome};
 use squall_simulated::internal::{Sent, Traffic};
 
 use super::tell::Teller;
-use crate::replay::origin;
+use crate::run::times::origin;
 
 /// Whether a node that learns something at `from` can have heard by `until` from another node that knows of it. `messages`
 /// are those between nodes, in the order in which they were sent.

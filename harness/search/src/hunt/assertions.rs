@@ -11,7 +11,8 @@ use squall_history::runlog::read_log_file;
 use squall_reports::RunResult;
 use squall_reports::hunt::{AssertionRuns, HuntReport};
 
-use super::features::{Features, mix};
+use super::features::Features;
+use crate::run::logs::mix;
 
 /// The number of assertions that a hunt lists.
 const LISTED_MAX: usize = 10_000;

@@ -20,16 +20,15 @@ use squall_simulated::internal::Snapshots;
 
 use super::cause::cause;
 use super::causes::{Causes, assign};
-use super::features::{Features, mix};
+use super::features::Features;
 use super::groups::{Example, Groups};
 use super::guide::Pick;
 use super::mishaps::{self, Mishaps};
-use super::signature::{Symptom, symptoms};
-use super::sometimes::Sometimes;
-use crate::deadline::{HUNG, Pace, mark_if_hung, within};
-use crate::lab::{Failure, Lab};
-use crate::slots::Slots;
-use crate::stored::history;
+use crate::experiment::{Ended, Failure, FailureId, HUNG, Lab, Pace, Place, Runner, Slots};
+use crate::run::logs::mix;
+use crate::run::signature::{Symptom, symptoms};
+use crate::run::sometimes::Sometimes;
+use crate::run::stored::history;
 
 /// The folder, inside the hunt's, for runs that are discarded.
 pub(super) const SCRATCH: &str = ".tries";
@@ -95,6 +94,8 @@ pub(super) struct Attempt {
     pub kept: Option<Kept>,
     /// Why its repetition has ended early, so that it is no example.
     pub not_kept: Option<String>,
+    /// Whether it was stopped for taking too long.
+    pub has_hung: bool,
     /// The real time of the first execution.
     pub took: Duration,
 }
@@ -128,20 +129,19 @@ impl Shared<'_> {
 
     /// Executes a run until it ends or `halt` is raised. Returns `None` if it is to be tried again by a resumed hunt.
     pub async fn attempt(&self, pick: Pick, halt: Stop, number: u64) -> anyhow::Result<Option<Attempt>> {
-        let (begun, deterministic) = (Instant::now(), self.provider.is_deterministic());
+        let deterministic = self.provider.is_deterministic();
         let folder = self.dir.join(pick.folder());
         let seed = pick.recipe.id;
         // The search raises `halt` when the run hangs, because it knows how long the others take.
-        let (mut run, mut observed) = match deterministic {
+        let Ended { result: mut run, seen: mut observed, has_hung, took, cpu } = match deterministic {
             true => self.on_started_cluster(&pick, &halt, number).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
-                let run = self.stored(&pick, (&halt, Duration::MAX)).await?;
-                let observed = observe(&folder, &run, self.guided);
-                (run, observed)
+                let ended = self.stored(&pick, (&halt, Duration::MAX)).await?;
+                ended.with_seen(|run| observe(&folder, run, self.guided))
             }
         };
-        let took = begun.elapsed();
+
         self.active.borrow_mut().remove(&number);
         let cut_short =
             halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
@@ -149,15 +149,24 @@ impl Shared<'_> {
             if observed.sometimes.is_only_doubt {
                 run.outcome = RunOutcome::Pass;
             }
-            self.add_cause(&pick, &run, &mut observed, took).await?;
+            self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
-            let mut attempt =
-                Attempt { pick, run, observed, naming, example_of, kept: None, not_kept: None, took };
+            let mut attempt = Attempt {
+                pick,
+                run,
+                observed,
+                naming,
+                example_of,
+                kept: None,
+                not_kept: None,
+                has_hung: false,
+                took,
+            };
             self.confirm(&mut attempt).await?.then_some(attempt)
-        } else if halt.reason().as_deref() == Some(HUNG) {
+        } else if has_hung {
             (run.outcome, run.reason) = (RunOutcome::Error, HUNG.to_owned());
             let (kept, (observed, naming, example_of)) = (self.keep_hung(&folder, &run)?, Default::default());
-            Some(Attempt { pick, run, observed, naming, example_of, kept, not_kept: None, took })
+            Some(Attempt { pick, run, observed, naming, example_of, kept, not_kept: None, has_hung, took })
         } else {
             None
         };
@@ -176,7 +185,7 @@ impl Shared<'_> {
         pick: &Pick,
         halt: &Stop,
         number: u64,
-    ) -> anyhow::Result<(RunResult, Observed)> {
+    ) -> anyhow::Result<Ended<Observed>> {
         let start = match pick.recipe.shares_start() {
             true => self.starts.borrow_mut().take_for_start(&pick.plan)?,
             false => None,
@@ -184,9 +193,9 @@ impl Shared<'_> {
         if let Some((start, active)) = start.as_ref().zip(self.active.borrow_mut().get_mut(&number)) {
             active.folder = start.running_folder();
         }
-        let (run, observed) = self.discarded(pick, start.clone(), (halt, Duration::MAX), self.guided).await?;
-        start.map(|it| self.starts.borrow_mut().give_back(it, &run)).transpose()?;
-        Ok((run, observed))
+        let ended = self.discarded(pick, start.clone(), (halt, Duration::MAX), self.guided).await?;
+        start.map(|it| self.starts.borrow_mut().give_back(it, &ended.result)).transpose()?;
+        Ok(ended)
     }
 
     /// Adds to the signatures of a simulated failure which faults it needs, if it is not the first with its symptom.
@@ -195,21 +204,21 @@ impl Shared<'_> {
         pick: &Pick,
         run: &RunResult,
         observed: &mut Observed,
-        took: Duration,
+        (took, cpu): (Duration, Duration),
     ) -> anyhow::Result<()> {
         let history = observed.history.take().filter(|_| self.provider.runs_in_simulator());
         let Some((history, symptom)) = history.zip(observed.symptoms.first().map(|it| it.signature.clone()))
         else {
             return Ok(());
         };
-        let (wanted, scratch) = (vec![symptom.clone()], self.dir.join(SCRATCH));
-        let mut lab = Lab::new(self.registry, self.provider.clone(), wanted, &scratch, &self.stop);
+        let wanted = FailureId::any_of(vec![symptom.clone()]);
+        let mut lab = Lab::new(self.runner(&self.stop), wanted, &self.dir.join(SCRATCH))?;
         lab.pace = Pace(Some(took));
         let failure = Failure { plan: pick.plan.clone(), result: run.clone(), history };
         // A line without `@needs:` covers every cause, so no experiment could change the result.
         let is_listed = |suffix: &str| self.groups().known.has(&format!("{symptom}{suffix}"));
         let suffix =
-            assign(&self.causes, &mut lab, (failure, took), |it| is_listed(it) && !is_listed("")).await?;
+            assign(&self.causes, &mut lab, (failure, cpu), |it| is_listed(it) && !is_listed("")).await?;
         observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
         Ok(())
     }
@@ -259,7 +268,7 @@ impl Shared<'_> {
                 && repetitions.len() < REPETITIONS as usize
                 && !self.stop.is_stopped()
             {
-                let (_, observed) = self.discarded(&attempt.pick, None, until, false).await?;
+                let observed = self.discarded(&attempt.pick, None, until, false).await?.seen;
                 repetitions.extend((!self.stop.is_stopped()).then(|| signatures(observed.symptoms)));
             }
             attempt.kept = Some(Kept { run: first.clone(), repetitions, same: None });
@@ -267,14 +276,18 @@ impl Shared<'_> {
         }
         let run = self.stored(&attempt.pick, until).await;
         let run = match run {
-            Ok(run) if self.stop.is_stopped() && run.hash.is_none() => {
+            Ok(Ended { result: run, .. }) if self.stop.is_stopped() && run.hash.is_none() => {
                 remove(&folder)?;
                 return Ok(false);
             }
-            Ok(run) if run.hash.is_some() || first.hash.is_none() || run.reason == HUNG => run,
+            Ok(Ended { result: run, has_hung, .. })
+                if run.hash.is_some() || first.hash.is_none() || has_hung =>
+            {
+                run
+            }
             // A simulation that is ended from outside, as by a full disk, does not contradict the first one.
             ended => {
-                let why = ended.map_or_else(|e| format!("{e:#}"), |run| why_it_ended(&run));
+                let why = ended.map_or_else(|e| format!("{e:#}"), |run| why_it_ended(&folder, &run.result));
                 attempt.not_kept = Some(lack_of_room(&self.dir).unwrap_or(why));
                 attempt.example_of.drain(..).for_each(|name| self.groups().release(&name));
                 remove(&folder)?;
@@ -304,10 +317,9 @@ impl Shared<'_> {
         claimed > 0
     }
 
-    fn job(&self, pick: &Pick, dir: PathBuf) -> anyhow::Result<Job> {
-        let job = Job::new(self.registry, &pick.plan, false, dir, self.provider.clone())?;
-        // One effective fault is enough for a run. The hunt as a whole must prove each that the user asked for.
-        Ok(job.with_any_faults())
+    /// One effective fault is enough for a run. The hunt as a whole must prove each that the user asked for.
+    fn runner(&self, stop: &Stop) -> Runner<'_> {
+        Runner::new(self.registry, self.provider.clone(), stop)
     }
 
     /// Executes a run and removes its files. Those of a run that hung move to the hunt's folder, unless it is there already.
@@ -317,39 +329,31 @@ impl Shared<'_> {
         start: Option<Snapshots>,
         (stop, limit): (&Stop, Duration),
         features: bool,
-    ) -> anyhow::Result<(RunResult, Observed)> {
-        let job = match start {
-            Some(start) => self.job(pick, start.run_folder())?.with_snapshots(start),
-            None => self.job(pick, self.dir.join(SCRATCH).join(pick.folder()))?,
-        };
-        // The engine raises its own flag when it ends a run early, which must not look like the end of the hunt.
-        let own = Stop::default();
-        let (flag, folder) = (own.clone(), self.dir.join(pick.folder()));
-        let look = move |dir: &Path, run: &RunResult| {
+    ) -> anyhow::Result<Ended<Observed>> {
+        let place =
+            start.map_or_else(|| Place::Folder(self.dir.join(SCRATCH).join(pick.folder())), Place::Snapshots);
+        let folder = self.dir.join(pick.folder());
+        let look = move |dir: &Path, run: &RunResult, has_hung| {
             let observed = observe(dir, run, features);
-            if flag.reason().as_deref() == Some(HUNG) && run.hash.is_none() {
+            if has_hung {
                 std::fs::rename(dir, folder).ok();
             }
             observed
         };
-        Ok(within(limit, stop, &own, tokio::spawn(job.for_result_and(own.clone(), look))).await???)
+        self.runner(stop).try_out(&pick.plan, place, limit, look)?.await
     }
 
-    async fn stored(&self, pick: &Pick, (stop, limit): (&Stop, Duration)) -> anyhow::Result<RunResult> {
+    async fn stored(&self, pick: &Pick, (stop, limit): (&Stop, Duration)) -> anyhow::Result<Ended> {
         // A hunt that was killed may have left this run's folder.
         store::set_aside(&self.dir, &pick.folder())?;
-        let (job, own) = (self.job(pick, self.dir.join(pick.folder()))?, Stop::default());
-        let mut run =
-            within(limit, stop, &own, tokio::spawn(job.run(own.clone(), Progress::default()))).await??;
-        mark_if_hung(&mut run, &own);
-        Ok(run)
+        self.runner(stop).keep(&pick.plan, self.dir.join(pick.folder()), limit, None).await
     }
 }
 
 /// The error of a run, without the anomalies that its reason names first.
-fn why_it_ended(run: &RunResult) -> String {
-    let error = run.reason.split_once("the run broke: ").map_or(&*run.reason, |(_, error)| error);
-    squall_reports::text::shorten(error, 400)
+fn why_it_ended(dir: &Path, run: &RunResult) -> String {
+    let error = history(dir).ok().and_then(|history| squall_campaign::internal::error_of_run(&history, dir));
+    squall_reports::text::shorten(error.as_ref().unwrap_or(&run.reason), 400)
 }
 
 fn observe(dir: &Path, run: &RunResult, with_features: bool) -> Observed {

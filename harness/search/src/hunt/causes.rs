@@ -12,9 +12,8 @@ use serde::{Deserialize, Serialize};
 use squall_checkers::run::{Window, windows};
 use squall_history::History;
 
+use crate::experiment::{Budget, Failure, Lab, Plans, with_only};
 use crate::explain::needs::{Need, compare, kinds};
-use crate::lab::{Failure, Lab, Plans};
-use crate::shrink::reduce::with_only;
 
 const MARK: &str = "@needs:";
 /// What a signature says in place of faults if it needs none.
@@ -22,7 +21,7 @@ const NOTHING: &str = "no-fault";
 /// The most findings of one signature, and the most experiments on it.
 const CAUSES_MAX: usize = 4;
 const EXPERIMENTS_MAX: u32 = 6;
-/// The time of one experiment, as a multiple of its run's, and the least.
+/// The processor time of one experiment, as a multiple of its run's, and the least.
 const TIME: (u32, Duration) = (20, Duration::from_secs(20));
 
 /// Kinds of fault.
@@ -181,15 +180,15 @@ async fn without(lab: &mut Lab<'_>, failure: &Failure, gone: &Harms) -> anyhow::
     Ok(trial.into_failure().map_or(otherwise, |less| Less::Fails(Box::new(less))))
 }
 
-/// The suffix of the finding that a failure belongs to, whose symptom `lab` wants and whose run `took` so long. A finding that
+/// The suffix of the finding that a failure belongs to, whose symptom `lab` wants and whose run `cost` so much. A finding that
 /// `is_known` by its suffix does not fail the hunt, so it gets no run on trust.
 pub(super) async fn assign(
     causes: &RefCell<Causes>,
     lab: &mut Lab<'_>,
-    (mut failure, took): (Failure, Duration),
+    (mut failure, cost): (Failure, Duration),
     is_known: impl Fn(&str) -> bool,
 ) -> anyhow::Result<String> {
-    let symptom = lab.wanted.concat();
+    let symptom = lab.wanted.signatures.concat();
     lab.add_checks(&failure.result);
     let unsettled = loop {
         let own = kinds_of(&failure.history);
@@ -218,13 +217,13 @@ pub(super) async fn assign(
         }
         break unsettled;
     };
-    let needed = needed(lab, failure, took).await?;
+    let needed = needed(lab, failure, cost).await?;
     Ok(if needed.is_some() { causes.borrow_mut().after(&symptom, needed) } else { unsettled })
 }
 
-/// The faults that a failure needs, if branches with and without them settle that. Its run `took` so long.
-async fn needed(lab: &mut Lab<'_>, mut failure: Failure, took: Duration) -> anyhow::Result<Option<Harms>> {
-    lab.deadline = Some(Instant::now() + (took * TIME.0).max(TIME.1));
+/// The faults that a failure needs, if branches with and without them settle that. Its run `cost` so much.
+async fn needed(lab: &mut Lab<'_>, mut failure: Failure, cost: Duration) -> anyhow::Result<Option<Harms>> {
+    lab.budget = Budget::of_cpu((cost * TIME.0).max(TIME.1));
     let history = Arc::clone(&failure.history);
     let all = effective(&history);
     if all.is_empty() {

@@ -12,10 +12,10 @@ use squall_engine::run::LOG_FILE;
 use squall_history::runlog::read_log_file;
 use squall_history::{FaultPhase, History};
 
+use crate::run::logs::{entries, logs, mix, template};
+
 /// The number of bytes used from each log.
 const LOG_BYTES_MAX: u64 = 1 << 20;
-/// The number of words that make a line's template. Later ones are mostly values.
-const TEMPLATE_WORDS: usize = 16;
 /// The number of features used from each run.
 const FEATURES_MAX: usize = 4096;
 
@@ -128,30 +128,6 @@ pub(super) fn last_failpoints(dir: &Path) -> Vec<String> {
     let notes: Vec<_> = history.notes.iter().filter(|note| note.kind == "failpoint").collect();
     let last = &notes[notes.len().saturating_sub(5)..];
     last.iter().map(|note| format!("{}: {}", squall_reports::text::at(note.time), note.text)).collect()
-}
-
-pub(crate) fn entries(dir: &Path) -> Vec<PathBuf> {
-    let mut paths: Vec<_> =
-        std::fs::read_dir(dir).into_iter().flatten().flatten().map(|e| e.path()).collect();
-    paths.sort();
-    paths
-}
-
-/// The logs in a node's folder.
-pub(crate) fn logs(node: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    entries(node).into_iter().filter(|path| path.extension().is_some_and(|name| name == "log"))
-}
-
-/// Continues an FNV-1a hash. Seeds and stored corpora rely on it, so it must not depend on the version of Rust.
-pub(crate) fn mix(hash: u64, bytes: &[u8]) -> u64 {
-    squall_hash::fnv(hash ^ squall_hash::FNV_START, bytes)
-}
-
-/// Hashes the first words of a line, except those with digits, which vary between runs.
-pub(crate) fn template(line: &str) -> u64 {
-    let words = line.as_bytes().split(|byte| !byte.is_ascii_alphanumeric());
-    let fixed = words.filter(|word| word.len() > 1 && !word.iter().any(u8::is_ascii_digit));
-    fixed.take(TEMPLATE_WORDS).fold(2, mix)
 }
 
 /// Hashes the identity and the result of an assertion that an Antithesis SDK has logged, such as a `sometimes`.

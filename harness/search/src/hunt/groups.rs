@@ -11,7 +11,7 @@ use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 use super::cause::cause;
 use super::known::{Known, listed_name};
 use super::mishaps;
-use super::signature::Symptom;
+use crate::run::signature::Symptom;
 
 /// Further new signatures share the name [`OVERFLOW`], which bounds memory if crash messages are all different.
 const SIGNATURES_MAX: usize = 500;

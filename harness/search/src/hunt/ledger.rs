@@ -9,8 +9,8 @@ use super::cause::cause;
 use super::groups::Groups;
 use super::known::{Known, listed_name};
 use super::record::{Record, SeedLine, now};
-use super::signature::{Symptom, symptoms};
-use crate::stored::Stored;
+use crate::run::signature::{Symptom, symptoms};
+use crate::run::stored::Stored;
 
 /// The number of reasons that are told apart. Further ones share one row.
 const PROBLEMS_MAX: usize = 30;

@@ -14,8 +14,8 @@ use squall_reports::{RunOutcome, RunResult};
 use super::attempt::{SCRATCH, Shared};
 use super::causes::symptom_of;
 use super::effects::planned;
-use super::signature::symptoms;
-use crate::deadline::within;
+use crate::experiment::{Ended, FailureId, Place, Runner};
+use crate::run::signature::symptoms;
 
 /// The number of runs that are asked for.
 const RUNS: u32 = 5;
@@ -48,28 +48,23 @@ async fn count(
     let plan = RunPlan { expect: Expect::Valid, ..plans.into_iter().next().context("it has no run")? };
     let mut expected = plan.warm_up + plan.time_limit;
     let mut without_verdict = None;
+    let runner = Runner::new(shared.registry, provider, &shared.stop);
     for _ in 0..RUNS {
         if begun.elapsed() + expected >= limit || shared.stop.is_stopped() {
             break;
         }
         let folder = shared.dir.join(SCRATCH).join("second-opinion");
-        let job = Job::new(shared.registry, &plan, false, folder, provider.clone())?.with_any_faults();
+
         // A run that hangs waits out its recovery. To cut it short would count only those that pass.
         let left = limit.saturating_sub(begun.elapsed()) + 2 * plan.recovery_limit;
-        let (own, started) = (Stop::default(), Instant::now());
-        let wanted: Vec<String> = [&finding.signature]
-            .into_iter()
-            .chain(&finding.also)
-            .map(|it| symptom_of(it).to_owned())
-            .collect();
-        let shows_it = move |dir: &Path, run: &RunResult| {
-            symptoms(dir, run).iter().any(|it| wanted.contains(&it.signature))
-        };
-        let (run, has_failed) =
-            within(left, &shared.stop, &own, tokio::spawn(job.for_result_and(own.clone(), shows_it)))
-                .await???;
+        let signatures =
+            [&finding.signature].into_iter().chain(&finding.also).map(|it| symptom_of(it).to_owned());
+        let wanted = FailureId::any_of(signatures.collect());
+        let look = move |dir: &Path, run: &RunResult, _| wanted.is_in(dir, run);
+        let Ended { result: run, seen: has_failed, has_hung, took, .. } =
+            runner.try_out(&plan, Place::Folder(folder), left, look)?.await?;
         // A run that was cut short does not show that the failure is absent.
-        if !has_failed && (started.elapsed() >= left || shared.stop.is_stopped()) {
+        if !has_failed && (has_hung || shared.stop.is_stopped()) {
             break;
         }
         anyhow::ensure!(run.outcome != RunOutcome::Error, "{}", run.reason);
@@ -79,7 +74,7 @@ async fn count(
         } else {
             (opinion.failed, opinion.runs) = (opinion.failed + u32::from(has_failed), opinion.runs + 1);
         }
-        expected = started.elapsed();
+        expected = took;
     }
     without_verdict.map_or(Ok(()), |reason| anyhow::bail!("its runs there had no verdict: {reason}"))
 }

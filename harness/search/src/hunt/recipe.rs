@@ -8,7 +8,7 @@ use serde_json::json;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 
 use super::space::{Choices, Space};
-use crate::slots::with_start_seed;
+use crate::experiment::with_start_seed;
 
 /// Faults that may be added at any moment, if the run already lets them hit any nodes.
 const ADDABLE: [&str; 4] = ["kill", "pause", "partition", "power-loss"];

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::pin::Pin;
 use std::time::{Duration, Instant};
 
+use squall_campaign::internal::Scratch;
 use squall_engine::{Error, Stop};
 use squall_reports::RunResult;
 use squall_reports::hunt::{Doubt, Finding, Shrinking};
@@ -19,8 +20,8 @@ use super::pool::Pool;
 use super::record::Record;
 use super::shrinker::{Examined, Shrunk, Silent, Subject, examine};
 use super::tally::{Recent, Tally};
-use crate::deadline::{HUNG, Pace};
-use crate::slots::Slots;
+use crate::experiment::Slots;
+use crate::experiment::{HUNG, Pace, cpu_time};
 use crate::{HuntOptions, SearchObserver};
 
 /// The time between rewrites of the report, unless something is found.
@@ -75,7 +76,7 @@ impl<'a> Search<'a> {
         observer: &'a dyn SearchObserver,
     ) -> Search<'a> {
         let begun = Instant::now();
-        let offsets = (record.report.seconds, record.report.cpu_seconds - cpu_seconds());
+        let offsets = (record.report.seconds, record.report.cpu_seconds - cpu_time().as_secs_f64());
         let (tally, found, recent) = Default::default();
         Search {
             shared,
@@ -99,7 +100,8 @@ impl<'a> Search<'a> {
     pub async fn run(&mut self, broken_max: u64) -> anyhow::Result<()> {
         let scratch = self.record.dir.join(SCRATCH);
         remove(&scratch)?;
-        std::fs::create_dir(&scratch).map_err(|e| Error::io("a folder for the runs cannot be made", e))?;
+        let _scratch = Scratch::create(scratch.clone())
+            .map_err(|e| Error::io("a folder for the runs cannot be made", e))?;
         self.record.report.running = true;
         self.save()?;
         let mut running = Pool::new();
@@ -249,7 +251,7 @@ impl<'a> Search<'a> {
         let rounded = |seconds: f64| (seconds * 100.0).round() / 100.0;
         let report = &mut self.record.report;
         report.seconds = rounded(self.offsets.0 + self.begun.elapsed().as_secs_f64());
-        report.cpu_seconds = rounded(self.offsets.1 + cpu_seconds());
+        report.cpu_seconds = rounded(self.offsets.1 + cpu_time().as_secs_f64());
     }
 
     fn save(&mut self) -> Result<(), Error> {
@@ -342,13 +344,4 @@ impl<'a> Search<'a> {
         }
         Ok(())
     }
-}
-
-/// The processor time of this process and of the children that it has waited for.
-fn cpu_seconds() -> f64 {
-    // Linux reports these times in hundredths of a second on every architecture that squall supports.
-    const TICKS: f64 = 100.0;
-    let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
-    let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');
-    fields.skip(11).take(4).filter_map(|ticks| ticks.parse::<f64>().ok()).sum::<f64>() / TICKS
 }

@@ -9,16 +9,13 @@ use squall_reports::internal::Story;
 
 use super::attempt::{SCRATCH, Shared, remove};
 use super::causes::symptom_of;
-use super::kinship::same_cause;
-use super::signature::{family, symptoms};
+use super::same_cause::same_cause;
 use crate::SearchObserver;
-use crate::deadline::Pace;
-use crate::explain::{Explained, Inquiry, wanted};
-use crate::lab::Lab;
-use crate::replay::{Budget, deadline, study};
-use crate::rerun::Rerunner;
+use crate::experiment::{FailureId, Lab, Pace, Reruns, Runner, deadline};
+use crate::explain::{Explained, Inquiry};
+use crate::replay::{NearbyLimits, study};
+use crate::run::stored::Stored;
 use crate::shrink::Shrinking;
-use crate::stored::Stored;
 
 /// The smallest campaign's name in the folder of a run.
 pub(super) const FILE: &str = "smallest.yaml";
@@ -79,7 +76,7 @@ pub(super) async fn examine(
     let mut nearby = Ok(None);
     if shared.provider.runs_in_simulator() && !shared.stop.is_stopped() {
         observer.hunt_noted("measuring how often nearby runs fail, so that `squall replay` can verify a fix");
-        let budget = Budget { runs: NEARBY_RUNS, time: studying, parallel, pace };
+        let budget = NearbyLimits { runs: NEARBY_RUNS, time: studying, parallel, pace };
         let (dir, scratch) = (shared.dir.join(&run), shared.dir.join(SCRATCH));
         let studied = study(shared.registry, &dir, &scratch, &budget, &shared.stop).await;
         nearby = studied.map(|nearby| nearby?.rates.first().map(|rate| (rate.failed, rate.runs)));
@@ -104,29 +101,26 @@ async fn shrink(
     std::fs::create_dir_all(&scratch)?;
     let stop = Stop::following(&shared.stop);
     let (file, path) = (stored.dir.join(&name), format!("{run}/{name}"));
+    let runner = Runner::new(shared.registry, shared.provider.clone(), &stop);
+    // In a hunt that keeps going, the run's other symptoms are findings of their own.
+    let only = shared.keep_going.then(|| FailureId::any_of(vec![signature.to_owned()]));
     if shared.provider.is_deterministic() {
-        let wanted = wanted(&stored, shared.keep_going.then_some(signature));
-        let mut lab = Lab::new(shared.registry, shared.provider.clone(), wanted, &scratch, &stop);
+        let mut lab = Lab::new(runner, only.unwrap_or_else(|| FailureId::main_symptoms(&stored)), &scratch)?;
         (lab.pace, lab.parallel) = (pace, parallel);
         let inquiry = Inquiry { stored: &stored, file, times: TRIES, limit, is_thorough: false };
         let explained = at_most(inquiry.run(&mut lab, observer), 2 * limit, shared, &stop).await?;
         let Some(Explained { smallest, mut story }) = explained else { return Ok(Shrunk::default()) };
         if let Some(story) = &mut story {
-            lab.deadline = Some(deadline(limit / 2));
+            lab.allow_until(Some(deadline(limit / 2)));
             story.same_cause_as = same_cause(&mut lab, (&stored.plan, story), (&shared.dir, earlier)).await?;
         }
         return Ok(Shrunk { smallest: smallest.expected.map(|_| path), story });
     }
-    let mut runs =
-        Rerunner::for_results(shared.registry, scratch, shared.provider.clone(), stop.clone(), observer);
+    let mut runs = Reruns::for_results(runner, scratch, observer);
     runs.pace = pace;
     let mut shrinking = Shrinking::new(shared.registry, runs, &stored, TRIES, limit);
-    let symptom = symptoms(&stored.dir, &stored.result).into_iter().find(|s| s.signature == signature);
-    if let Some(symptom) = symptom.filter(|_| shared.keep_going) {
-        let anomalies = stored.result.checks.get(&symptom.check).map_or(&[][..], |check| &check.anomalies);
-        let its_family = anomalies.iter().find(|anomaly| anomaly.kind == symptom.kind).map(family);
-        let related = anomalies.iter().filter(|anomaly| Some(family(anomaly)) == its_family);
-        shrinking.keep_only(related.map(|anomaly| (symptom.check.clone(), anomaly.kind.clone())).collect());
+    if let Some(only) = only {
+        shrinking.wanted = only;
     }
     let tried = at_most(shrinking.run(&stored, &file), limit, shared, &stop).await?;
     Ok(Shrunk { smallest: (tried.found > 0).then_some(path), story: None })

@@ -77,7 +77,7 @@ impl Recent {
 
     /// The real time after which a run counts as hanging when the search ends after `elapsed`.
     pub fn patience_at_end(&self, elapsed: Duration) -> Duration {
-        let usual = self.decided().max().map_or(Duration::MAX, |slowest| slowest * crate::deadline::FACTOR);
+        let usual = self.decided().max().map_or(Duration::MAX, |slowest| slowest * crate::experiment::FACTOR);
         usual.max(elapsed / 2).max(HANG_AT_END_MIN)
     }
 

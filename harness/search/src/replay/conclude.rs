@@ -15,7 +15,7 @@ use super::branches::Brancher;
 use super::compare::Comparison;
 use super::fix::{self, Conclusion, Search};
 use super::{RUNS, Replay, study};
-use crate::stored::history;
+use crate::run::stored::history;
 
 /// The time for nearby runs, unless the user gives one.
 const TIME: Duration = Duration::from_secs(300);
@@ -105,7 +105,7 @@ impl Replay<'_> {
         let budget = self.options.budget(if patient { TIME } else { TIME_WITHOUT_RATE }, self.runs.pace);
         self.observer.replay_note("one run without the anomaly proves no fix; searching nearby runs");
         let mut brancher =
-            Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop);
+            Brancher::new(self.registry, &self.stored, &old, &self.runs.dir, &budget, self.stop)?;
         if search.branches_late() {
             brancher.check_snapshots(self.summary.runs.last().and_then(|run| run.hash.as_ref())).await?;
         }
@@ -183,7 +183,7 @@ impl Replay<'_> {
 
     /// Runs a branch that has failed again, because nearby runs keep no report. Returns the command that replays it.
     async fn keep(&mut self, plan: &RunPlan) -> anyhow::Result<String> {
-        let result = self.runs.once(plan, false).await?;
+        let result = self.runs.once(plan).await?;
         self.observer.run_finished(&result);
         self.summary.runs.push(result);
         Ok(command(&self.runs.latest()))

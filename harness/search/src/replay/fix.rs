@@ -9,7 +9,6 @@ use squall_history::History;
 use squall_reports::{Nearby, Rate};
 
 use super::branches::{Brancher, Ending, Tried};
-use crate::deadline::HUNG;
 
 /// A failure counts as gone if the faulty program would pass as many nearby runs with at most this probability.
 const CHANCE: f64 = 0.001;
@@ -42,6 +41,7 @@ pub(super) struct Search {
     pub other: Option<RunPlan>,
     /// The reason of a branch that hung, or else of the first undecided one.
     pub doubt: Option<String>,
+    has_hung: bool,
 }
 
 impl Search {
@@ -65,6 +65,7 @@ impl Search {
             same: None,
             other: None,
             doubt: None,
+            has_hung: false,
         }
     }
 
@@ -81,7 +82,8 @@ impl Search {
             if let Some((_, now)) = rate {
                 tried.count_in(now);
             }
-            if self.doubt.is_none() || tried.doubt.as_deref() == Some(HUNG) {
+            self.has_hung |= tried.has_hung;
+            if self.doubt.is_none() || tried.has_hung {
                 self.doubt = tried.doubt;
             }
             match tried.ending {
@@ -89,7 +91,7 @@ impl Search {
                 Ending::Other => drop(self.other.get_or_insert(tried.plan)),
                 Ending::Passed | Ending::Undecided => {}
             }
-            self.same.is_some() || self.has_hung()
+            self.same.is_some() || self.has_hung
         };
         brancher.run(times.into_iter().cycle().take(runs as usize), count).await
     }
@@ -111,10 +113,6 @@ impl Search {
         self.rates.iter().map(|(old, _)| chance(old, each)).product::<f64>() <= CHANCE
     }
 
-    fn has_hung(&self) -> bool {
-        self.doubt.as_deref() == Some(HUNG)
-    }
-
     /// The number of branches that could not have shown the anomaly.
     pub fn undecided(&self) -> u32 {
         self.rates.iter().map(|(_, now)| now.undecided).sum()
@@ -126,7 +124,7 @@ impl Search {
             f64::from(now.runs)
                 * (UNDECIDED_SHARE + 2.0 * f64::from(old.undecided) / f64::from(old.runs.max(1)))
         };
-        self.has_hung()
+        self.has_hung
             || f64::from(self.undecided()) > self.rates.iter().map(tolerated).sum()
             || self.undecided() > 0
                 && chance_if_undecided_fail(&self.rates, self.undecided() as usize) > CHANCE
@@ -226,7 +224,7 @@ mod tests {
         assert!(after(200, 0, 3).shows_gone() && !after(200, 0, 5).shows_gone());
         assert!(after(12, 0, 0).shows_gone() && !after(12, 0, 3).shows_gone());
         assert!(after(40, 40, 42).shows_gone() && !after(40, 40, 80).shows_gone());
-        assert!(!Search { doubt: Some(HUNG.into()), ..after(200, 0, 1) }.shows_gone());
+        assert!(!Search { has_hung: true, ..after(200, 0, 1) }.shows_gone());
         // Three failures among five runs can lie in 10 ways, 7 of them with at most one among the last two.
         let mut now = rate(0, 0, 2);
         now.undecided = 1;

@@ -10,8 +10,8 @@ use squall_history::History;
 use squall_simulated::{DEBUGGER_SCRIPT, Waiting};
 
 use super::ReplayOptions;
-use super::branches::origin;
 use crate::SearchObserver;
+use crate::run::times::origin;
 
 /// Where a replay waits for a debugger.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

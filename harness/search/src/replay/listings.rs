@@ -9,7 +9,7 @@ use squall_simulated::internal::Listings;
 
 use super::Replay;
 use super::compare::Comparison;
-use crate::stored::findings;
+use crate::run::stored::findings;
 
 /// Makes a simulated plan list these folders with these names.
 pub(super) fn set_listings(plan: &mut RunPlan, listings: Listings) {
@@ -38,7 +38,7 @@ impl Replay<'_> {
         }
         let (first, mut as_stored) = (self.runs.latest(), plan.clone());
         set_listings(&mut as_stored, listings.clone());
-        let result = self.runs.once(&as_stored, false).await?;
+        let result = self.runs.once(&as_stored).await?;
         let comparison = Comparison::of(&self.stored.dir, &self.runs.latest()).filter(|it| it.same);
         if comparison.is_none() {
             self.runs.remove_latest()?;
@@ -54,7 +54,7 @@ impl Replay<'_> {
     /// Finds out, without stopping for a debugger, whether `plan` needs the stored entries, and gives them to it.
     pub(super) async fn rehearse(&mut self, plan: &mut RunPlan) -> anyhow::Result<()> {
         let mut plain = self.stored.plan.clone();
-        let result = self.runs.once(&plain, false).await?;
+        let result = self.runs.once(&plain).await?;
         self.comparison = Comparison::of(&self.stored.dir, &self.runs.latest());
         self.list_as_stored(&mut plain, &result).await?;
         set_listings(plan, plain.simulation().listings);

@@ -10,7 +10,7 @@ use squall_checkers::run::{Assertions, CrashStates, Properties};
 use squall_engine::described::{CASE_TOTALS, CaseTotals};
 use squall_history::{History, Note};
 
-use crate::stored::{Finding, MODEL, history};
+use crate::run::stored::{AnomalyType, MODEL, history};
 
 /// What a run must contain to speak for a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -80,8 +80,8 @@ fn convicting(cases: &[CaseResult]) -> impl Iterator<Item = (String, Proof)> {
 }
 
 impl Violated {
-    pub fn of(failed: &History, findings: &BTreeSet<Finding>) -> Violated {
-        let property = |(_, name): &Finding| {
+    pub fn of(failed: &History, findings: &BTreeSet<AnomalyType>) -> Violated {
+        let property = |(_, name): &AnomalyType| {
             let violation = notes(failed, name).find(|note| holds(note) == Some(false))?;
             let is_declared = notes(failed, name).any(|note| holds(note).is_none());
             let proof = match violation.data.get("kind").and_then(Json::as_str) {

@@ -5,15 +5,16 @@ use std::path::Path;
 use std::time::Instant;
 
 use squall_campaign::Registry;
-use squall_campaign::run::simulation::keep_nearby;
+use squall_campaign::run::simulation::{self, keep_nearby};
 use squall_engine::Stop;
 use squall_history::{FaultPhase, History};
 use squall_reports::text::operation;
 use squall_reports::{Inevitable, Nearby, Rate};
 use squall_simulated::Summary;
 
-use super::branches::{Brancher, Budget, Ending, Tried, deadline};
-use crate::stored::Stored;
+use super::branches::{Brancher, Ending, NearbyLimits, Tried};
+use crate::experiment::deadline;
+use crate::run::stored::Stored;
 
 /// After this many failures a rate is known well enough to judge a fix.
 const FAILURES: u32 = 20;
@@ -36,7 +37,7 @@ pub(crate) async fn study(
     registry: &Registry,
     run: &Path,
     scratch: &Path,
-    budget: &Budget,
+    budget: &NearbyLimits,
     stop: &Stop,
 ) -> anyhow::Result<Option<Nearby>> {
     let stored = Stored::read(run)?;
@@ -44,18 +45,19 @@ pub(crate) async fn study(
         return Ok(None);
     };
     let history = stored.history()?;
-    let mut brancher = Brancher::new(registry, &stored, &history, scratch, budget, stop);
+    let mut brancher = Brancher::new(registry, &stored, &history, scratch, budget, stop)?;
     let mut nearby = Nearby::default();
     // The rate from the start gets half of the time first, because it is the only one that holds for any change.
-    let end = std::mem::replace(&mut brancher.deadline, deadline(budget.time / 2));
+    let end = deadline(budget.time);
+    brancher.lab.allow_until(Some(deadline(budget.time / 2)));
     let mut start = Rate::at(0);
     measure(&mut brancher, &mut start, budget.runs).await?;
-    brancher.deadline = Instant::now() + end.saturating_duration_since(Instant::now()) * 3 / 4;
-    if start.failed < start.runs && !brancher.is_over() {
+    brancher.lab.allow_until(Some(Instant::now() + end.saturating_duration_since(Instant::now()) * 3 / 4));
+    if start.failed < start.runs && !brancher.lab.is_over() {
         brancher.check_snapshots(stored.result.hash.as_ref()).await?;
         nearby.inevitable = bisect(&mut brancher, (summary.virtual_seconds * 1e9) as u64).await?;
     }
-    brancher.deadline = end;
+    brancher.lab.allow_until(Some(end));
     if let Some(found) = &mut nearby.inevitable
         && let Some(avoidable) = found.avoidable_nanos
     {
@@ -71,12 +73,13 @@ pub(crate) async fn study(
         nearby.inevitable = Some(inevitable(None, 0, start.runs));
     }
     nearby.rates.insert(0, start);
-    nearby.restored = brancher.restored();
-    if stop.is_stopped() {
-        return Ok(None);
+    nearby.restored = brancher.lab.restored();
+    // The faulty program may be gone before the next try, so an interrupted measurement is kept unless there is a larger one.
+    let before = simulation::nearby(&stored.dir).and_then(|it| Some(it.rates.first()?.runs));
+    if !stop.is_stopped() || start.runs > before.unwrap_or(0) {
+        keep_nearby(&stored.dir, &nearby)?;
     }
-    keep_nearby(&stored.dir, &nearby)?;
-    Ok(Some(nearby))
+    Ok((!stop.is_stopped()).then_some(nearby))
 }
 
 /// Adds branches to `rate` until it has `runs` of them, or enough failures.
@@ -103,7 +106,7 @@ async fn bisect(brancher: &mut Brancher<'_>, end: u64) -> anyhow::Result<Option<
     let mut avoidable = 0;
     // Times from which all branches have failed so far, the earliest last. A time can turn out to be avoidable later.
     let mut certain: Vec<Rate> = Vec::new();
-    while !brancher.is_over() {
+    while !brancher.lab.is_over() {
         let upper = certain.last().map_or(end, |rate| rate.at_nanos);
         let (mut rate, wanted) = match upper.saturating_sub(avoidable) > RESOLUTION {
             true => (Rate::at(avoidable.midpoint(upper) / 1000 * 1000), QUICK),

@@ -36,6 +36,11 @@ pub(crate) enum Ask {
     Permit(u32),
     /// The part with this number of the run's sequel. The question's node does not matter.
     Sequel(usize),
+    /// A part of the change of plan at a tick of the main phase. The question's node does not matter.
+    Amendment {
+        tick: u64,
+        part: usize,
+    },
     /// Whatever is older than this is durable.
     WriteBack(std::time::Duration),
     /// Begin to search the crash states of this folder.

@@ -158,9 +158,12 @@ impl Disks {
             return Answer::Refused("disk faults are not enabled for it".into());
         };
         match &question.ask {
-            Ask::Watch { .. } | Ask::Hosts(_) | Ask::ResetVolumes | Ask::Permit(_) | Ask::Sequel(_) => {
-                Answer::Done
-            }
+            Ask::Watch { .. }
+            | Ask::Hosts(_)
+            | Ask::ResetVolumes
+            | Ask::Permit(_)
+            | Ask::Sequel(_)
+            | Ask::Amendment { .. } => Answer::Done,
             Ask::Explore { .. } | Ask::ExploreOn(_) => Answer::Done,
             Ask::WriteBack(age) => disk
                 .write_back_as_of(*age, now)

@@ -1,7 +1,8 @@
-//! Controls and observes a simulation from outside. Only a sequel, a branch, a fault that is left out and a visit change
+//! Controls and observes a simulation from outside. Only a sequel, a branch, an amendment, a fault that is left out and a visit change
 //! the run, and only from their time on.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,9 +11,10 @@ use std::time::Duration;
 use squall_kernel::address::HARNESS;
 use squall_kernel::{Ask, BEGIN, Call, Kernel, Shared, Watch};
 
+use super::amendment::PlanChange;
 use super::debugger;
 use super::inputs::Recorder;
-use super::sequel::Sequel;
+use super::sequel::{Sequel, part_of};
 use super::trace::{self, Trace};
 use super::visit::{Visit, Visitor};
 use crate::Failed;
@@ -39,11 +41,15 @@ pub struct Controls {
     pub(crate) listings: Listings,
     /// The ids of the only injections that take place.
     pub(crate) only_faults: Option<BTreeSet<u32>>,
+    /// The ids of injections that do not take place.
+    pub(crate) dropped_faults: BTreeSet<u32>,
+    pub(crate) amendment: Option<Arc<PlanChange>>,
     pub(crate) sequel: Option<Arc<Sequel>>,
     pub(crate) testimony: Testimony,
     /// Whether the calls and the inputs are not recorded, because no run will be compared with this one.
     pub(crate) is_discarded: bool,
     pub(crate) visit: Option<Visit>,
+    pub(crate) engine_variables: Vec<(OsString, OsString)>,
     /// Where snapshots are kept, and what else than these controls decides the run.
     pub(crate) snapshots: Option<(Snapshots, Vec<u8>)>,
 }
@@ -56,6 +62,9 @@ pub(crate) struct Past {
     branches: Vec<(u64, u64)>,
     /// Each injection that was due, and whether it took place.
     injections: Vec<(u32, bool)>,
+    /// The last tick at which the engine has asked for an amendment, and the one that it got.
+    tick: Option<u64>,
+    amendment: Option<Arc<PlanChange>>,
     /// A branch at this time or earlier would have begun by now.
     settled: u64,
     witness: Witness,
@@ -71,6 +80,8 @@ pub(crate) struct Monitor {
     stop: Option<(u8, u64)>,
     trace: Option<Trace>,
     inputs: Option<Recorder>,
+    dropped_faults: BTreeSet<u32>,
+    amendment: Option<Arc<PlanChange>>,
     only_faults: Option<BTreeSet<u32>>,
     sequel: Option<Arc<Sequel>>,
     testimony: Testimony,
@@ -96,6 +107,8 @@ impl Monitor {
             inputs: None,
             only_faults: controls.only_faults,
             sequel: controls.sequel,
+            dropped_faults: controls.dropped_faults,
+            amendment: controls.amendment,
             testimony: controls.testimony,
             tap: (controls.testimony == Testimony::Everything).then(Tap::default),
             symbols: Symbols::default(),
@@ -123,6 +136,19 @@ impl Monitor {
 
     pub fn permits(&self, injection: u32) -> bool {
         self.only_faults.as_ref().is_none_or(|only| only.contains(&injection))
+            && !self.dropped_faults.contains(&injection)
+    }
+
+    pub fn amends_at(&self, tick: u64) -> bool {
+        self.amendment.as_ref().is_some_and(|it| it.tick == tick)
+    }
+
+    /// A part of the amendment, which is empty at all other ticks than its own.
+    pub fn amendment(&mut self, tick: u64, part: usize) -> Vec<u8> {
+        self.past.tick = Some(tick);
+        let Some(amendment) = self.amendment.as_ref().filter(|it| it.tick == tick) else { return Vec::new() };
+        self.past.amendment = Some(amendment.clone());
+        part_of(&amendment.plan, part)
     }
 
     /// A part of the sequel, if the run has one. With the first, the run takes its own seed, unless a branch has given it one.
@@ -131,7 +157,7 @@ impl Monitor {
         if self.past.sequel.replace(sequel.clone()).is_none() && self.past.branches.is_empty() {
             kernel.reseed(sequel.seed);
         }
-        Some(sequel.part(part))
+        Some(part_of(&sequel.plan, part))
     }
 
     /// The time of the branch that begins at the next look, if one does.
@@ -141,9 +167,11 @@ impl Monitor {
 
     /// Whether other runs are likely to have the same past: this one has yet to branch, or has done nothing unusual.
     pub fn is_on_trunk(&self) -> bool {
-        let Past { branches, injections, .. } = &self.past;
+        let Past { branches, injections, amendment, .. } = &self.past;
         !self.branches.is_empty()
-            || branches.is_empty() && injections.iter().all(|(_, took_place)| *took_place)
+            || branches.is_empty()
+                && amendment.is_none()
+                && injections.iter().all(|(_, took_place)| *took_place)
     }
 
     pub fn past(&self, kernel: &Kernel) -> Past {
@@ -153,6 +181,7 @@ impl Monitor {
     /// Whether these controls, which have done nothing yet, lead to that past.
     pub fn leads_to(&self, past: &Past) -> bool {
         self.branches.iter().rev().filter(|(at, _)| *at <= past.settled).eq(&past.branches)
+            && self.amendment.as_ref().filter(|it| Some(it.tick) <= past.tick) == past.amendment.as_ref()
             && (past.sequel.is_none() || past.sequel == self.sequel)
             && past.injections.iter().all(|(id, took_place)| self.permits(*id) == *took_place)
     }

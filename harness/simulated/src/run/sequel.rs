@@ -15,18 +15,21 @@ pub(crate) struct Sequel {
     pub seed: u64,
 }
 
-impl Sequel {
-    /// The part of the plan with this number. It is empty after the last one.
-    pub fn part(&self, number: usize) -> Vec<u8> {
-        self.plan.chunks(PART).nth(number).unwrap_or_default().to_vec()
-    }
+/// The part of a plan with this number. It is empty after the last one.
+pub(super) fn part_of(plan: &[u8], number: usize) -> Vec<u8> {
+    plan.chunks(PART).nth(number).unwrap_or_default().to_vec()
 }
 
 /// Inside a simulation: the plan that was given to [`crate::internal::continue_with`].
 pub fn read_sequel() -> io::Result<Vec<u8>> {
+    read_parts(Ask::Sequel)
+}
+
+/// Asks for one part after the other.
+pub(super) fn read_parts(ask: impl Fn(usize) -> Ask) -> io::Result<Vec<u8>> {
     let mut parts = Vec::new();
     loop {
-        match ask_disk(&Question { node: 0, ask: Ask::Sequel(parts.len()) })? {
+        match ask_disk(&Question { node: 0, ask: ask(parts.len()) })? {
             Answer::Part(part) if part.is_empty() => return Ok(parts.concat()),
             Answer::Part(part) => parts.push(part),
             other => return Err(io::Error::other(format!("the simulator answered {other:?}"))),

@@ -31,7 +31,7 @@ use session::{Request, Session};
 const RUN: &str = "run";
 const RUNNING: &str = ".running";
 /// What the error of a run says if [`Mode::Verify`] has found a fault of the snapshots.
-pub const UNFAITHFUL: &str = "a snapshot has not repeated the run";
+const UNFAITHFUL: &str = "a snapshot has not repeated the run";
 /// The variable that chooses the [`Mode`].
 const VARIABLE: &str = "SQUALL_SNAPSHOTS";
 
@@ -48,6 +48,7 @@ enum Mode {
 struct Tally {
     restored: AtomicU32,
     is_off: AtomicBool,
+    has_diverged: AtomicBool,
 }
 
 type Order = (Request, oneshot::Sender<Result<Finished, Failed>>);
@@ -127,6 +128,11 @@ impl Snapshots {
     /// How often a snapshot was restored.
     pub fn restored(&self) -> u32 {
         self.server.tally.restored.load(Ordering::Relaxed)
+    }
+
+    /// Whether a run that was verified has ended differently from its snapshot than from its start.
+    pub fn has_diverged(&self) -> bool {
+        self.server.tally.has_diverged.load(Ordering::Relaxed)
     }
 
     /// Makes all further runs begin at their start.

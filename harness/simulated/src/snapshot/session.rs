@@ -167,18 +167,23 @@ impl<'a> Session<'a> {
                 whole if whole == finished => Ok(whole),
                 whole => {
                     let why = format!("it ended as {finished:?}, but from the start as {whole:?}");
-                    Err(Failed::Io(UNFAITHFUL.into(), io::Error::other(why)))
+                    Err(self.diverged(io::Error::other(why)))
                 }
             },
             Ok(finished) => Ok(finished),
             Err(Unserved::Failed(failed)) => Err(failed),
-            Err(Unserved::Snapshot(e)) if self.mode == Mode::Verify => Err(Failed::Io(UNFAITHFUL.into(), e)),
+            Err(Unserved::Snapshot(e)) if self.mode == Mode::Verify => Err(self.diverged(e)),
             Err(Unserved::Snapshot(_)) => {
                 self.snapshots.is_given_up = true;
                 self.forget();
                 self.plain(request, given, around)
             }
         }
+    }
+
+    fn diverged(&self, why: io::Error) -> Failed {
+        self.tally.has_diverged.store(true, Ordering::Relaxed);
+        Failed::Io(UNFAITHFUL.into(), why)
     }
 
     /// Puts copies of the prepared files into the empty folder of the run.
@@ -196,15 +201,21 @@ impl<'a> Session<'a> {
         Monitor::new(request.controls.clone(), &self.run).map_err(|e| unwritable(&self.run, e))
     }
 
-    /// The run from its start, without snapshots.
+    /// Runs from the beginning, without snapshots.
     fn plain(&self, request: &Request, given: &Path, around: &Surroundings) -> Result<Finished, Failed> {
         self.prepare(given)?;
-        with_whole_path(&request.engine, &self.run, request.seed, around.clone(), |simulation, around| {
-            simulate_with(simulation, &*request.stop, &mut self.monitor(request)?, around, Kept::Nothing)
-        })
+        with_whole_path(
+            (&request.engine, &request.controls),
+            &self.run,
+            request.seed,
+            around.clone(),
+            |simulation, around| {
+                simulate_with(simulation, &*request.stop, &mut self.monitor(request)?, around, Kept::Nothing)
+            },
+        )
     }
 
-    /// The run from its start, which leaves the first snapshots.
+    /// Runs from the beginning, taking snapshots.
     fn first(
         &mut self,
         request: &Request,
@@ -213,8 +224,12 @@ impl<'a> Session<'a> {
     ) -> Result<Finished, Unserved> {
         self.prepare(given).map_err(Unserved::Failed)?;
         let (run, mut trouble) = (self.run.clone(), None);
-        let finished =
-            with_whole_path(&request.engine, &run, request.seed, around.clone(), |simulation, around| {
+        let finished = with_whole_path(
+            (&request.engine, &request.controls),
+            &run,
+            request.seed,
+            around.clone(),
+            |simulation, around| {
                 self.forget();
                 let mut monitor = self.monitor(request)?;
                 let base = self.base.insert(Base::new(&run, &self.folder).map_err(not_created)?);
@@ -233,7 +248,8 @@ impl<'a> Session<'a> {
                         Failed::Stopped
                     }
                 })
-            });
+            },
+        );
         trouble.map_or(finished.map_err(Unserved::Failed), |e| Err(Unserved::Snapshot(e)))
     }
 

@@ -15,14 +15,14 @@ use std::sync::Arc;
 use serde_json::Value as Json;
 use squall_compose::internal::Snapshot;
 use squall_compose::{Content, Project, Service};
+use squall_secrets::{Secret, find};
 use squall_targets::declared::Definition;
 use squall_targets::declared::internal::System;
 
 use super::cast::{self, Mismatch};
 use super::decode::{self, Scope};
 use super::load::{Descriptions, Loaded};
-use super::mask::{assignments, small_file};
-use super::secrets::Secret;
+
 use crate::Refused;
 use crate::campaign::Choice;
 use extension::{Extension, OF_PROJECT, OF_SERVICE};
@@ -42,19 +42,22 @@ pub(super) fn load(path: &str, options: &Json, files: &Arc<Snapshot>) -> Result<
     let (project, from_env_files) = read.map_err(|e| Refused(e.to_string()))?;
     let hidden =
         project.variables.iter().filter(|variable| variable.is_sensitive() || variable.file.is_some());
-    let secrets =
-        hidden.filter_map(|it| Some(Secret::new(&it.name, it.value.as_deref()?, it.is_sensitive())));
-    let secrets = secrets.chain(from_env_files.iter().map(|(name, value)| Secret::new(name, value, false)));
+    let secrets = hidden.filter_map(|it| {
+        let secret = if it.secret { Secret::certain } else { Secret::variable };
+        Some(secret(&it.name, it.value.as_deref()?))
+    });
+    let secrets = secrets.chain(from_env_files.iter().map(|(name, value)| Secret::variable(name, value)));
     let mut in_files = Vec::new();
     for secret in project.services.iter().flat_map(|service| &service.secrets) {
         if let Content::HostFile(path) = &secret.content {
-            let text = small_file(path);
-            in_files.extend(assignments(&text).chain([Secret::new("file", text.trim(), true)]));
+            let text = find::small_file(path);
+            in_files.extend(find::variables(&text).into_iter().chain([Secret::certain("file", text.trim())]));
         }
     }
     Ok(Loaded {
         system: system(&project)?,
         secrets: secrets.chain(in_files).collect(),
+        secrets_around: Vec::new(),
         summary: Some(project.to_string()),
         files: project.files,
     })

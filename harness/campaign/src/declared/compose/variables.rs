@@ -15,7 +15,7 @@ use crate::Refused;
 use crate::campaign::Choice;
 use crate::declared::load::Descriptions;
 use crate::declared::misspelt::conditions;
-use crate::declared::vault::with_secrets;
+use crate::declared::secrets::with_secrets;
 
 /// The option with the files that are merged into the first. All other options are variables.
 pub(super) const OVERRIDES: &str = "overrides";
@@ -52,7 +52,8 @@ impl Descriptions {
 
 /// The value that the services get. A default that may be a secret counts as empty, because options are stored.
 pub(super) fn option_value(variable: &Variable) -> &str {
-    let is_plain = |it: &&str| !variable.is_sensitive() && internal::passwords(it).next().is_none();
+    let is_plain =
+        |it: &&str| !variable.is_sensitive() && squall_secrets::find::passwords(it).next().is_none();
     variable.defaults().last().filter(is_plain).or(variable.value.as_deref()).unwrap_or_default()
 }
 

@@ -18,7 +18,7 @@ use squall_reports::hunt::{Finding, Harm, HarmResult, HuntReport, Reaction, Trie
 
 use super::attempt::{SCRATCH, Shared};
 use super::pool::Pool;
-use crate::deadline::within;
+use crate::experiment::{Ended, Place, Runner};
 use reaction::OwnChecks;
 
 /// The number of passed runs with different checks that are remembered for a target.
@@ -233,15 +233,13 @@ impl Trials<'_> {
         let plan = plan::harmed(sample, harm, attempt, self.has_disks);
         let keeps_syntax = plan::lies(sample, attempt).only_values;
         let folder = dir.join(SCRATCH).join(&plan.name);
-        let job = Job::new(registry, &plan, false, folder, provider.clone())?.with_any_faults();
-        let (own, checks) = (Stop::default(), checks.clone());
-        let look =
-            move |dir: &std::path::Path, run: &RunResult| reaction::of(harm, keeps_syntax, dir, run, &checks);
-        let begun = Instant::now();
-        let (_, result) =
-            within(limit, stop, &own, tokio::spawn(job.for_result_and(own.clone(), look))).await???;
-        let was_cut = begun.elapsed() >= limit && own.is_stopped();
-        Ok(if was_cut && result.result != Reaction::Noticed { out_of_time(harm) } else { result })
+        let (runner, checks) = (Runner::new(registry, provider.clone(), stop), checks.clone());
+        let look = move |dir: &std::path::Path, run: &RunResult, _| {
+            reaction::of(harm, keeps_syntax, dir, run, &checks)
+        };
+        let Ended { seen: result, has_hung, .. } =
+            runner.try_out(&plan, Place::Folder(folder), limit, look)?.await?;
+        Ok(if has_hung && result.result != Reaction::Noticed { out_of_time(harm) } else { result })
     }
 }
 

@@ -65,6 +65,7 @@ pub(super) fn harmed(sample: &RunPlan, harm: Harm, attempt: usize, has_disks: bo
         options.remove("bursts");
     }
     let mut options = plan.simulation();
+    options.amendment = None;
     (options.branches, options.only_faults, options.only_operations) = (Vec::new(), None, None);
     plan.set_simulation(&options);
     plan

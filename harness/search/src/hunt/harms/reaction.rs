@@ -16,7 +16,7 @@ use squall_reports::text::{gist, shorten};
 use squall_reports::{RunOutcome, RunResult};
 
 use crate::hunt::mishaps::errors_of_test;
-use crate::stored::{MODEL, history};
+use crate::run::stored::{MODEL, history};
 
 /// The names of the checks that belong to a test. The others judge every run, whatever its test asserts.
 #[derive(Clone, Debug)]

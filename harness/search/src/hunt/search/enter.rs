@@ -11,15 +11,16 @@ use squall_reports::text::gist;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::{Found, Search};
-use crate::deadline::HUNG;
+use crate::experiment::HUNG;
 use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
 use crate::hunt::effects::{effective, planned};
-use crate::hunt::features::{last_failpoints, mix};
+use crate::hunt::features::last_failpoints;
 use crate::hunt::mishaps::{self, Mishaps};
 use crate::hunt::record::{Record, SeedLine};
 use crate::hunt::steering::settings;
 use crate::hunt::{assertions, ledger};
+use crate::run::logs::mix;
 
 /// A run counts as wasted if each of its findings has been seen this often.
 const SEEN_ENOUGH: u64 = 2;
@@ -160,7 +161,7 @@ impl Search<'_> {
         if attempt.kept.is_some() {
             state.durations.insert(line.run.clone(), *took);
         }
-        if run.reason == HUNG {
+        if attempt.has_hung {
             evidence.hung += 1;
             evidence.hung_seconds += took.as_secs_f64();
         }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value as Json};
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::vary::Varied;
 
-use crate::hunt::features::mix;
+use crate::run::logs::mix;
 
 /// The choices of a draw by name, such as `nodes` = `3` or `workload.watch.bookmarks` = `true`.
 pub type Choices = BTreeMap<String, String>;

@@ -30,7 +30,7 @@ use squall_campaign::run::{Fitted, fit};
 use squall_cluster::Provider;
 
 use super::effects::planned;
-use super::features::mix;
+use crate::run::logs::mix;
 pub use dice::Choices;
 pub use faults::plain_form;
 pub use fixed::Fixed;

@@ -364,7 +364,7 @@ async fn stored_examples_keep_their_runs() {
     let digest = |draws: Vec<Draw>| {
         draws.iter().fold(0, |hash, Draw { plan, choices }| {
             let run = json!([choices, plan.nodes, plan.workload, plan.faults, plan.schedule, plan.lanes]);
-            crate::hunt::features::mix(hash, run.to_string().as_bytes())
+            crate::run::logs::mix(hash, run.to_string().as_bytes())
         })
     };
     let dir = tempfile::tempdir().unwrap();

@@ -1,0 +1,170 @@
+//! Finds secrets in texts, in files and in systems.
+
+mod settings;
+#[cfg(test)]
+mod tests;
+mod variables;
+
+use std::path::Path;
+
+use serde_json::Value as Json;
+
+use crate::Secret;
+use crate::names::{Hint, suggests_secret};
+use crate::secret::{UNNAMED_BYTES_MIN, is_ordinary};
+pub use settings::settings;
+pub use variables::variables;
+
+/// A larger file is not read for secrets.
+const FILE_BYTES_MAX: u64 = 1 << 20;
+/// Files that exist to hold credentials, and the extensions of such files.
+const CREDENTIAL_FILES: [&str; 7] =
+    [".netrc", ".pgpass", ".npmrc", ".pypirc", ".htpasswd", ".git-credentials", "userlist.txt"];
+const KEY_STORES: [&str; 5] = ["key", "p12", "pfx", "jks", "keystore"];
+/// The extensions of files of variables that are committed as examples.
+const EXAMPLES: [&str; 4] = ["example", "sample", "template", "dist"];
+
+/// The passwords in a value: of URLs, and settings such as `password=…` in a query, a connection string or a flag.
+pub fn passwords(text: &str) -> impl Iterator<Item = Secret> {
+    let settings =
+        text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
+            let (name, value) = word.split_once('=')?;
+            suggests_secret(name).then(|| Secret::variable(name, value.trim_matches(['"', '\''])))
+        });
+    in_urls(text).map(|password| Secret::certain("password", password)).chain(settings)
+}
+
+fn in_urls(text: &str) -> impl Iterator<Item = &str> {
+    text.split("://").skip(1).filter_map(|rest| {
+        // People do not always escape a `/` or an `@` in a password.
+        let (login, _) = rest.split(char::is_whitespace).next()?.split("\",").next()?.rsplit_once('@')?;
+        let (user, password) = login.split_once(':').unwrap_or((login, ""));
+        // Registries and Git hosts take a token in place of the user.
+        let is_token = user.len() >= UNNAMED_BYTES_MIN && !is_ordinary(user) && !user.contains(['{', '$']);
+        let secret = if is_token && ["", "x-oauth-basic"].contains(&password) { user } else { password };
+        (!user.contains('/') && !secret.is_empty()).then_some(secret)
+    })
+}
+
+/// Whether a variable is a secret by its name, or has a password in its value.
+pub fn is_sensitive(name: &str, value: &str) -> bool {
+    suggests_secret(name) || passwords(value).next().is_some()
+}
+
+/// The secrets that a system or options give away: the values of variables and options whose names suggest one, and
+/// passwords.
+pub fn in_json(json: &Json) -> Vec<Secret> {
+    let mut secrets = Vec::new();
+    collect(json, "", &mut secrets);
+    secrets
+}
+
+/// `name` is that of the variable that `json` belongs to, if any.
+fn collect(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
+    match json {
+        Json::String(text) => {
+            let is_named = suggests_secret(name) || Hint::of(name) > Hint::None && !is_ordinary(text);
+            secrets.extend(is_named.then(|| Secret::variable(name, text)));
+            secrets.extend(passwords(text).map(|it| it.stored_as("password")));
+        }
+        Json::Array(items) => items.iter().for_each(|item| collect(item, name, secrets)),
+        Json::Object(entries) => {
+            for (key, value) in entries {
+                match value {
+                    Json::Object(variables) if ["env", "options", "system_options"].contains(&&**key) => {
+                        variables.iter().for_each(|(name, value)| collect(value, name, secrets));
+                    }
+                    Json::Array(pairs) if key == "args" => {
+                        pairs
+                            .iter()
+                            .for_each(|pair| collect(&pair[1], pair[0].as_str().unwrap_or(""), secrets));
+                    }
+                    _ if key == "placeholder" => {}
+                    _ => collect(value, name, secrets),
+                }
+            }
+        }
+        _ => {}
+    }
+}
+
+/// The text of a file in UTF-8, in UTF-16 with a byte order mark, or else in Latin-1. `None` for a binary file.
+pub fn text_of(bytes: &[u8]) -> Option<String> {
+    let wide = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
+        String::from_utf16_lossy(&Vec::from_iter(rest.as_chunks().0.iter().copied().map(unit)))
+    };
+    // A file that several editors have saved can have lines in both encodings.
+    let line = |line: &[u8]| {
+        String::from_utf8(line.to_owned()).unwrap_or_else(|_| line.iter().copied().map(char::from).collect())
+    };
+    match bytes {
+        [0xff, 0xfe, rest @ ..] => Some(wide(rest, u16::from_le_bytes)),
+        [0xfe, 0xff, rest @ ..] => Some(wide(rest, u16::from_be_bytes)),
+        _ if bytes.contains(&0) => None,
+        [0xef, 0xbb, 0xbf, rest @ ..] | rest => {
+            Some(rest.split_inclusive(|byte| *byte == b'\n').map(line).collect())
+        }
+    }
+}
+
+/// The text of a file with secrets. Empty if it cannot be read, in which case no program can print it either.
+pub fn small_file(path: &Path) -> String {
+    let is_small = path.metadata().is_ok_and(|it| it.is_file() && it.len() <= FILE_BYTES_MAX);
+    is_small.then(|| text_of(&std::fs::read(path).ok()?)).flatten().unwrap_or_default()
+}
+
+fn name_and_extension(path: &Path) -> [String; 2] {
+    [path.file_name(), path.extension()].map(|part| part.unwrap_or_default().to_string_lossy().to_lowercase())
+}
+
+fn has_variables(path: &Path) -> bool {
+    let [name, extension] = name_and_extension(path);
+    name.starts_with(".env") || extension == "env"
+}
+
+/// The values in a folder's files of variables, such as `.env.local`, which programs may read themselves.
+pub fn in_folder(dir: &Path) -> Vec<Secret> {
+    let mut files =
+        Vec::from_iter(std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()));
+    files.retain(|file| has_variables(file) && !EXAMPLES.contains(&&*name_and_extension(file)[1]));
+    files.sort();
+    files.iter().flat_map(|file| variables(&small_file(file))).collect()
+}
+
+/// Whether a file exists to hold secrets, so that no part of it may be handed on.
+pub fn is_private(path: &Path, text: &str) -> bool {
+    let [name, extension] = name_and_extension(path);
+    has_variables(path)
+        || CREDENTIAL_FILES.contains(&&*name)
+        || KEY_STORES.contains(&&*extension)
+        || private_keys(text).next().is_some()
+}
+
+/// The bodies of private keys in PEM.
+fn private_keys(text: &str) -> impl Iterator<Item = &str> {
+    text.split("-----BEGIN ").skip(1).filter_map(|rest| {
+        let (label, body) = rest.split_once("-----")?;
+        body.split("-----").next().filter(|_| label.contains("PRIVATE KEY"))
+    })
+}
+
+/// The secrets in any file that a program has read. `path` is relative to the project.
+pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
+    let [name, extension] = name_and_extension(path);
+    let mut all = if has_variables(path) { variables(text) } else { settings(text, &extension) };
+    all.extend(private_keys(text).map(|body| Secret::certain("key", &body.replace(r"\n", "\n"))));
+    if CREDENTIAL_FILES.contains(&&*name) && !name.ends_with("rc") {
+        let last = text
+            .lines()
+            .filter(|line| !line.starts_with('#'))
+            .filter_map(|line| line.trim().rsplit([':', ' ']).next());
+        all.extend(last.map(|it| Secret::certain("password", it.trim_matches('"'))));
+    }
+    // Docker and Kubernetes give each secret a file of its own.
+    let is_named = Hint::of(name.trim_end_matches(".txt")) >= Hint::Ambiguous
+        || path.parent().is_some_and(|it| it.ends_with("secrets"));
+    if is_named && all.is_empty() && text.trim().lines().count() == 1 && !settings::is_source(&extension) {
+        all.push(Secret::certain("file", text.trim()));
+    }
+    all
+}

@@ -1,0 +1,80 @@
+use super::*;
+use crate::Mask;
+
+fn blanked(file: &str, bytes: &[u8]) -> String {
+    let mut bytes = bytes.to_owned();
+    Mask::new(&in_file(Path::new(file), &text_of(&bytes).unwrap()), &[]).for_sources().blank(&mut bytes);
+    text_of(&bytes).unwrap()
+}
+
+#[test]
+fn passwords_are_found_in_each_format_and_encoding() {
+    for (file, template) in [
+        ("a.conf", "requirepass §\nuser a >§"),
+        ("a.conf", "masterauth §"),
+        ("a.conf", "# password=§"),
+        ("a.conf", "primary_conninfo = 'host=db password=§ port=1'"),
+        ("a.ini", "url = postgres://app:§@db/app"),
+        ("a.ini", "proxy = https://§@proxy.test"),
+        ("a.ini", "dsn = Server=db;Pwd=§;Database=shop"),
+        ("a.properties", "db.password=§\r\nport=1"),
+        ("a.json", r#"{"user":"app","password":"§","port":1}"#),
+        ("a.json", r#"{"url":"redis://:§@db","mail":"a@b.test"}"#),
+        ("a.json", r#"  "apiKey": "§","#),
+        ("a.xml", "<db><password>§</password></db>"),
+        ("a.xml", r#"<db user="a" password="§"/>"#),
+        ("a.xml", r#"<property name="db.password" value="§"/>"#),
+        ("a.xml", r#"<entry key="password">§</entry>"#),
+        ("a.xml", "<name>db.password</name>\n<value>§</value>"),
+        ("a.yaml", "db: {user: app, password: §, port: 1}"),
+        ("a.yaml", "password: |\n  §\n  §\nport: 123456"),
+        ("a.yaml", "- name: DB_PASSWORD\n  value: §"),
+        ("a.yaml", "command: [redis-server, --requirepass, §]"),
+        ("a.yaml", "DB_PASSWORD: ${DB_PASSWORD:-§}"),
+        ("a.toml", "secret = \"\"\"\n§\n\"\"\""),
+        ("a.sh", "PGPASSWORD=§ psql shop"),
+        ("a.sh", "app --password § --port 1"),
+        ("a.sh", "curl -H 'X: Bearer §' web"),
+        ("a.sql", "CREATE USER a WITH PASSWORD '§';"),
+        ("a.sql", "CREATE USER a IDENTIFIED BY '§';"),
+        ("a.py", "connect(user='a', password='§')"),
+        ("a.py", "connect('host=db password=§')"),
+        ("a.py", "os.getenv('DB_PASSWORD', '§')"),
+        ("a.py", "config['SECRET_KEY'] = b'§'"),
+        ("a.js", "const p = process.env.DB_PASSWORD || '§';"),
+        (".netrc", "machine db login a password §"),
+        (".pgpass", "db:5432:shop:app:§"),
+        ("secrets/db", "§\n"),
+        (".env.local", "export A=\"§\n§\"\nB: §"),
+    ] {
+        let [text, expected] = ["Lemon-71q", "xxxxxxxxx"].map(|it| template.replace('§', it));
+        assert_eq!(blanked(file, text.as_bytes()), expected);
+        let wide = Vec::from_iter(format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes));
+        assert_eq!(blanked(file, &wide), expected);
+    }
+    assert_eq!(blanked("a.ini", b"# Gr\xf6\xdfe\npass = sword f\xefsh"), "# Größe\npass = xxxxxxxxxx");
+}
+
+#[test]
+fn methods_variables_paths_and_prose_stay() {
+    for (file, text) in [
+        ("a.conf", "auth: password\nkey = orders\nssl_key /etc/a.pem\npassword: ${DB_PASSWORD}\npass 1"),
+        ("a.conf", "proxy_pass http://backend;\npassword_encryption = scram-sha-256\n# the password expires"),
+        (
+            "a.py",
+            "password = settings.DB_PW\nprint('password: ', given, 'refused')\nif token == 'number': pass",
+        ),
+        ("a.py", "url = f'redis://:{password}@db'\nfields = ('password', 'address')"),
+        ("a.sh", "app --password \"$DB_PASSWORD\" --no-password --verbose"),
+    ] {
+        assert_eq!(blanked(file, text.as_bytes()), text);
+    }
+}
+
+#[test]
+fn each_reading_of_a_variable_is_masked() {
+    let text = "A_KEY=\"first-1\nsecond-2\"\nB_TOKEN=\"third-3\\nfourth-4\" # note\nC_PW: fifth-5\nD_PW=\"open-6\nE_PW=\"a\\\"b-7\"";
+    let masked =
+        Mask::new(&variables(text), &[]).text("first-1 second-2 third-3 fourth-4 fifth-5 open-6 a\"b-7 note");
+    assert_eq!(masked.replace('*', "").trim(), "note");
+}

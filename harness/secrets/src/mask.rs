@@ -1,0 +1,207 @@
+//! Overwrites secrets in what programs print and store. That cannot be undone.
+
+use std::collections::BTreeMap;
+use std::ops::{Bound, Range};
+use std::sync::{Arc, OnceLock};
+
+use aho_corasick::{AhoCorasick, Input, MatchKind};
+
+use crate::Secret;
+use crate::encodings::spellings;
+use crate::find::passwords;
+use crate::secret::{BYTES_MIN, Scope};
+
+/// Long lines are cut in quotes and wrapped in encodings, so a long secret is also masked in parts of this length.
+const PART_BYTES: usize = 24;
+/// A larger secret is masked only as it is, because its spellings would take too much memory.
+const ENCODED_BYTES_MAX: usize = 16 << 10;
+/// What follows a buffer that a trace of system calls has cut, perhaps within a secret, and the longest such buffer.
+const CUT_BUFFER: (&str, usize) = ("\"...", 256);
+
+/// The values to overwrite, in all their spellings.
+#[derive(Clone, Debug, Default)]
+pub struct Mask {
+    patterns: Arc<BTreeMap<Vec<u8>, Scope>>,
+    searcher: Arc<OnceLock<AhoCorasick>>,
+}
+
+impl Mask {
+    /// A mask for these secrets and the passwords within them. Values that are part of one of the `public` names are spared,
+    /// because they would match all over a log and keep nothing secret.
+    pub fn new(secrets: &[Secret], public: &[String]) -> Mask {
+        let within = Vec::from_iter(secrets.iter().flat_map(|secret| passwords(&secret.value)));
+        let mut mask = Mask::default();
+        for secret in secrets.iter().chain(&within) {
+            let decoded =
+                percent_encoding::percent_decode_str(&secret.value).decode_utf8().unwrap_or_default();
+            let decoded = if decoded == secret.value { "" } else { &decoded };
+            for line in secret.value.lines().chain(decoded.lines()).map(str::trim) {
+                let scope = secret.scope(line);
+                if scope == Scope::Nowhere || public.iter().any(|name| name.contains(line)) {
+                    continue;
+                }
+                let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
+                let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);
+                for text in parts.filter_map(|part| str::from_utf8(part).ok()).chain([line]) {
+                    let all = if secret.value.len() > ENCODED_BYTES_MAX {
+                        [text.into()].into()
+                    } else {
+                        spellings(text)
+                    };
+                    all.iter().for_each(|pattern| mask.insert(pattern, scope));
+                }
+            }
+        }
+        mask
+    }
+
+    fn insert(&mut self, pattern: &[u8], scope: Scope) {
+        if self.patterns.get(pattern) < Some(&scope) {
+            Arc::make_mut(&mut self.patterns).insert(pattern.to_owned(), scope);
+            self.searcher = Arc::default();
+        }
+    }
+
+    pub fn extend(&mut self, other: &Mask) {
+        other.patterns.iter().for_each(|(pattern, scope)| self.insert(pattern, *scope));
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.patterns.is_empty()
+    }
+
+    /// The length of the longest text that must be seen whole.
+    pub fn reach(&self) -> usize {
+        self.patterns.keys().map(|pattern| pattern.len() + CUT_BUFFER.0.len()).max().unwrap_or(0)
+    }
+
+    /// The mask for a program's own files. It spares values that read like ordinary words and are not named as secrets.
+    pub fn for_sources(&self) -> Mask {
+        let mut patterns = BTreeMap::clone(&self.patterns);
+        patterns.retain(|_, scope| *scope == Scope::Everywhere);
+        Mask { patterns: Arc::new(patterns), searcher: Arc::default() }
+    }
+
+    /// The places of secrets, which may overlap.
+    fn places(&self, bytes: &[u8]) -> Vec<Range<usize>> {
+        let mut found: Vec<Range<usize>> = Vec::new();
+        if self.is_empty() {
+            return found;
+        }
+        let searcher = self.searcher.get_or_init(|| {
+            let built =
+                AhoCorasick::builder().match_kind(MatchKind::LeftmostLongest).build(self.patterns.keys());
+            built.expect("secrets come from small files, so they have fewer than 2^31 bytes")
+        });
+        while let Some(next) =
+            searcher.find(Input::new(bytes).range(found.last().map_or(0, |it| it.start + 1)..))
+        {
+            found.push(next.range());
+        }
+        let begins_secret = |part: &[u8]| {
+            let mut from = self.patterns.range::<[u8], _>((Bound::Included(part), Bound::Unbounded));
+            from.next().is_some_and(|(pattern, _)| pattern.starts_with(part))
+        };
+        for cut in memchr::memmem::find_iter(bytes, CUT_BUFFER.0) {
+            let mut starts = cut.saturating_sub(CUT_BUFFER.1)..(cut + 1).saturating_sub(BYTES_MIN);
+            found.extend(starts.find(|start| begins_secret(&bytes[*start..cut])).map(|start| start..cut));
+        }
+        found
+    }
+
+    pub fn matches(&self, bytes: &[u8]) -> bool {
+        !self.places(bytes).is_empty()
+    }
+
+    /// Replaces each byte of a secret with `*`, and says whether there was one.
+    pub fn bytes(&self, bytes: &mut [u8]) -> bool {
+        self.overwrite(bytes, b'*')
+    }
+
+    /// Replaces each byte of a secret with `x`, and says whether there was one.
+    pub fn blank(&self, bytes: &mut [u8]) -> bool {
+        self.overwrite(bytes, b'x')
+    }
+
+    fn overwrite(&self, bytes: &mut [u8], with: u8) -> bool {
+        let places = self.places(bytes);
+        for place in &places {
+            // The zeros of UTF-16 stay, so that the file remains text.
+            bytes[place.clone()].iter_mut().filter(|byte| **byte != 0).for_each(|byte| *byte = with);
+        }
+        !places.is_empty()
+    }
+
+    /// Like [`Mask::bytes`], for a text.
+    pub fn text(&self, text: &str) -> String {
+        let mut bytes = text.as_bytes().to_owned();
+        self.bytes(&mut bytes);
+        String::from_utf8_lossy(&bytes).into_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of(name: &str, value: &str) -> Mask {
+        Mask::new(&[Secret::variable(name, value)], &[])
+    }
+
+    #[test]
+    fn a_secret_that_a_trace_has_cut_is_masked() {
+        let masked = of("TOKEN", "Tiger55abc").text(r#"write(2, "is Tiger5"..., 99) Tiger"#);
+        assert_eq!(masked, r#"write(2, "is ******"..., 99) Tiger"#);
+    }
+
+    #[test]
+    fn every_usual_spelling_is_masked() {
+        let mask = of("DB_PASSWORD", "Grün & it's/9");
+        for spelling in [
+            &br"Gr\u00fcn & it's/9"[..],
+            br"Gr\u00fcn & it's\/9",
+            br"Gr\\u00fcn & it\'s/9",
+            br"Gr\xc3\xbcn & it\'s/9",
+            br"Gr\303\274n & it's/9",
+            b"Gr\xfcn & it's/9",
+            b"Gr%C3%BCn+%26+it%27s%2F9",
+            b"Gr%C3%BCn%20%26%20it's%2F9",
+            b"Gr\xc3\xbcn &amp; it&#x27;s/9",
+            b"Gr\xc3\xbcn & it''s/9",
+            b"4772c3bc6e202620697427732f39",
+            b"G\0r\0\xfc\0n\0 \0&\0 \0i\0t\0'\0s\0/\x009\0",
+        ] {
+            let mut bytes = spelling.to_owned();
+            mask.bytes(&mut bytes);
+            assert!(bytes.iter().all(|byte| b"*\0".contains(byte)), "{}", spelling.escape_ascii());
+        }
+    }
+
+    #[test]
+    fn a_password_is_masked_at_any_offset_in_base64() {
+        let mask = of("DB_PASSWORD", "open sesame");
+        assert_eq!(mask.text("Basic QWxhZGRpbjpvcGVuIHNlc2FtZQ=="), "Basic QWxhZGRpbjp**************Q==");
+        assert_eq!(mask.text("b3BlbiBzZXNhbWU= Om9wZW4gc2VzYW1l"), "**************U= Om**************");
+    }
+
+    #[test]
+    fn ordinary_words_stay_where_their_names_allow_it() {
+        for (name, value, in_output, in_sources) in [
+            ("APP_ENV", "production", false, false),
+            ("DB_HOST", "db.internal:5432", false, false),
+            ("TOKEN_FILE", "/run/secrets/bot", false, false),
+            ("KEYSPACE", "orders", false, false),
+            ("GREETING", "swordfish", true, false),
+            ("SORT_KEY", "created", true, false),
+            ("PASSWORD_DB", "swordfish", true, false),
+            ("DB_PASSWORD", "swordfish", true, true),
+            ("PROXY_PASS", "swordfish", true, true),
+            ("DB_HOST", "c7f3a9e1b2.cloud.test", true, true),
+            ("LICENCE", "A1b2C3d4", true, true),
+        ] {
+            let mask = of(name, value);
+            let found = [&mask, &mask.for_sources()].map(|it| it.matches(value.as_bytes()));
+            assert_eq!(found, [in_output, in_sources], "{name}={value}");
+        }
+    }
+}

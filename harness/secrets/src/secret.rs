@@ -1,0 +1,92 @@
+//! A value that may be secret, and how far it must be hidden.
+
+use crate::names::{Hint, names_setting, suggests_secret};
+
+/// Shorter values would match all over a log: any, one that is only guessed from a setting or an option, and a number or a value
+/// with an ordinary name.
+pub(crate) const BYTES_MIN: usize = 4;
+pub(crate) const GUESSED_BYTES_MIN: usize = 6;
+pub(crate) const UNNAMED_BYTES_MIN: usize = 8;
+/// A longer run of letters is no word.
+const WORD_LETTERS_MAX: usize = 14;
+
+/// A value that must not be stored.
+#[derive(Clone, Debug)]
+pub struct Secret {
+    name: String,
+    /// The name in its placeholder.
+    pub(crate) label: String,
+    pub(crate) value: String,
+    /// Whether its place, such as a URL, says that it is a secret.
+    is_by_place: bool,
+}
+
+/// Where a value is replaced for good.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Scope {
+    /// It is too short to keep anything secret, or an ordinary setting.
+    Nowhere,
+    /// In what programs print. It reads like ordinary words, so a program's source may have it for another reason.
+    Output,
+    Everywhere,
+}
+
+impl Secret {
+    /// The value of a variable from a file of variables, or of one whose name suggests a secret.
+    pub fn variable(name: &str, value: &str) -> Secret {
+        Secret {
+            name: name.to_owned(),
+            label: name.replace(['>', '='], "_"),
+            value: value.to_owned(),
+            is_by_place: false,
+        }
+    }
+
+    /// A value that is secret whatever its name.
+    pub fn certain(name: &str, value: &str) -> Secret {
+        Secret { is_by_place: true, ..Secret::variable(name, value) }
+    }
+
+    pub(crate) fn stored_as(self, label: &str) -> Secret {
+        Secret { label: label.to_owned(), ..self }
+    }
+
+    /// Whether its name or its place says that it is a secret. Otherwise it only comes from a file of variables.
+    pub fn is_sensitive(&self) -> bool {
+        self.is_by_place || suggests_secret(&self.name)
+    }
+
+    /// Where a line of the value is replaced.
+    pub(crate) fn scope(&self, line: &str) -> Scope {
+        let hint = if self.is_by_place { Hint::Certain } else { Hint::of(&self.name) };
+        let is_named = hint > Hint::None && line.parse::<f64>().is_err();
+        if line.len() < if is_named { BYTES_MIN } else { UNNAMED_BYTES_MIN }
+            || ["true", "false", "none", "null"].contains(&&*line.to_lowercase())
+        {
+            Scope::Nowhere
+        } else if hint == Hint::Certain || !is_ordinary(line) {
+            Scope::Everywhere
+        } else if names_setting(&self.name) {
+            Scope::Nowhere
+        } else {
+            Scope::Output
+        }
+    }
+}
+
+/// Whether a value consists of words and small numbers, as `production`, `eu-west-1` and `db.internal:5432` do.
+pub(crate) fn is_ordinary(value: &str) -> bool {
+    value.split(['-', '_', '.', ':', '/', ' ', ',']).all(|part| {
+        let letters = part.trim_end_matches(|c: char| c.is_ascii_digit());
+        let is_word = letters.chars().all(|c| c.is_ascii_uppercase())
+            || letters
+                .chars()
+                .zip(0..)
+                .all(|(c, at)| c.is_ascii_lowercase() || at == 0 && c.is_ascii_uppercase());
+        is_word
+            && letters.len() <= WORD_LETTERS_MAX
+            && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 1 }
+    }) && !(value.contains(char::is_uppercase)
+        && value.contains(char::is_lowercase)
+        && value.contains(|c: char| c.is_ascii_digit()))
+}

@@ -8,7 +8,9 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json};
 use squall_engine::protocol::{Evidence, Fault, Injected, Target};
 use squall_engine::{Deployment, Error, Injection};
-use squall_history::{Entry, Fault as FaultEntry, FaultPhase, Note};
+use squall_facts::details::{Intent, Measured};
+use squall_facts::notes::warning;
+use squall_history::{Entry, Fault as FaultEntry, FaultPhase};
 use tokio::task::JoinSet;
 
 /// A planned injection. Times are nanoseconds since the start of the main phase. The injection never outlasts
@@ -94,13 +96,13 @@ pub(crate) async fn perform(
 /// Marks a cut that met no traffic on a network of messages, where correct nodes may never talk to each other. On a
 /// network of packets such a cut stays unproven, because the traffic may have bypassed the links.
 fn note_idle_cut(mut evidence: Evidence, deployment: &Deployment) -> (Evidence, bool) {
-    let count = |name: &str| evidence.measured.get(name).and_then(Json::as_u64);
-    let idle = count("links_cut") > Some(0)
-        && count("packets_dropped") == Some(0)
+    let measured = Measured::read(&evidence.measured);
+    let idle = measured.links_cut > Some(0)
+        && measured.packets_dropped == Some(0)
         && deployment.links().is_ok_and(|links| !links.tally().is_empty());
     if idle {
         evidence.description = "no messages were sent over the cut links".into();
-        evidence.measured.insert("links_idle".into(), true.into());
+        evidence.measured.extend(Measured { links_idle: Some(true), ..measured }.fields());
     }
     (evidence, idle)
 }
@@ -134,10 +136,7 @@ pub(crate) fn fits(fault: &dyn Fault, target: &dyn Target) -> Result<(), Error> 
 
 /// Records a warning, which the run's summary and report show.
 pub(crate) fn warn(deployment: &Deployment, text: String) {
-    deployment.recorder.note(|time| {
-        let kind = "warning".to_owned();
-        Entry::Note(Box::new(Note { time, kind, node: None, text, data: Default::default() }))
-    });
+    deployment.recorder.tell(warning(None, text));
 }
 
 fn cannot(fault: &dyn Fault, what: &str, e: Error) -> Error {
@@ -156,6 +155,12 @@ fn record_begin(on: &Injection, fault: &dyn Fault, injected: &dyn Injected, plan
     let description = injected.description();
     deployment.set_active(on.id, Some(format!("{}: {description}", fault.name())));
     mark(on, fault, &format!("begins: {description}"));
+    let intent = Intent {
+        plan: planned.plan.clone(),
+        origin: serde_json::json!(planned.origin),
+        planned_begin_nanos: Some(planned.begin),
+        planned_end_nanos: Some(planned.end),
+    };
     let nodes = injected.nodes().into_iter().map(|n| deployment.name(n)).collect();
     deployment.recorder.note(|time| {
         Entry::Fault(Box::new(FaultEntry {
@@ -165,12 +170,7 @@ fn record_begin(on: &Injection, fault: &dyn Fault, injected: &dyn Injected, plan
             kind: fault.name().to_owned(),
             nodes,
             description,
-            detail: serde_json::json!({
-                "plan": planned.plan,
-                "origin": planned.origin,
-                "planned_begin_nanos": planned.begin,
-                "planned_end_nanos": planned.end,
-            }),
+            detail: intent.fields().collect(),
             effective: None,
             evidence: Default::default(),
         }))

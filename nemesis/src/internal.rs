@@ -5,6 +5,7 @@ use serde_json::{Map, Value as Json};
 use crate::partition::{SHAPE, SIZE, Shape};
 pub use crate::sabotage::loss::FLUSHES;
 pub use crate::sabotage::{Lies, Sabotage};
+pub use crate::simplify::{Struck, simplify};
 use crate::victims::{Named, Victims, field};
 
 /// A step's plan for a cluster that has only its first `nodes` nodes left, or `None` if it cannot be adapted.

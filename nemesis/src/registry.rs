@@ -333,3 +333,12 @@ fn kind(name: Text, summary: Text, needs: Text, keys: &'static [Text], read: Rea
         }),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn each_fault_has_a_profile() {
+        let registered = Vec::from_iter(super::faults().iter().map(|kind| kind.name));
+        assert_eq!(registered, Vec::from_iter(squall_facts::faults::ALL.iter().map(|it| it.name)));
+    }
+}

@@ -6,6 +6,8 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 use squall_checkers::run::{Window, seconds};
 use squall_checkers::{Anomaly, Valid};
+use squall_facts::details::{Circumstances, Measured};
+use squall_facts::notes::FailpointHit;
 use squall_history::{History, Op};
 
 use crate::RunResult;
@@ -65,15 +67,17 @@ fn add_nodes(anomaly: &mut Anomaly, history: &History) {
 
 /// Adds the last failpoints before the anomaly: of its node, if it is a node's crash.
 fn add_failpoints(anomaly: &mut Anomaly, history: &History) {
-    let detail = |key: &str| anomaly.details.get(key);
+    let Circumstances { at_seconds, node, .. } = Circumstances::read(&anomaly.details);
     let last = anomaly.operations.iter().rev().find(|index| (**index as usize) < history.len());
-    let (until, node) = match (last, detail("at_seconds").and_then(|at| at.as_f64())) {
+    let (until, node) = match (last, at_seconds) {
         (Some(last), _) => (history.op(*last as usize).end, None),
-        (None, Some(at)) => ((at * 1e9) as u64, detail("node").and_then(|node| node.as_str())),
+        (None, Some(at)) => ((at * 1e9) as u64, node),
         (None, None) => return,
     };
     let hits = history.notes.iter().rev().filter(|note| {
-        note.kind == "failpoint" && note.time <= until && (node.is_none() || note.node.as_deref() == node)
+        note.kind == FailpointHit::KIND
+            && note.time <= until
+            && (node.is_none() || note.node.as_deref() == node)
     });
     let hits: Vec<String> =
         hits.take(FAILPOINTS).map(|hit| format!("at {:.3} s, {}", seconds(hit.time), hit.text)).collect();
@@ -106,7 +110,7 @@ fn add_nearby_faults(anomaly: &mut Anomaly, history: &History, windows: &[Window
         anomaly.details.insert(KEY.to_owned(), serde_json::json!(nearby));
     }
     // An application goes on working after it has answered, so a later fault may have caused the violation.
-    let seen = anomaly.details.get("time").and_then(|time| time.as_u64());
+    let seen = Circumstances::read(&anomaly.details).time;
     if let Some(seen) = seen.filter(|_| anomaly.signature.starts_with("properties/")) {
         let later = windows.filter(|w| (ops[0].end..seen).contains(&w.from()));
         let kinds: BTreeSet<&str> = later.map(|w| w.begin.kind.as_str()).collect();
@@ -145,9 +149,11 @@ pub(crate) fn file_systems(run: &RunResult) -> Option<&'static str> {
         file that was truncated and written again, and may keep a length that was set after an unsynced write. On \
         `local`, `sync` and `syncfs` save nothing.";
     let found = run.valid == Valid::No || run.liveness.recovered == Some(false);
-    let mut discarded = run.faults.iter().flat_map(|fault| {
-        ["discarded_bytes", "discarded_names"].map(|key| fault.evidence.get(key).and_then(|n| n.as_u64()))
-    });
+    let mut discarded = run
+        .faults
+        .iter()
+        .map(|fault| Measured::read(&fault.evidence))
+        .flat_map(|it| [it.discarded_bytes, it.discarded_names]);
     (found && discarded.any(|count| count > Some(0))).then_some(NOTE)
 }
 

@@ -6,6 +6,8 @@ use serde_json::Value as Json;
 use squall_checkers::run::Coverage;
 use squall_checkers::run::{Counts, CrashStates, Invariants, seconds, windows};
 use squall_checkers::{Anomaly, Valid, Verdict};
+use squall_facts::Warning;
+use squall_facts::notes::{Offered, Warned};
 use squall_history::{History, SCHEMA_VERSION, Skipped};
 
 use crate::context::add_circumstances;
@@ -178,10 +180,9 @@ fn checks(history: &History, verdicts: &[Verdict]) -> BTreeMap<String, CheckResu
 
 /// Counts of scheduled and started operations, from the engine's note or else from the history.
 fn offered(history: &History) -> (u64, u64) {
-    let note = history.notes.iter().rev().find(|n| n.kind == "offered");
-    let number = |key: &str| note.and_then(|n| n.data.get(key)).and_then(Json::as_u64);
-    let started = number("started").unwrap_or(history.len() as u64);
-    (number("offered").unwrap_or(started), started)
+    let counts = Offered::all(history).next_back().map(|(_, counts)| counts).unwrap_or_default();
+    let started = counts.started.unwrap_or(history.len() as u64);
+    (counts.offered.unwrap_or(started), started)
 }
 
 fn liveness(verdicts: &[Verdict]) -> Liveness {
@@ -210,7 +211,7 @@ fn faults(history: &History) -> Vec<FaultResult> {
 
 fn warnings(history: &History, verdicts: &[Verdict], facts: &Facts, recovery_failed: bool) -> Vec<String> {
     let of_checks = verdicts.iter().flat_map(|v| v.warnings.iter().map(move |w| format!("{}: {w}", v.check)));
-    let notes = history.notes.iter().filter(|n| n.kind == "warning").map(|n| n.text.clone());
+    let notes = Warned::all(history).map(|(n, _)| n.text.clone());
     let cut = (!facts.skipped.reason.is_empty()).then(|| {
         let Skipped { bytes, events, reason } = &facts.skipped;
         format!("the log was truncated: {reason} ({events} events and {bytes} bytes ignored)")
@@ -236,7 +237,7 @@ fn reason(
         let more = if more > 0 { format!(" (and {more} more)") } else { String::new() };
         parts.push(format!("{}: {}{more}", v.check, shorten(&first, SENTENCE)));
     }
-    parts.extend(facts.error.iter().map(|e| format!("the run broke: {e}")));
+    parts.extend(facts.error.iter().map(|e| Warning::Broke(e).to_string()));
     if recovery_failed {
         parts.push("the cluster did not recover after healing".into());
     }

@@ -1,5 +1,7 @@
 //! The story of a finding: what it needs, and what happened, step by step. `story.json` has these names.
 
+mod sentences;
+
 use std::fmt::Write as _;
 
 use serde::{Deserialize, Serialize};

@@ -61,9 +61,9 @@ pub(super) fn violation(operations: &[Operation], revisions: &Deadlines<'_>) -> 
     found.min().map(|(_, shape, text)| anomaly("nonlinearizable", shape, text))
 }
 
-type Finding = Option<(&'static str, String)>;
+type Misorder = Option<(&'static str, String)>;
 
-fn stale_revision(op: &Operation, revisions: &Deadlines<'_>) -> Finding {
+fn stale_revision(op: &Operation, revisions: &Deadlines<'_>) -> Misorder {
     let revision = op.revision()?;
     if matches!(&op.request, Request::Range(range) if range.revision > revision) {
         return Some((
@@ -84,7 +84,7 @@ fn wrong_about_compaction(
     operations: &[Operation],
     revisions: &Deadlines<'_>,
     compactions: &Deadlines<'_>,
-) -> Finding {
+) -> Misorder {
     let text = match (&op.request, &op.answer) {
         (Request::Range(range), Answer::Range(..)) if range.revision > 0 => {
             format!("{op} succeeded after {}", compactions.before(range.revision.saturating_add(1), op)?)
@@ -110,7 +110,7 @@ fn wrong_about_compaction(
     Some(("compaction", text))
 }
 
-fn uses_revoked_lease(op: &Operation, revocations: &[&Operation]) -> Finding {
+fn uses_revoked_lease(op: &Operation, revocations: &[&Operation]) -> Misorder {
     let leases = op.steps().filter(|(step, _)| step.r#type == StepType::Put).map(|(step, _)| step.put.lease);
     let revocation = leases.filter(|&lease| lease != 0).find_map(|lease| {
         revocations

@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use serde::Serialize;
-use serde_json::{Map, Value as Json, json};
+use serde_json::{Map, json};
+use squall_facts::details::Circumstances;
+use squall_facts::notes::{SdkAssertion, SdkEvent, SdkTotals};
 use squall_history::{History, Note};
 
 use super::{seconds, windows};
@@ -64,15 +66,15 @@ impl Assertions {
     /// The check's name.
     pub const NAME: &'static str = "assertions";
     /// The kind of a note with `kind`, `name`, `holds` (null in a declaration), `location`, `function` and `details`.
-    pub const RESULT: &'static str = "assertion";
+    pub const RESULT: &'static str = SdkAssertion::KIND;
     /// The kind of a note that says why assertions may have been lost.
     pub const LOST: &'static str = "sdk-lost";
     /// The kind of a note whose text names an SDK.
     pub const SDK: &'static str = "sdk";
     /// The kind of a note whose text names a lifecycle event, with `details`.
-    pub const EVENT: &'static str = "sdk-event";
+    pub const EVENT: &'static str = SdkEvent::KIND;
     /// The kind of the note with `edges` and `events_omitted`.
-    pub const TOTALS: &'static str = "sdk-totals";
+    pub const TOTALS: &'static str = SdkTotals::KIND;
 
     /// Whether a program has used an SDK.
     pub fn fits(history: &History) -> bool {
@@ -83,8 +85,8 @@ impl Assertions {
     /// All properties, by state and then by name.
     pub fn all(history: &History) -> Vec<Asserted<'_>> {
         let mut by_name: BTreeMap<(&str, &str), Vec<&Note>> = BTreeMap::new();
-        for note in history.notes.iter().filter(|note| note.kind == Self::RESULT) {
-            by_name.entry((text(note, "name"), text(note, "kind"))).or_default().push(note);
+        for (note, assertion) in SdkAssertion::all(history) {
+            by_name.entry((assertion.name, assertion.kind)).or_default().push(note);
         }
         let mut all: Vec<_> = by_name.into_iter().map(|(key, notes)| asserted(key, &notes)).collect();
         all.sort_by_key(|property| property.state);
@@ -92,13 +94,9 @@ impl Assertions {
     }
 }
 
-fn text<'a>(note: &'a Note, key: &str) -> &'a str {
-    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
-}
-
 fn asserted<'a>((name, kind): (&'a str, &'a str), notes: &[&'a Note]) -> Asserted<'a> {
     let with =
-        |holds| notes.iter().copied().filter(move |note| note.data.get("holds") == Some(&Json::Bool(holds)));
+        |holds| notes.iter().copied().filter(move |note| SdkAssertion::read(&note.data).holds == Some(holds));
     let violations: Vec<&Note> = with(false).filter(|_| kind != "sometimes").collect();
     let (state, result) = match (violations.first(), with(true).next(), with(false).next()) {
         (Some(first), ..) => (AssertedState::Violated, Some(*first)),
@@ -111,10 +109,10 @@ fn asserted<'a>((name, kind): (&'a str, &'a str), notes: &[&'a Note]) -> Asserte
         name,
         kind,
         state,
-        location: text(result.unwrap_or(notes[0]), "location"),
+        location: SdkAssertion::read(&result.unwrap_or(notes[0]).data).location,
         node: result.and_then(|note| note.node.as_deref()),
         time: result.map(|note| note.time),
-        details: result.map_or("", |note| text(note, "details")),
+        details: result.map_or("", |note| SdkAssertion::read(&note.data).details),
         violations,
     }
 }
@@ -123,8 +121,8 @@ fn asserted<'a>((name, kind): (&'a str, &'a str), notes: &[&'a Note]) -> Asserte
 fn circumstances(note: &Note) -> String {
     let part =
         |before: &str, text: &str| if text.is_empty() { String::new() } else { format!("{before}{text}") };
-    let source = part(", in ", text(note, "location")) + &part(", function ", text(note, "function"));
-    let details = text(note, "details");
+    let SdkAssertion { location, function, details, .. } = SdkAssertion::read(&note.data);
+    let source = part(", in ", location) + &part(", function ", function);
     let end = details.char_indices().nth(QUOTED_CHARS);
     let details = end.map_or_else(|| details.to_owned(), |(end, _)| format!("{} …", &details[..end]));
     let node = part("on ", note.node.as_deref().unwrap_or_default());
@@ -190,7 +188,7 @@ impl Check for Assertions {
         let all = Self::all(history);
         let mut anomalies: Vec<_> = all.iter().filter_map(|property| anomaly(history, property)).collect();
         // The earliest violation is the likeliest cause of the others.
-        anomalies.sort_by_key(|anomaly| anomaly.details["time"].as_u64());
+        anomalies.sort_by_key(|anomaly| Circumstances::read(&anomaly.details).time);
         let unreached = unreached(&all);
         let has_no_client =
             history.run.as_ref().is_some_and(|run| ["commands", "health"].contains(&&*run.workload));

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Map, Value as Json};
+use serde_json::Map;
+use squall_facts::details::Circumstances;
+use squall_facts::notes::{LogLine, Panic, ProgramExit};
 use squall_history::{History, Note};
 
 use crate::{Anomaly, Budget, Check, Verdict};
@@ -22,33 +24,32 @@ impl Check for LogScan {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let mut found: BTreeMap<(&str, String), Vec<&Note>> = BTreeMap::new();
-        for note in history.notes.iter().filter(|n| n.kind == "panic") {
-            found.entry((node(note), text(note, "file"))).or_default().push(note);
+        let mut found: BTreeMap<(&str, &str), Vec<&Note>> = BTreeMap::new();
+        for (note, panic) in Panic::all(history) {
+            found.entry((node(note), panic.file)).or_default().push(note);
         }
         let panics: usize = found.values().map(Vec::len).sum();
         let anomalies = found.iter().map(|((node, file), notes)| {
-            // Some notes have the line's number there, and its text in their own.
-            let line = notes[0].data.get("line").and_then(Json::as_str).filter(|l| !l.is_empty());
-            let line = line.unwrap_or(&notes[0].text);
+            let first = Panic::read(&notes[0].data);
+            let line = match first.line {
+                Some(LogLine::Text(line)) if !line.is_empty() => line,
+                _ => &notes[0].text,
+            };
             let more = match notes.len() - 1 {
                 0 => String::new(),
                 n => format!(" (and {n} more in the same file)"),
             };
             let from = if file.is_empty() { String::new() } else { format!(" ({file})") };
-            let exception = match text(notes[0], "exception") {
-                none if none.is_empty() => none,
-                exception => format!(" … {exception}"),
-            };
-            let explanation = match line.split_once(COMPLAINT) {
-                Some((_, what)) => format!("Against the protocol: {node} {what}{more}"),
+            let exception = first.exception.map(|line| format!(" … {line}")).unwrap_or_default();
+            let complaint = line.split_once(COMPLAINT).map(|(_, what)| what);
+            let explanation = match complaint {
+                Some(what) => format!("Against the protocol: {node} {what}{more}"),
                 None => format!("The log of {node}{from} shows a panic: {line}{exception}{more}"),
             };
             let mut anomaly = anomaly(history, "log-scan", "panic", "", explanation, notes[0]);
-            anomaly.details.insert("line".into(), line.into());
-            if let Some((_, what)) = line.split_once(COMPLAINT) {
-                anomaly.details.insert("complaint".into(), what.into());
-            }
+            anomaly
+                .details
+                .extend(Circumstances { line: Some(line), complaint, ..Circumstances::default() }.fields());
             anomaly
         });
         Verdict::from_anomalies("log-scan", anomalies.collect()).with("panics", panics)
@@ -68,28 +69,28 @@ impl Check for Exits {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let is = |note: &Note, key: &str, what: bool| note.data.get(key) == Some(&Json::Bool(what));
-        let unexpected = |n: &&Note| n.kind == "exit" && is(n, "expected", false);
-        let (excused, guilty): (Vec<&Note>, Vec<&Note>) =
-            history.notes.iter().filter(unexpected).partition(|n| is(n, "excused", true));
-        let anomalies = guilty.iter().map(|note| {
-            let program = text(note, "program");
-            let how = match (note.data.get("signal"), note.data.get("code")) {
-                (Some(signal), _) if !signal.is_null() => format!("signal {}", plain(signal)),
-                (_, Some(code)) if !code.is_null() => format!("code {}", plain(code)),
+        let unexpected = ProgramExit::all(history).filter(|(_, exit)| exit.expected == Some(false));
+        let (excused, guilty): (Vec<_>, Vec<_>) = unexpected.partition(|(_, exit)| exit.excused);
+        let anomalies = guilty.iter().map(|(note, ProgramExit { program, code, signal, log_end, .. })| {
+            let how = match (signal, code) {
+                (Some(signal), _) => format!("signal {signal}"),
+                (_, Some(code)) => format!("code {code}"),
                 _ => "an unknown status".to_owned(),
             };
             let at = note.time as f64 / 1e9;
             let what = if program.is_empty() { "A program".to_owned() } else { format!("`{program}`") };
-            let said = match text(note, "log_end") {
-                said if said.is_empty() => said,
-                said => format!(" Its log ends:\n{said}"),
-            };
+            let (ended, said) = (
+                format!("{what} on {} ended by itself with {how} at {at:.3} s.", node(note)),
+                log_end.unwrap_or_default(),
+            );
             let explanation =
-                format!("{what} on {} ended by itself with {how} at {at:.3} s.{said}", node(note));
+                if said.is_empty() { ended.clone() } else { format!("{ended} Its log ends:\n{said}") };
             let mut anomaly =
                 anomaly(history, "exits", "unexpected-exit", &how.replace(' ', "-"), explanation, note);
-            anomaly.details.insert("log_end".into(), text(note, "log_end").into());
+            anomaly.details.extend(
+                Circumstances { ended: Some(&ended), log_end: Some(said), ..Circumstances::default() }
+                    .fields(),
+            );
             anomaly
         });
         Verdict::from_anomalies("exits", anomalies.collect())
@@ -100,18 +101,6 @@ impl Check for Exits {
 
 fn node(note: &Note) -> &str {
     note.node.as_deref().unwrap_or("a node")
-}
-
-fn text(note: &Note, key: &str) -> String {
-    note.data.get(key).map(plain).unwrap_or_default()
-}
-
-fn plain(value: &Json) -> String {
-    match value {
-        Json::String(s) => s.clone(),
-        Json::Null => String::new(),
-        other => other.to_string(),
-    }
 }
 
 /// An anomaly that a note of a node shows.
@@ -127,7 +116,7 @@ pub(super) fn anomaly(
     let mut details = Map::new();
     details.insert("node".into(), note.node.clone().into());
     // Logs are searched when the run ends, long after their lines were written.
-    let time = note.data.get("written_nanos").and_then(Json::as_u64).unwrap_or(note.time);
+    let time = Panic::read(&note.data).written_nanos.unwrap_or(note.time);
     details.insert("at_seconds".into(), (time as f64 / 1e9).into());
     let signature = [check, kind, target, shape].into_iter().filter(|s| !s.is_empty());
     Anomaly {

@@ -6,6 +6,9 @@ mod gaps;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
+use squall_facts::Reason;
+use squall_facts::details::Intent;
+use squall_facts::faults::Trait;
 use squall_history::{History, Note};
 
 use self::digests::Kinds;
@@ -14,8 +17,6 @@ use super::terms::takes_data;
 use crate::{Budget, Check, Verdict};
 
 const NAME: &str = "invariants";
-/// How the reason begins if states contradict each other, and that may have an innocent cause.
-pub const CONTRADICTION: &str = "a contradiction may be a violation";
 
 /// The check `invariants`. Within one `group`:
 /// - `two-leaders`: one node leads in a `term`;
@@ -92,7 +93,7 @@ impl<'a> Found<'a> {
         self.violations.entry(kind).or_insert((text, note));
     }
 
-    fn within_lives(&mut self, states: &[&'a Note]) {
+    fn within_lives(&mut self, states: &[&'a Note], is_described: bool) {
         let mut highest = BTreeMap::new();
         for (note, life) in states.iter().filter_map(|note| Some((*note, number(note, "life")?))) {
             for (field, what, kind) in
@@ -110,7 +111,12 @@ impl<'a> Found<'a> {
                         )
                     });
                 } else if before > now {
-                    self.add(kind, note, format!("{}, without a restart.", fell()));
+                    let hint = if is_described {
+                        " squall does not see a script start the server again; use `restart` for that."
+                    } else {
+                        ""
+                    };
+                    self.add(kind, note, format!("{}, without a restart.{hint}", fell()));
                 }
             }
         }
@@ -204,17 +210,22 @@ impl Check for Invariants {
             groups.entry(text(note, "group")).or_default().push(note);
         }
         // A fault is logged once it has begun, so the nodes may show its effect a moment earlier.
-        let harmful = history.faults.iter().filter(|fault| takes_data(fault) || fault.kind == "restore");
+        let harmful =
+            history.faults.iter().filter(|fault| takes_data(fault) || Trait::RollsBack.is_of(&fault.kind));
         let planned = |fault: &squall_history::Fault| {
             let begin =
-                fault.detail["planned_begin_nanos"].as_u64().map(|begin| history.main_phase().0 + begin);
+                Intent::read(&fault.detail).planned_begin_nanos.map(|begin| history.main_phase().0 + begin);
             begin.unwrap_or(u64::MAX).min(fault.time)
         };
         let amnesia = harmful.map(planned).min().unwrap_or(u64::MAX);
         let (mut found, mut suspected) = (Found::default(), Found::default());
         let kinds = Kinds::new(history);
+        let is_described = history
+            .notes
+            .iter()
+            .any(|note| note.kind == Invariants::SOURCE && note.data.contains_key("described"));
         for states in groups.values() {
-            found.within_lives(states);
+            found.within_lives(states, is_described);
             let trusted = &states[..states.partition_point(|note| note.time < amnesia)];
             for role in BTreeSet::from_iter(trusted.iter().map(|note| text(note, "apart"))) {
                 let is_compared = |note: &&Note| ["", role].contains(&text(note, "apart"));
@@ -224,18 +235,13 @@ impl Check for Invariants {
         }
         let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
-        let is_described = history
-            .notes
-            .iter()
-            .any(|note| note.kind == Invariants::SOURCE && note.data.contains_key("described"));
+
         let anomalies = found.violations.into_iter().map(|(kind, (mut text, note))| {
             if has_roles && !kind.ends_with("went-back") {
                 text +=
                     " If some roles are separate clusters, give the `state` of each its own `cluster: NAME`.";
             }
-            if is_described && kind.ends_with("went-back") && text.ends_with("without a restart.") {
-                text += " squall does not see a script start the server again; use `restart` for that.";
-            }
+
             anomaly(history, NAME, kind, "", text, note)
         });
         let (anomalies, (gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
@@ -245,12 +251,13 @@ impl Check for Invariants {
                  different names"
             )
         });
-        let doubt = found.doubt.or(apart).map(|text| format!("{CONTRADICTION}: {text}"));
-        let gaps = Vec::from_iter(doubt.into_iter().chain(gaps));
+        let doubt = found.doubt.or(apart).map(|what| Reason::Contradiction { what });
+        let gaps = Vec::from_iter(doubt.iter().map(Reason::to_string).chain(gaps));
         let mut verdict = match anomalies.is_empty() && !gaps.is_empty() {
             true => Verdict::unknown(NAME, gaps.join("; ")),
             false => Verdict::from_anomalies(NAME, anomalies),
         };
+        verdict.details.extend(Reason::detail(doubt.as_slice()));
         verdict.warnings.extend(warnings);
         verdict.with("states", groups.values().map(Vec::len).sum::<usize>())
     }

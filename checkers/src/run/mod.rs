@@ -37,15 +37,10 @@ mod testing;
 
 /// What squall's other crates need beyond the stable API.
 pub mod internal {
-    pub use super::invariants::CONTRADICTION;
     pub use super::test_cases::{
-        CANNOT_TELL, CASES_FIGURE, CaseCounts, CaseResult, CaseState, EXECUTION, Executed, TIMES_FIGURE,
-        UNCLEAR, case_counts, eventually_seconds, executions, took,
+        CASES_FIGURE, CaseCounts, CaseResult, CaseState, EXECUTION, Executed, TIMES_FIGURE, UNCLEAR,
+        case_counts, eventually_seconds, executions, took,
     };
-
-    /// The kind of the note with the `packets` that a test has sent to the nodes since the first fault, or in a run
-    /// without faults at all.
-    pub const TRAFFIC: &str = "traffic";
 }
 
 #[doc(hidden)]

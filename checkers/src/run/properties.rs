@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
+use squall_facts::Reason;
+use squall_facts::notes::Property;
 use squall_history::{History, Note};
 
-use super::test_cases::{
-    CANNOT_TELL, CASES_FIGURE, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions,
-};
+use super::test_cases::{CASES_FIGURE, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions};
 use crate::{Anomaly, Budget, Check, Verdict};
 
 const NAME: &str = "properties";
@@ -38,7 +38,7 @@ struct Seen<'a> {
 impl Properties {
     /// The kind of a note with one result: `kind`, `name`, `holds` (null if it could not be evaluated), `details`, and for
     /// a failed command `output`.
-    pub const RESULT: &'static str = "property";
+    pub const RESULT: &'static str = Property::KIND;
     /// The kind of the note with the program's workload: `operations`, `eventually`, `final` and `model`.
     pub const WORKLOAD: &'static str = "own-workload";
 
@@ -68,10 +68,6 @@ fn is_command(kind: &str) -> bool {
     kind.ends_with("command")
 }
 
-fn text<'a>(note: &'a Note, key: &str) -> &'a str {
-    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
-}
-
 /// The results by kind and name, including the declared properties that have none.
 fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
     let mut all: BTreeMap<(&str, &str), Seen<'_>> = BTreeMap::new();
@@ -80,43 +76,41 @@ fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
             Properties::declared(history, kind).into_iter().map(|name| ((kind, name), Seen::default())),
         );
     }
-    for note in history.notes.iter().filter(|note| note.kind == Properties::RESULT) {
-        let seen = all.entry((text(note, "kind"), text(note, "name"))).or_default();
-        match note.data.get("holds").and_then(Json::as_bool) {
+    for (note, Property { kind, name, holds, details, .. }) in Property::all(history) {
+        let seen = all.entry((kind, name)).or_default();
+        match holds {
             Some(true) => seen.held = true,
             Some(false) => {
-                let (first, details) = (*seen.first_failure.get_or_insert(note), text(note, "details"));
-                let is_new =
-                    !details.is_empty() && details != text(first, "details") && !seen.more.contains(&details);
+                let first = Property::read(&seen.first_failure.get_or_insert(note).data);
+                let is_new = !details.is_empty() && details != first.details && !seen.more.contains(&details);
                 if is_new && seen.more.len() < MORE_MAX {
                     seen.more.push(details);
                 }
                 seen.failures += 1;
             }
-            None => seen.error = Some(text(note, "details")),
+            None => seen.error = Some(details),
         }
     }
     all
 }
 
 fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anomaly {
-    let named = |key: &str| first.data.get(key).and_then(Json::as_array).into_iter().flatten();
-    // The engine does not know the numbers of operations yet, so a note names each by its process and its start.
-    let is_named = |process: u32, start: u64| named("operations").any(|op| *op == json!([process, start]));
+    let property = Property::read(&first.data);
+    let is_named = |process: u32, start: u64| property.operations.contains(&(process, start));
     let violated = |index: u32| {
         let names = history.meta(index as usize).and_then(|meta| meta.more.get("violated")?.as_array());
         names.is_some_and(|names| names.iter().any(|other| other == name))
     };
     let involved = history.ops().filter(|op| is_named(op.process, op.start) || violated(op.index));
     let operations: Vec<u32> = involved.map(|op| op.index).take(OPERATIONS_MAX).collect();
-    let how = match text(first, "kind") {
+    let how = match property.kind {
         "eventually" => "did not become true",
         kind if is_command(kind) => "failed",
         _ => "was violated",
     };
     let mut explanation = format!("`{name}` {how}");
-    if !text(first, "details").is_empty() {
-        explanation += &format!(": {}", text(first, "details").trim_end_matches('.'));
+    if !property.details.is_empty() {
+        explanation += &format!(": {}", property.details.trim_end_matches('.'));
     }
     if !operations.is_empty() {
         let listed: Vec<String> = operations.iter().take(5).map(|index| format!("#{index}")).collect();
@@ -127,9 +121,9 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
         explanation += &format!(".\nAlso: {}", more.trim_end_matches('.'));
     }
     explanation += ".";
-    if !text(first, "output").is_empty() {
+    if let Some(output) = property.output.filter(|it| !it.is_empty()) {
         let gap = if seen.more.is_empty() { " Its" } else { "\nThe first" };
-        explanation += &format!("{gap} output ends:\n{}", text(first, "output"));
+        explanation += &format!("{gap} output ends:\n{output}");
     }
     let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
     let signature = format!("{NAME}/{name}");
@@ -144,7 +138,7 @@ impl Check for Properties {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let all = collect(history);
+        let (all, mut reasons) = (collect(history), Vec::new());
         let (mut anomalies, mut open, mut figures) = (Vec::new(), Vec::new(), Map::new());
         for (&(kind, name), seen) in &all {
             let state = match seen.first_failure {
@@ -160,19 +154,20 @@ impl Check for Properties {
                 // That it never passed says more.
                 None if kind == UNCLEAR && all.get(&("command", name)).is_some_and(|it| !it.held) => continue,
                 None if kind == UNCLEAR => {
-                    open.push(format!(
-                        "`{name}` failed, and {CANNOT_TELL} ({}); add a pattern for this message to `wrong_answer` or \
-                         `outage` under `test`, or set `violations`",
-                        seen.error.unwrap_or_default()
-                    ));
+                    let reason = Reason::UnclearFailure {
+                        command: name.to_owned(),
+                        message: seen.error.unwrap_or_default().to_owned(),
+                    };
+                    open.push(reason.to_string());
+                    reasons.push(reason);
                     "not evaluated"
                 }
                 None => {
                     let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
                     let state = if is_command(kind) { "never passed" } else { "could not be evaluated" };
                     let when = match kind {
-                        "repeated-command" => " after the faults",
-                        "faulted-command" => " during the faults",
+                        Property::REPEATED => " after the faults",
+                        Property::UNDER_FAULTS => " during the faults",
                         _ => "",
                     };
                     open.push(format!("`{name}` {state}{when}{why}"));
@@ -191,6 +186,7 @@ impl Check for Properties {
         let (cases, times) = (case_counts(&executions(history)), eventually_seconds(history));
         verdict.details.extend((!cases.is_empty()).then(|| (CASES_FIGURE.to_owned(), json!(cases))));
         verdict.details.extend((!times.is_empty()).then(|| (TIMES_FIGURE.to_owned(), json!(times))));
+        verdict.details.extend(Reason::detail(&reasons));
         verdict.with("properties", figures)
     }
 }

@@ -4,6 +4,8 @@
 //! run interrupted before healing does not count against the target.
 
 use serde_json::{Map, Value as Json};
+use squall_facts::details::Circumstances;
+use squall_facts::notes::{Property, Recovered};
 use squall_history::{History, Note, Outcome};
 
 use super::windows::{node_of, seconds};
@@ -26,12 +28,10 @@ impl Check for Recovery {
     fn check(&self, history: &History, _: &Budget) -> Verdict {
         let healed = history.phase_start("heal");
         let nodes = healed.map(|healed| first_ok(history, healed)).unwrap_or_default();
-        let note = history.notes.iter().rev().find(|n| n.kind == "recovery");
+        let note = Recovered::all(history).next_back().map(|(note, _)| note);
         let (verdict, recovered, took) = match (note.and_then(noted), healed) {
             // The check `properties` reports that command.
-            (Some((true, _)), _) if history.notes.iter().any(is_stuck_command) => {
-                (Verdict::valid("recovery"), None, None)
-            }
+            (Some((true, _)), _) if has_stuck_command(history) => (Verdict::valid("recovery"), None, None),
             (Some((recovered, took)), _) => (judge(history, note, recovered), Some(recovered), took),
             (None, _) if note.is_some() => {
                 (Verdict::unknown("recovery", note.map_or("", |note| &note.text)), None, None)
@@ -58,15 +58,14 @@ impl Check for Recovery {
     }
 }
 
-/// Whether the note says that a test command which had passed does not pass after the faults.
-fn is_stuck_command(note: &Note) -> bool {
-    note.data.get("kind").is_some_and(|kind| kind == "repeated-command")
-        && note.data.get("holds") == Some(&Json::Bool(false))
+/// Whether a test command that had passed does not pass after the faults.
+fn has_stuck_command(history: &History) -> bool {
+    Property::all(history).any(|(_, it)| it.kind == Property::REPEATED && it.holds == Some(false))
 }
 
 fn noted(note: &Note) -> Option<(bool, Option<f64>)> {
-    let took = note.data.get("seconds").and_then(Json::as_f64);
-    Some((note.data.get("recovered")?.as_bool()?, took))
+    let Recovered { recovered, seconds, .. } = Recovered::read(&note.data);
+    Some((recovered?, seconds))
 }
 
 fn judge(history: &History, note: Option<&Note>, recovered: bool) -> Verdict {
@@ -74,8 +73,8 @@ fn judge(history: &History, note: Option<&Note>, recovered: bool) -> Verdict {
         return Verdict::valid("recovery");
     }
     let target = history.run.as_ref().map_or("", |r| r.target.as_str());
-    let detail = |key: &str| Some((key.to_owned(), note?.data.get(key).filter(|it| !it.is_null())?.clone()));
-    let details = ["unready", "cause"].into_iter().filter_map(detail).collect();
+    let Recovered { unready, cause, .. } = note.map(|note| Recovered::read(&note.data)).unwrap_or_default();
+    let details = Circumstances { unready, cause, ..Circumstances::default() }.fields().collect();
     let note = note.map_or("", |n| n.text.as_str());
     let explanation = format!(
         "After every fault was healed, the cluster did not recover{}{note}",

@@ -1,5 +1,6 @@
 //! Whether a system served for long enough between its faults that a run says something about it.
 
+use squall_facts::notes::ProgramExit;
 use squall_history::{History, Outcome};
 
 use super::windows::Window;
@@ -14,7 +15,7 @@ const SERVED_SHARE: f64 = 0.2;
 
 /// Says why, if operations succeeded in few seconds of the main phase, and mostly failed between the faults too.
 pub(super) fn hardly_served(history: &History, windows: &[Window<'_>]) -> Option<String> {
-    let was_restarted = history.notes.iter().any(|note| note.kind == "exit");
+    let was_restarted = ProgramExit::all(history).next().is_some();
     let (from, to) = (history.phase_start("main")?, history.phase_start("heal")?);
     let length = Some(to.checked_sub(from)? / SECOND).filter(|length| *length <= SECONDS_MAX)?;
     // For each whole second, whether an operation was open in it, and whether one of those succeeded.

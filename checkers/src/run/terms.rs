@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
+use squall_facts::faults::Trait;
+use squall_facts::notes::Term;
 use squall_history::{Fault, FaultPhase, History, Note};
 
 use super::cluster::anomaly;
@@ -18,13 +19,10 @@ use crate::{Anomaly, Budget, Check, Verdict};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Terms;
 
-/// Faults after which a node may legitimately have lost durable state.
-const DATA_LOSS_FAULTS: [&str; 5] = ["lost-fsync", "disk-error", "stale-read", "bit-flip", "truncate"];
-
 /// Whether a fault may have destroyed durable state. A membership change does so only if it wipes the data.
 pub(super) fn takes_data(fault: &Fault) -> bool {
     let wiped = fault.kind == "membership" && fault.detail["plan"]["kind"] == "replace";
-    wiped || DATA_LOSS_FAULTS.contains(&fault.kind.as_str())
+    wiped || Trait::HarmsDurable.is_of(&fault.kind)
 }
 
 impl Check for Terms {
@@ -37,7 +35,7 @@ impl Check for Terms {
         let taking: BTreeSet<u32> = history.faults.iter().filter(|f| takes_data(f)).map(|f| f.id).collect();
         let mut faults = history.faults.iter().filter(|f| taking.contains(&f.id)).peekable();
         let mut anomalies = Vec::new();
-        for note in history.notes.iter().filter(|n| n.kind == "term") {
+        for (note, _) in Term::all(history) {
             while let Some(fault) = faults.next_if(|f| f.time <= note.time) {
                 seen.forgive(&fault.nodes, fault.phase == FaultPhase::Begin);
             }
@@ -70,8 +68,7 @@ impl<'a> Seen<'a> {
 
     fn take(&mut self, history: &History, note: &'a Note) -> Option<Anomaly> {
         let node = note.node.as_deref()?;
-        let term = note.data.get("term")?.as_u64()?;
-        let leads = note.data.get("leads").and_then(Json::as_bool).unwrap_or(false);
+        let Term { term: Some(term), leads } = Term::read(&note.data) else { return None };
         self.highest = self.highest.max(term);
         let before = match self.harmed.get(node) {
             Some(1..) => None,

@@ -13,8 +13,6 @@ use squall_history::{History, Note};
 pub const EXECUTION: &str = "test-execution";
 /// The kind of the property that a command has no failure whose cause is unclear.
 pub const UNCLEAR: &str = "unclear-command";
-/// What the reason of a run with such a failure says.
-pub const CANNOT_TELL: &str = "squall cannot tell a wrong answer from an outage";
 /// The figures of the check `properties`: a list of [`CaseCounts`], and seconds by the name of an `eventually`.
 pub const CASES_FIGURE: &str = "test_cases";
 pub const TIMES_FIGURE: &str = "eventually_seconds";

@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
+use squall_facts::Reason;
+use squall_facts::details::Measured;
+use squall_facts::notes::TestTraffic;
 use squall_history::{History, Outcome};
 
-use super::internal::TRAFFIC;
 use super::served::hardly_served;
 use super::windows::{Window, seconds, windows};
 use crate::{Budget, Check, Verdict};
@@ -40,18 +42,16 @@ impl Check for Vacuity {
     fn check(&self, history: &History, _: &Budget) -> Verdict {
         let windows = windows(history);
         let kinds = self.kinds(&windows);
-        let mut reasons = Vec::new();
+        let mut typed = Vec::new();
         let ok = ok_in_main_phase(history);
         for (f, floor) in &self.floors {
             let found = ok.get(f.as_str()).copied().unwrap_or(0);
             if found < *floor {
-                let why = commonest_error(history, f)
-                    .map_or_else(String::new, |error| format!(" (most often: {error})"));
-                reasons.push(format!(
-                    "only {found} `{f}` were ok in the main phase, below the minimum of {floor}{why}"
-                ));
+                let error = commonest_error(history, f);
+                typed.push(Reason::TooFewOk { function: f.clone(), ok: found, minimum: *floor, error });
             }
         }
+        let mut reasons = Vec::from_iter(typed.iter().map(Reason::to_string));
         // A run on a full disk proves nothing, whatever filled the disk. Nor does one whose twins were gone too early.
         let spoilers = history.notes.iter().filter(|n| ["no-room", "no-twins"].contains(&&*n.kind));
         reasons.extend(spoilers.map(|n| n.text.clone()));
@@ -65,7 +65,7 @@ impl Check for Vacuity {
         }
         let any = kinds.values().any(|(_, effective)| *effective > 0) || windows.iter().any(cut_idle_links);
         let mut warnings = Vec::new();
-        if history.notes.iter().any(|n| n.kind == TRAFFIC && n.data.get("packets") == Some(&json!(0))) {
+        if TestTraffic::all(history).any(|(_, it)| it.packets == Some(0)) {
             let advice = "check that it uses the nodes' addresses, and does not cache or skip its work";
             match windows.is_empty() {
                 true => warnings.push(format!("the test sent nothing to any node; {advice}")),
@@ -74,11 +74,7 @@ impl Check for Vacuity {
                 }
             }
         }
-        if history
-            .notes
-            .iter()
-            .any(|n| n.kind == TRAFFIC && n.data.get("only_refusals") == Some(&json!(true)))
-        {
+        if TestTraffic::all(history).any(|(_, it)| it.only_refusals == Some(true)) {
             let since = if windows.is_empty() { "" } else { " after the first fault" };
             reasons.push(format!(
                 "no connection of the test carried any data{since}; check its ports, and that it fails when it \
@@ -106,15 +102,12 @@ impl Check for Vacuity {
         };
         verdict.warnings = warnings;
         for w in windows.iter().filter(|w| w.effective() == Some(false)) {
-            let Window { begin, .. } = w;
-            let (kind, at) = (&begin.kind, seconds(w.from()));
-            let what = if begin.description.is_empty() {
-                String::new()
-            } else {
-                format!(" ({})", begin.description)
-            };
-            verdict.warnings.push(format!("`{kind}` at {at:.1} s{what} had no effect"));
+            let (fault, description) = (w.begin.kind.clone(), w.begin.description.clone());
+            let reason = Reason::NoEffect { fault, at_seconds: seconds(w.from()), description };
+            verdict.warnings.push(reason.to_string());
+            typed.push(reason);
         }
+        verdict.details.extend(Reason::detail(&typed));
         let effective = kinds.into_iter().map(|(kind, (all, effective))| {
             (kind.to_owned(), json!({"injections": all, "effective": effective}))
         });
@@ -139,7 +132,7 @@ fn commands_missed_faults(history: &History, windows: &[Window<'_>]) -> bool {
 
 /// Whether the fault cut links that carried no messages. Correct Maelstrom nodes may never talk, so this is only a warning.
 fn cut_idle_links(window: &Window<'_>) -> bool {
-    window.end.is_some_and(|end| end.evidence.get("links_idle") == Some(&Json::Bool(true)))
+    window.end.is_some_and(|end| Measured::read(&end.evidence).links_idle == Some(true))
 }
 
 impl Vacuity {

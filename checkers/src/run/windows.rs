@@ -1,5 +1,6 @@
 //! Spans of time that a log implies: how long each fault was on, and who led when.
 
+use squall_facts::notes::Election;
 use squall_history::{Fault, FaultPhase, History, Op};
 
 /// One injection of a fault, from its beginning to its end.
@@ -65,8 +66,8 @@ pub struct Reign<'a> {
 pub fn reigns(history: &History) -> Vec<Reign<'_>> {
     let mut all: Vec<Reign<'_>> = Vec::new();
     let mut newest = i64::MIN;
-    for note in history.notes.iter().filter(|n| n.kind == "leader") {
-        let term = note.data.get("term").and_then(serde_json::Value::as_i64);
+    for (note, election) in Election::all(history) {
+        let term = election.term.and_then(|term| i64::try_from(term).ok());
         if term.is_some_and(|t| t < newest) {
             continue;
         }

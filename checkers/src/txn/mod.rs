@@ -30,8 +30,6 @@ pub mod graph;
 mod held_tests;
 pub mod intern;
 pub mod judge;
-#[cfg(test)]
-mod measure;
 pub mod micro;
 pub mod order;
 pub mod parallel;

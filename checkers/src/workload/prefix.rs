@@ -11,6 +11,9 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rustc_hash::FxHashMap;
+use squall_facts::Reason;
+use squall_facts::faults::Trait;
+use squall_facts::notes::{LossyCrash, ProgramExit};
 use squall_history::{History, Note, Op, Outcome, Value};
 
 use super::findings::{Cover, Findings, judge};
@@ -20,8 +23,6 @@ use crate::run::windows;
 use crate::{Budget, Check, Valid, Verdict};
 
 const NAME: &str = "prefix";
-/// These faults do nothing until the crash, so the store has time to flush while they are active.
-const CRASHES: [&str; 4] = ["power-loss", "torn-write", "failpoint-power-loss", "failpoint-torn-write"];
 
 /// The check `prefix`, of `read` and of `write` with unique values. An operation that overlaps a crash counts as unanswered.
 ///
@@ -37,7 +38,7 @@ impl Prefix {
     /// The kind of the note of a crash, which is made while the node is down. A write must survive it if the store has
     /// worked undisturbed for `within_nanos` since; without that number any write may be lost. The time after
     /// `down_since_nanos` does not count, because a store that is down cannot flush.
-    pub const CRASH: &'static str = "lossy-crash";
+    pub const CRASH: &'static str = LossyCrash::KIND;
 }
 
 /// Nanoseconds. Negative is before everything.
@@ -55,7 +56,7 @@ struct Crash {
 
 /// When the node of a crash went down, for older logs, whose notes do not say it.
 fn exit_before(history: &History, crash: &Note) -> u64 {
-    let exits = history.notes.iter().filter(|it| it.kind == "exit" && it.node == crash.node);
+    let exits = history.notes.iter().filter(|it| it.kind == ProgramExit::KIND && it.node == crash.node);
     let last = exits.map(|it| it.time).filter(|time| *time <= crash.time).max();
     // The exit of this crash may be logged after its note. An answer in between shows that the last one is older.
     let has_served = |exit: u64| {
@@ -68,13 +69,13 @@ fn exit_before(history: &History, crash: &Note) -> u64 {
 type Victim<'a> = (Option<&'a str>, Option<&'a str>);
 
 fn victim(crash: &Note) -> Victim<'_> {
-    (crash.node.as_deref(), crash.data.get("program").and_then(|it| it.as_str()))
+    (crash.node.as_deref(), LossyCrash::read(&crash.data).program)
 }
 
 /// The crashes of one victim, or all.
 fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
     let mut disturbed: Vec<(Time, Time)> = (windows(history).iter())
-        .filter(|window| !CRASHES.contains(&&*window.begin.kind))
+        .filter(|window| !Trait::CutsPower.is_of(&window.begin.kind))
         .map(|window| (window.from().into(), window.to().into()))
         .collect();
     disturbed.sort_unstable_by_key(|(_, to)| -to);
@@ -85,10 +86,9 @@ fn crashes(history: &History, of: Option<Victim<'_>>) -> Vec<Crash> {
     (1..writes.len()).for_each(|at| writes[at].1 = writes[at].1.max(writes[at - 1].1));
     let mut all: Vec<Crash> = Vec::new();
     let counts = |note: &Note| of.is_none_or(|of| victim(note) == of || victim(note) == (of.0, None));
-    for note in history.notes.iter().filter(|note| note.kind == Prefix::CRASH && counts(note)) {
-        let nanos = |key: &str| note.data.get(key).and_then(|it| it.as_u64());
-        let within = nanos("within_nanos").unwrap_or(u64::MAX);
-        let stopped = nanos("down_since_nanos").unwrap_or_else(|| exit_before(history, note));
+    for (note, crash) in LossyCrash::all(history).filter(|(note, _)| counts(note)) {
+        let within = crash.within_nanos.unwrap_or(u64::MAX);
+        let stopped = crash.down_since_nanos.unwrap_or_else(|| exit_before(history, note));
         // While writes are acknowledged, whatever is down is not the store.
         let written = writes[..writes.partition_point(|(end, _)| *end < note.time)].last();
         let down_since = Time::from(written.map_or(stopped, |(_, start)| stopped.max(*start)));
@@ -397,11 +397,8 @@ impl Prefix {
             let begins = [0].into_iter().chain(crashes.iter().map(|crash| crash.at));
             let had_to_keep = crashes.iter().zip(begins).any(|(crash, begin)| crash.earliest > begin);
             if !had_to_keep && crashes.iter().any(|crash| crash.within < u64::MAX) {
-                found.warn(
-                    "the age in `may_lose` was not tested: before no crash had the store worked that long without \
-                     another fault"
-                        .to_owned(),
-                );
+                found.warn(Reason::AgeUntested.to_string());
+                found.figure(Reason::KEY, serde_json::json!([Reason::AgeUntested]));
             }
             found.figure("crashes", crashes.len());
             found.figure("kept", survivors);

@@ -1,6 +1,16 @@
 //! The registers of a process that is held with `ptrace`, and other facts that depend on the processor.
 //!
 //! This crate is internal. It is not part of the public API.
+//!
+//! # Rules
+//!
+//! - What differs between x86-64 and ARM is in `squall-arch` and in the folders `arch` of `local`'s clock, the SDK library,
+//!   the simulator, its kernel and its shim. Each has one module for each processor, with the same items.
+//! - The simulated kernel and stored runs number system calls as x86-64 does. The shim translates on the way in and out, so
+//!   the kernel's own real calls must be ones that ARM has, such as `mkdirat`.
+//! - A constant 4096 is a block of a file or the smallest page. Code that needs the real size asks for it.
+//! - A program on ARM cannot single-step itself. The shim runs a copy of each instruction before a breakpoint, and computes
+//!   branches and exclusive stores (`kernel/src/arch/aarch64/step.rs`).
 
 #[cfg_attr(target_arch = "aarch64", path = "aarch64.rs")]
 #[cfg_attr(target_arch = "x86_64", path = "x86_64.rs")]

@@ -29,7 +29,22 @@ pub enum Error {
     Timeout(String),
 }
 
+/// What parts the two fields of a timeout, for which the released variant has one string.
+const OUTPUT: &str = "; output: ";
+
 impl Error {
+    /// A command has not ended in time, and has printed `output` until then.
+    #[doc(hidden)]
+    pub fn timed_out(what: &str, output: &str) -> Error {
+        Error::Timeout(format!("{what}{OUTPUT}{output}"))
+    }
+
+    /// The `output` of [`Error::timed_out`].
+    #[doc(hidden)]
+    pub fn output(&self) -> Option<&str> {
+        if let Error::Timeout(text) = self { Some(text.split_once(OUTPUT)?.1) } else { None }
+    }
+
     /// An [`Error::Io`] with its context.
     pub fn io(what: impl Into<String>, source: io::Error) -> Self {
         Error::Io { what: what.into(), source }

@@ -6,16 +6,6 @@ use std::time::Duration;
 
 use crate::Error;
 
-/// The faults that need an [`Interceptor`].
-pub const FAULTS: [&str; 6] = [
-    "failpoint-kill",
-    "failpoint-power-loss",
-    "failpoint-torn-write",
-    "failpoint-stall",
-    "failpoint-error",
-    "threads",
-];
-
 /// What a failpoint does when it fires. Threads are held until it is disarmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {

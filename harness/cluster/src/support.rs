@@ -3,8 +3,8 @@
 //! A campaign is compared with these tables before anything starts, and the manual's table of what works where comes from
 //! that comparison. What only some machines lack is found by [`Provider::probe`].
 
-use crate::connections::LOST_REPLY;
-use crate::interception::FAULTS;
+use squall_facts::faults::Trait;
+
 use crate::{Capability, Probe, Provider};
 
 /// Something that a provider may lack.
@@ -23,8 +23,8 @@ pub enum Need {
     /// Faults on single connections and ports.
     Connections,
     Capability(Capability),
-    /// A fault whose capabilities the provider has.
-    Fault(&'static str),
+    /// The faults with this trait, whose capabilities the provider has.
+    Fault(Trait),
 }
 
 /// A need that a provider does not meet, with the reason and what to do instead.
@@ -63,7 +63,7 @@ pub const SIMULATED: &[Lack] = &[
     (Need::Ipv6, "has no IPv6 addresses; remove `ipv6` from the description, or use `local`"),
     (Need::Capability(Capability::CpuLimit), NO_LIMITS),
     (Need::Capability(Capability::MemoryLimit), NO_LIMITS),
-    (Need::Fault("stale-read"), "has no stale reads on its disks; use `local`"),
+    (Need::Fault(Trait::OldBlocks), "has no stale reads on its disks; use `local`"),
 ];
 
 /// What the option `names` of `simulated` takes away.
@@ -85,12 +85,9 @@ pub const SSH: &[Lack] = &[
     ),
     (Need::Capability(Capability::CpuLimit), NO_LIMITS),
     (Need::Capability(Capability::MemoryLimit), NO_LIMITS),
-    (Need::Fault("duplicate"), NO_COUNTER),
-    (Need::Fault("reorder"), NO_COUNTER),
-    (Need::Fault("corrupt"), NO_COUNTER),
-    (Need::Fault("bandwidth"), NO_COUNTER),
+    (Need::Fault(Trait::PacketCounter), NO_COUNTER),
     (
-        Need::Fault("half-open"),
+        Need::Fault(Trait::ConnectionAge),
         "cannot tell old connections from new ones in a firewall; use `local` or `simulated`",
     ),
 ];
@@ -115,18 +112,12 @@ pub const ATTACH: &[Lack] = &[
     (Need::Capability(Capability::Damage), NO_COMMAND),
     (Need::Capability(Capability::CpuLimit), NO_COMMAND),
     (Need::Capability(Capability::MemoryLimit), NO_COMMAND),
-    (Need::Fault("membership"), NO_NEW_PROGRAMS),
-    (Need::Fault("restore"), NO_NEW_PROGRAMS),
-    (Need::Fault("upgrade"), NO_NEW_PROGRAMS),
+    (Need::Fault(Trait::NewPrograms), NO_NEW_PROGRAMS),
 ];
 
 /// What Maelstrom's network lacks, on its own provider and in a simulation.
-pub const MAELSTROM_NETWORK: &[Lack] = &[
-    NO_INTERCEPTION,
-    NO_CONNECTIONS,
-    (Need::Fault("reset"), ONLY_MESSAGES),
-    (Need::Fault("half-open"), ONLY_MESSAGES),
-];
+pub const MAELSTROM_NETWORK: &[Lack] =
+    &[NO_INTERCEPTION, NO_CONNECTIONS, (Need::Fault(Trait::Tcp), ONLY_MESSAGES)];
 
 /// What the provider `maelstrom` lacks beside [`MAELSTROM_NETWORK`].
 pub const MAELSTROM_PROCESSES: &[Lack] = &[
@@ -150,13 +141,13 @@ pub fn lack(provider: &dyn Provider, need: Need) -> Option<String> {
 
 /// The built-in providers' answer to [`Provider::refuses`].
 pub fn lacks_fault(provider: &dyn Provider, fault: &str) -> Option<String> {
-    reason(provider, |need| matches!(need, Need::Fault(name) if name == fault))
+    reason(provider, |need| matches!(need, Need::Fault(needed) if needed.is_of(fault)))
 }
 
 /// Why `provider` cannot inject `fault`, although it has the capabilities that the fault needs.
 pub fn refusal(provider: &dyn Provider, fault: &str) -> Option<String> {
-    let need = FAULTS.contains(&fault).then_some(Need::Interception);
-    let need = need.or((fault == LOST_REPLY).then_some(Need::Connections));
+    let need = Trait::Interception.is_of(fault).then_some(Need::Interception);
+    let need = need.or(Trait::Connections.is_of(fault).then_some(Need::Connections));
     need.and_then(|need| lack(provider, need)).or_else(|| provider.refuses(fault))
 }
 

@@ -4,6 +4,15 @@
 //! Each registers a request under its own id, and the combination of all requests is applied. A node restarts when
 //! the last fault that holds it down releases it.
 
+pub(crate) mod excuses;
+pub(crate) mod layers;
+pub(crate) mod leader;
+pub(crate) mod lifecycle;
+pub mod losses;
+pub(crate) mod published;
+pub(crate) mod ready;
+pub(crate) mod taps;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -15,9 +24,9 @@ use squall_cluster::{
 use tokio::sync::Mutex as AsyncMutex;
 
 use crate::Error;
-use crate::excuses::Excuses;
-use crate::layers::{Layers, Wants};
-use crate::leader::{LeaderView, views_of_roles};
+use crate::deployment::excuses::Excuses;
+use crate::deployment::layers::{Layers, Wants};
+use crate::deployment::leader::{LeaderView, views_of_roles};
 use crate::membership::{Standing, Standings};
 use crate::protocol::{Layout, Target, Via};
 use crate::recorder::Recorder;
@@ -56,7 +65,7 @@ pub struct Deployment {
     pub signals: Arc<crate::sdk::Signals>,
     /// What the harms of a hunt need of the run.
     #[doc(hidden)]
-    pub taps: crate::taps::Taps,
+    pub taps: crate::deployment::taps::Taps,
     /// How long nodes may take to serve after they were started.
     pub ready_limit: Duration,
     /// The leaders of roles by their names, except the one that `leader` has.
@@ -70,13 +79,13 @@ pub struct Deployment {
     programs_down: Mutex<BTreeSet<(u32, usize, String)>>,
     active: RwLock<BTreeMap<u32, String>>,
     /// Set when the first fault begins.
-    pub(crate) traffic_before_harm: std::sync::OnceLock<crate::traffic::Traffic>,
+    pub(crate) traffic_before_harm: std::sync::OnceLock<crate::watch::traffic::Traffic>,
     /// Set when an experiment leaves a fault out.
     pub(crate) spared: std::sync::OnceLock<()>,
     /// Set if the workers use only so many of their slots.
     pub(crate) used_slots: std::sync::OnceLock<usize>,
-    pub(crate) duties: crate::duties::Duties,
-    pub(crate) lives: Vec<crate::losses::Life>,
+    pub(crate) criteria: crate::run::criteria::RecoveryCriteria,
+    pub(crate) lives: Vec<crate::deployment::losses::Life>,
     // How often faults have killed all processes of each node.
     kills: Vec<AtomicU64>,
     awaited: Mutex<Option<String>>,
@@ -146,7 +155,7 @@ impl Deployment {
             traffic_before_harm: Default::default(),
             spared: Default::default(),
             used_slots: Default::default(),
-            duties: Default::default(),
+            criteria: Default::default(),
             awaited: Mutex::default(),
             owed: Mutex::default(),
             nodes,
@@ -228,7 +237,7 @@ impl Deployment {
         // If the lock is taken, another fault is changing this node's state.
         let free =
             |holds: tokio::sync::MutexGuard<'_, Holds>| holds.down.is_empty() && holds.paused.is_empty();
-        let is_there = !self.roll.is_out(node) && !crate::lifecycle::has_finished(self, node);
+        let is_there = !self.roll.is_out(node) && !crate::deployment::lifecycle::has_finished(self, node);
         is_there && self.holds[node].try_lock().is_ok_and(free)
     }
 
@@ -290,7 +299,9 @@ impl Deployment {
         if !self.runs(node, program) {
             return Ok(None);
         }
-        let exit = self.nodes[node].stop(program, crate::lifecycle::stop_grace(self, node, grace)).await?;
+        let exit = self.nodes[node]
+            .stop(program, crate::deployment::lifecycle::stop_grace(self, node, grace))
+            .await?;
         self.end_leftovers(node).await?;
         Ok(Some(exit))
     }
@@ -360,7 +371,7 @@ impl Deployment {
         let mut holds = self.holds[node].lock().await;
         holds.down.insert(id);
         holds.owed = false;
-        let (mut ends, grace) = (Vec::new(), crate::lifecycle::stop_grace(self, node, grace));
+        let (mut ends, grace) = (Vec::new(), crate::deployment::lifecycle::stop_grace(self, node, grace));
         for program in self.programs(node) {
             if matches!(self.nodes[node].state(&program.name), ProgramState::Running { .. }) {
                 ends.push(self.nodes[node].stop(&program.name, grace).await?);
@@ -579,7 +590,7 @@ impl Deployment {
     /// Says that a fault is about to begin. Its effects can show before it is marked as active.
     #[doc(hidden)]
     pub fn announce_harm(&self) {
-        self.traffic_before_harm.get_or_init(|| crate::traffic::count(self).unwrap_or_default());
+        self.traffic_before_harm.get_or_init(|| crate::watch::traffic::count(self).unwrap_or_default());
     }
 
     /// Says that an experiment leaves a fault out. Clients go on as long as they would after it, so that fewer operations

@@ -1,6 +1,13 @@
 //! What described targets offer beyond [`Target`]: roles, named ports and programs, and workloads of client programs.
 //!
 //! These types connect squall's own crates. They are not part of the stable API.
+//!
+//! # Roles
+//!
+//! - Each role has a range of the nodes. The role that clients connect to has the first ones, so workloads can count nodes
+//!   from 0 without knowing of roles.
+//! - `nemesis/src/aim` gives each fault the nodes that it is aimed at, so most faults know no roles. Those that need a
+//!   leader, members, maintenance tasks or a quorum ask for the `Group` of their victim.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -12,14 +19,15 @@ use async_trait::async_trait;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{Exit, NodeName};
+pub use squall_facts::UNTESTED;
 use squall_history::Event;
 
 #[doc(hidden)]
-pub use crate::lifecycle::STOP_GRACE;
-pub use crate::lifecycle::{HealthLimits, Lifecycle};
+pub use crate::deployment::lifecycle::STOP_GRACE;
+pub use crate::deployment::lifecycle::{HealthLimits, Lifecycle};
 use crate::protocol::{Maintenance, Members, Status, Target, Via};
 use crate::seed::Seed;
-pub use crate::traffic::TrafficSince;
+pub use crate::watch::traffic::TrafficSince;
 use crate::{Deployment, Error, Operation, Stop};
 
 /// The workload whose operations the client program defines, and the entry of `supports` that it needs.
@@ -28,10 +36,6 @@ pub const OWN: &str = "own";
 pub const COMMANDS: &str = "commands";
 /// The workload of a description that has neither.
 pub const HEALTH: &str = "health";
-/// The beginning of a warning about a part of the description that no run tests. A hunt repeats it.
-pub const UNTESTED: &str = "not tested: ";
-/// The key of the warning about a broken run: whether the target or its test is the cause, and not squall.
-pub const OF_TARGET: &str = "of_target";
 /// The kind of the note that a harm has changed replies to the final checks.
 pub const FINAL_LIES: &str = "final-lies";
 /// The key of the [`CaseTotals`] in the note of a test command's execution.
@@ -46,8 +50,6 @@ pub struct CaseTotals {
     pub skipped: u64,
 }
 
-/// The kind of the note about a check of a client program that gave only errors. It has the check's `name`.
-pub const CHECK_ERROR: &str = "check-error";
 /// The kind of the note of an exception from the user's own code that a client took for an outage.
 pub const OWN_EXCEPTION: &str = "own-exception";
 /// [`Operation::on`] of a placeholder, which [`OwnWorkload::generate`] replaces. Its value is a seed.
@@ -62,9 +64,26 @@ pub struct Role {
     pub ports: BTreeMap<String, u16>,
     /// Whether one of its nodes is a leader. [`Target::status`] reports the leader of the first such role.
     pub has_leader: bool,
+    pub keys: RoleKeys,
+}
+
+/// The keys of a role that reach the engine and the faults as they were written. `squall-targets` gives their syntax.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RoleKeys {
     pub restart: Restart,
-    /// Whether its nodes share one identity. That makes them a Byzantine member, so nothing is asked of them.
+    /// Whether its nodes share one identity. Such nodes may do anything, so they are not judged.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub twins: bool,
+}
+
+/// What the keys of the whole system mean for one run, with its options applied.
+#[derive(Clone, Debug, Default)]
+pub struct SystemKeys {
+    /// The writes that a crash may take.
+    pub may_lose: Option<crate::deployment::losses::MayLose>,
+    /// Whether its test is a search of crash states.
+    pub tries_crash_states: bool,
 }
 
 impl Role {
@@ -166,14 +185,9 @@ pub trait Described: Send + Sync {
         Vec::new()
     }
 
-    /// What it may lose in a crash.
-    fn may_lose(&self) -> Option<crate::losses::MayLose> {
-        None
-    }
-
-    /// Whether its test tries the crash states of a command. It then needs a simulation, and has no other faults.
-    fn tries_crash_states(&self) -> bool {
-        false
+    /// The keys of the whole system.
+    fn keys(&self) -> SystemKeys {
+        SystemKeys::default()
     }
 
     /// Whether this program of a node is process 1 of a container, which ignores its own SIGABRT.
@@ -244,9 +258,9 @@ pub fn roles(target: &dyn Target) -> &[Role] {
     target.described().map_or(&[], Described::roles)
 }
 
-/// See [`Described::tries_crash_states`].
+/// See [`|it| it.keys().tries_crash_states`].
 pub fn tries_crash_states(target: &dyn Target) -> bool {
-    target.described().is_some_and(Described::tries_crash_states)
+    target.described().is_some_and(|it| it.keys().tries_crash_states)
 }
 
 /// The role of a node, if the target has roles.
@@ -256,7 +270,7 @@ pub fn role_of(target: &dyn Target, node: usize) -> Option<&Role> {
 
 /// See [`Role::twins`].
 pub fn is_twin(target: &dyn Target, node: usize) -> bool {
-    role_of(target, node).is_some_and(|role| role.twins)
+    role_of(target, node).is_some_and(|role| role.keys.twins)
 }
 
 /// Nodes that share a leader, a list of members and maintenance tasks: a role, or all nodes of a target without roles.

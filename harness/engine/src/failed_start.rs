@@ -7,9 +7,11 @@ use std::time::Duration;
 
 use squall_cluster::{Node, ProgramState};
 
+use crate::deployment::lifecycle;
 use crate::described::role_of;
 use crate::protocol::LogPattern;
-use crate::{Deployment, Error, lifecycle, logscan};
+use crate::watch::logscan;
+use crate::{Deployment, Error};
 
 /// How common log formats and runtimes mark an error.
 const MARKS: [&str; 14] = [

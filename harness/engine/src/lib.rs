@@ -9,7 +9,6 @@ pub mod described;
 pub mod failed_start;
 pub mod generator;
 pub mod help;
-mod opening;
 pub mod operation;
 pub mod protocol;
 pub mod recorder;
@@ -18,54 +17,28 @@ pub mod scheduler;
 #[doc(hidden)]
 pub mod sdk;
 pub mod seed;
-mod selection;
 pub mod units;
 pub mod vary;
 
-mod calm;
-mod crash_loops;
 mod deployment;
-mod duties;
 mod error;
-mod excuses;
-mod exits;
-mod final_phase;
-mod floors;
-#[doc(hidden)]
-pub mod inside;
-mod layers;
-mod leader;
-mod lifecycle;
-mod logscan;
-mod longlogs;
-#[doc(hidden)]
-pub mod losses;
 pub mod membership;
-mod monitor;
-mod notes;
 mod options;
-mod progress;
-mod published;
-mod ready;
-mod room;
-mod sparse;
 mod stop;
-mod taps;
 mod timer;
-#[doc(hidden)]
-pub mod tolerated;
-mod traffic;
-mod twins;
+mod watch;
 
+pub use deployment::excuses::Excuses;
+pub use deployment::layers::Layers;
+pub use deployment::leader::LeaderView;
 pub use deployment::{Deployment, Injection, Undo};
 pub use error::Error;
-pub use excuses::Excuses;
-pub use layers::Layers;
-pub use leader::LeaderView;
-pub use monitor::watch_nodes;
 pub use operation::{Completion, Operation, Outcome};
-pub use progress::{Progress, Watched};
-#[doc(hidden)]
-pub use room::lack_of_room;
+pub use run::progress::{Progress, Watched};
 pub use run::{Finished, RunSpec, run};
 pub use stop::Stop;
+pub use watch::monitor::watch_nodes;
+#[doc(hidden)]
+pub use watch::room::lack_of_room;
+#[doc(hidden)]
+pub use {deployment::losses, watch::inside};

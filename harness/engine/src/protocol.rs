@@ -1,5 +1,14 @@
 //! The traits for targets, workloads and faults. They are object-safe and have optional capabilities; a run
 //! that needs a missing capability is rejected.
+//!
+//! # Rules for clients
+//!
+//! - A client never retries, never follows a redirect of a write, and talks only to its own node. It uses one connection for
+//!   each process, and no pool. If a workload moves a process to another node, the process gets a new connection there,
+//!   which continues from what it has seen.
+//! - A workload that a client program defines may retry, because that is what it tests.
+//! - Another exception is a client program that must find the leader by itself. It names the node that answered
+//!   (`meta.node`).
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -179,7 +188,7 @@ pub trait Target: Send + Sync + Debug {
 
     /// How its nodes show their term, indexes and data.
     #[doc(hidden)]
-    fn inside(&self) -> Option<&dyn crate::inside::Inside> {
+    fn inside(&self) -> Option<&dyn crate::watch::inside::Inside> {
         None
     }
 }

@@ -14,7 +14,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use squall_history::runlog::LogWriter;
-use squall_history::{Entry, Event, EventKind, Meta, ProcessId, RunHeader, Value};
+use squall_history::{Entry, Event, EventKind, Meta, Note, ProcessId, RunHeader, Value};
 
 use crate::{Error, Operation};
 
@@ -265,6 +265,12 @@ impl Recorder {
         let time = self.stamp(&mut lane);
         lane.entries.push(make(time));
         time
+    }
+
+    /// Records a note with the present time.
+    #[doc(hidden)]
+    pub fn tell(&self, note: Note) {
+        self.note(|time| Entry::Note(Box::new(Note { time, ..note })));
     }
 
     /// Keeps all entries in memory until [`Recorder::release`]. None may have been recorded yet.

@@ -4,8 +4,16 @@
 //! Whatever happens on the way, the cluster is taken down and the log is closed. Judging is not done here:
 //! it works on the log alone, so that a stored run can be judged again.
 
+pub(crate) mod calm;
+pub(crate) mod criteria;
+pub(crate) mod final_phase;
+pub(crate) mod floors;
+pub(crate) mod opening;
+pub(crate) mod progress;
 mod recovery;
+pub(crate) mod selection;
 mod sequel;
+pub(crate) mod sparse;
 
 use std::path::PathBuf;
 use std::pin::Pin;
@@ -16,28 +24,32 @@ use std::time::{Duration, Instant};
 use serde_json::Value as Json;
 use squall_checkers::run::{CUT_SHORT, Coverage};
 use squall_cluster::{Capability, Cluster, ClusterSpec, Provider};
+use squall_facts::Warning;
+use squall_facts::notes::{Offered, Warned, plain};
 use squall_history::{Entry, Note, Phase};
 use tokio::task::JoinSet;
 
-use crate::calm::Calm;
-use crate::crash_loops::CrashLoops;
+use crate::Error;
 use crate::deployment::Deployment;
+use crate::deployment::ready;
 use crate::described::{self, OWN, TestCommands, UNTESTED, client_nodes, needs_no_client};
-use crate::final_phase::{FinalPhase, Limits};
-use crate::floors::Floors;
 use crate::generator::{Context, Generator, Rate};
-use crate::longlogs::LongLogs;
-use crate::notes::{header, keep_messages, note_trouble};
-use crate::progress::{Progress, Watched};
 use crate::protocol::{Layout, Nemesis, NodeLayout, Setting, Target, Workload};
 use crate::recorder::{Recorder, RunClock, Watcher, Writing};
-use crate::room::Room;
+use crate::run::calm::Calm;
+use crate::run::final_phase::{FinalPhase, Limits};
+use crate::run::floors::Floors;
+use crate::run::progress::{Progress, Watched};
+use crate::run::selection::Selection;
 use crate::scheduler::{Driven, Load, Stage, Worker, close, drive_with_failover};
 use crate::sdk::Collector;
 use crate::seed::Seed;
-use crate::selection::Selection;
 use crate::stop::Stop;
-use crate::{Error, exits, monitor, opening, ready, sparse, traffic};
+use crate::watch::crash_loops::CrashLoops;
+use crate::watch::longlogs::LongLogs;
+use crate::watch::notes::{header, keep_messages, note_trouble};
+use crate::watch::room::Room;
+use crate::watch::{exits, monitor, traffic};
 use recovery::Recovery;
 #[doc(hidden)]
 pub use sequel::Sequel;
@@ -138,7 +150,7 @@ pub fn check(spec: &RunSpec) -> Result<(), Error> {
         )));
     }
     spec.workload.checks(&spec.consistency)?;
-    crate::losses::check(&*spec.target, spec.workload.name(), spec.nodes)?;
+    crate::deployment::losses::check(&*spec.target, spec.workload.name(), spec.nodes)?;
     spec.nemesis.fits(&*spec.target)
 }
 
@@ -348,8 +360,8 @@ impl<'a> ActiveRun<'a> {
         }
         self.sdk.finish(&self.spec.dir);
         if let Err(e) = &lived {
-            let of_target = matches!(e, Error::Target(_)).into();
-            self.note_data("warning", format!("the run broke: {e}"), [(described::OF_TARGET, of_target)]);
+            let broke = Warned { of_target: Some(matches!(e, Error::Target(_))), limit_seconds: None };
+            self.tell(broke.note(None, Warning::Broke(&e.to_string()).to_string()));
             // An attached cluster outlives the run, so its faults must be removed.
             if self.found
                 && let Err(harm) = self.deployment.heal().await
@@ -403,7 +415,7 @@ impl<'a> ActiveRun<'a> {
         self.phase("setup");
         let begun = Instant::now();
         self.warn_of_mounts();
-        let twins = crate::twins::Twins::default();
+        let twins = crate::watch::twins::Twins::default();
         let watched = exits::Watched {
             twins: twins.clone(),
             deployment: self.deployment.clone(),
@@ -434,7 +446,7 @@ impl<'a> ActiveRun<'a> {
         }
         self.background.spawn({
             let mut tasks = monitor::watch_nodes(self.deployment.clone());
-            crate::published::forward(&self.deployment, &mut tasks).await?;
+            crate::deployment::published::forward(&self.deployment, &mut tasks).await?;
             async move { while tasks.join_next().await.is_some() {} }
         });
         let workers = self.set_up_workload().await?;
@@ -444,7 +456,7 @@ impl<'a> ActiveRun<'a> {
             None => None,
         };
         if commands.is_some()
-            && target.described().is_some_and(|it| it.test_hosts().is_none() && !it.tries_crash_states())
+            && target.described().is_some_and(|it| it.test_hosts().is_none() && !it.keys().tries_crash_states)
         {
             let what = "whether the test commands use the system at all, because they run on its own nodes";
             let advice = "to have that checked, remove `on` from `test`, or name an idle role there";
@@ -464,7 +476,7 @@ impl<'a> ActiveRun<'a> {
                 traffic::note(&self.deployment);
             }
         }
-        if let lies @ 1.. = crate::taps::end_final(&self.deployment)? {
+        if let lies @ 1.. = crate::deployment::taps::end_final(&self.deployment)? {
             self.note(
                 described::FINAL_LIES,
                 format!("replies to the final checks that were changed: {lies}"),
@@ -495,10 +507,10 @@ impl<'a> ActiveRun<'a> {
             let recovery = self.recover(healed, &mut load).await?;
             let (workers, _, driven) = load.finish()?;
             if !workers.is_empty() {
-                self.note_data(
-                    "offered",
-                    format!("{} operations were scheduled, {} were started", driven.offered, driven.started),
-                    [("offered", driven.offered.into()), ("started", driven.started.into())],
+                let text =
+                    format!("{} operations were scheduled, {} were started", driven.offered, driven.started);
+                self.tell(
+                    Offered { offered: Some(driven.offered), started: Some(driven.started) }.note(None, text),
                 );
             }
             Ok((workers, driven, recovery))
@@ -673,10 +685,7 @@ impl<'a> ActiveRun<'a> {
     }
 
     fn note_coverage(&self, coverage: &Coverage) {
-        let (kind, text, data) = (Coverage::NOTE.to_owned(), coverage.to_string(), coverage.data());
-        self.deployment
-            .recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+        self.tell(Note { data: coverage.data(), ..plain(Coverage::NOTE, None, coverage.to_string()) });
     }
 
     /// Records the message counts, if the network keeps them.
@@ -686,11 +695,7 @@ impl<'a> ActiveRun<'a> {
             return;
         }
         let data = tally.into_iter().map(|(name, count)| (name, count.into())).collect();
-        let text = "message counts by participants and type".to_owned();
-        let kind = MESSAGES.to_owned();
-        self.deployment
-            .recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+        self.tell(Note { data, ..plain(MESSAGES, None, "message counts by participants and type") });
     }
 
     fn phase(&self, name: &str) {
@@ -701,14 +706,10 @@ impl<'a> ActiveRun<'a> {
     }
 
     fn note(&self, kind: &str, text: String) {
-        self.note_data(kind, text, []);
+        self.tell(plain(kind, None, text));
     }
 
-    fn note_data<const N: usize>(&self, kind: &str, text: String, data: [(&str, Json); N]) {
-        let data = data.into_iter().map(|(k, v)| (k.to_owned(), v)).collect();
-        let kind = kind.to_owned();
-        self.deployment
-            .recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind, node: None, text, data })));
+    fn tell(&self, note: Note) {
+        self.deployment.recorder.tell(note);
     }
 }

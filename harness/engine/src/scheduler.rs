@@ -18,8 +18,8 @@ use crate::generator::{Context, Generator, Next};
 use crate::operation::{Completion, Operation};
 use crate::protocol::{Client, Layout, Target, Via};
 use crate::recorder::Recorder;
+use crate::run::selection::Selection;
 use crate::seed::Seed;
-use crate::selection::Selection;
 use crate::stop::Stop;
 use crate::timer::Timer;
 use crate::{Deployment, Error};
@@ -158,7 +158,7 @@ pub(crate) struct Load {
     stage: Stage,
     generator: Shared,
     workers: Vec<Worker>,
-    /// The deployment whose duties hear of each operation.
+    /// The deployment whose criteria hear of each operation.
     observer: Option<Arc<Deployment>>,
     driven: Driven,
     /// What was due before this time counts as offered.
@@ -451,7 +451,7 @@ impl Task {
             }
         };
         if let Some(deployment) = &self.observer {
-            deployment.duties.observe(op, worker.at, &completion, !deployment.was_harmed());
+            deployment.criteria.observe(op, worker.at, &completion, !deployment.was_harmed());
             deployment.taps.observe(op, worker.at, &completion);
         }
         let mut event = completion.event(op);

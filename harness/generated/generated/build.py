@@ -140,6 +140,8 @@ class Programs:
                 )
         for name, document in pair.documents(project).items():
             (folder / name).write_text(yaml(document).lstrip() + "\n")
+        for name, text in project.files.items():
+            (folder / name).write_text(text, encoding="utf-8")
         (folder / "bug.conf").write_text(
             "".join(f"{k}={v}\n" for k, v in project.bug.items())
         )

@@ -131,7 +131,17 @@ def draw_campaign(dice: Dice, project: Project) -> None:
         campaign["concurrency"] = 4
     if not is_brief:
         add_schedule(dice, campaign)
+        add_amendment(dice, campaign)
         add_settings(dice, campaign)
+
+
+def add_amendment(dice: Dice, campaign: Map) -> None:
+    """Gives the main phase its length by an amendment, which also adds a short pause."""
+    if dice["provider"] == "simulated" and dice.one_in("amendment", 8):
+        pause = {"at": "50ms", "for": "20ms", "fault": aimed(dice, "pause")}
+        amendment = {"add": [pause], "end": campaign["time_limit"]}
+        campaign["provider"] = {"simulated": {"amendment": amendment}}
+        campaign["time_limit"] = "50s"
 
 
 def add_schedule(dice: Dice, campaign: Map) -> None:

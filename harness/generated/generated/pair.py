@@ -9,6 +9,7 @@ from . import forms
 from .campaigns import aimed, choose_fault, draw_campaign
 from .dice import Dice, Impossible
 from .project import Map, Project, flow
+from .secrets import plant
 from .storage import draw_storage
 from .system import draw_system
 from .twists import Twist, choose_twist
@@ -124,6 +125,7 @@ def draw_servers(dice: Dice, twist: Twist, trial: str) -> Project:
     )
     project = draw_system(dice)
     draw_way(dice, project)
+    plant(dice, project)
     if trial in ("campaign", "replay"):
         draw_campaign(dice, project)
         if twist.needs:

@@ -18,6 +18,8 @@ class Project:
     bug: dict[str, str] = field(default_factory=dict)
     #: Files of `build.Programs` that the folder needs, besides the native program.
     programs: set[str] = field(default_factory=set)
+    #: More files of the folder, by name.
+    files: dict[str, str] = field(default_factory=dict)
     #: Arguments of `squall run` and `squall hunt` that the system needs.
     flags: list[str] = field(default_factory=list)
 

@@ -14,6 +14,7 @@ from .build import Programs
 from .forms import file_name
 from .pair import Pair
 from .project import Project
+from .secrets import has_secret, leaks
 
 #: The seeds of a sound twin's hunt. A broken twin gets more if its bug needs a fault, or the hunt has found nothing.
 SEEDS, MORE_SEEDS = 4, 60
@@ -58,14 +59,38 @@ class Trial:
 
     def run(self, twins: tuple[str, ...] = ("sound", "broken")) -> Outcome:
         shutil.rmtree(self.folder, ignore_errors=True)
-        if self.pair.dice["trial"] == "replay":
+        is_replay = self.pair.dice["trial"] == "replay"
+        if is_replay:
             self.replay(twins)
-            return self.outcome
         for twin in twins:
-            setattr(
-                self.outcome, twin, self.sound() if twin == "sound" else self.broken()
-            )
+            if not is_replay:
+                colour = self.sound() if twin == "sound" else self.broken()
+                setattr(self.outcome, twin, colour)
+            if self.has_leaked("replay" if is_replay else twin):
+                setattr(self.outcome, twin, "wrong")
         return self.outcome
+
+    def has_leaked(self, twin: str) -> bool:
+        """Whether a planted secret is in squall's output or in a folder that it has made."""
+        dice, folder = self.pair.dice, self.folder / twin
+        if dice["secret"] != "yes":
+            return False
+        runs = sorted(str(it.parent) for it in folder.rglob("history.jsonl.zst"))
+        has_failed = self.outcome.codes[-1] == 1 and dice["provider"] == "simulated"
+        if runs and has_failed and dice["handed-on"] == "yes":
+            self.call(
+                twin, ["explain", runs[0], "--time-limit", "2s", "--export", "bug"]
+            )
+            node = "n1" if dice["form"] == "plain" else "db"
+            self.call(twin, ["replay", runs[0], "--trace", node])
+        # The run log is compressed, so squall unpacks it.
+        exports = ([str(self.squall), "export", it, "--to", "jsonl"] for it in runs)
+        logs = (subprocess.run(it, capture_output=True, check=False) for it in exports)
+        found = [run for run, log in zip(runs, logs) if has_secret(log.stdout)]
+        found += map(str, leaks(it for it in folder.iterdir() if it.name != "bin"))
+        with open(folder / "transcript.txt", "a") as transcript:
+            transcript.writelines(f"the secret is in {it}\n" for it in found)
+        return bool(found) or has_secret((folder / "transcript.txt").read_bytes())
 
     def sound(self) -> str:
         return colour_of_sound(self.start("sound", self.pair.sound, SEEDS).code)

@@ -585,12 +585,10 @@ impl Node for LocalNode {
         match exit {
             Ok(Some(exit)) => Ok(Output { exit, stdout, stderr }),
             Ok(None) => Err(Error::Broken(format!("{} is gone", self.name))),
-            Err(_) => Err(Error::Timeout(format!(
-                "{} on {} timed out after {limit:?}; output: {}",
-                program.name,
-                self.name,
-                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim()
-            ))),
+            Err(_) => Err(Error::timed_out(
+                &format!("{} on {} timed out after {limit:?}", program.name, self.name),
+                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim(),
+            )),
         }
     }
 

@@ -26,7 +26,7 @@ use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
 use crate::experiment::{FailureId, Pace, Reruns, Runner};
-use crate::run::stored::{Stored, findings, has_roles};
+use crate::run::stored::{Stored, has_roles};
 pub(crate) use branches::NearbyLimits;
 use compare::Comparison;
 pub(crate) use compare::changes_since;

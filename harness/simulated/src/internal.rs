@@ -6,7 +6,7 @@ pub use crate::root::{Listings, SYSTEMS_FOLDER, show_folder};
 pub use crate::run::{Differences, Machine, VISIT_OUTPUT, Visit, Visited, read_amendment, read_sequel};
 pub use crate::snapshot::Snapshots;
 pub use crate::traffic::{Flush, Sent, TRAFFIC_FILE, Traffic};
-pub use crate::witness::{Blocked, Cut, Held, LostReply, Testimony, WITNESS_FILE, Witnessed};
+pub use crate::witness::{Blocked, Cut, Held, LostReply, TraceLevel, WITNESS_FILE, Witnessed};
 use std::ffi::OsString;
 
 use crate::{Controls, Inputs};
@@ -18,12 +18,12 @@ pub fn limit_faults(controls: &mut Controls, only: Option<std::collections::BTre
 
 /// Gives the engine `plan` when it calls [`read_sequel`]. From then on the simulation decides by `seed`.
 pub fn continue_with(controls: &mut Controls, plan: Vec<u8>, seed: u64) {
-    controls.sequel = Some(crate::run::Sequel { plan, seed }.into());
+    controls.sequel = Some(crate::run::DeferredPlan { plan, seed }.into());
 }
 
 /// Makes a simulation write what is [`Witnessed`].
-pub fn witness(controls: &mut Controls, testimony: Testimony) {
-    controls.testimony = testimony;
+pub fn witness(controls: &mut Controls, trace_level: TraceLevel) {
+    controls.trace_level = trace_level;
 }
 
 /// Spares a simulation whose folder will be removed the records with which runs are compared.

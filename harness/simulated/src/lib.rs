@@ -6,6 +6,16 @@
 //! - [`within`] is how a simulated program starts others, on hosts of their own, and harms the links between them.
 //! - [`Simulated`] is the provider that does so for squall's engine, which is itself a simulated program: [`run()`] starts it.
 //! - [`calls`] keeps every system call, so that two runs can be compared.
+//!
+//! # Rules
+//!
+//! - Every system call, flag and option has a row in `harness/simulated/kernel/src/table`: as on Linux, harmless, or
+//!   unsupported. An unsupported one makes the run `unknown`. A test compares the table with the dispatchers.
+//! - Each host, link and disk has its own random stream (`streams.rs`). Nothing of the real machine, such as a path, a user
+//!   or real time, may influence a decision.
+//! - A TCP write goes into the peer's buffer, and segments name positions in it. A closed end stays as an orphan until its
+//!   peer closes (`kernel/src/stream`).
+//! - Programs see files through their host's root directory (`harness/simulated/src/root`), which needs no namespace.
 
 mod arch;
 mod backtrace;

@@ -29,8 +29,8 @@ pub use amendment::read_amendment;
 pub use differences::Differences;
 pub use machine::Machine;
 use monitor::Controls;
-pub(crate) use monitor::{Monitor, Past};
-pub(crate) use sequel::Sequel;
+pub(crate) use monitor::{AppliedControls, Monitor};
+pub(crate) use sequel::DeferredPlan;
 pub use sequel::read_sequel;
 pub use visit::{VISIT_OUTPUT, Visit, Visited};
 

@@ -26,7 +26,7 @@ const WRITES_MAX: usize = 50_000;
 
 /// How much of a run is written to `witness.json`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Testimony {
+pub enum TraceLevel {
     /// There is no such file.
     #[default]
     Nothing,

@@ -105,7 +105,7 @@ impl Drop for SharedMemory {
     fn drop(&mut self) {
         for segment in 0..SEGMENTS {
             let name = String::from_utf8_lossy(&segments::name(segment)).trim_end_matches('\0').to_owned();
-            // Few were ever there.
+            // Most segments were never created.
             let _ = std::fs::remove_file(self.0.join(name));
         }
     }
@@ -196,7 +196,7 @@ impl<'a> World<'a> {
         }
         let mut command = self.files.command(start, host, kernel)?;
         let Some((process, thread)) = kernel.spawn(host, parent) else {
-            return Err(io::Error::other("there are too many processes"));
+            return Err(io::Error::other("a simulation allows at most 1,023 processes"));
         };
         // It is no child that programs of its parent ask about by chance.
         kernel.processes[process].quiet = true;
@@ -333,7 +333,7 @@ impl<'a> World<'a> {
             Some(visited) => {
                 visited
                     .keep(monitor.dir())
-                    .map_err(|e| Failed::Io("cannot write the result of the visit".into(), e))?;
+                    .map_err(|e| Failed::Io("cannot write the result of `--exec`".into(), e))?;
                 Err(Failed::Stopped)
             }
             None => Ok(()),

@@ -146,7 +146,7 @@ impl Aimed {
     /// Twins contradict each other best when they are apart, so half of the free partitions and all free `halves` do that.
     fn separates_twins(&self, drawn: Shape, given: &Plan, rng: &mut Rng, target: &dyn Target) -> bool {
         let may_change_shape = !self.has_shapes && !given.contains_key(SHAPE);
-        roles(target).iter().any(|role| role.twins)
+        roles(target).iter().any(|role| role.keys.twins)
             && !(self.aim.names_links() || given.contains_key(SIZE) || given.contains_key(ORDER))
             && (drawn == Shape::Halves || may_change_shape && rng.chance(0.5))
     }

@@ -9,7 +9,7 @@ use crate::partition::{Shape, Sides};
 /// split evenly, because a fork needs a quorum on both sides.
 pub(super) fn separated(drawn: Sides, roles: &[Role], rng: &mut Rng) -> Sides {
     let of = |role: &Role| drawn.order.iter().copied().filter(|node| role.nodes.contains(node)).collect();
-    let twins: Vec<Vec<usize>> = roles.iter().filter(|role| role.twins).map(of).collect();
+    let twins: Vec<Vec<usize>> = roles.iter().filter(|role| role.keys.twins).map(of).collect();
     let is_honest = |node: &usize| !twins.iter().any(|copies| copies.contains(node));
     let mut first: Vec<usize> = drawn.order.iter().copied().filter(is_honest).collect();
     let half = first.len() / 2;

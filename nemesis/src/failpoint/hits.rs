@@ -3,13 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::{Map, Value as Json, json};
+use serde_json::Map;
 use squall_cluster::PowerLoss;
 use squall_cluster::interception::{Effect, Failpoint, Interceptor, Point};
 use squall_engine::protocol::Evidence;
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Error, Injection, Stop};
-use squall_history::{Entry, Note};
+use squall_facts::details::Measured;
+use squall_facts::notes::FailpointHit;
+use squall_history::Note;
 use tokio::task::JoinSet;
 
 use super::{Action, Kills, Kind as _, interceptor, wording};
@@ -42,14 +44,6 @@ pub(super) struct Settings {
     pub sector: Option<u32>,
 }
 
-/// A failpoint that has fired and taken effect.
-#[derive(Debug)]
-struct Hit {
-    time: u64,
-    text: String,
-    data: Map<String, Json>,
-}
-
 /// Runs failpoints on all `nodes` until `stop`.
 pub(super) async fn run(
     settings: Settings,
@@ -70,10 +64,10 @@ pub(super) async fn run(
     let mut measured = Map::new();
     measured.insert("hits".into(), hits.len().into());
     if settings.action.cuts_power() {
-        for key in ["discarded_bytes", "discarded_names"] {
-            measured
-                .insert(key.into(), hits.iter().filter_map(|hit| hit.data[key].as_u64()).sum::<u64>().into());
-        }
+        let all = || hits.iter().map(|hit| FailpointHit::read(&hit.data));
+        let (discarded_bytes, discarded_names) =
+            (all().map(|it| it.discarded_bytes).sum(), all().map(|it| it.discarded_names).sum());
+        measured.extend(Measured { discarded_bytes, discarded_names, ..Measured::default() }.fields());
     }
     Ok(Evidence { effective: !hits.is_empty(), description, measured })
 }
@@ -105,7 +99,7 @@ pub(crate) async fn crash_once(
         return Ok(false);
     }
     let hit = victim.next_hit(mean).await?.flatten();
-    Ok(hit.inspect(|hit| victim.record(hit)).is_some())
+    Ok(hit.inspect(|hit| victim.on.deployment.recorder.tell(hit.clone())).is_some())
 }
 
 /// A failpoint that is disarmed when this is dropped, so that no error leaves a thread held.
@@ -133,7 +127,7 @@ impl Victim {
         Ok(Victim { settings, node, interceptor, rng, on: on.clone(), stop: stop.clone() })
     }
 
-    async fn run(mut self) -> Result<Vec<Hit>, Error> {
+    async fn run(mut self) -> Result<Vec<Note>, Error> {
         let (deployment, id, node) = (self.on.deployment.clone(), self.on.id, self.node);
         let Settings { action, every, times, .. } = self.settings;
         if action == Action::Error {
@@ -143,7 +137,7 @@ impl Victim {
         while hits.len() < times && !self.stop.is_stopped() {
             let Some(hit) = self.next_hit(mean).await? else { break };
             if let Some(hit) = hit {
-                self.record(&hit);
+                self.on.deployment.recorder.tell(hit.clone());
                 hits.push(hit);
             }
             mean = match action {
@@ -178,7 +172,7 @@ impl Victim {
     }
 
     /// Arms one failpoint and acts when it fires. `None` if the fault ends first; `Some(None)` if it had no effect.
-    async fn next_hit(&mut self, mean: Duration) -> Result<Option<Option<Hit>>, Error> {
+    async fn next_hit(&mut self, mean: Duration) -> Result<Option<Option<Note>>, Error> {
         let (effect, stall) = self.draw_effect();
         let failpoint = Failpoint { effect, point: self.settings.point.clone(), mean };
         let Some((armed, point, age)) = self.reach(&failpoint).await? else { return Ok(None) };
@@ -188,7 +182,7 @@ impl Victim {
         }
         let stalled = self.interceptor.fired(armed.1)?.map_or(age, |(_, age)| age);
         let stalled = (effect == Effect::Hold).then_some(stalled);
-        let mut data = Map::new();
+        let mut data = FailpointHit::default();
         if matches!(self.settings.action, Action::Kill | Action::PowerLoss | Action::TornWrite)
             && !self.crash(&mut data).await?
         {
@@ -203,13 +197,19 @@ impl Victim {
             return Ok(Some(None));
         }
         let text = wording::hit(self.settings.action, effect, &deployment.name(self.node), &point, stalled);
-        data.insert("fault".into(), self.on.id.into());
-        data.insert("way".into(), self.settings.action.fault().into());
-        data.insert("fired_nanos".into(), fired.into());
-        data.extend(point.after.map(|after| ("after".to_owned(), after.into())));
-        data.extend(point.before.map(|before| ("before".to_owned(), before.into())));
-        data.extend(stalled.map(|time| ("stalled_seconds".to_owned(), json!(time.as_secs_f64()))));
-        Ok(Some(Some(Hit { time: deployment.recorder.clock().now(), text, data })))
+        let hit = FailpointHit {
+            fault: Some(self.on.id),
+            way: Some(self.settings.action.fault()),
+            fired_nanos: Some(fired),
+            after: point.after.as_deref(),
+            before: point.before.as_deref(),
+            stalled_seconds: stalled.map(|time| time.as_secs_f64()),
+            ..data
+        };
+        Ok(Some(Some(Note {
+            time: deployment.recorder.clock().now(),
+            ..hit.note(Some(&deployment.name(self.node)), text)
+        })))
     }
 
     /// The effect of the next failpoint, and for how long it holds its thread.
@@ -226,7 +226,7 @@ impl Victim {
     }
 
     /// Kills the node or cuts its power. Returns whether that was observed.
-    async fn crash(&mut self, data: &mut Map<String, Json>) -> Result<bool, Error> {
+    async fn crash(&mut self, data: &mut FailpointHit<'_>) -> Result<bool, Error> {
         let deployment = &self.on.deployment;
         let ended = deployment.hold_down(self.on.id, self.node).await?;
         let killed = ended > 0 && deployment.running(self.node) == 0;
@@ -238,8 +238,7 @@ impl Victim {
         let torn =
             (self.settings.action == Action::TornWrite).then(|| tear(self.settings.sector, &mut self.rng));
         let lost = deployment.lose_power(self.node, PowerLoss { torn }, self.settings.write_back).await?;
-        data.insert("discarded_bytes".into(), lost.bytes.into());
-        data.insert("discarded_names".into(), lost.names.into());
+        (data.discarded_bytes, data.discarded_names) = (Some(lost.bytes), Some(lost.names));
         Ok(killed && disk.counters().power_losses > before)
     }
 
@@ -260,14 +259,5 @@ impl Victim {
             sleep(&self.stop, every.mul_f64(self.rng.unit())).await;
         }
         Ok(every)
-    }
-
-    fn record(&self, hit: &Hit) {
-        let deployment = &self.on.deployment;
-        let (node, text) = (Some(deployment.name(self.node)), hit.text.clone());
-        let data = hit.data.clone().into_iter().collect();
-        deployment
-            .recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind: "failpoint".into(), node, text, data })));
     }
 }

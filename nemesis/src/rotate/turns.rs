@@ -9,7 +9,7 @@ use squall_cluster::{Endpoint, PowerLoss};
 use squall_engine::protocol::Evidence;
 use squall_engine::seed::{Rng, Seed};
 use squall_engine::{Error, Injection, Stop};
-use squall_history::{Entry, Note};
+use squall_facts::notes::RotationTurn;
 
 use super::{Rotate, Way};
 use crate::background::sleep;
@@ -248,12 +248,7 @@ impl Rotation {
     fn note(&self, node: usize, what: &str, way: Option<Way>) {
         let deployment = &self.on.deployment;
         let name = deployment.name(node);
-        let way = way.map(|way| ("way".to_owned(), way.fault().into()));
-        let data = [("fault".to_owned(), self.on.id.into())].into_iter().chain(way).collect();
-        let text = format!("{name} {what}");
-        let kind = "rotation".to_owned();
-        deployment
-            .recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind, node: Some(name), text, data })));
+        let turn = RotationTurn { fault: Some(self.on.id), way: way.map(|way| way.fault()) };
+        deployment.recorder.tell(turn.note(Some(&name), format!("{name} {what}")));
     }
 }

@@ -1,8 +1,8 @@
 //! The assertions and events that programs reported through the Antithesis SDKs.
 
 use maud::{Markup, html};
-use serde_json::Value as Json;
 use squall_checkers::run::{Asserted, AssertedState, Assertions};
+use squall_facts::notes::{SdkEvent, SdkTotals};
 use squall_history::Note;
 
 use super::run::Run;
@@ -30,8 +30,7 @@ pub fn section(run: &Run<'_>) -> Markup {
     }
     let all = Assertions::all(run.history);
     let notes = |kind: &'static str| run.history.notes.iter().filter(move |note| note.kind == kind);
-    let total =
-        |key: &str| notes(Assertions::TOTALS).find_map(|note| note.data.get(key)?.as_u64()).unwrap_or(0);
+    let totals = SdkTotals::all(run.history).next().map(|(_, totals)| totals).unwrap_or_default();
     let with = |state| all.iter().filter(|property| property.state == state).count() as u64;
     let counts = STATES.iter().filter(|(state, ..)| with(*state) > 0);
     let counts: Vec<_> = counts.map(|(state, word, _)| format!("{} {word}", count(with(*state)))).collect();
@@ -42,7 +41,7 @@ pub fn section(run: &Run<'_>) -> Markup {
             p {
                 @if all.is_empty() { "No assertion was declared or reached." } @else { (counts.join(", ")) "." }
                 @if !sdks.is_empty() { " SDK: " (sdks.join(", ")) "." }
-                @if total("edges") > 0 { " Instrumented code reached " (counted(total("edges"), "edge")) "." }
+                @if totals.edges > 0 { " Instrumented code reached " (counted(totals.edges, "edge")) "." }
             }
             p.soft { "Only a violation makes a run invalid. An assertion that was not reached is listed only if its program declares it." }
             @if !all.is_empty() {
@@ -52,7 +51,7 @@ pub fn section(run: &Run<'_>) -> Markup {
                 } }
             }
             @if all.len() > LISTED { p.soft { "… and " (count((all.len() - LISTED) as u64)) " that only results.json lists." } }
-            (events(&notes(Assertions::EVENT).collect::<Vec<_>>(), total("events_omitted")))
+            (events(&notes(Assertions::EVENT).collect::<Vec<_>>(), totals.events_omitted))
         }
     }
 }
@@ -90,7 +89,7 @@ fn events(events: &[&Note], omitted: u64) -> Markup {
                     td.num.right.tight { (at(event.time)) }
                     td.tight { (inert(event.node.as_deref().unwrap_or_default())) }
                     td.what { (inert(&event.text)) }
-                    td { (details(event.data.get("details").and_then(Json::as_str).unwrap_or_default())) }
+                    td { (details(SdkEvent::read(&event.data).details)) }
                 } } }
             } }
             @if omitted > 0 { p.soft { "Not recorded: " (counted(omitted, "more event")) "." } }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
-use serde_json::Value as Json;
+use squall_facts::faults::Trait;
+use squall_facts::notes::{LinkChange, LinkChanges};
 
 use super::cluster::ticks;
 use super::run::Run;
@@ -13,22 +14,6 @@ use crate::text::{at, inert};
 const ROW: usize = 13;
 /// Rows that are drawn; more are counted.
 const ROWS: usize = 60;
-/// Faults that harm links.
-const ON_LINKS: [&str; 13] = [
-    "partition",
-    "flap",
-    "topple",
-    "rotate",
-    "half-open",
-    "reset",
-    "delay",
-    "loss",
-    "duplicate",
-    "reorder",
-    "corrupt",
-    "bandwidth",
-    "membership",
-];
 
 /// A stretch of time in which a link was not clear.
 #[derive(Debug, PartialEq)]
@@ -75,7 +60,7 @@ fn cause<'a>(run: &Run<'a>, stretch: &Stretch) -> Option<&'a str> {
     // The note of a link's state is written just before or after its fault's beginning.
     let near = stretch.from.saturating_add(1_000_000_000).min(stretch.to);
     let on = run.windows.iter().filter(|w| w.from() <= near && w.to() >= stretch.from);
-    let mut on = on.map(|w| w.begin.kind.as_str()).filter(|kind| ON_LINKS.contains(kind));
+    let mut on = on.map(|w| w.begin.kind.as_str()).filter(|kind| Trait::OnLinks.is_of(kind));
     // Prefer a fault that the state is named after.
     let named = on.clone().find(|kind| stretch.state.split('+').any(|word| word == *kind));
     named.or_else(|| on.next_back())
@@ -121,10 +106,9 @@ fn harmed(run: &Run<'_>) -> Matrix {
     let mut close = |link: (String, String), from: u64, to: u64, state: String| {
         matrix.entry(link).or_default().push(Stretch { from, to, state });
     };
-    for note in run.history.notes.iter().filter(|n| n.kind == "links") {
-        for change in note.data.get("links").and_then(Json::as_array).into_iter().flatten() {
-            let text = |i: usize| change.get(i).and_then(Json::as_str).map(str::to_owned);
-            let (Some(from), Some(to), Some(state)) = (text(0), text(1), text(2)) else { continue };
+    for (note, changes) in LinkChanges::all(run.history) {
+        for change in changes.links {
+            let LinkChange::Known([from, to, state]) = change else { continue };
             let link = (from, to);
             match open.remove(&link) {
                 // The state is unchanged: another fault requests the same one.
@@ -157,7 +141,7 @@ mod tests {
     #[test]
     fn a_link_is_harmed_from_one_note_to_the_next() {
         let mut history = History::default();
-        let mut note = |time: u64, links: Json| {
+        let mut note = |time: u64, links: serde_json::Value| {
             let data = [("links".to_owned(), links)].into();
             history.notes.push(Note { time, kind: "links".into(), node: None, text: String::new(), data });
         };

@@ -3,6 +3,7 @@
 
 use maud::{Markup, html};
 use squall_checkers::run::node_of;
+use squall_facts::notes::ProgramExit;
 use squall_history::Op;
 
 use super::run::{Run, fault_name};
@@ -139,7 +140,7 @@ fn events<'a>(run: &Run<'_>) -> Vec<Row<'a>> {
     }
     let leads = |time: u64| Row::Event(time, format!("leader: {}", run.leader_name(time)));
     events.extend(run.reigns.iter().map(|reign| leads(reign.from)));
-    let ends = run.history.notes.iter().filter(|n| n.kind == "exit");
+    let ends = run.history.notes.iter().filter(|n| n.kind == ProgramExit::KIND);
     events.extend(ends.map(|n| Row::Event(n.time, inert(&n.text))));
     events
 }

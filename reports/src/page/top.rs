@@ -17,8 +17,6 @@ use crate::{Expected, RunOutcome};
 
 /// Characters of the explanation that stands beside the verdict; the whole one is below.
 const WHY: usize = 400;
-/// Marks a reason that reports a failed recovery.
-const DID_NOT_RECOVER: &str = "did not recover";
 
 /// The verdict and the run in figures.
 pub fn header(run: &Run<'_>) -> Markup {
@@ -30,7 +28,7 @@ pub fn header(run: &Run<'_>) -> Markup {
                 h1 { b { (run.mark()) " " (run.word()) ":" } " " (rest(run)) }
                 @if let Some((_, first)) = run.anomalies().first() {
                     div.why { (linked(&shorten(&gist(&first.explanation), WHY))) }
-                    @if r.outcome == RunOutcome::Error || r.reason.contains(DID_NOT_RECOVER) { p.why { (prose(&r.reason, true)) } }
+                    @if r.outcome == RunOutcome::Error || r.liveness.recovered == Some(false) { p.why { (prose(&r.reason, true)) } }
                 } @else if r.valid != Valid::Yes || r.outcome != RunOutcome::Pass || is_map(run) { div.why { (linked(&r.reason)) } }
                 @if let Some(said) = expectation(run) { p.why { (said) } }
                 @if let Some(note) = file_systems(r) { p.why { (note) } }

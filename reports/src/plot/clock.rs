@@ -3,6 +3,7 @@
 //! Offsets reach from milliseconds to minutes in both directions, so the scale is logarithmic on either side
 //! of zero and linear within a millisecond of it.
 
+use squall_facts::notes::ClockOffset;
 use squall_history::History;
 
 use super::canvas::{Axis, Bands, Canvas, Line};
@@ -31,8 +32,7 @@ pub fn offsets(
     height: u32,
 ) -> Option<(String, Vec<(String, Colour)>)> {
     let mut nodes: Vec<(&str, Points)> = Vec::new();
-    for note in history.notes.iter().filter(|n| n.kind == "clock") {
-        let offset = note.data.get("offset_seconds").and_then(serde_json::Value::as_f64);
+    for (note, ClockOffset { offset_seconds: offset }) in ClockOffset::all(history) {
         let (Some(node), Some(offset)) = (note.node.as_deref(), offset) else { continue };
         let place = nodes.iter().position(|(n, _)| *n == node).unwrap_or_else(|| {
             nodes.push((node, vec![(span.0, Some(0.0))]));

@@ -2,6 +2,7 @@
 //! darkened until they tell apart on white and for colour-blind eyes; shapes repeat what colours say.
 
 use plotters::style::RGBColor;
+use squall_facts::faults::{Family, Profile};
 
 /// A light colour; [`DARK`] names its twin.
 pub type Colour = &'static str;
@@ -49,19 +50,18 @@ pub const DARK: [(Colour, Colour); 19] = [
 
 /// The colour of a kind of fault: the same on every page. Kinds that often meet in a run differ.
 pub fn kind_colour(kind: &str) -> Colour {
-    let place = match kind {
-        "partition" | "flap" | "half-open" | "reset" => 0,
-        "kill" | "failpoint-kill" | "crash-loop" | "topple" => 1,
-        "delay" | "bandwidth" | "reorder" => 2,
+    let place = match Profile::of(kind).family {
+        Family::Cuts => 0,
+        Family::Kills => 1,
+        Family::Delays => 2,
         // Far from the colour of `info`, which often follows it.
-        "clock" => 3,
-        "membership" | "upgrade" | "maintenance" | "restore" => 5,
-        "pause" | "failpoint-stall" | "threads" | "cpu" | "memory" => 6,
-        "stop" | "restart-all" | "rolling-restart" | "rotate" => 7,
-        "power-loss" | "failpoint-power-loss" | "failpoint-torn-write" => 8,
-        "loss" | "duplicate" | "corrupt" => 9,
-        // What harms disks, and what others have added.
-        _ => 4,
+        Family::Clocks => 3,
+        Family::Others => 4,
+        Family::Operations => 5,
+        Family::Stalls => 6,
+        Family::Restarts => 7,
+        Family::Power => 8,
+        Family::Packets => 9,
     };
     KINDS[place]
 }

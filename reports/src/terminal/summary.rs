@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write;
 
 use squall_checkers::{Valid, Verdict};
+use squall_facts::Warning;
 
 use crate::context::{circumstances, file_systems};
 use crate::evidence::{AIM, phrases};
@@ -73,7 +74,7 @@ pub fn summary_with_figures(run: &RunResult, verdicts: &[Verdict]) -> String {
     // A simulated engine words its last warning with the paths that it sees, so the texts can differ.
     let told = |warning: &&String| {
         run.outcome == RunOutcome::Error
-            && (run.reason.contains(&**warning) || warning.starts_with("the run broke: "))
+            && (run.reason.contains(&**warning) || matches!(Warning::read(warning), Warning::Broke(_)))
     };
     for warning in run.warnings.iter().filter(|warning| !told(warning)) {
         line(&mut out, &format!("  warning: {}", inert(warning)));

@@ -12,7 +12,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
 use squall_cluster::container::Mount;
-use squall_engine::described::Restart;
 
 use super::forms::{
     Command, DataPath, Files, LeaderProbe, Lists, Map, MemberCommand, Models, NodeCount, Nodes, OneOrMore,
@@ -87,14 +86,11 @@ section! {
     and vary => Vary,
     /// Groups of nodes by name, each with its own programs; instead of `programs` and the other keys about nodes.
     and roles => Map<RoleOrSystem>,
-    /// Commands that install the system; shown if something is missing.
-    and install => Text,
     /// Commands or Antithesis test templates as the workload, or as final checks.
     and test => super::commands::TestOf,
-    /// The age of the writes that a crash may take, such as `2s` or `any`. The rest must be a consistent prefix.
-    and may_lose => super::may_lose::Losses,
     /// Where nodes show their term, role, indexes and digest. squall checks the invariants of consensus on them.
     and state => OneOrMore<StateKeys>,
+    ; and the keys of super::extensible::SystemKeysOf
 }
 
 /// The keys of a [`Definition`] that are about nodes. A description with roles has them within each role, beside those of
@@ -127,8 +123,6 @@ section! {
         pub clients: bool => optional bool,
         /// Roles that must be ready, and have run their jobs, before this one is set up.
         pub depends_on: Vec<String> => optional OneOrMore<RoleName>,
-        /// When a program that has exited is started again.
-        pub restart: Restart => optional Word<Restart>,
         /// A system of `squall list targets` to run, instead of programs.
         pub system: Option<String> => optional Text,
         /// Options of that system.
@@ -147,8 +141,6 @@ section! {
         pub volumes: Vec<Mount> => optional OneOrMore<Volume>,
         /// Whether its command runs to its end while the cluster starts, on a host that faults leave alone.
         pub once: bool => optional bool,
-        /// Whether its nodes, by default two, run with one identity: partitions separate them, and they may fail in any way.
-        pub twins: bool => optional bool,
         /// The command of its only program, which is named after the role.
         pub command: Option<CommandOf> => optional Command,
         /// Environment variables of all its programs, setup steps and jobs.

@@ -130,7 +130,7 @@ impl JsonSchema for WholeRole {
                 OF_NODES.map(|key| (key.to_owned(), definition.as_value()["properties"][key].clone())),
             );
         }
-        role
+        super::keys::with_keys(role, &super::extensible::role_key_schemas(generator))
     }
 }
 

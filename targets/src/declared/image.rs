@@ -1,4 +1,18 @@
 //! The image of a role: what the description says, and what comes of it once the image is on this machine.
+//!
+//! # Rules
+//!
+//! - `squall-compose` only reads files, and `squall-image` only obtains images. `harness/campaign/src/declared/compose`
+//!   turns services into roles, and `targets/src/declared/image.rs` turns a role's image into a `Container` for the
+//!   provider.
+//! - An unpacked image and a bound folder are only ever a lower layer or the source of a copy. No path below an image is
+//!   changed through its links. A shared folder lies on a node's disk only if that node is its only writer.
+//! - `harness/cluster/src/network` decides the names for both providers. On `local` the fabric answers DNS, and in a
+//!   simulation the outer squall. The engine forwards published ports (`deployment/published.rs`).
+//! - An entrypoint is process 1. On `local` each start gets pid and mount namespaces below the node's (`spaces.rs`). In a
+//!   simulation ids stay unique, and only the container's own programs see a 1 (`kernel/src/container.rs`).
+//! - The engine inside a simulation gets no path of an image on the machine. The paths go to the simulator directly.
+//! - On `local` a container has one real user, even if squall is root (`harness/local/src/clock/users.rs`).
 
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};

@@ -71,6 +71,7 @@ macro_rules! section {
             $(#[doc = $help:literal] $(#[serde $serde:tt])? pub $field:ident: $type:ty $(=> $presence:ident $form:ty)?,)*
         }
         $(#[doc = $extra_help:literal] and $extra:ident => $extra_form:ty,)*
+        $(; and the keys of $more:ty)?
     ) => {
         #[doc = $about]
         $(#[$attribute])*
@@ -100,14 +101,51 @@ macro_rules! section {
                 }
 
                 fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-                    object_schema($about, vec![
+                    let schema = object_schema($about, vec![
                         $($((Key::$presence(stringify!($field), $help), generator.subschema_for::<$form>()),)?)*
                         $((Key::optional(stringify!($extra), $extra_help), generator.subschema_for::<$extra_form>()),)*
-                    ])
+                    ]);
+                    $(let schema = $crate::declared::keys::with_keys(schema, &<$more>::json_schema(generator));)?
+                    schema
                 }
             }
         };
     };
 }
 
-pub(super) use section;
+/// Like [`section`], for the optional keys of a struct of another crate. That cannot get a schema here, so a function returns it.
+macro_rules! keys_of {
+    (
+        $name:ident, with the schemas in $schemas:ident {
+            $(#[doc = $help:literal] $field:ident: $type:ty => $form:ty,)*
+        }
+    ) => {
+        impl<V, E> $crate::declared::keys::Section<V, E> for $name
+        where
+            $(V: $crate::declared::keys::Visit<$form, $type, E>,)*
+        {
+            fn visit_keys(&mut self, visitor: &mut V) -> Result<(), E> {
+                use $crate::declared::keys::{Key, Visit};
+                // A field without a key is a compile error.
+                let $name { $($field),* } = self;
+                $(Visit::<$form, $type, E>::visit(visitor, Key::optional(stringify!($field), $help), $field)?;)*
+                Ok(())
+            }
+        }
+
+        pub(super) fn $schemas(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
+            use $crate::declared::keys::{Key, object_schema};
+            object_schema("", vec![$((Key::optional(stringify!($field), $help), generator.subschema_for::<$form>()),)*])
+        }
+    };
+}
+
+/// The schema of a map that also has the optional keys of `more`.
+pub(super) fn with_keys(mut schema: Schema, more: &Schema) -> Schema {
+    if let Some(keys) = schema.get_mut("properties").and_then(|it| it.as_object_mut()) {
+        keys.extend(more.as_value()["properties"].as_object().cloned().unwrap_or_default());
+    }
+    schema
+}
+
+pub(super) use {keys_of, section};

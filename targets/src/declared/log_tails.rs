@@ -19,7 +19,7 @@ const COMPARED: usize = 4096;
 
 /// What faults have done to a node's files so far.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Harms {
+pub(super) struct Disruptions {
     power_losses: u64,
     /// Flipped bits and truncated bytes.
     damage: u64,
@@ -27,9 +27,9 @@ pub(super) struct Harms {
     refusals: u64,
 }
 
-impl Harms {
-    pub fn of(counters: &DiskCounters) -> Harms {
-        Harms {
+impl Disruptions {
+    pub fn of(counters: &DiskCounters) -> Disruptions {
+        Disruptions {
             power_losses: counters.power_losses,
             damage: counters.flipped_bits + counters.truncated_bytes,
             refusals: counters.io_errors + counters.no_space_errors + counters.read_only_errors,
@@ -43,7 +43,7 @@ pub(super) struct Look<'a> {
     /// Whether the node's programs have run since the look before.
     pub has_stayed_up: bool,
     /// Is asked only if a log was rewritten, or lies on the disk.
-    pub harms: &'a dyn Fn() -> Harms,
+    pub harms: &'a dyn Fn() -> Disruptions,
 }
 
 /// A whole line that a log has gained.
@@ -75,7 +75,7 @@ struct Tail {
     seen: BTreeSet<u64>,
     /// The length that the file had when it was last found rewritten, and the node's harms until then.
     rewritten: u64,
-    harms: Harms,
+    harms: Disruptions,
     cause: Cause,
     /// How often that has happened.
     version: u64,
@@ -250,7 +250,7 @@ mod tests {
             let look = Look {
                 wanted: &|line| line.starts_with("term"),
                 has_stayed_up: !content.starts_with('!'),
-                harms: &|| Harms { power_losses, damage, refusals: 0 },
+                harms: &|| Disruptions { power_losses, damage, refusals: 0 },
             };
             let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
             let lines: Vec<String> =
@@ -280,7 +280,7 @@ mod tests {
         let (dir, tails) = (tempfile::tempdir().unwrap(), Tails::default());
         let after = |logs: &[(&str, &str)]| {
             logs.iter().for_each(|(name, text)| std::fs::write(dir.path().join(name), text).unwrap());
-            let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &Harms::default };
+            let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &Disruptions::default };
             let lines = tails.new_lines(dir.path(), &look).unwrap().into_iter();
             lines.map(|it| it.text + if it.may_be_old { "?" } else { "" }).collect::<BTreeSet<_>>()
         };
@@ -318,7 +318,7 @@ mod tests {
             ("10\n11\n12\n1\n16\n17\n1\n20\n", 3, ""),
         ] {
             std::fs::write(&file, content).unwrap();
-            let harms = || Harms { refusals, ..Harms::default() };
+            let harms = || Disruptions { refusals, ..Disruptions::default() };
             let look = Look { wanted: &|_| true, has_stayed_up: true, harms: &harms };
             let lines = tails.new_lines(logs.path(), &look).unwrap();
             assert_eq!(

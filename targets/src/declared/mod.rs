@@ -13,6 +13,7 @@ mod clients;
 mod commands;
 mod definition;
 mod excerpt;
+mod extensible;
 mod forms;
 mod image;
 mod installed;
@@ -55,6 +56,7 @@ pub mod internal {
         Commands, CrashName, ExitCodes, Pattern, Sector, StateCount, TestOf, Violations,
     };
     pub use super::definition::OF_NODES;
+    pub use super::extensible::SystemKeysOf;
     pub use super::image::{
         HealthTiming, HookOf, ImageOf, report_image_progress, signal_number, use_only_local_images,
     };

@@ -29,7 +29,7 @@ impl Part {
         on.set_awaited(Some(format!("{} to finish", host.name())));
         let layout = Layout { nodes: nodes.collect() };
         let mut restarts =
-            if role.restart == Restart::Never { 0 } else { role.max_restarts.unwrap_or(u32::MAX) };
+            if role.keys.restart == Restart::Never { 0 } else { role.max_restarts.unwrap_or(u32::MAX) };
         for program in self.programs(node, &layout) {
             let failed = |how: String| {
                 let logs = failed_start::end_of_log(&**host, &program.name);

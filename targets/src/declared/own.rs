@@ -7,9 +7,10 @@ use std::time::{Duration, Instant};
 use async_trait::async_trait;
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
-use squall_engine::described::{CHECK_ERROR, OWN, OwnWorkload, UNTESTED, client_nodes};
+use squall_engine::described::{OWN, OwnWorkload, UNTESTED, client_nodes};
 use squall_engine::protocol::{Layout, Via};
 use squall_engine::{Deployment, Error, Operation};
+use squall_facts::notes::CheckError;
 use squall_history::{Event, Value};
 
 use super::backlog::{Backlog, Prospect, TOO_EARLY, still_draining};
@@ -160,7 +161,7 @@ impl Evaluator<'_> {
                 Err(_) if begun.elapsed() < limit => pause(begun).await,
                 Err(why) => {
                     if let Ok(Clients { properties, .. }) = self.target.clients() {
-                        properties.note(CHECK_ERROR, why.clone(), json!({ "name": name }));
+                        properties.tell(CheckError { name }.note(None, why.clone()));
                     }
                     return Err(why);
                 }

@@ -7,12 +7,11 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use squall_engine::described::OWN_EXCEPTION;
 use squall_engine::recorder::Recorder;
-use squall_history::{Entry, Event, Note};
+use squall_facts::notes::{Property, Warned, plain, warning};
+use squall_history::{Event, Note};
 
 use crate::external::{Assertion, OwnWorkload, Report};
 
-/// The kinds of the notes, which the check `properties` reads.
-const RESULT: &str = "property";
 const WORKLOAD: &str = "own-workload";
 /// More names than this mean that a name contains a value.
 const NAMES_MAX: usize = 1000;
@@ -104,14 +103,12 @@ impl Properties {
     pub fn record(&self, kind: &str, name: &str, holds: Option<bool>, details: &str, operations: &[usize]) {
         let history = locked(&self.history);
         let named = operations.iter().filter_map(|index| history.get(*index)).take(OPERATIONS_MAX);
-        let operations: Vec<Json> =
-            named.map(|(invoked, _)| json!([invoked.process, invoked.time])).collect();
+        let operations = named.map(|(invoked, _)| (invoked.process, invoked.time)).collect();
         let details: String = details.chars().take(DETAILS_CHARS_MAX).collect();
         let state =
             holds.map_or("could not be evaluated", |holds| if holds { "is true" } else { "is false" });
-        let data =
-            json!({"kind": kind, "name": name, "holds": holds, "details": details, "operations": operations});
-        self.note(RESULT, format!("{kind} `{name}` {state}"), data);
+        let property = Property { kind, name, holds, details: &details, output: None, operations };
+        self.tell(property.note(None, format!("{kind} `{name}` {state}")));
     }
 
     /// Records that a test command has failed, with the end of its output and its operation.
@@ -123,16 +120,13 @@ impl Properties {
         output: &str,
         invoked: Option<&Event>,
     ) {
-        let operations: Vec<Json> =
-            invoked.iter().map(|invoked| json!([invoked.process, invoked.time])).collect();
-        let data = json!({
-            "kind": kind, "name": name, "holds": false, "details": details, "output": output, "operations": operations,
-        });
-        self.note(RESULT, format!("{kind} `{name}` failed"), data);
+        let operations = invoked.iter().map(|invoked| (invoked.process, invoked.time)).collect();
+        let property = Property { kind, name, holds: Some(false), details, output: Some(output), operations };
+        self.tell(property.note(None, format!("{kind} `{name}` failed")));
     }
 
     pub fn warn(&self, text: String) {
-        self.note("warning", text, Json::Null);
+        self.tell(warning(None, text));
     }
 
     /// Says how long an `eventually` took, if that is a noticeable part of its limit. The time of the recovery ends before it.
@@ -142,14 +136,17 @@ impl Properties {
             let text = format!(
                 "`{name}` became true only {took} s after recovery; `recovery_limit` allows {limit} s"
             );
-            self.note("warning", text, json!({"limit_seconds": limit}));
+            self.tell(Warned { limit_seconds: Some(limit), of_target: None }.note(None, text));
         }
     }
 
     pub fn note(&self, kind: &str, text: String, data: Json) {
         let data = data.as_object().cloned().unwrap_or_default().into_iter().collect();
-        self.recorder
-            .note(|time| Entry::Note(Box::new(Note { time, kind: kind.to_owned(), node: None, text, data })));
+        self.tell(Note { data, ..plain(kind, None, text) });
+    }
+
+    pub fn tell(&self, note: Note) {
+        self.recorder.tell(note);
     }
 
     pub fn remember(&self, invoked: &Event, completed: &Event) {

@@ -14,7 +14,7 @@ use super::definition::{CommandOf, ProbeOf};
 use super::excerpt::one_line;
 use super::forms::{Command, Map, Port, Text, Timeout};
 use super::keys::section;
-use super::log_tails::{Harms, Line, Look, Tails};
+use super::log_tails::{Disruptions, Line, Look, Tails};
 use super::part::Part;
 use super::probe;
 use super::system::RoleDefinition;
@@ -244,7 +244,8 @@ impl Part {
                 let Some((nodes, regex)) = self.nodes.get().zip(regex.as_ref()) else {
                     return Ok(Vec::new());
                 };
-                let harms = || nodes[node].disk().map(|disk| Harms::of(&disk.counters())).unwrap_or_default();
+                let harms =
+                    || nodes[node].disk().map(|disk| Disruptions::of(&disk.counters())).unwrap_or_default();
                 let look = Look { wanted: &|line| regex.is_match(line), has_stayed_up, harms: &harms };
                 let lines = tails.new_lines(nodes[node].log_dir(), &look);
                 let lines = lines.map_err(|e| Error::io("reading the logs", e))?.into_iter();

@@ -10,13 +10,13 @@ use serde_json::Value as Json;
 use squall_cluster::container::MountSource;
 use squall_cluster::network::Networking;
 use squall_engine::Error;
-use squall_engine::described::Restart;
+use squall_engine::described::RoleKeys;
 use squall_engine::vary::TargetVariations;
 
 use super::commands::TestOf;
 use super::definition::{Definition, StepOf};
+use super::extensible::SystemKeysOf;
 use super::image::ImageOf;
-use super::may_lose::MayLoseOf;
 use super::role_images;
 use super::state::StateOf;
 use super::target::Declared;
@@ -30,11 +30,9 @@ pub struct System {
     /// At least one. The role that clients connect to is the first, and those with `once` are the last. Their
     /// dependencies have no cycle.
     pub roles: Vec<RoleDefinition>,
-    /// How to install what is missing.
-    pub install: Option<Template>,
+    #[serde(flatten)]
+    pub keys: SystemKeysOf,
     pub test: Option<TestOf>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub may_lose: Option<MayLoseOf>,
     /// What a hunt may vary.
     pub variations: TargetVariations,
     /// Whether the options went into the texts when they were read, as Compose's variables do. Other options then need
@@ -62,9 +60,6 @@ pub struct RoleDefinition {
     pub after: Vec<String>,
     /// Whether its program runs to its end while the cluster starts.
     pub once: bool,
-    /// Whether its nodes share one identity.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub twins: bool,
     /// More names of its nodes.
     pub aliases: Vec<String>,
     /// The networks of each of its nodes, if it is a service of a Compose file.
@@ -72,7 +67,8 @@ pub struct RoleDefinition {
     pub networking: Vec<Networking>,
     pub image: Option<Arc<ImageOf>>,
     pub jobs: Vec<StepOf>,
-    pub restart: Restart,
+    #[serde(flatten)]
+    pub keys: RoleKeys,
     /// How often `restart` applies in a row.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub max_restarts: Option<u32>,
@@ -130,10 +126,10 @@ impl RoleDefinition {
 
 impl System {
     /// The system of a description without `roles`.
-    pub fn plain(definition: Definition, install: Option<Template>) -> System {
+    pub fn plain(definition: Definition, keys: SystemKeysOf) -> System {
         let whole = definition.clone().without_nodes();
-        let role = RoleDefinition { install: install.clone(), ..RoleDefinition::of(&whole, definition) };
-        System { whole: Arc::new(whole), roles: vec![role], install, ..System::default() }
+        let role = RoleDefinition { install: keys.install.clone(), ..RoleDefinition::of(&whole, definition) };
+        System { whole: Arc::new(whole), roles: vec![role], keys, ..System::default() }
     }
 
     /// The keys at the top of its description.

@@ -9,10 +9,10 @@ use async_trait::async_trait;
 use serde_json::Value as Json;
 use squall_cluster::{NodeName, Program};
 use squall_engine::described::{
-    Described, HEALTH, HealthLimits, Lifecycle, OwnWorkload, Published, Role, TestCommands, UNTESTED,
+    Described, HEALTH, HealthLimits, Lifecycle, OwnWorkload, Published, Role, SystemKeys, TestCommands,
+    UNTESTED,
 };
 use squall_engine::inside::{Inside, Source, State};
-use squall_engine::losses::MayLose;
 use squall_engine::protocol::{
     Client, Layout, LogPattern, Maintenance, Members, NodeStatus, Status, Target, Via, merged,
 };
@@ -53,8 +53,7 @@ fn place_roles(system: &System) -> Arc<[Role]> {
             nodes: next - of.count..next,
             ports: of.definition.ports.clone(),
             has_leader: of.definition.leader.is_some() || is_built_in(of),
-            restart: of.restart,
-            twins: of.twins,
+            keys: of.keys.clone(),
         }
     };
     system.named_roles().iter().map(place).collect()
@@ -83,7 +82,8 @@ fn part(of: &RoleDefinition, front: &Part, roles: &Arc<[Role]>, at: usize) -> Re
         .map(|_| Lifecycle::new(of.max_restarts, of.may_finish).with_stop_grace(of.stop_grace))
         .collect();
     part.state = Sources::new(of)?;
-    let mut twins = roles.get(at).filter(|role| role.twins).into_iter().flat_map(|role| role.nodes.clone());
+    let mut twins =
+        roles.get(at).filter(|role| role.keys.twins).into_iter().flat_map(|role| role.nodes.clone());
     if let Some(idle) = twins.find(|node| part.program_names(*node).is_empty()) {
         let name = roles[at].node_name(idle);
         return Err(Error::Config(format!("the twin {name} would run no program; let `on` be all")));
@@ -94,7 +94,7 @@ fn part(of: &RoleDefinition, front: &Part, roles: &Arc<[Role]>, at: usize) -> Re
 impl Declared {
     /// A target as described, with these options (an object, or null for the defaults).
     pub fn new(definition: Arc<Definition>, given: &Json) -> Result<Self, Error> {
-        System::plain(Arc::unwrap_or_clone(definition), None).target(given)
+        System::plain(Arc::unwrap_or_clone(definition), Default::default()).target(given)
     }
 
     pub(super) fn of(system: System, options: &Json) -> Result<Self, Error> {
@@ -103,7 +103,7 @@ impl Declared {
         let parts = system.roles.iter().enumerate().map(|(at, of)| part(of, &front, &roles, at));
         let parts: Vec<Part> = parts.collect::<Result<_, _>>()?;
         let first = parts.first().ok_or_else(|| Error::Config("a system needs at least one role".into()))?;
-        (front.install, front.test) = (system.install.clone(), system.test.clone());
+        (front.install, front.test) = (system.keys.install.clone(), system.test.clone());
         front.role.clone_from(&first.role);
         if roles.is_empty() {
             // The client of a plain description can use the placeholders of `shared`.
@@ -237,7 +237,7 @@ impl Target for Declared {
     }
 
     fn refuses(&self, fault: &str) -> Option<String> {
-        let crashes_itself = (self.tries_crash_states() && fault != "none")
+        let crashes_itself = (self.keys().tries_crash_states && fault != "none")
             .then(|| "its test has `write` and `verify`, and makes its own crashes; choose them with `crashes` there".to_owned());
         crashes_itself.or_else(|| self.all().find_map(|part| part.definition.refuses.get(fault).cloned()))
     }
@@ -358,12 +358,8 @@ impl Described for Declared {
         self.published_ports().0
     }
 
-    fn may_lose(&self) -> Option<MayLose> {
-        self.system.may_lose.as_ref()?.with(&self.front)
-    }
-
-    fn tries_crash_states(&self) -> bool {
-        self.front.test.as_ref().is_some_and(|test| test.write.is_some())
+    fn keys(&self) -> SystemKeys {
+        self.system.keys.resolve(&self.front)
     }
 
     fn test_hosts(&self) -> Option<Vec<usize>> {

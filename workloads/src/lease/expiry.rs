@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::Value as Json;
 use squall_checkers::run::{seconds, windows};
 use squall_checkers::workload::report::{anomaly, few};
 use squall_checkers::{Anomaly, Budget, Check, Verdict};
+use squall_facts::notes::Election;
 use squall_history::{History, Note, Op, Outcome, Value};
 
 const NAME: &str = "lease-expiry";
@@ -186,12 +186,12 @@ impl Service {
 /// The recorded elections. If the target names no leader, any fault may have caused one.
 fn restarts(history: &History) -> Vec<(u64, u64)> {
     let mut before = 0;
-    let election = |note: &Note| {
-        let after = note.data.get("elected_after_nanos").and_then(Json::as_u64).unwrap_or(before);
+    let election = |(note, election): (&Note, Election)| {
+        let after = election.elected_after_nanos.unwrap_or(before);
         before = note.time;
         (after, note.time)
     };
-    let elections: Vec<_> = history.notes.iter().filter(|note| note.kind == "leader").map(election).collect();
+    let elections: Vec<_> = Election::all(history).map(election).collect();
     match elections.is_empty() {
         true => windows(history).iter().map(|fault| (fault.from(), fault.to())).collect(),
         false => elections,

@@ -14,7 +14,7 @@ const FILE: &str = "finding.json";
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Finding {
+pub(super) struct MuseumRun {
     /// The bug that was enabled in Raft KV.
     pub bug: String,
     /// The run's seed.
@@ -40,14 +40,14 @@ pub(super) struct Finding {
     pub reason: String,
 }
 
-impl Finding {
+impl MuseumRun {
     /// Where the run with this bug and seed is kept.
     pub(super) fn dir(root: &Path, bug: &str, seed: u64) -> PathBuf {
         root.join(bug).join(seed.to_string())
     }
 
     /// Reads the finding in a run's folder. Returns `None` if it is missing or malformed.
-    pub(super) fn read(dir: &Path) -> Option<Finding> {
+    pub(super) fn read(dir: &Path) -> Option<MuseumRun> {
         serde_json::from_slice(&std::fs::read(dir.join(FILE)).ok()?).ok()
     }
 
@@ -76,7 +76,7 @@ impl Finding {
         faults: Vec<String>,
         dir: &Path,
         run: &RunResult,
-    ) -> Finding {
+    ) -> MuseumRun {
         let mut anomalies: Vec<String> =
             run.checks.values().flat_map(|c| &c.anomalies).map(|a| a.kind.clone()).collect();
         anomalies.sort();
@@ -87,7 +87,7 @@ impl Finding {
             // Without an expectation, any anomaly counts.
             Expected::Valid => true,
         };
-        Finding {
+        MuseumRun {
             bug: bug.to_owned(),
             seed,
             plan,

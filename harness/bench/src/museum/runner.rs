@@ -15,7 +15,7 @@ use squall_local::LocalProvider;
 use tokio::task::JoinSet;
 
 use super::exhibit::Exhibit;
-use super::finding::Finding;
+use super::finding::MuseumRun;
 use super::score::Score;
 use super::{MuseumObserver, MuseumOptions};
 
@@ -34,8 +34,8 @@ pub async fn run(
     if !options.score_only {
         run_missing(registry, &runs, options, stop, observer).await?;
     }
-    let finding = |run: &ExhibitRun| run.finding().map(|f| Finding { faults: run.faults(), ..f });
-    let findings: Vec<Finding> = runs.iter().filter_map(finding).collect();
+    let finding = |run: &ExhibitRun| run.finding().map(|f| MuseumRun { faults: run.faults(), ..f });
+    let findings: Vec<MuseumRun> = runs.iter().filter_map(finding).collect();
     let bugs: Vec<&str> = exhibits.iter().map(|e| e.bug.as_str()).collect();
     Ok(Score::of(&bugs, &findings))
 }
@@ -61,9 +61,9 @@ struct ExhibitRun {
 }
 
 impl ExhibitRun {
-    fn finding(&self) -> Option<Finding> {
+    fn finding(&self) -> Option<MuseumRun> {
         // A finding from a different plan is stale.
-        Finding::read(&self.dir).filter(|f| is_same_plan(&f.plan, &self.text))
+        MuseumRun::read(&self.dir).filter(|f| is_same_plan(&f.plan, &self.text))
     }
 
     /// Describes the run's random or scheduled faults for the score table.
@@ -91,7 +91,7 @@ fn runs(
         for exhibit in exhibits {
             let plan = exhibit.plan(registry, seed)?;
             let text = plan_text(&plan)?;
-            let dir = Finding::dir(&store, &exhibit.bug, seed);
+            let dir = MuseumRun::dir(&store, &exhibit.bug, seed);
             runs.push(ExhibitRun { bug: exhibit.bug.clone(), seed, plan, text, dir });
         }
     }
@@ -130,7 +130,7 @@ async fn run_missing(
             running.spawn(async move {
                 let result = job.run(stop.clone(), Progress::default()).await;
                 let whole = !is_interrupted(&stop);
-                (at, whole, Finding::of(&bug, seed, text, faults, &dir, &result), dir)
+                (at, whole, MuseumRun::of(&bug, seed, text, faults, &dir, &result), dir)
             });
         }
         let Some(ended) = running.join_next().await else { break };

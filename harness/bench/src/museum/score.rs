@@ -6,7 +6,7 @@ use serde::Serialize;
 use squall_campaign::Exit;
 
 use super::exhibit::NONE;
-use super::finding::Finding;
+use super::finding::MuseumRun;
 use super::table::table;
 
 /// One bug's row.
@@ -59,8 +59,8 @@ impl Row {
 
 impl Score {
     /// Aggregates the findings into rows, in the order of `bugs`.
-    pub(super) fn of(bugs: &[&str], findings: &[Finding]) -> Score {
-        let mut by_bug: BTreeMap<&str, Vec<&Finding>> = BTreeMap::new();
+    pub(super) fn of(bugs: &[&str], findings: &[MuseumRun]) -> Score {
+        let mut by_bug: BTreeMap<&str, Vec<&MuseumRun>> = BTreeMap::new();
         for finding in findings {
             by_bug.entry(&finding.bug).or_default().push(finding);
         }
@@ -119,8 +119,8 @@ pub(super) fn first_of(anomalies: &BTreeSet<String>) -> String {
     text
 }
 
-fn row(bug: &str, findings: &[&Finding]) -> Row {
-    let whole: Vec<&&Finding> = findings.iter().filter(|f| !f.broken).collect();
+fn row(bug: &str, findings: &[&MuseumRun]) -> Row {
+    let whole: Vec<&&MuseumRun> = findings.iter().filter(|f| !f.broken).collect();
     let mut times: Vec<f64> = whole.iter().filter(|f| f.found).map(|f| f.seconds).collect();
     times.sort_by(f64::total_cmp);
     let median = match times.len() {
@@ -148,8 +148,8 @@ fn row(bug: &str, findings: &[&Finding]) -> Row {
 mod tests {
     use super::*;
 
-    fn finding(bug: &str, seed: u64, found: bool, seconds: f64) -> Finding {
-        Finding {
+    fn finding(bug: &str, seed: u64, found: bool, seconds: f64) -> MuseumRun {
+        MuseumRun {
             bug: bug.into(),
             seed,
             plan: String::new(),
@@ -166,7 +166,7 @@ mod tests {
 
     #[test]
     fn a_bug_counts_as_found_in_nine_of_ten() {
-        let mut findings: Vec<Finding> = (0..10).map(|s| finding("a", s, s != 3, s as f64)).collect();
+        let mut findings: Vec<MuseumRun> = (0..10).map(|s| finding("a", s, s != 3, s as f64)).collect();
         let score = Score::of(&["b", "a"], &findings);
         assert_eq!((score.found, score.bugs), (1, 1));
         let row = &score.exhibits[0];
@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn in_the_correct_store_one_finding_is_one_too_many() {
-        let mut findings: Vec<Finding> = (0..10).map(|s| finding(NONE, s, false, 60.0)).collect();
+        let mut findings: Vec<MuseumRun> = (0..10).map(|s| finding(NONE, s, false, 60.0)).collect();
         let score = Score::of(&[NONE], &findings);
         assert_eq!((score.found, score.bugs, score.exit()), (0, 0, Exit::Valid));
         findings[7].found = true;

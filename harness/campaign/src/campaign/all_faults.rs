@@ -1,16 +1,11 @@
 //! Expands the fault set `all`.
 
 use squall_cluster::Provider;
-use squall_cluster::connections::LOST_REPLY;
-use squall_cluster::interception::FAULTS;
 use squall_cluster::internal::support::refusal;
+use squall_facts::faults::Trait;
 
 use super::{ALL, Campaign, Choice};
 use crate::Registry;
-
-/// Faults that can take back what a node has acknowledged. No system promises to survive them, so a run has them only
-/// by name.
-pub(super) const DESTROY_DATA: [&str; 5] = ["restore", "lost-fsync", "stale-read", "bit-flip", "truncate"];
 
 impl Campaign {
     /// Expands `all` into every fault that the provider does not refuse. Faults that the machine or the target does
@@ -25,7 +20,7 @@ impl Campaign {
             let named = |name: &str| Choice { of_all: true, at, ..Choice::named(name) };
             let had = |name: &str| match provider {
                 Some(provider) => refusal(provider, name).is_none(),
-                None if name == LOST_REPLY || FAULTS.contains(&name) => {
+                None if Trait::Connections.is_of(name) || Trait::Interception.is_of(name) => {
                     own.make().is_ok_and(|provider| refusal(&*provider, name).is_none())
                 }
                 None => true,

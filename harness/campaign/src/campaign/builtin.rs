@@ -2,23 +2,9 @@
 
 use std::time::Duration;
 
-use super::{Campaign, Choice, Rate, Timing};
+use squall_facts::faults::Trait;
 
-/// Faults of processes, links and disks that every system has to survive.
-const HUNTED: [&str; 12] = [
-    "partition",
-    "flap",
-    "topple",
-    "kill",
-    "pause",
-    "restart-all",
-    "stop",
-    "rolling-restart",
-    "crash-loop",
-    "power-loss",
-    "torn-write",
-    "slow-disk",
-];
+use super::{Campaign, Choice, Rate, Timing};
 
 impl Campaign {
     /// Raft KV on five nodes with a register, partitions and clock skew, for 30 seconds. Unavailable faults are
@@ -42,7 +28,7 @@ impl Campaign {
             rate: Rate(Some(200.0)),
             warm_up: second,
             time_limit: 10 * second,
-            faults: vec![HUNTED.map(Choice::named).to_vec()],
+            faults: vec![Trait::Hunted.faults().map(Choice::named).collect()],
             timing: Timing { on: second, off: second, min: second / 2, max: 5 * second },
             swarm: true,
             ..Campaign::default()

@@ -14,7 +14,7 @@ use squall_cluster::connections::LOST_REPLY;
 use squall_engine::Stop;
 use squall_engine::described::OWN;
 use squall_engine::run::LOG_FILE;
-use squall_engine::tolerated::Tolerated;
+use squall_facts::notes::Tolerated;
 use squall_history::runlog::read_log_file;
 use squall_history::{History, Outcome};
 use squall_reports::{RunOutcome, RunResult};
@@ -81,16 +81,15 @@ fn is_finding(result: &RunResult, history: Option<&History>) -> bool {
 
 fn has_crashed(result: &RunResult, history: Option<&History>) -> bool {
     result.checks.get(Exits.name()).is_some_and(|check| check.valid == Valid::No)
-        || history.into_iter().flat_map(Tolerated::of).any(|(exit, _)| exit.crash.is_some())
+        || history.into_iter().flat_map(Tolerated::all).any(|(_, exit)| exit.crash.is_some())
 }
 
 /// What went wrong in the trial in `dir` without failing it: each way in which a program ended under load, and exceptions.
 fn mishaps(history: &History, dir: &Path) -> Vec<String> {
     let (loaded, mut told) = (history.phase_start("warm-up").unwrap_or(u64::MAX), BTreeSet::new());
-    let exits = history.notes.iter().filter_map(|note| Some((Tolerated::read(note)?, note)));
-    let exits =
-        exits.filter(|(exit, note)| (exit.crash.is_some() || note.time >= loaded) && told.insert(&note.text));
-    exits.map(|(_, note)| note.text.clone()).chain(exceptions::warnings(history, dir)).collect()
+    let exits = Tolerated::all(history)
+        .filter(|(note, exit)| (exit.crash.is_some() || note.time >= loaded) && told.insert(&note.text));
+    exits.map(|(note, _)| note.text.clone()).chain(exceptions::warnings(history, dir)).collect()
 }
 
 /// Half of a throughput, which leaves room to catch up after faults.

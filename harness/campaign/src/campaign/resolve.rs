@@ -9,8 +9,8 @@ use serde_json::Value as Json;
 use squall_engine::Error;
 use squall_engine::described::{client_nodes, is_of_description, nodes_of_roles};
 use squall_engine::protocol::{Kind, Target};
+use squall_facts::faults::Trait;
 
-use super::all_faults::DESTROY_DATA;
 use super::{ALL, DEFAULT_LANES};
 use super::{Campaign, Choice, Complaint, Override, Place, RunPlan, anomalies, is_everything, naming, swarm};
 use crate::internal::descriptions;
@@ -190,7 +190,7 @@ impl Campaign {
         let (mut kept, mut warnings, mut destructive) = (Vec::new(), Vec::new(), Vec::new());
         for choice in faults {
             match target.refuses(&choice.name) {
-                None if choice.of_all && DESTROY_DATA.contains(&choice.name.as_str()) => {
+                None if choice.of_all && Trait::Unsurvivable.is_of(&choice.name) => {
                     destructive.push(format!("`{}`", choice.name));
                 }
                 None if choice.of_all => {

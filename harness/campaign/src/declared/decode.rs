@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use squall_engine::described::OWN;
+use squall_engine::described::{OWN, RoleKeys};
 use squall_targets::declared::internal::forms::OneOrMore;
-use squall_targets::declared::internal::{Key, OF_NODES, RoleDefinition, Section, StateKeys, System, Visit};
-use squall_targets::declared::{Definition, FIXED, Template};
+use squall_targets::declared::internal::{
+    Key, OF_NODES, RoleDefinition, Section, StateKeys, System, SystemKeysOf, Visit,
+};
+use squall_targets::declared::{Definition, FIXED};
 
 use super::roles;
 use super::values::entries;
@@ -65,8 +67,8 @@ pub(super) trait Decode {
 pub(super) fn system(node: &Node, dir: &Path) -> Result<System, Complaint> {
     let mut scope = Scope::new(node, dir);
     let Some(written) = node.child("roles") else {
-        let (definition, install) = top(node, Definition::default(), &mut scope)?;
-        let mut system = System::plain(definition, install);
+        let (definition, keys) = top(node, Definition::default(), &mut scope)?;
+        let mut system = System::plain(definition, keys);
         let state = node.child("state").map(|state| OneOrMore::<StateKeys>::decode(state, &mut scope));
         system.roles[0].state = state.transpose()?.unwrap_or_default();
         if super::test::tries_crash_states(node) {
@@ -76,18 +78,18 @@ pub(super) fn system(node: &Node, dir: &Path) -> Result<System, Complaint> {
         return completed(node, system, &scope);
     };
     roles::announce_all(written, &mut scope)?;
-    let (whole, install) = top(node, Definition::default(), &mut scope)?;
+    let (whole, keys) = top(node, Definition::default(), &mut scope)?;
     let roles = roles::decode(written, &whole, &scope)?;
-    completed(node, with_roles(whole, install, roles), &scope)
+    completed(node, with_roles(whole, keys, roles), &scope)
 }
 
-/// Decodes the keys at the top of a description into `known`, which has what comes from elsewhere. Also returns its
-/// `install`. The roles must be in the scope.
+/// Decodes the keys at the top of a description into `known`, which has what comes from elsewhere.
+/// The roles must be in the scope.
 pub(super) fn top(
     node: &Node,
     known: Definition,
     scope: &mut Scope,
-) -> Result<(Definition, Option<Template>), Complaint> {
+) -> Result<(Definition, SystemKeysOf), Complaint> {
     let mut definition = Definition { dir: scope.dir.clone(), supports: vec![OWN.to_owned()], ..known };
     let (has_roles, has_name) = (!scope.roles.is_empty(), !definition.name.is_empty());
     let mut reader = Reader::new(node, scope, "a target: a map with keys such as `programs` and `client`")?;
@@ -104,25 +106,25 @@ pub(super) fn top(
         (true, true) => &["programs", "ready", "name"],
     };
     definition.visit_keys(&mut reader)?;
-    let [.., install] = ["roles", "test", "vary", "may_lose", "state", "install"]
-        .map(|key| reader.fields.get(key).and(node.child(key)));
+    let mut keys = SystemKeysOf::default();
+    keys.visit_keys(&mut reader)?;
+    // These are decoded later, because they refer to the others.
+    for key in ["roles", "test", "vary", "state"] {
+        reader.fields.get(key);
+    }
     reader.finish(node)?;
     if let Some(supports) = node.child("supports").filter(|_| !definition.has_client()) {
         return Err(supports
             .complain("`client` is missing: `supports` lists its operations; add it, or remove `supports`"));
     }
-    Ok((definition, install.map(|node| Template::decode(node, scope)).transpose()?))
+    Ok((definition, keys))
 }
 
-pub(super) fn with_roles(
-    whole: Definition,
-    install: Option<Template>,
-    mut roles: Vec<RoleDefinition>,
-) -> System {
+pub(super) fn with_roles(whole: Definition, keys: SystemKeysOf, mut roles: Vec<RoleDefinition>) -> System {
     for role in roles.iter_mut().filter(|role| role.system.is_none()) {
-        role.install.clone_from(&install);
+        role.install.clone_from(&keys.install);
     }
-    System { whole: Arc::new(whole), roles, install, ..System::default() }
+    System { whole: Arc::new(whole), roles, keys, ..System::default() }
 }
 
 /// Adds the keys of the description `node` that refer to its roles and options: `vary`, `may_lose` and `test`.
@@ -130,8 +132,7 @@ pub(super) fn completed(node: &Node, mut system: System, scope: &Scope) -> Resul
     if let Some(vary) = node.child("vary") {
         system.variations = super::vary::decode(vary, &system)?;
     }
-    system.may_lose =
-        node.child("may_lose").map(|it| super::promises::may_lose(it, &system, scope)).transpose()?;
+    node.child("may_lose").map(|it| super::promises::check_may_lose(it, &system)).transpose()?;
     system.test = super::test::decode(node, &system.whole, system.named_roles(), scope)?;
     Ok(system)
 }
@@ -141,7 +142,7 @@ pub(super) fn with_node_keys<'a, S>(
     node: &'a Node,
     scope: &'a mut Scope,
     expected: &str,
-) -> Result<(S, Definition), Complaint>
+) -> Result<(S, RoleKeys, Definition), Complaint>
 where
     S: Section<Reader<'a>, Complaint>,
 {
@@ -151,8 +152,10 @@ where
     nodes.visit_keys(&mut reader)?;
     reader.only = None;
     section.visit_keys(&mut reader)?;
+    let mut keys = RoleKeys::default();
+    keys.visit_keys(&mut reader)?;
     reader.finish(node)?;
-    Ok((section, nodes))
+    Ok((section, keys, nodes))
 }
 
 /// Decodes a map with fixed keys. `expected` describes the map, for the error if `node` is something else.

@@ -40,7 +40,7 @@ pub(super) fn conditions<'a>(system: &'a System, option: &str) -> BTreeSet<(&'st
         system.whole.promises.where_option.iter().map(|(name, value, _)| ("promises", &**name, &**value));
     let left_out = system.variations.left_out.iter().filter_map(|it| it.when.as_ref());
     let left_out = left_out.map(|(name, value)| ("leave_out", &**name, &**value));
-    let lost = system.may_lose.iter().filter_map(|it| it.when.as_ref()?.split_once('='));
+    let lost = system.keys.may_lose.iter().filter_map(|it| it.when.as_ref()?.split_once('='));
     let all = promised.chain(left_out).chain(lost.map(|(name, value)| ("may_lose", name, value)));
     all.filter(|(_, name, _)| *name == option).map(|(key, _, value)| (key, value)).collect()
 }

@@ -3,7 +3,6 @@
 //! `squall_targets::declared` defines the keys, and the model that every format is read into. A target name that ends in `.yaml` or `.yml` is the path of a
 //! description or of a Compose file.
 
-mod cast;
 mod compose;
 mod decode;
 mod image;
@@ -16,6 +15,7 @@ pub(crate) mod secrets;
 mod sections;
 pub(crate) mod stored;
 mod test;
+mod validate_roles;
 mod values;
 mod vary;
 

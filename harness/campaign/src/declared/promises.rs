@@ -36,13 +36,11 @@ impl Decode for Losses {
     }
 }
 
-/// Decodes the `may_lose` of a system that has its options and its `vary` already.
-pub(super) fn may_lose(node: &Node, system: &System, scope: &Scope) -> Result<MayLoseOf, Complaint> {
-    let losses = Losses::decode(node, &mut scope.clone())?;
-    match losses.when.as_ref().map_or(Ok(()), |when| check_condition(when, system)) {
-        Ok(()) => Ok(losses),
-        Err(text) => Err(node.child("when").unwrap_or(node).complain(text)),
-    }
+/// Checks the `may_lose` of a system that has its options and its `vary` already.
+pub(super) fn check_may_lose(node: &Node, system: &System) -> Result<(), Complaint> {
+    let when = system.keys.may_lose.as_ref().and_then(|it| it.when.as_ref());
+    when.map_or(Ok(()), |when| check_condition(when, system))
+        .map_err(|text| node.child("when").unwrap_or(node).complain(text))
 }
 
 pub(super) fn plain(value: &Json) -> String {

@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use squall_engine::described::RoleKeys;
 use squall_targets::declared::internal::forms::{NodeCount, Ports, RoleName, RoleOf};
 use squall_targets::declared::internal::{BUILT_IN, ImageOf, RoleDefinition, System, ports_of_built_in};
 use squall_targets::declared::{ClientOf, Definition, On, ProgramOf, StepOf, Template};
 
-use super::cast::{self, Mismatch};
 use super::decode::{Decode, Scope, with_node_keys};
 use super::image;
 use super::load::parse;
 use super::nodes::{check_named, fewest_nodes};
+use super::validate_roles::{self, Mismatch};
 use super::values::entries;
 use crate::campaign::MAX_NODES;
 use crate::suggest::hint;
@@ -43,7 +44,7 @@ fn system(role: &Node, scope: &Scope) -> Result<Option<(String, System)>, Compla
             programs,
             ..Definition::default()
         };
-        return Ok(Some((name, System::plain(definition, None))));
+        return Ok(Some((name, System::plain(definition, Default::default()))));
     }
     let names = systems::all().iter().map(|system| system.name).chain(BUILT_IN);
     let shipped = systems::find(&name).ok_or_else(|| {
@@ -79,7 +80,7 @@ pub(super) fn announce_all(roles: &Node, scope: &mut Scope) -> Result<(), Compla
             Some((_, system)) => system.whole.ports.clone(),
             None => ports(role, scope)?.unwrap_or_default(),
         };
-        cast::announce(&key.name, &ports, scope).map_err(|text| at(key, text))?;
+        validate_roles::announce(&key.name, &ports, scope).map_err(|text| at(key, text))?;
     }
     Ok(())
 }
@@ -98,7 +99,7 @@ pub(super) fn decode(
     let written = entries(node)?;
     let roles =
         written.iter().map(|(key, value)| role(key, value, whole, scope)).collect::<Result<_, _>>()?;
-    cast::arrange(roles, whole).map_err(|mismatch| match mismatch {
+    validate_roles::arrange(roles, whole).map_err(|mismatch| match mismatch {
         Mismatch::Role(name, text) => {
             Complaint::new(text, written.iter().find(|(key, _)| key.name == name).map(|(key, _)| key.at))
         }
@@ -113,6 +114,7 @@ pub(super) fn decode(
 #[derive(Default)]
 pub(super) struct Written {
     pub of: RoleOf,
+    pub keys: RoleKeys,
     /// The keys about its nodes.
     pub nodes: Definition,
     pub image: Option<ImageOf>,
@@ -121,13 +123,13 @@ pub(super) struct Written {
 impl Written {
     pub fn decode(node: &Node, scope: &mut Scope) -> Result<Written, Complaint> {
         let expected = "a role: the name of a system, or a map with keys such as `command` and `count`";
-        let (of, nodes): (RoleOf, _) = with_node_keys(node, scope, expected)?;
+        let (of, keys, nodes): (RoleOf, _, _) = with_node_keys(node, scope, expected)?;
         if let Some(job) = node.child("jobs").filter(|_| of.jobs.iter().any(|job| job.on != On::All)) {
             return Err(
                 job.complain("a job runs once, on the role's first node; remove `on`, or use `setup`")
             );
         }
-        Ok(Written { of, nodes, image: None })
+        Ok(Written { of, keys, nodes, image: None })
     }
 
     /// The role `name` of `whole`, and whether it says `clients: true`. `system` is what it runs, if it names one.
@@ -137,7 +139,7 @@ impl Written {
         whole: &Definition,
         system: Option<(String, System)>,
     ) -> Result<(RoleDefinition, bool), String> {
-        let Written { mut of, mut nodes, image } = self;
+        let Written { mut of, keys, mut nodes, image } = self;
         if let Some(command) = of.command {
             nodes.programs.push(ProgramOf { name: name.to_owned(), command, ..ProgramOf::default() });
         }
@@ -158,20 +160,19 @@ impl Written {
                     system: Some(name),
                     system_options: of.options,
                     state: system.roles.into_iter().flat_map(|role| role.state).chain(of.state).collect(),
-                    install: system.install,
+                    install: system.keys.install,
                     ..RoleDefinition::default()
                 }
             }
         };
         let role = RoleDefinition {
             name: name.to_owned(),
-            count: of.count.unwrap_or(1 + usize::from(of.twins)),
-            twins: of.twins,
+            count: of.count.unwrap_or(1 + usize::from(keys.twins)),
             depends_on: of.depends_on,
             once: of.once,
             image: image.map(Arc::new),
             jobs: of.jobs,
-            restart: of.restart,
+            keys,
             ..base
         };
         check_named(&role.definition, (1..=role.count).map(|number| format!("{name}{number}")).collect())?;
@@ -199,7 +200,7 @@ fn role(
     if written.of.once {
         check_once(node)?;
     }
-    if written.of.twins {
+    if written.keys.twins {
         check_twins(node, &written.of)?;
     }
     let (has_programs, runs_tests) =

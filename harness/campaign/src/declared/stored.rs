@@ -156,8 +156,9 @@ fn by_key(system: &Json) -> BTreeMap<String, &Json> {
     let entries = |json| Json::as_object(json).into_iter().flatten();
     let mut all: BTreeMap<String, &Json> =
         entries(&system["whole"]).map(|(key, value)| (key.clone(), value)).collect();
-    all.insert("test".to_owned(), &system["test"]);
-    all.extend(system.get("may_lose").map(|value| ("may_lose".to_owned(), value)));
+    let is_used =
+        |key: &str| !["whole", "roles", "install", "variations", "options_are_applied"].contains(&key);
+    all.extend(entries(system).filter(|(key, _)| is_used(key)).map(|(key, value)| (key.clone(), value)));
     for role in system["roles"].as_array().into_iter().flatten() {
         let name = role["name"].as_str().filter(|name| !name.is_empty());
         let prefix = name.map(|name| format!("roles.{name}.")).unwrap_or_default();

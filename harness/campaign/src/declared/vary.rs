@@ -34,7 +34,7 @@ fn with_defaults(system: &System, target: &Choice) -> TargetVariations {
         variations.nodes = vec![needed];
     } else if variations.nodes.is_empty() {
         variations.nodes = match needed {
-            1 if system.may_lose.is_some() => vec![1],
+            1 if system.keys.may_lose.is_some() => vec![1],
             1 => Vec::new(),
             2 => vec![3, 3, 3, 5],
             // A description that names this many nodes may list all of them.

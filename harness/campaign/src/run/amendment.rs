@@ -3,12 +3,13 @@
 //! A changed campaign gives another run from its first instruction, because the engine is simulated too. An amendment is kept from
 //! the engine until it is due, so the run is the same until then, and can begin at a snapshot.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
 use squall_cluster::Capability;
 use squall_engine::protocol::{Nemesis, Target};
 use squall_engine::seed::Seed;
@@ -19,7 +20,7 @@ use squall_simulated::Controls;
 use squall_simulated::internal::{amend, read_amendment};
 use tokio::sync::{mpsc, oneshot};
 
-use crate::campaign::{RunPlan, StepPlan};
+use crate::campaign::{Choice, RunPlan, StepPlan};
 use crate::{Refused, Registry};
 
 /// The time between the engine's questions for an amendment.
@@ -29,9 +30,8 @@ const TICK: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Amendment {
-    /// Further steps, each with its `at`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub add: Vec<StepPlan>,
+    pub add: Vec<AddedFault>,
     /// The ids in the run's log of injections that do not take place.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub drop: BTreeSet<u32>,
@@ -40,10 +40,45 @@ pub struct Amendment {
     pub end: Option<Duration>,
 }
 
+/// A timed step, as a campaign's schedule writes it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddedFault {
+    #[serde(with = "units::duration")]
+    pub at: Duration,
+    #[serde(rename = "for", with = "units::duration")]
+    pub lasts: Duration,
+    pub fault: WrittenFault,
+    #[serde(default, skip_serializing_if = "Map::is_empty")]
+    pub plan: Map<String, Json>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged, expecting = "a fault's name, or `{NAME: {OPTIONS}}`")]
+pub enum WrittenFault {
+    Name(String),
+    WithOptions(BTreeMap<String, Json>),
+}
+
 impl Amendment {
+    /// The added faults as steps of a schedule.
+    pub fn steps(&self) -> Vec<StepPlan> {
+        let step = |AddedFault { at, lasts, fault, plan }| {
+            let faults = match fault {
+                WrittenFault::Name(name) => vec![Choice::named(&name)],
+                WrittenFault::WithOptions(all) => all
+                    .into_iter()
+                    .map(|(name, options)| Choice { options, ..Choice::named(&name) })
+                    .collect(),
+            };
+            StepPlan { at: Some(at), every: None, after: None, faults, lasts, times: 1, plan, on: None }
+        };
+        self.add.iter().cloned().map(step).collect()
+    }
+
     /// Gives it to the simulator, which keeps it until the last tick before its first time.
     pub(crate) fn apply(&self, controls: &mut Controls) {
-        let first = self.add.iter().filter_map(|step| step.at).chain(self.end).min();
+        let first = self.add.iter().map(|step| step.at).chain(self.end).min();
         let tick = first.map_or(u64::MAX, |at| (at.as_nanos() / TICK.as_nanos()) as u64);
         amend(controls, tick, serde_json::json!(self).to_string().into_bytes(), self.drop.clone());
     }
@@ -53,7 +88,8 @@ impl Amendment {
         let steps = plan
             .schedule
             .iter()
-            .chain(&self.add)
+            .cloned()
+            .chain(self.steps())
             .map(|step| step.build(&|fault| plan.provider.make_fault(registry, fault)));
         Ok(Script::new(Seed(plan.seed), steps.collect::<Result<_, _>>()?))
     }
@@ -64,13 +100,13 @@ impl Amendment {
         let end = self.end.unwrap_or(plan.time_limit);
         if self.end.is_some_and(|end| end >= plan.time_limit) {
             return refuse(format!("`end` is {}; make it less than the `time_limit`", format_duration(end)));
-        } else if self.add.iter().any(|step| step.after.is_some() || step.at.is_none_or(|at| at >= end)) {
+        } else if self.steps().iter().any(|step| step.at >= Some(end) || step.faults.is_empty()) {
             return refuse(format!(
-                "each added step needs an `at` before {}, and no `after`",
+                "each added step needs a `fault`, and an `at` before {}",
                 format_duration(end)
             ));
         }
-        RunPlan { schedule: self.add.clone(), ..plan.clone() }.check_feasible(registry)?;
+        RunPlan { schedule: self.steps(), ..plan.clone() }.check_feasible(registry)?;
         let script = self.script(plan, registry)?;
         let has_disks =
             |it: &dyn Nemesis| !it.needs().is_disjoint(&[Capability::Disk, Capability::Damage].into());

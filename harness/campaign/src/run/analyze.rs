@@ -38,6 +38,7 @@ pub fn analyze(registry: &Registry, dir: &Path, consistency: Option<&str>) -> an
         plan: String::new(),
         result_only: false,
         simulator: Default::default(),
+        reasons: Default::default(),
     };
     Ok(judge_and_store(dir, &*workload, &options, consistency, Log { history, skipped, ending })?)
 }

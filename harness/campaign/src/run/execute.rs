@@ -9,6 +9,7 @@ use squall_cluster::Provider;
 use squall_engine::protocol::Workload;
 use squall_engine::run::{LOG_FILE, free_zeros};
 use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_facts::Reason;
 use squall_history::internal::read_log_to_end;
 use squall_history::runlog::{LogWriter, read_log_file};
 use squall_history::{Entry, History, RunHeader, Skipped};
@@ -280,6 +281,7 @@ fn judge_log(
     if let Some(simulation) = &ending.simulation {
         gaps::apply(simulation, &history, &mut judged.verdicts, &mut facts);
     }
+    options.reasons.get_or_init(|| judged.verdicts.iter().flat_map(|it| Reason::all(&it.details)).collect());
     Ok(JudgedLog { history, verdicts: judged.verdicts, facts })
 }
 
@@ -337,6 +339,7 @@ mod tests {
             plan: String::new(),
             result_only: false,
             simulator: Default::default(),
+            reasons: Default::default(),
         }
     }
 

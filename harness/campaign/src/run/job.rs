@@ -3,15 +3,16 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use squall_cluster::Provider;
 use squall_engine::{Error, Progress, RunSpec, Stop};
+use squall_facts::Reason;
 use squall_history::{History, RunHeader};
 use squall_reports::{Expected, Facts, RunResult};
 use squall_secrets::known::masked;
-use squall_simulated::internal::{Snapshots, Testimony};
+use squall_simulated::internal::{Snapshots, TraceLevel};
 
 use super::described::Described;
 use super::execute;
@@ -55,13 +56,17 @@ impl Job {
             Some(described) => plan.spec_of(described.target.clone(), registry, dir)?,
             None => plan.spec(registry, dir)?,
         };
-        plan.simulation().amendment.map(|it| it.check(plan, &spec, registry)).transpose()?;
+        let mut faults = plan.kinds();
+        if let Some(amendment) = plan.simulation().amendment {
+            amendment.check(plan, &spec, registry)?;
+            faults.extend(amendment.steps().into_iter().flat_map(|step| step.faults).map(|fault| fault.name));
+        }
         Ok(Job {
             name: plan.name.clone(),
             spec,
             described,
             options: JudgeOptions {
-                faults: plan.kinds(),
+                faults,
                 checks: registry.checks().to_vec(),
                 expected: Expected::from(&plan.expect),
                 liveness_is_warning: plan.liveness == Liveness::Warn,
@@ -70,6 +75,7 @@ impl Job {
                 plan: plan_text(plan)?,
                 result_only: false,
                 simulator: Default::default(),
+                reasons: Default::default(),
             },
             provider,
         })
@@ -96,9 +102,15 @@ impl Job {
 
     /// Makes a simulated run record what only the simulator sees.
     #[doc(hidden)]
-    pub fn with_testimony(mut self, testimony: Testimony) -> Job {
-        self.options.simulator.testimony = testimony;
+    pub fn with_trace_level(mut self, trace_level: TraceLevel) -> Job {
+        self.options.simulator.trace_level = trace_level;
         self
+    }
+
+    /// Where the reasons of its checks will be once it is judged.
+    #[doc(hidden)]
+    pub fn reasons(&self) -> Arc<OnceLock<Vec<Reason>>> {
+        self.options.reasons.clone()
     }
 
     /// Runs without writing a report, then removes the run's folder.

@@ -1,10 +1,11 @@
 //! How a run is judged and what is stored with it.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use squall_checkers::Check;
+use squall_facts::Reason;
 use squall_reports::Expected;
-use squall_simulated::internal::{Snapshots, Testimony};
+use squall_simulated::internal::{Snapshots, TraceLevel};
 
 /// The settings for checking and storing a run.
 #[derive(Clone)]
@@ -26,11 +27,13 @@ pub(crate) struct JudgeOptions {
     /// Whether to skip writing the report and results, because the run's folder will be removed.
     pub result_only: bool,
     pub simulator: Simulator,
+    /// Gets the reasons of the checks, for which the released result has no field.
+    pub reasons: Arc<OnceLock<Vec<Reason>>>,
 }
 
 /// What the simulator does beside the run, without changing it.
 #[derive(Clone, Default)]
 pub(crate) struct Simulator {
-    pub testimony: Testimony,
+    pub trace_level: TraceLevel,
     pub snapshots: Option<Snapshots>,
 }

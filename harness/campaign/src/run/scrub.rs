@@ -40,6 +40,15 @@ const NAMES: [&str; 14] = [
     "type",
     "signature",
 ];
+/// squall has written these without secrets, and compares their paths and digests later.
+const OWN_FILES: [&str; 6] = [
+    "engine.json",
+    "system.json",
+    "images.json",
+    "inputs.json",
+    "simulation.json",
+    store::leftovers::UNMASKED,
+];
 const CHUNK_BYTES: usize = 1 << 20;
 /// The depth, as of `nodes/n1/data/FILE`, from which programs choose the names. squall finds the others by theirs.
 const NAMED_BY_PROGRAMS: usize = 3;
@@ -131,15 +140,16 @@ fn masked_entry(mut entry: Entry, mask: &Mask, has_own_values: bool) -> Entry {
     entry
 }
 
-fn fields(all: &mut dyn Iterator<Item = (&String, &mut Json)>, mask: &Mask) {
-    fn field(json: &mut Json, mask: &Mask) {
-        match json {
-            Json::String(text) => *text = mask.text(text),
-            Json::Array(items) => items.iter_mut().for_each(|item| field(item, mask)),
-            Json::Object(entries) => fields(&mut entries.iter_mut(), mask),
-            _ => {}
-        }
+fn field(json: &mut Json, mask: &Mask) {
+    match json {
+        Json::String(text) => *text = mask.text(text),
+        Json::Array(items) => items.iter_mut().for_each(|item| field(item, mask)),
+        Json::Object(entries) => fields(&mut entries.iter_mut(), mask),
+        _ => {}
     }
+}
+
+fn fields(all: &mut dyn Iterator<Item = (&String, &mut Json)>, mask: &Mask) {
     all.filter(|(key, _)| !NAMES.contains(&key.as_str())).for_each(|(_, json)| field(json, mask));
 }
 
@@ -158,13 +168,16 @@ fn masked_value(value: &Value, mask: &Mask) -> Value {
 
 /// Masks what programs have left in the run's folder: logs, data and captures.
 pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
-    // squall reads these again, and has written them without secrets.
-    let is_own = |path: &Path| path.extension().is_some_and(|it| it == "json" || it == "yaml" || it == "zst");
+    let has = |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
     let all = || {
         fs::read_dir(dir)?.try_for_each(|entry| match entry?.path() {
-            path if path.ends_with(WITNESS_FILE) => witness(&path, mask),
-            path if is_own(&path) && !path.ends_with(super::model::FILE) => Ok(()),
-            path if path.ends_with(store::leftovers::UNMASKED) => Ok(()),
+            path if OWN_FILES.iter().any(|name| path.ends_with(name))
+                || has(&path, "yaml")
+                || has(&path, "zst") =>
+            {
+                Ok(())
+            }
+            path if has(&path, "json") && !path.ends_with(super::model::FILE) => document(&path, mask),
             path => tree(&path, mask, 0),
         })
     };
@@ -172,11 +185,20 @@ pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
     result.map_err(|e| Error::io(format!("cannot remove the secrets from {}", dir.display()), e))
 }
 
-/// Masks the texts that a simulation has witnessed, such as the first words of a request.
-fn witness(path: &Path, mask: &Mask) -> io::Result<()> {
-    let mut all: serde_json::Map<String, Json> = serde_json::from_slice(&fs::read(path)?)?;
-    fields(&mut all.iter_mut(), mask);
-    fs::write(path, serde_json::to_vec(&all)?)
+/// Masks the texts of a document that squall reads again, such as requests or the names of files. Its keys must stay.
+fn document(path: &Path, mask: &Mask) -> io::Result<()> {
+    let bytes = fs::read(path)?;
+    if !mask.matches(&bytes) {
+        return Ok(());
+    }
+    // A kill may have cut it.
+    let Ok(mut json) = serde_json::from_slice(&bytes) else { return tree(path, mask, 0) };
+    // The witness has names of files, which no check compares.
+    if path.ends_with(WITNESS_FILE) {
+        for_each_text(&mut json, &mut |text| *text = mask.text(text));
+    }
+    field(&mut json, mask);
+    fs::write(path, serde_json::to_vec(&json)?)
 }
 
 /// Links are never followed, because they may lead to the user's files.

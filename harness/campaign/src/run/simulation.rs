@@ -70,7 +70,7 @@ pub(super) async fn run(
     let secrets = handover.write(&spec.dir, described.as_ref().map(|described| &*described.loaded))?;
     set_engine_variables(&mut controls, secrets);
     let engine = ["/proc/self/exe", ENGINE].map(OsString::from).into();
-    witness(&mut controls, judging.simulator.testimony);
+    witness(&mut controls, judging.simulator.trace_level);
     if judging.result_only {
         discard(&mut controls);
     }

@@ -7,6 +7,7 @@ use squall_checkers::run::{Assertions, Exits, Terms};
 use squall_checkers::{Budget, Check, IncrementalCheck, Valid};
 use squall_engine::Stop;
 use squall_engine::recorder::{Flushed, Watcher};
+use squall_facts::notes::{Fact, SdkAssertion};
 use squall_history::runlog::Merger;
 use squall_history::{Entry, Event, History, Note};
 
@@ -52,7 +53,7 @@ struct ClusterNotes {
 impl ClusterNotes {
     fn push(&mut self, entry: &Entry) {
         match entry {
-            Entry::Note(note) if matches!(note.kind.as_str(), "exit" | "term") || is_false(note) => {
+            Entry::Note(note) if may_convict(note) => {
                 self.news = true;
                 self.history.notes.push((**note).clone());
             }
@@ -71,9 +72,11 @@ impl ClusterNotes {
     }
 }
 
-/// Whether the note is about an assertion that was false.
-fn is_false(note: &Note) -> bool {
-    note.kind == Assertions::RESULT && note.data.get("holds").is_some_and(|holds| holds == false)
+fn may_convict(note: &Note) -> bool {
+    matches!(
+        Fact::of(note),
+        Fact::ProgramExit(_) | Fact::Term(_) | Fact::SdkAssertion(SdkAssertion { holds: Some(false), .. })
+    )
 }
 
 fn judge(mut live: Box<dyn IncrementalCheck>, batches: &Receiver<Vec<Event>>, stop: &Stop) {

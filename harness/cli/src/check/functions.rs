@@ -5,7 +5,7 @@ use squall_history::{History, Op, Value, plain_name, usual_name};
 
 /// Those of registers.
 pub(crate) const REGISTER: &[&str] = &["read", "write", "cas"];
-/// Those of transactions, and the single operations beside them.
+/// Function names in transactional histories, including the single operations beside transactions.
 pub(crate) const TRANSACTIONS: &[&str] =
     &["txn", "read", "write", "cas", "append", "delete", "delete-range", "scan"];
 /// Those of locks.

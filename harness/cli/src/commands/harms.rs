@@ -62,7 +62,7 @@ pub(super) fn try_harms(
             Some(reason) => {
                 Some(format!("no harm was tried, because a run without faults did not pass: {reason}"))
             }
-            None => report.doubt_about_checks().map(|doubt| doubt.reason),
+            None => squall_search::internal::doubt_about_checks(&report).map(|doubt| doubt.reason),
         };
         tried.harms = report.harms;
         Ok(summary.exit)

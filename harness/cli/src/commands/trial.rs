@@ -1,6 +1,8 @@
 //! `squall doctor TARGET`: starts a target, runs a short workload without faults and reports problems.
 
 use std::fmt::Write as _;
+use std::fs::Permissions;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -12,12 +14,14 @@ use squall_campaign::internal::scrub_run;
 use squall_campaign::run::{Gaps, Job, is_interrupted};
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Budget, Check, Valid};
-use squall_engine::described::{COMMANDS, HEALTH, OWN, UNTESTED, client_nodes, nodes_of_roles};
+use squall_engine::described::{COMMANDS, HEALTH, OWN, client_nodes, nodes_of_roles};
 use squall_engine::run::LOG_FILE;
 use squall_engine::seed::Seed;
 use squall_engine::{Progress, RunSpec, Stop};
+use squall_facts::Warning;
+use squall_facts::notes::{Fact, ProgramExit, Recovered, Warned};
 use squall_history::runlog::read_log_file;
-use squall_history::{History, Note, Outcome, SCHEMA_VERSION};
+use squall_history::{History, Outcome, SCHEMA_VERSION};
 use squall_local::LocalProvider;
 use squall_nemesis::Storm;
 use squall_reports::RunOutcome;
@@ -149,7 +153,10 @@ fn trial_on(
         Refused::new(format!("its `supports` fits no workload: {}", needs.join("; ")))
     })?;
     let workload = (kind.build)(&Json::Null)?;
-    let dir = tempfile::Builder::new().prefix("squall-doctor-").tempdir();
+    let dir = tempfile::Builder::new()
+        .prefix("squall-doctor-")
+        .permissions(Permissions::from_mode(0o700))
+        .tempdir();
     let dir = dir.context("no temporary folder can be made")?;
     let run_dir = dir.path().join("run");
     let asked = workload.consistency(target.promises());
@@ -359,28 +366,30 @@ fn look(history: &History, needed: &[&str], document: &mut Document) {
     document
         .problems
         .extend(violated.into_iter().map(|anomaly| format!("without any fault, {}", anomaly.explanation)));
-    let is_false = |note: &Note, key: &str| note.data.get(key) == Some(&Json::Bool(false));
+
     let mut exits = 0;
     for note in &history.notes {
-        match note.kind.as_str() {
-            "leader" => document.leaders.push(note.text.clone()),
-            "panic" => document.problems.push(format!("a node logged an error: {}", note.text)),
-            "exit" if is_false(note, "expected") && is_false(note, "excused") => {
-                let log = note.data.get("log_end").and_then(Json::as_str).unwrap_or_default();
-                let log: String = log.lines().flat_map(|line| ["\n    ", line]).collect();
+        match Fact::of(note) {
+            Fact::Election(_) => document.leaders.push(note.text.clone()),
+            Fact::Panic(_) => document.problems.push(format!("a node logged an error: {}", note.text)),
+            Fact::ProgramExit(ProgramExit { expected: Some(false), excused: false, log_end, .. }) => {
+                let log: String =
+                    log_end.unwrap_or_default().lines().flat_map(|line| ["\n    ", line]).collect();
                 // The exit is the likely cause of the other problems.
                 document.problems.insert(exits, format!("{}{log}", note.text));
                 exits += 1;
             }
-            "recovery" if is_false(note, "recovered") => {
+            Fact::Recovered(Recovered { recovered: Some(false), .. }) => {
                 document
                     .problems
                     .push(format!("the cluster never healed, although no fault was injected: {}", note.text));
             }
-            "warning" if note.text.starts_with(UNTESTED) => document.warnings.push(note.text.clone()),
+            Fact::Warned(_) if Warning::read(&note.text).untested().is_some() => {
+                document.warnings.push(note.text.clone())
+            }
             // A slow `eventually` has still become true.
-            "warning" if note.data.contains_key("limit_seconds") => {}
-            "warning" if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
+            Fact::Warned(Warned { limit_seconds: Some(_), .. }) => {}
+            Fact::Warned(_) if !document.problems.iter().any(|p| note.text.contains(p.as_str())) => {
                 document.problems.push(note.text.clone());
             }
             _ => {}

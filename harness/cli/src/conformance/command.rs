@@ -11,7 +11,7 @@ use squall_reports::text::inert_lines;
 use squall_targets::external::{Hello, NodeHello, PROTOCOL, Program, Spec};
 use tokio::net::{TcpListener, TcpStream};
 
-use super::exam::{Exam, Finding, Mark, PerProcess};
+use super::exam::{Exam, Graded, Mark, PerProcess};
 use super::place::Place;
 use super::server::Server;
 use crate::args::{CheckClientArgs, Format};
@@ -28,7 +28,7 @@ struct Document {
     valid: bool,
     client: String,
     supports: Vec<String>,
-    findings: Vec<Finding>,
+    findings: Vec<Graded>,
 }
 
 /// Tests a client program, allowing the operations of the built-in workloads. Exit code 1 if a check fails.
@@ -93,7 +93,7 @@ async fn try_out(
         options: BTreeMap::new(),
         nodes: vec![node],
     };
-    let finding = |name, result, text: String| Finding { name, result, text };
+    let finding = |name, result, text: String| Graded { name, result, text };
     let outside = place.outside.iter().map(|why| {
         let text = format!(
             "this machine cannot create nodes, so the client ran without isolation, with access to \
@@ -101,7 +101,7 @@ async fn try_out(
         );
         finding("place", Mark::Skipped, text)
     });
-    let mut findings: Vec<Finding> = outside.collect();
+    let mut findings: Vec<Graded> = outside.collect();
     let program = match Program::start(&place.host, spec, "the client", &hello).await {
         Ok(program) => Arc::new(program),
         Err(e) => {

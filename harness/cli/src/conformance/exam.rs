@@ -21,7 +21,7 @@ const MANY: usize = 200;
 
 /// The result of one check.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Finding {
+pub(super) struct Graded {
     pub name: &'static str,
     pub result: Mark,
     pub text: String,
@@ -53,12 +53,12 @@ pub(super) struct Exam<'a> {
     pub real: bool,
     /// How many requests a write needs. The last one makes it take effect.
     pub requests: usize,
-    pub findings: Vec<Finding>,
+    pub findings: Vec<Graded>,
 }
 
 impl Exam<'_> {
     fn found(&mut self, name: &'static str, result: Mark, text: impl Into<String>) {
-        self.findings.push(Finding { name, result, text: text.into() });
+        self.findings.push(Graded { name, result, text: text.into() });
     }
 
     fn place(&self, refused: bool) -> Open {

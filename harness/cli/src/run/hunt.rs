@@ -93,7 +93,7 @@ pub(super) fn print_summary(summary: &HuntSummary, status: &str) {
     print_notices(summary);
     print_unreached(summary);
     harm_lines(&summary.report.harms).iter().for_each(|line| say(line));
-    summary.report.doubts().iter().for_each(|doubt| say(&doubt.reason));
+    summary.report.doubts.iter().for_each(|doubt| say(&doubt.reason));
     match summary.kept_going {
         true => print_findings(summary, status),
         false => print_first(summary, status),

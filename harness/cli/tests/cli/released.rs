@@ -1,5 +1,5 @@
-//! What release 0.1.0 stored opens, and what was written against it works: `tests/released` holds two runs, a data
-//! directory of Raft KV, and the commands, flags, names and fields that it had. More than that is fine, less is not.
+//! What each release stored opens, and what was written against it works. `tests/released/COMMIT` holds runs, a data directory of
+//! Raft KV, from f21ed85 on a hunt, and the commands, flags, names and fields that it had. More than that is fine, less is not.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,8 +11,32 @@ use serde_json::Value as Json;
 
 use super::{GOOD, code, run, squall, stderr, stdout};
 
-fn released(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(path)
+/// Defines a module of tests for each release.
+macro_rules! releases {
+    ($($module:ident: $commit:literal $(and $more:ident)?,)*) => {$(
+        mod $module {
+            releases!(@tests $commit stored_runs_open_with_their_verdicts_and_fields
+                commands_flags_names_and_schemas_are_still_there an_answer_about_a_history_keeps_its_fields
+                a_data_directory_of_raft_kv_is_served_with_all_that_it_held $($more)?);
+        }
+    )*};
+    (@tests $commit:literal $($test:ident)*) => {$(
+        #[test]
+        fn $test() {
+            super::$test($commit);
+        }
+    )*};
+}
+
+releases! {
+    first: "e27ca50",
+    second: "25c5147",
+    third: "f21ed85" and a_hunt_keeps_its_findings_and_stories,
+    fourth: "075cb26" and a_hunt_keeps_its_findings_and_stories,
+}
+
+fn released(commit: &str, path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released").join(commit).join(path)
 }
 
 fn copy(from: &Path, to: &Path) {
@@ -48,26 +72,25 @@ fn texts(value: &Json) -> Vec<&str> {
     value.as_array().unwrap().iter().map(|text| text.as_str().unwrap()).collect()
 }
 
-fn surface() -> Json {
-    serde_json::from_slice(&fs::read(released("surface.json")).unwrap()).unwrap()
+fn surface(commit: &str) -> Json {
+    serde_json::from_slice(&fs::read(released(commit, "surface.json")).unwrap()).unwrap()
 }
 
-#[test]
-fn stored_runs_open_with_their_verdicts_and_fields() {
+fn stored_runs_open_with_their_verdicts_and_fields(commit: &str) {
     let dir = tempfile::tempdir().unwrap();
-    copy(&released("store"), &dir.path().join("store"));
-    let night = dir.path().join("store/released/20261217T202748Z");
-    let runs = fs::read_dir(&night).unwrap().map(|entry| entry.unwrap().path()).filter(|path| path.is_dir());
-    let runs: Vec<PathBuf> = runs.collect();
-    assert_eq!(runs.len(), 2);
+    copy(&released(commit, "store"), &dir.path().join("store"));
+    let runs = folders_with(&dir.path().join("store"), "history.jsonl.zst");
+    assert!(runs.len() >= 2, "{runs:?}");
     for path in &runs {
         let name = path.to_str().unwrap();
         let go = |args: &[&str]| squall(dir.path(), args).output().unwrap();
         let results =
             || -> Json { serde_json::from_slice(&fs::read(path.join("results.json")).unwrap()).unwrap() };
         let stored = results();
-        let verify = go(&["verify", name]);
-        assert_eq!(code(&verify), 0, "{}", stderr(&verify));
+        if path.join("certificate.json").exists() {
+            let verify = go(&["verify", name]);
+            assert_eq!(code(&verify), 0, "{}", stderr(&verify));
+        }
         let analyze = go(&["analyze", name, "--format", "json"]);
         let now: Json = serde_json::from_slice(&analyze.stdout).unwrap();
         assert_eq!(now["runs"][0]["valid"], stored["valid"], "{}", stderr(&analyze));
@@ -82,9 +105,38 @@ fn stored_runs_open_with_their_verdicts_and_fields() {
     assert!(code(&trend) == 0 && stdout(&trend).contains("released"), "{}", stderr(&trend));
 }
 
-#[test]
-fn commands_flags_names_and_schemas_are_still_there() {
-    let surface = surface();
+fn folders_with(dir: &Path, file: &str) -> Vec<PathBuf> {
+    let below =
+        fs::read_dir(dir).into_iter().flatten().flat_map(|entry| folders_with(&entry.unwrap().path(), file));
+    dir.join(file).exists().then(|| dir.to_owned()).into_iter().chain(below).collect()
+}
+
+fn a_hunt_keeps_its_findings_and_stories(commit: &str) {
+    let (dir, surface) = (tempfile::tempdir().unwrap(), surface(commit));
+    copy(&released(commit, "hunts"), &dir.path().join("hunts"));
+    let document = |args: &[&str], kind: &str| {
+        let output = squall(dir.path(), args).args(["--format", "json"]).output().unwrap();
+        let json: Json =
+            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{}", stderr(&output)));
+        let now = all_fields(&json);
+        assert_eq!(texts(&surface[kind]).into_iter().find(|field| !now.contains(*field)), None);
+        json
+    };
+    let known = released(commit, "known.txt");
+    let merged = document(&["hunt", "--merge", "hunts", "--known", known.to_str().unwrap()], "hunt");
+    let findings = merged["findings"].as_array().unwrap();
+    assert_eq!(
+        Vec::from_iter(findings.iter().map(|it| &it["signature"])),
+        Vec::from_iter(fs::read_to_string(known).unwrap().lines())
+    );
+    assert!(findings.iter().all(|it| it["known"] == true), "{merged}");
+    let stories = folders_with(&dir.path().join("hunts"), "story.json");
+    assert_eq!(stories.is_empty(), surface["story"].is_null());
+    stories.iter().for_each(|run| drop(document(&["explain", run.to_str().unwrap()], "story")));
+}
+
+fn commands_flags_names_and_schemas_are_still_there(commit: &str) {
+    let surface = surface(commit);
     for (command, flags) in surface["flags"].as_object().unwrap() {
         let words: Vec<&str> = command.split(' ').chain(["--help"]).collect();
         let help = run(&words);
@@ -107,14 +159,13 @@ fn commands_flags_names_and_schemas_are_still_there() {
     }
 }
 
-#[test]
-fn an_answer_about_a_history_keeps_its_fields() {
+fn an_answer_about_a_history_keeps_its_fields(commit: &str) {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("bad.edn"), GOOD.replace(":read, :value 1", ":read, :value 2")).unwrap();
     let args = ["check", "bad.edn", "--model", "register", "--format", "json"];
     let answer = squall(dir.path(), &args).output().unwrap();
     let now = all_fields(&serde_json::from_slice(&answer.stdout).unwrap());
-    let surface = surface();
+    let surface = surface(commit);
     let gone: Vec<&str> =
         texts(&surface["check"]).into_iter().filter(|field| !now.contains(*field)).collect();
     assert!(gone.is_empty(), "{gone:?}");
@@ -127,11 +178,10 @@ fn ports() -> (u16, u16) {
     (a.local_addr().unwrap().port(), b.local_addr().unwrap().port())
 }
 
-#[test]
-fn a_data_directory_of_raft_kv_is_served_with_all_that_it_held() {
+fn a_data_directory_of_raft_kv_is_served_with_all_that_it_held(commit: &str) {
     let dir = tempfile::tempdir().unwrap();
-    copy(&released("raftkv/data"), &dir.path().join("data"));
-    let contents = fs::read_to_string(released("raftkv/contents.txt")).unwrap();
+    copy(&released(commit, "raftkv/data"), &dir.path().join("data"));
+    let contents = fs::read_to_string(released(commit, "raftkv/contents.txt")).unwrap();
     let (peer, client) = ports();
     let (peers, address) = (format!("a=127.0.0.1:{peer}"), format!("127.0.0.1:{client}"));
     let args =

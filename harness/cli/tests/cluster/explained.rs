@@ -81,6 +81,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("only_the_chosen_operations_are_sent", only_chosen_operations_are_sent),
         Test::new("a_library_that_breaks_later_costs_an_operation", a_library_may_break).needs(python),
         Test::new("snapshots_repeat_etcd", of_etcd).needs(etcd).nightly(),
+        Test::new("snapshots_repeat_one_node_of_etcd", || runs_through_snapshots_are_the_same("etcd", 1))
+            .needs(etcd),
         Test::new("snapshots_repeat_postgresql", of_postgresql).needs(postgresql::missing).nightly(),
         Test::new("snapshots_repeat_a_jvm", of_zookeeper)
             .needs_program("/usr/share/java/zookeeper.jar", "zookeeper")

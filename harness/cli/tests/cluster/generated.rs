@@ -11,7 +11,8 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 13] = [
+const GATE: [(&str, &str, &str); 14] = [
+    ("secrets", "1-2", "twist=complains secret=yes fault=none members=none apps=0 way=health handed-on=no"),
     ("sample", "1-4", ""),
     ("half_named_cluster", "1", "twist=half-named-cluster fault=none"),
     (
@@ -39,7 +40,8 @@ const GATE: [(&str, &str, &str); 13] = [
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 29] = [
+const NIGHTLY: [(&str, &str, &str); 30] = [
+    ("secrets_in_exports", "1-8", "twist=complains secret=yes handed-on=yes"),
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
     (
         "crash_beside_a_lossy_store",

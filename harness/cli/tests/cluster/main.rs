@@ -16,6 +16,7 @@ mod disks;
 mod documented;
 mod evidence;
 mod examples;
+mod experiments;
 mod explained;
 mod faults;
 mod gate;
@@ -37,11 +38,13 @@ mod opinions;
 mod planted;
 mod postgresql;
 mod power_loss;
+mod privacy;
 mod progress;
 mod replay;
 mod rotation;
 mod runs;
 mod sabotage;
+mod scripted;
 mod services;
 mod simulated;
 mod ssh;
@@ -70,6 +73,8 @@ fn main() -> ExitCode {
         [
             gate::tests(),
             explained::tests(),
+            experiments::tests(),
+            privacy::tests(),
             generated::tests(),
             dialogue::tests(),
             disks::tests(),

@@ -7,6 +7,14 @@
 //! file's own `heal` undoes.
 //!
 //! Deliberately absent: knowledge of any orchestrator. Whoever can write a command line can be attached.
+//!
+//! # Rules
+//!
+//! - squall installs, starts and stops nothing there except with commands from the owner's file. A campaign that needs a
+//!   missing command is refused before anything starts.
+//! - Faults are commands too (`nemesis/src/commanded.rs`). The evidence is the output and the exit code of the proving
+//!   command.
+//! - A cluster that cannot be emptied is good for one run, because a second run would read the data of the first.
 
 pub(crate) mod client_host;
 mod command;

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use squall_facts::faults::Trait;
 use tokio::net::TcpStream;
 
 use super::client_host::ClientHost;
@@ -75,14 +76,16 @@ impl Provider for AttachProvider {
 
     fn refuses(&self, fault: &str) -> Option<String> {
         let p = &self.file.programs;
-        let needed: &[(&str, &Option<String>)] = match fault {
-            "kill" | "restart-all" | "crash-loop" => &[("kill", &p.kill)],
-            "stop" | "rolling-restart" => &[("stop", &p.stop)],
-            "pause" => &[("pause", &p.pause)],
-            "rotate" => &[("kill", &p.kill), ("stop", &p.stop), ("pause", &p.pause)],
-            _ => return support::lacks_fault(self, fault),
+        let commands = [
+            (Trait::SendsKill, "kill", &p.kill),
+            (Trait::SendsStop, "stop", &p.stop),
+            (Trait::SendsPause, "pause", &p.pause),
+        ];
+        let Some((_, lacking, _)) =
+            commands.iter().find(|(needed, _, command)| needed.is_of(fault) && command.is_none())
+        else {
+            return support::lacks_fault(self, fault);
         };
-        let (lacking, _) = needed.iter().find(|(_, command)| command.is_none())?;
         Some(format!(
             "the cluster file has no command `{lacking}` under `programs`, and no fault `{fault}` under `faults`"
         ))

@@ -3,13 +3,14 @@
 
 use std::time::{Duration, Instant};
 
-use serde_json::{Value as Json, json};
+use squall_facts::notes::{Recovered, Unready};
 
 use super::{ActiveRun, FINAL_LIMIT_MIN};
+use crate::Error;
+use crate::deployment::ready;
 use crate::described::{self, OWN, Restart, needs_no_client};
-use crate::duties::{Duty, Misses};
+use crate::run::criteria::{Criterion, Misses};
 use crate::scheduler::Load;
-use crate::{Error, ready};
 
 /// How long a node may take to detect that its data is corrupted.
 const SPOILT_LIMIT: Duration = Duration::from_secs(5);
@@ -37,12 +38,12 @@ impl ActiveRun<'_> {
     /// Waits for the recovery of a cluster that was `healed`, and records the result.
     pub(super) async fn recover(&self, healed: Instant, load: &mut Load) -> Result<Recovery, Error> {
         let deployment = &self.deployment;
-        let duties = &deployment.duties;
-        duties.settle(deployment.was_harmed(), self.client_nodes(), |node| !deployment.roll.is_out(node));
+        let criteria = &deployment.criteria;
+        criteria.settle(deployment.was_harmed(), self.client_nodes(), |node| !deployment.roll.is_out(node));
         // A system may refuse to work with corrupted data.
         let is_spoilt = (0..deployment.nodes.len()).any(|node| deployment.excuses.is_spoilt(node));
         let (mut served, mut missed) = (None, None);
-        if !is_spoilt && duties.await_open().is_some() {
+        if !is_spoilt && criteria.await_open().is_some() {
             if self.wait_for_probes(healed, healed, false).await.is_none() {
                 return Ok(Recovery::Failed);
             }
@@ -58,59 +59,59 @@ impl ActiveRun<'_> {
         let has_clients = !needs_no_client(self.spec.workload.name());
         Ok(match missed {
             Some(_) if deployment.stop.is_stopped() || self.room.is_short() => Recovery::Failed,
-            Some((duty, misses)) => self.note_stall(&duty, &misses, seconds),
-            None if has_clients && !duties.has_served() => {
+            Some((criterion, misses)) => self.note_stall(&criterion, &misses, seconds),
+            None if has_clients && !criteria.has_served() => {
                 self.note_undecided("the probes pass, but no operation has succeeded".into())
             }
             None => {
-                let data = [("recovered", true.into()), ("seconds", seconds.into())];
-                self.note_data("recovery", "every node serves requests again".into(), data);
+                self.tell(decided(true, seconds).note(None, "every node serves requests again"));
                 self.phase("recovered");
                 Recovery::Complete(seconds)
             }
         })
     }
 
-    /// Resumes the workload until the cluster has met its duties. Returns one that it has missed up to the limit.
-    async fn wait_for_workload(&self, load: &mut Load) -> Result<Option<(Duty, Misses)>, Error> {
-        let (duties, limit) = (&self.deployment.duties, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
+    /// Resumes the workload until the cluster has met its criteria. Returns one that it has missed up to the limit.
+    async fn wait_for_workload(&self, load: &mut Load) -> Result<Option<(Criterion, Misses)>, Error> {
+        let (criteria, limit) = (&self.deployment.criteria, self.spec.recovery_limit.max(FINAL_LIMIT_MIN));
         let first_part = (limit / 2).min(FAIL_STOP_LIMIT);
         self.deployment.set_awaited(Some("the workload to succeed again".into()));
-        if let Some(met) = duties.await_open() {
+        if let Some(met) = criteria.await_open() {
             load.resume(first_part, &met, false).await?;
         }
-        if let Some(met) = duties.first_missed().and_then(|_| duties.await_open()) {
+        if let Some(met) = criteria.first_missed().and_then(|_| criteria.await_open()) {
             self.restart_excused(&Vec::from_iter(0..self.deployment.nodes.len())).await;
             // The only node that serves may be one without a client.
             load.resume(limit - first_part, &met, self.spec.workers < self.client_nodes()).await?;
         }
-        Ok(duties.first_missed())
+        Ok(criteria.first_missed())
     }
 
-    fn note_stall(&self, duty: &Duty, misses: &Misses, seconds: f64) -> Recovery {
+    fn note_stall(&self, criterion: &Criterion, misses: &Misses, seconds: f64) -> Recovery {
         let Misses { count, refused, last_error, .. } = misses;
         let attempts = format!("{count} attempts in {seconds:.0} s; the last: {last_error}");
         if self.spec.workload.name() == OWN && *refused > 0 {
-            let what = if let Duty::Answer(f) = duty { format!("`{f}`") } else { "operation".to_owned() };
+            let what =
+                if let Criterion::Answer(f) = criterion { format!("`{f}`") } else { "operation".to_owned() };
             return self.note_undecided(format!(
                 "every {what} is refused now ({attempts}); if a refusal is a right answer, return it as a result"
             ));
         }
-        let (cause, what) = match duty {
-            Duty::Succeed => ("no-progress", "no operation succeeds".to_owned()),
-            Duty::Write => ("no-writes", "only reads succeed".to_owned()),
-            Duty::Answer(f) => ("unanswered-operation", format!("`{f}` gets no answer")),
-            Duty::Node(node) => {
+        let (cause, what) = match criterion {
+            Criterion::Succeed => ("no-progress", "no operation succeeds".to_owned()),
+            Criterion::Write => ("no-writes", "only reads succeed".to_owned()),
+            Criterion::Answer(f) => ("unanswered-operation", format!("`{f}` gets no answer")),
+            Criterion::Node(node) => {
                 ("silent-node", format!("{} serves no operation", self.deployment.name(*node)))
             }
         };
-        let data = [("recovered", false.into()), ("seconds", seconds.into()), ("cause", cause.into())];
-        self.note_data("recovery", format!("the probes pass, but {what} any more ({attempts})"), data);
-        if *duty == Duty::Succeed { Recovery::Failed } else { Recovery::Partial }
+        let stalled = Recovered { cause: Some(cause), ..decided(false, seconds) };
+        self.tell(stalled.note(None, format!("the probes pass, but {what} any more ({attempts})")));
+        if *criterion == Criterion::Succeed { Recovery::Failed } else { Recovery::Partial }
     }
 
     fn note_undecided(&self, why: String) -> Recovery {
-        self.note_data("recovery", why, [("recovered", Json::Null)]);
+        self.tell(Recovered::default().note(None, why));
         Recovery::Partial
     }
 
@@ -153,7 +154,7 @@ impl ActiveRun<'_> {
             }
             let restarts = |node: usize| {
                 described::role_of(&*self.spec.target, node)
-                    .is_some_and(|role| role.restart != Restart::Never)
+                    .is_some_and(|role| role.keys.restart != Restart::Never)
             };
             let lost = waiting.iter().filter(|node| ready::ended(deployment, **node) && !restarts(**node));
             let lost: Vec<String> = lost.map(|node| deployment.name(*node)).collect();
@@ -163,11 +164,11 @@ impl ActiveRun<'_> {
                     "a program ended by itself on {}, and no watchdog is set to restart it",
                     lost.join(", ")
                 );
-                self.note_data("recovery", text, [("recovered", false.into()), ("seconds", seconds.into())]);
+                self.tell(decided(false, seconds).note(None, text));
                 return None;
             }
             is_late = begun.elapsed()
-                > self.spec.recovery_limit + crate::lifecycle::start_period(deployment, &waiting);
+                > self.spec.recovery_limit + crate::deployment::lifecycle::start_period(deployment, &waiting);
             // A restart cannot be expected to be quicker than the first start.
             if is_late && begun.elapsed() > self.first_start.mul_f64(1.25) {
                 self.note_unready(&waiting, &last, has_relapsed, seconds);
@@ -190,19 +191,11 @@ impl ActiveRun<'_> {
         let why =
             |node: usize| self.crash_loops.describe(&self.deployment, node).unwrap_or(said[node].clone());
         let who: Vec<_> = waiting.iter().map(|&node| format!("{}: {}", name(node), why(node))).collect();
-        let unready = waiting.iter().map(|&node| json!({"node": name(node), "said": said[node]})).collect();
+        let unready = waiting.iter().map(|&node| Unready { node: name(node), said: &said[node] }).collect();
         // A loop that never passes its probe is named after the probe, as files of known findings have it.
         let cause = has_relapsed.then_some("crash-loop");
-        self.note_data(
-            "recovery",
-            format!("not every node has recovered: {}", who.join("; ")),
-            [
-                ("recovered", false.into()),
-                ("seconds", seconds.into()),
-                ("unready", unready),
-                ("cause", cause.into()),
-            ],
-        );
+        let failed = Recovered { unready: Some(unready), cause, ..decided(false, seconds) };
+        self.tell(failed.note(None, format!("not every node has recovered: {}", who.join("; "))));
     }
 
     /// Restarts those of these nodes that a fault allowed to exit. After an I/O error a program may stop serving instead of
@@ -222,4 +215,8 @@ impl ActiveRun<'_> {
             }
         }
     }
+}
+
+fn decided(recovered: bool, seconds: f64) -> Recovered<'static> {
+    Recovered { recovered: Some(recovered), seconds: Some(seconds), ..Recovered::default() }
 }

@@ -6,8 +6,8 @@ use std::fmt;
 use squall_cluster::{Capability, Provider};
 
 use super::{ActiveRun, Finished, RunSpec, boxed_run, check};
-use crate::notes::header;
 use crate::recorder::Watcher;
+use crate::watch::notes::header;
 use crate::{Error, Progress, Stop};
 
 /// The part of a run that follows the start of its cluster.

@@ -1,4 +1,11 @@
 //! Records what programs report through the Antithesis SDKs: assertions, events, guidance and coverage.
+//!
+//! # Rules
+//!
+//! - What the Antithesis SDKs write goes from files outside the faulty disk (`harness/cluster/src/sdk`) through the engine
+//!   (`harness/engine/src/sdk`) into notes, which the check `assertions` reads. No fault may reach these files.
+//! - Output that may have been a violation and cannot be read makes the run `unknown`. Limits never drop the first
+//!   violation.
 
 mod message;
 mod notes;

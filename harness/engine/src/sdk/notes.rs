@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value as Json, json};
 use squall_checkers::run::Assertions;
 use squall_cluster::sdk::Piece;
+use squall_facts::notes::{SdkAssertion, SdkEvent, SdkTotals};
 use squall_history::Note;
 
 use super::message::{self, Assertion, Message};
@@ -88,7 +89,7 @@ impl Notes {
         if edges > 0 || self.events_omitted > 0 {
             let omitted = self.events_omitted;
             let text = format!("programs reached {edges} edges; {omitted} events were not recorded");
-            self.note(Assertions::TOTALS, None, text, json!({"edges": edges, "events_omitted": omitted}));
+            self.waiting.push(SdkTotals { edges: edges as u64, events_omitted: omitted }.note(None, text));
         }
     }
 
@@ -133,11 +134,10 @@ impl Notes {
         });
         if is_recorded {
             let state = holds.map_or("is declared", |holds| if holds { "is true" } else { "is false" });
-            let data = json!({
-                "kind": kind, "name": name, "holds": holds, "location": cut(&location, NAME_CHARS),
-                "function": cut(&function, NAME_CHARS), "details": shown(&details),
-            });
-            self.note(Assertions::RESULT, Some(node), format!("{kind} `{name}` {state}"), data);
+            let (location, function) = (&cut(&location, NAME_CHARS), &cut(&function, NAME_CHARS));
+            let fact =
+                SdkAssertion { kind, name: &name, holds, location, function, details: &shown(&details) };
+            self.waiting.push(fact.note(Some(node), format!("{kind} `{name}` {state}")));
         }
     }
 
@@ -154,7 +154,7 @@ impl Notes {
             "antithesis_setup" if details["status"] == "complete" => ("setup complete", &details["details"]),
             _ => (name, details),
         };
-        self.note(Assertions::EVENT, Some(node), name.to_owned(), json!({"details": shown(details)}));
+        self.waiting.push(SdkEvent { details: &shown(details) }.note(Some(node), name));
     }
 
     fn guide(&mut self, name: &str, now: u64, score: f64, set: Option<&str>) {

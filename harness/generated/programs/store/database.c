@@ -87,7 +87,18 @@ static char *answer(const char *line, Link *unused) {
     return text;
 }
 
+/* Prints a planted secret. Each of its bytes is given as two letters. */
+static void print_secret(void) {
+    char line[256];
+    size_t length = 0;
+    for (const char *it = setting("prints", ""); it[0] && it[1] && length < sizeof line - 1; it += 2)
+        line[length++] = (char)((it[0] - 'a') << 4 | (it[1] - 'a'));
+    line[length] = '\n';
+    if (length) fwrite(line, 1, length + 1, stderr);
+}
+
 int database(void) {
+    print_secret();
     begin_life("db");
     // A store that keeps its files elsewhere is out of the reach of disk faults.
     if (setting("folder", NULL) && (mkdir(setting("folder", NULL), 0755), chdir(setting("folder", NULL))))

@@ -101,7 +101,7 @@ pub(crate) fn ended_at(plan: &RunPlan, length: Duration) -> RunPlan {
     let (mut plan, mut options) = (plan.clone(), plan.simulation());
     let amendment = options.amendment.get_or_insert_default();
     amendment.end = Some(amendment.end.map_or(length, |end| end.min(length)));
-    amendment.add.retain(|step| step.at < amendment.end);
+    amendment.add.retain(|step| step.at < length);
     plan.set_simulation(&options);
     plan
 }

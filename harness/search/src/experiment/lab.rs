@@ -6,18 +6,15 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_campaign::Refused;
-use squall_campaign::Registry;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::internal::Scratch;
-use squall_campaign::run::Job;
 use squall_checkers::run::Properties;
 use squall_checkers::{Check as _, Valid};
 use squall_cluster::Provider;
-use squall_engine::{Progress, Stop};
 use squall_history::History;
 use squall_reports::internal::Sample;
 use squall_reports::{RunOutcome, RunResult};
-use squall_simulated::internal::Testimony;
+use squall_simulated::internal::TraceLevel;
 use tokio::task::JoinSet;
 
 use super::slots::scratch_name;
@@ -102,7 +99,7 @@ impl<'a> Lab<'a> {
         let scratch =
             scratch.map_err(|e| Refused(format!("no folder can be created in {}: {e}", parent.display())))?;
         Ok(Lab {
-            runner: Runner { trace: Testimony::Cheap, ..runner },
+            runner: Runner { trace: TraceLevel::Cheap, ..runner },
             wanted,
             parallel: 1,
             pace: Pace::default(),
@@ -242,6 +239,7 @@ impl<'a> Lab<'a> {
             has_hung,
             took,
             cpu,
+            ..
         } = ended;
         self.pace.add(&result, took);
         self.budget.charge(cpu);
@@ -281,7 +279,7 @@ impl<'a> Lab<'a> {
 
     /// Runs a plan from its start into the new folder `dir`, with its report and all that the simulator sees.
     pub async fn keep(&mut self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<RunResult> {
-        let runner = Runner { trace: Testimony::Everything, ..self.runner.clone() };
+        let runner = Runner { trace: TraceLevel::Everything, ..self.runner.clone() };
         Ok(runner.keep(plan, dir, Pace::default().limit(plan, true), None).await?.result)
     }
 }

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use squall_campaign::campaign::RunPlan;
-use squall_engine::Stop;
 use squall_reports::{RunOutcome, RunResult};
 
 /// A run hangs if it takes this many times as long as similar ones.

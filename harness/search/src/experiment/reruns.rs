@@ -1,18 +1,15 @@
 //! Reruns a stored run, or variants of it, one at a time.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use squall_campaign::campaign::{ProviderChoice, RunPlan};
+use squall_campaign::campaign::RunPlan;
 use squall_campaign::internal::remove_tree;
-use squall_campaign::run::{Job, is_interrupted};
+use squall_campaign::run::is_interrupted;
 use squall_campaign::store::{Store, time_name};
-use squall_campaign::{Refused, Registry, home};
+use squall_campaign::{Refused, home};
 use squall_cluster::Provider;
-use squall_engine::{Progress, Stop};
-use squall_reports::{RunOutcome, RunResult};
+use squall_reports::RunResult;
 
 use super::{Ended, FailureId, Pace, Place, RequiredFaults, Runner};
 use crate::SearchObserver;

@@ -1,7 +1,7 @@
 //! Executes one run of a search, and stops it if it takes too long.
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::RunPlan;
@@ -10,8 +10,9 @@ use squall_campaign::{Refused, Registry};
 use squall_checkers::Valid;
 use squall_cluster::Provider;
 use squall_engine::{Progress, Stop};
+use squall_facts::Reason;
 use squall_reports::{RunOutcome, RunResult};
-use squall_simulated::internal::{Snapshots, Testimony};
+use squall_simulated::internal::{Snapshots, TraceLevel};
 
 use super::budget::uncharged_cpu;
 use super::pace::PATIENCE;
@@ -45,7 +46,7 @@ pub(crate) struct Runner<'a> {
     /// Ends the runs in progress.
     pub stop: Stop,
     pub required_faults: RequiredFaults,
-    pub trace: Testimony,
+    pub trace: TraceLevel,
     /// Whether a live checker ends a run at its first anomaly. In a simulation it would change the run.
     pub stops_on_anomaly: bool,
 }
@@ -53,6 +54,7 @@ pub(crate) struct Runner<'a> {
 /// A run that has ended.
 pub(crate) struct Ended<T = ()> {
     pub result: RunResult,
+    pub reasons: Vec<Reason>,
     /// What the caller has read from its folder.
     pub seen: T,
     /// Whether it was stopped for taking too long. Unless it has found a violation, its result is then an error.
@@ -68,7 +70,7 @@ impl<'a> Runner<'a> {
             provider,
             stop: stop.clone(),
             required_faults: RequiredFaults::Any,
-            trace: Testimony::Nothing,
+            trace: TraceLevel::Nothing,
             stops_on_anomaly: false,
         }
     }
@@ -80,7 +82,7 @@ impl<'a> Runner<'a> {
 
     fn job(&self, plan: &RunPlan, dir: PathBuf) -> anyhow::Result<Job> {
         let job = Job::new(self.registry, plan, self.stops_on_anomaly, dir, self.provider.clone())?
-            .with_testimony(self.trace);
+            .with_trace_level(self.trace);
         Ok(match &self.required_faults {
             RequiredFaults::Any => job.with_any_faults(),
             RequiredFaults::AllBut(optional) => job.with_optional_faults(optional),
@@ -106,11 +108,11 @@ impl<'a> Runner<'a> {
         // The engine raises the run's own flag when it ends a run early, which must not look like the end of the search.
         let (stop, own) = (self.stop.clone(), Stop::default());
         Ok(async move {
-            let (begun, flag) = (Instant::now(), own.clone());
+            let (begun, flag, reasons) = (Instant::now(), own.clone(), job.reasons());
             let run = job
                 .for_result_and(own.clone(), move |dir, result| look(dir, result, has_hung(result, &flag)));
             let (result, seen) = within(limit, &stop, &own, tokio::spawn(run)).await???;
-            Ok(Ended::new(result, seen, &own, begun))
+            Ok(Ended::new(result, &reasons, seen, &own, begun))
         })
     }
 
@@ -124,9 +126,10 @@ impl<'a> Runner<'a> {
     ) -> anyhow::Result<Ended> {
         let (job, own, progress, begun) =
             (self.job(plan, dir)?, Stop::default(), Progress::default(), Instant::now());
+        let reasons = job.reasons();
         let _display = observer.map(|it| it.track(&job, &progress, (1, 1)));
         let result = within(limit, &self.stop, &own, tokio::spawn(job.run(own.clone(), progress))).await??;
-        Ok(Ended::new(result, (), &own, begun))
+        Ok(Ended::new(result, &reasons, (), &own, begun))
     }
 }
 
@@ -135,19 +138,32 @@ fn has_hung(result: &RunResult, own: &Stop) -> bool {
 }
 
 impl<T> Ended<T> {
-    fn new(mut result: RunResult, seen: T, own: &Stop, begun: Instant) -> Ended<T> {
+    fn new(
+        mut result: RunResult,
+        reasons: &OnceLock<Vec<Reason>>,
+        seen: T,
+        own: &Stop,
+        begun: Instant,
+    ) -> Ended<T> {
         let has_hung = has_hung(&result, own);
         if has_hung && result.outcome != RunOutcome::Fail {
             (result.outcome, result.reason) = (RunOutcome::Error, HUNG.to_owned());
             result.valid = result.valid.max(Valid::Unknown);
         }
-        Ended { result, seen, has_hung, took: begun.elapsed(), cpu: uncharged_cpu() }
+        Ended {
+            result,
+            seen,
+            reasons: reasons.get().cloned().unwrap_or_default(),
+            has_hung,
+            took: begun.elapsed(),
+            cpu: uncharged_cpu(),
+        }
     }
 
     /// Adds what is read from the folder of a run that was kept.
     pub fn with_seen<U>(self, look: impl FnOnce(&RunResult) -> U) -> Ended<U> {
-        let Ended { result, has_hung, took, cpu, .. } = self;
-        Ended { seen: look(&result), result, has_hung, took, cpu }
+        let Ended { result, has_hung, took, cpu, reasons, .. } = self;
+        Ended { seen: look(&result), result, has_hung, took, cpu, reasons }
     }
 
     /// Keeps in `broken` the error of the first run of a series, for as long as all its runs break. A hang depends on the seed,

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use squall_facts::story::{Event, Rank, Request};
 use squall_history::{Op, Outcome};
-use squall_reports::internal::StepKind;
-use squall_reports::text::{counted, shorten};
+use squall_reports::text::shorten;
 use squall_simulated::internal::{Sent, Traffic};
 
 use super::tell::Teller;
@@ -19,8 +19,6 @@ const WIRE_CHARS: usize = 130;
 const USUAL: (f64, usize) = (0.75, 2);
 /// The number of words that make a kind of request.
 const KIND_WORDS: usize = 3;
-
-const NO_REPLY: &str = "the reply never arrives";
 
 /// The hosts and the ports of a connection, the client's first.
 type Connection = ([u8; 2], [u16; 2]);
@@ -169,21 +167,16 @@ impl Teller<'_> {
         found.retain(|(_, _, all)| all[0].request.text.contains(|c: char| c.is_ascii_alphabetic()));
         for (number, (at, (hosts, _), exchanges)) in found.into_iter().take(CONNECTIONS).enumerate() {
             let [client, server] = hosts.map(|host| self.host(host));
-            let told = exchanges.iter().filter(|it| !it.request.text.is_empty()).map(|it| {
-                let remarks = [
-                    (it.request.arrived.is_none(), "it never arrives".to_owned()),
-                    (it.replies.iter().any(|reply| has(reply, word)), format!("the reply contains {word}")),
-                    (it.replies.iter().any(|reply| reply.arrived.is_none()), NO_REPLY.to_owned()),
-                ];
-                let remarks = Vec::from_iter(remarks.into_iter().filter(|it| it.0).map(|it| it.1)).join("; ");
-                let text = shorten(&gist(&it.request.text), CHARS);
-                if remarks.is_empty() { format!("“{text}”") } else { format!("“{text}” ({remarks})") }
+            let told = exchanges.iter().filter(|it| !it.request.text.is_empty()).map(|it| Request {
+                text: shorten(&gist(&it.request.text), CHARS),
+                is_lost: it.request.arrived.is_none(),
+                reply_has_value: it.replies.iter().any(|reply| has(reply, word)),
+                is_reply_lost: it.replies.iter().any(|reply| reply.arrived.is_none()),
             });
-            let text =
-                format!("{client} sends to {server} on one connection: {}.", Vec::from_iter(told).join(", "));
-            self.has_told_loss |= text.contains(NO_REPLY);
-            let rank = if is_first && number < 2 || number == 0 { 2 } else { 4 };
-            self.add(rank, at, Some(client), StepKind::Message, text);
+            let requests = Vec::from_iter(told);
+            self.has_told_loss |= requests.iter().any(|it| it.is_reply_lost);
+            let rank = if is_first && number < 2 || number == 0 { Rank::Reaction } else { Rank::Context };
+            self.add(rank, at, Some(client), &Event::Requests { server, value: word.to_owned(), requests });
         }
     }
 
@@ -206,14 +199,14 @@ impl Teller<'_> {
             (count >= USUAL.1 && count as f64 >= USUAL.0 * earlier.len() as f64).then_some((count, *example))
         });
         if let Some((count, example)) = usual.min_by_key(|(_, example)| example.at) {
-            let [client, server] = example.hosts.map(|host| self.host(host));
-            let text = format!(
-                "No node ever sends a request like “{}” ({client} to {server}) with {own}, the value of #{}. There is one for {count} of the {} before it.",
-                shorten(&gist(&example.text), CHARS),
-                op.index,
-                counted(earlier.len() as u64, "successful operation"),
-            );
-            self.add(1, self.until, None, StepKind::Message, text);
+            let event = Event::MissingRequest {
+                example: shorten(&gist(&example.text), CHARS),
+                hosts: example.hosts.map(|host| self.host(host)),
+                operation: op.index,
+                value: own.to_owned(),
+                usual: (count, earlier.len()),
+            };
+            self.add(Rank::Evidence, self.until, None, &event);
         }
     }
 }

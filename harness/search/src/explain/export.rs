@@ -4,20 +4,18 @@ mod files;
 
 use std::fmt::Write as _;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use squall_campaign::campaign::{Campaign, RunPlan};
-use squall_campaign::internal::{Loaded, descriptions, remove_tree};
+use squall_campaign::internal::{descriptions, remove_tree};
 use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
 use squall_reports::internal::Story;
 use squall_reports::text::{gist, inert, shorten};
-use squall_simulated::Inputs;
 
 use crate::experiment::{FailureId, Lab, Plans, deadline};
-use crate::reduce::campaign_file::with_target;
 use crate::replay::changes_since;
 use crate::run::logs;
 use crate::run::stored::Stored;

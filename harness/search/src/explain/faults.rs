@@ -4,9 +4,10 @@ use std::collections::BTreeSet;
 
 use squall_checkers::run::{Window, leader_at, reigns, windows};
 use squall_cluster::internal::CUT_WITHIN_PAGE;
+use squall_facts::notes::{FailpointHit, ProgramExit};
+use squall_facts::story::{Event, Rank, SizeBefore, Unflushed};
 use squall_history::{History, Note, Op, Outcome};
-use squall_reports::internal::StepKind;
-use squall_reports::text::{self, counted, duration, shorten};
+use squall_reports::text::{self, shorten};
 use squall_simulated::internal::{Cut, FileLoss, Loss, LostReply};
 
 use super::exchanges::gist;
@@ -63,57 +64,60 @@ impl Teller<'_> {
         let history = self.history;
         let (all, near) = (windows(history), nearest(history, (self.since, self.until)));
         for window in all {
-            let rank = if near.iter().any(|it| it.begin.id == window.begin.id) { 0 } else { 7 };
+            let rank = if near.iter().any(|it| it.begin.id == window.begin.id) {
+                Rank::Cause
+            } else {
+                Rank::Distant
+            };
             let hits: Vec<_> = parts(history, &window).collect();
             let until = self.until;
             for (number, (hit, _)) in hits.iter().rev().filter(|(hit, _)| hit.time <= until).enumerate() {
                 let was_leader =
                     leader_at(&reigns(history), hit.time).is_some_and(|it| it.node == hit.node.as_deref());
-                let led = if was_leader { "; it was last seen to lead" } else { "" };
-                let text = format!("{}{led}.{}", hit.text, self.functions(hit).unwrap_or_default());
+                let event = Event::Hit {
+                    description: hit.text.clone(),
+                    was_leader,
+                    backtrace: self.backtrace(hit).unwrap_or_default(),
+                };
                 self.add(
-                    if number < 2 { rank } else { rank.max(6) },
+                    if number < 2 { rank } else { rank.max(Rank::Earlier) },
                     hit.time,
                     hit.node.clone(),
-                    StepKind::Fault,
-                    text,
+                    &event,
                 );
             }
-            if hits.is_empty() && window.effective() != Some(false) && (window.from() <= until || rank == 0) {
+            if hits.is_empty()
+                && window.effective() != Some(false)
+                && (window.from() <= until || rank == Rank::Cause)
+            {
                 let (begin, leader) = (
                     window.begin,
                     leader_at(&reigns(history), window.from()).and_then(|it| it.node.map(str::to_owned)),
                 );
-                let leader = leader.map(|node| format!(" {node} was last seen to lead.")).unwrap_or_default();
-                let (lasts, effect) = window.end.map_or(Default::default(), |end| {
-                    (
-                        format!(" for {}", duration(end.time - begin.time)),
-                        format!(" ({})", shorten(&end.description, 120)),
-                    )
-                });
-                let text = format!("The fault {}{lasts}: {}{effect}.{leader}", begin.kind, begin.description);
+                let ended = window.end.map(|end| (end.time - begin.time, end.description.clone()));
+                let event = Event::Fault {
+                    kind: begin.kind.clone(),
+                    description: begin.description.clone(),
+                    ended,
+                    leader,
+                };
                 let only = begin.nodes.first().filter(|_| begin.nodes.len() == 1).cloned();
-                self.add(rank, begin.time, only, StepKind::Fault, text);
+                self.add(rank, begin.time, only, &event);
             }
         }
     }
 
-    /// Where the thread of a failpoint's hit was, as a sentence with a space before it.
-    fn functions(&self, hit: &Note) -> Option<String> {
-        let fired = hit.data.get("fired_nanos")?.as_u64()?;
+    /// Where the thread of a failpoint's hit was.
+    fn backtrace(&self, hit: &Note) -> Option<Vec<String>> {
+        let FailpointHit { fired_nanos: Some(fired), before, after, .. } = FailpointHit::read(&hit.data)
+        else {
+            return None;
+        };
         // A send is made by the same functions of a library whatever it is for.
-        hit.data
-            .get("before")
-            .or(hit.data.get("after"))?
-            .as_str()
-            .filter(|call| !call.starts_with("send "))?;
+        before.or(after).filter(|call| !call.starts_with("send "))?;
         let own = self.witnessed.held.iter().filter(|it| self.node(it.host) == hit.node.as_deref());
         let held = own.min_by_key(|it| self.since_origin(it.at).abs_diff(fired))?;
-        let is_it = self.since_origin(held.at).abs_diff(fired) < SAME_MOMENT && !held.functions.is_empty();
-        // The path of a Go package is mostly the address of its repository.
-        let names =
-            held.functions.iter().map(|it| format!("`{}`", shorten(it.rsplit('/').next().unwrap_or(it), 90)));
-        is_it.then(|| format!(" The thread was in {}.", Vec::from_iter(names).join(", within ")))
+        (self.since_origin(held.at).abs_diff(fired) < SAME_MOMENT).then(|| held.functions.clone())
     }
 
     /// The files that nodes have made shorter after a restart, as they do to repair them.
@@ -122,7 +126,9 @@ impl Teller<'_> {
         for Cut { at, host, name, written: (written, before), size } in witnessed.cuts.iter().rev() {
             let (at, written, node) = (self.since_origin(*at), self.since_origin(*written), self.host(*host));
             let ended = |it: &Note| {
-                it.kind == "exit" && it.node.as_ref() == Some(&node) && (written..at).contains(&it.time)
+                it.kind == ProgramExit::KIND
+                    && it.node.as_ref() == Some(&node)
+                    && (written..at).contains(&it.time)
             };
             let name = name.split_once("/data/").map_or(&**name, |(_, within)| within);
             let is_between = |it: &&Loss| {
@@ -131,26 +137,28 @@ impl Teller<'_> {
             let mut lost = witnessed.losses.iter().filter(is_between).flat_map(|it| &it.files);
             let had = match lost.rfind(|it| it.name == name).and_then(|it| it.after) {
                 Some(left) if left == *size => continue,
-                Some(left) => format!("the power loss had left {left}"),
-                None => format!("it had {before} after the last write, at {}", text::at(written)),
+                Some(left) => SizeBefore::LeftByPowerLoss(left),
+                None => SizeBefore::Written { size: *before, at: written },
             };
             if at <= self.until && history.notes.iter().any(ended) && told.insert(*host) {
-                let text = format!("After its restart, {node} itself cuts `{name}` to {size} bytes; {had}.");
-                self.add(if told.len() <= 2 { 2 } else { 5 }, at, Some(node), StepKind::Cut, text);
+                let cut = Event::Cut { file: name.to_owned(), size: *size, before: had };
+                self.add(
+                    if told.len() <= 2 { Rank::Reaction } else { Rank::Repetition },
+                    at,
+                    Some(node),
+                    &cut,
+                );
             }
         }
     }
 
-    /// How many writes were confirmed while a file that a power loss has changed was not flushed, as a sentence with a space
-    /// before it.
-    fn unflushed(&self, files: &[&FileLoss], at: u64) -> Option<String> {
+    /// How many writes were confirmed while a file that a power loss has changed was not flushed.
+    fn unflushed(&self, files: &[&FileLoss], at: u64) -> Option<Unflushed> {
         let file = files.iter().take(FILES_NAMED).filter(|it| it.bytes > 0).max_by_key(|it| it.age)?;
         let (since, at) = (self.since_origin(at.saturating_sub(file.age)), self.since_origin(at));
         let is_since = |op: &Op<'_>| op.outcome == Outcome::Ok && since < op.end && op.end <= at;
         let count = self.history.ops().filter(is_since).filter(writes).count() as u64;
-        let confirmed = format!("; clients got {} confirmed meanwhile", counted(count, "write"));
-        let confirmed = if count > 0 { &*confirmed } else { "" };
-        Some(format!(" `{}` had unflushed data since {}{confirmed}.", file.name, text::at(since)))
+        Some(Unflushed { file: file.name.clone(), since, confirmed: count })
     }
 
     pub(super) fn losses(&mut self) {
@@ -159,28 +167,20 @@ impl Teller<'_> {
             // Lost data and a missing file say more than a change that leaves no trace.
             let mut files: Vec<&FileLoss> = loss.files.iter().collect();
             files.sort_by_key(|file| (file.after.is_some_and(|size| size > 0), file.bytes == 0));
-            let mut told: Vec<String> = files.iter().take(FILES_NAMED).map(|file| lost(file)).collect();
-            told.extend(files.get(FILES_NAMED).map(|_| {
-                format!("and {} changed", counted((files.len() - FILES_NAMED) as u64, "more file"))
-            }));
-            let node = self.host(loss.node as u8);
-            let unflushed = self.unflushed(&files, loss.at).unwrap_or_default();
             let cut = files.iter().find(|it| it.is_cut_within_page);
-            let cut = cut.map(|it| format!(" {CUT_WITHIN_PAGE} (`{}`).", it.name)).unwrap_or_default();
-            let text = format!("On the disk of {node}, {}.{unflushed}{cut}", told.join("; "));
-            self.add(
-                if number < 2 { 1 } else { 5 },
-                self.since_origin(loss.at),
-                Some(node),
-                StepKind::Loss,
-                text,
-            );
+            let event = Event::Loss {
+                files: files.iter().take(FILES_NAMED).map(|file| lost(file)).collect(),
+                more: files.len().saturating_sub(FILES_NAMED) as u64,
+                unflushed: self.unflushed(&files, loss.at),
+                caveat: cut.map(|it| format!("{CUT_WITHIN_PAGE} (`{}`)", it.name)),
+            };
+            let rank = if number < 2 { Rank::Evidence } else { Rank::Repetition };
+            self.add(rank, self.since_origin(loss.at), Some(self.host(loss.node as u8)), &event);
         }
     }
 
-    /// That a request whose reply was lost is repeated, as a sentence with a space before it. One that is common, such as a
-    /// `COMMIT`, is not the same request.
-    fn sent_again(&self, lost: &LostReply) -> Option<String> {
+    /// When a request whose reply was lost is repeated. One that is common, such as a `COMMIT`, is not the same request.
+    fn sent_again(&self, lost: &LostReply) -> Option<u64> {
         let messages = &self.traffic?.messages;
         let first = messages
             .iter()
@@ -188,7 +188,7 @@ impl Teller<'_> {
         let same = Vec::from_iter(messages.iter().filter(|it| it.is_whole && it.text == first.text));
         let [once, again, ..] = same[..] else { return None };
         (once.at == first.at && same.len() <= 4 && !lost.request.is_empty())
-            .then(|| format!(" The same request is sent again at {}.", text::at(self.since_origin(again.at))))
+            .then(|| self.since_origin(again.at))
     }
 
     pub(super) fn lost_replies(&mut self) {
@@ -201,22 +201,14 @@ impl Teller<'_> {
             let kind = crate::run::logs::template(&shorten(&gist(&reply.request), 30));
             if kinds.insert(kind) {
                 let [client, server] = reply.hosts.map(|host| self.host(host));
-                let quoted = |what: &str, text: &str| {
-                    if text.is_empty() { String::new() } else { format!(" The {what} begins “{text}”.") }
+                let event = Event::LostReply {
+                    client,
+                    request: gist(&reply.request),
+                    reply: gist(&reply.reply),
+                    sent_again: self.sent_again(reply),
                 };
-                let (request, answer) =
-                    (quoted("request", &gist(&reply.request)), quoted("reply", &gist(&reply.reply)));
-                let again = self.sent_again(reply).unwrap_or_default();
-                let text = format!(
-                    "{server} has handled a request from {client}, but its reply is lost.{request}{answer}{again}"
-                );
-                self.add(
-                    if kinds.len() <= 3 { 1 } else { 5 },
-                    self.since_origin(reply.at),
-                    Some(server),
-                    StepKind::Reply,
-                    text,
-                );
+                let rank = if kinds.len() <= 3 { Rank::Evidence } else { Rank::Repetition };
+                self.add(rank, self.since_origin(reply.at), Some(server), &event);
             }
         }
     }

@@ -21,13 +21,15 @@ use squall_campaign::{Refused, Registry, home};
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
 use squall_engine::Stop;
+use squall_facts::details::Circumstances;
+use squall_facts::notes::Property;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::internal::{Story, plainly};
 use squall_reports::text::shorten;
 use squall_simulated::internal::{TRAFFIC_FILE, Traffic};
 
 use crate::SearchObserver;
-use crate::experiment::{Budget, Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
+use crate::experiment::{Failure, FailureId, Lab, Plans, Runner, Trial, deadline, shown, with_only};
 use crate::reduce::{Smallest, reduce};
 use crate::reduce::{campaign_file, events, finer};
 use crate::run::stored::Stored;
@@ -159,11 +161,10 @@ impl Inquiry<'_> {
     /// Many bugs end in the same lack of progress. If the faults have left threads stuck on connections, smaller runs must have
     /// such threads too, or shrinking would slip to another bug.
     async fn keep_stuck_threads(&self, lab: &mut Lab<'_>) -> anyhow::Result<()> {
-        let (Stored { plan, result, .. }, notes) = (self.stored, self.stored.history()?.notes);
+        let (Stored { plan, result, .. }, found) = (self.stored, self.stored.history()?);
         let is_eventually = |anomaly: &Anomaly| {
-            let mut own =
-                notes.iter().filter(|note| anomaly.details.get("time").is_some_and(|it| it == note.time));
-            own.any(|note| note.data.get("kind").is_some_and(|kind| kind == "eventually"))
+            let time = Circumstances::read(&anomaly.details).time;
+            Property::all(&found).any(|(note, it)| Some(note.time) == time && it.kind == "eventually")
         };
         if result.faults.is_empty()
             || !result.checks.values().flat_map(|check| &check.anomalies).all(is_eventually)

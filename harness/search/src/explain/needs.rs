@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use squall_campaign::campaign::RunPlan;
 use squall_checkers::run::{Window, windows};
+use squall_facts::faults::plain_crash;
 use squall_history::History;
 use squall_reports::Rate;
 use squall_reports::internal::{Experiment, Sample};
@@ -147,11 +148,7 @@ pub(crate) fn kinds(history: &History, window: &Window<'_>) -> BTreeSet<String> 
     if kinds.is_empty() {
         kinds.insert(window.begin.kind.clone());
     }
-    let plain = |kind: String| match kind.strip_prefix("failpoint-") {
-        Some(plain @ ("kill" | "power-loss" | "torn-write")) => plain.to_owned(),
-        _ => kind,
-    };
-    kinds.into_iter().map(plain).collect()
+    kinds.into_iter().map(|kind| plain_crash(&kind).map_or(kind, str::to_owned)).collect()
 }
 
 /// How often branches fail that begin at these times.

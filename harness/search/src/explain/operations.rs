@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::node_of;
+use squall_facts::story::{Event, Rank};
 use squall_history::{History, Op, Outcome, Value};
-use squall_reports::internal::StepKind;
-use squall_reports::text::{self, counted, operation, shorten, value};
+use squall_reports::text::{counted, operation, shorten, value};
 
 use super::tell::Teller;
 use crate::run::logs::template;
@@ -245,37 +245,32 @@ impl Teller<'_> {
         let numbers = numbers(&anomaly.explanation);
         for (number, op) in ops.iter().chain(&context(history, &ops, &numbers)).enumerate() {
             let node = node_of(history, op).map(str::to_owned);
-            let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
-            let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
-            let error = error.map(|error| format!(": {}", shorten(error, 100))).unwrap_or_default();
-            let end = match op.outcome {
-                Outcome::Ok => format!("succeeds at {}", text::at(op.end)),
-                Outcome::Fail => format!("fails at {}{error}", text::at(op.end)),
-                Outcome::Info => format!("has no known outcome{error}"),
-            };
+            let error = history.meta(op.index as usize).and_then(|meta| meta.error.clone());
             let changes = writes(op) || accesses(op).is_empty();
             let unawaited = node.as_ref().map(|node| self.not_awaited(op, node, changes)).unwrap_or_default();
             let wire = node.as_ref().filter(|_| number < QUOTED).and_then(|node| self.on_the_wire(op, node));
             let wire = wire.unwrap_or_default();
-            let text = format!(
-                "#{} of client {}{on}: {}; it {end}.{unawaited}{wire}",
-                op.index,
-                op.process,
-                in_words(op, &ops, &numbers)
-            );
+            let event = Event::Operation {
+                index: op.index,
+                process: op.process,
+                what: in_words(op, &ops, &numbers),
+                outcome: op.outcome,
+                end: op.end,
+                error,
+                remarks: unawaited + &wire,
+            };
             self.add(
-                if number < ops.len().min(4) { 1 } else { 4 },
+                if number < ops.len().min(4) { Rank::Evidence } else { Rank::Context },
                 op.start,
                 node,
-                StepKind::Operation,
-                text,
+                &event,
             );
         }
         ops.sort_by_key(|op| op.index);
         self.exchanges(&ops);
         self.refusals(&ops);
         if let Some((at, text)) = aftermath(history, &ops) {
-            self.add(2, at, None, StepKind::Aftermath, text);
+            self.add(Rank::Reaction, at, None, &Event::Aftermath(text));
         }
     }
 
@@ -304,12 +299,9 @@ impl Teller<'_> {
         });
         for (op, error) in firsts.into_iter().rev().take(2) {
             let node = node_of(history, &op).map(str::to_owned);
-            let on = node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
             let (what, error) =
                 (shorten(&operation(&op), 60), shorten(error.trim_end_matches("\\n").trim_end(), 160));
-            let text =
-                format!("#{}{on}, {what}, is the first operation to fail like this: {error}", op.index);
-            self.add(4, op.end, node, StepKind::Operation, text);
+            self.add(Rank::Context, op.end, node, &Event::Refusal { index: op.index, what, error });
         }
     }
 }

@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use squall_checkers::Anomaly;
-use squall_reports::internal::{StepKind, Story};
-use squall_reports::text::shorten;
+use squall_facts::details::Circumstances;
+use squall_facts::story::{Event, Rank};
+use squall_reports::internal::Story;
 
-use super::tell::{LINE, Teller};
+use super::tell::Teller;
 use crate::run::logs::{Line, lines, readable};
 use crate::run::siblings::Siblings;
 
@@ -34,8 +35,8 @@ struct Quote {
 impl Teller<'_> {
     /// `said` are the last words of a program, which the anomaly's step has.
     pub(super) fn quotes(&mut self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly, said: Option<&str>) {
-        let room =
-            (Story::STEPS_MAX - 1).saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= 4).count());
+        let room = (Story::STEPS_MAX - 1)
+            .saturating_sub(self.facts.iter().filter(|(rank, _)| *rank <= Rank::Context).count());
         let mut chosen: Vec<Quote> = Vec::new();
         let worthy =
             self.worth_quoting(dir, siblings, anomaly).into_iter().filter(|it| said != Some(&it.text));
@@ -49,16 +50,14 @@ impl Teller<'_> {
         let mut groups = self.grouped(&chosen);
         groups.sort_by_key(|group| group.iter().map(|it| it.order).min());
         for (number, group) in groups.into_iter().enumerate() {
-            let lacking = format!(" (no such line in {} passing runs)", siblings.passing.runs);
-            let are_special = group.iter().all(|it| it.is_special);
-            let quoted = group.iter().map(|it| {
-                let note = if it.is_special && !are_special { &*lacking } else { "" };
-                format!("“{}”{note}", shorten(&it.text, LINE))
-            });
-            let Quote { at, node, .. } = &group[0];
-            let note = if are_special { &*lacking } else { "" };
-            let text = format!("{node} logs{note}: {}", Vec::from_iter(quoted).join(", "));
-            self.add(if number < STEPS.1 { 3 } else { 5 }, *at, Some(node.clone()), StepKind::Log, text);
+            let lines = group.iter().map(|it| (it.text.clone(), it.is_special)).collect();
+            let rank = if number < STEPS.1 { Rank::LogLine } else { Rank::Repetition };
+            self.add(
+                rank,
+                group[0].at,
+                Some(group[0].node.clone()),
+                &Event::Logged { lines, passing_runs: siblings.passing.runs },
+            );
         }
     }
 
@@ -72,10 +71,10 @@ impl Teller<'_> {
 
     /// The last line of each kind and node before the anomaly, the most telling first.
     fn worth_quoting(&self, dir: &Path, siblings: &Siblings, anomaly: &Anomaly) -> Vec<Quote> {
-        let steps = || self.facts.iter().filter(|(rank, _)| *rank <= 2).map(|(_, step)| step);
+        let steps = || self.facts.iter().filter(|(rank, _)| *rank <= Rank::Reaction).map(|(_, step)| step);
         let from = steps().map(|it| it.at_nanos).min().unwrap_or_else(|| self.trouble_begins());
         // The nodes of the anomaly, and the victims of the faults that are told.
-        let named = anomaly.details.get("node").and_then(|node| node.as_str());
+        let named = Circumstances::read(&anomaly.details).node;
         let involved: BTreeSet<&str> = steps().filter_map(|it| it.node.as_deref()).chain(named).collect();
         let mut all = lines(dir, self.witnessed);
         // Indented lines continue another one.

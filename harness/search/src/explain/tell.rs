@@ -5,9 +5,12 @@ use std::path::Path;
 
 use squall_checkers::Anomaly;
 use squall_checkers::run::windows;
-use squall_history::{History, Note, Op, Outcome};
+use squall_facts::details::Circumstances;
+use squall_facts::notes::{Fact, ProgramExit};
+use squall_facts::story::{Event, Rank};
+use squall_history::{History, Note};
 use squall_reports::internal::{Step, StepKind, Story};
-use squall_reports::text::{duration, shorten};
+use squall_reports::text::shorten;
 use squall_simulated::internal::{Traffic, Witnessed};
 
 use crate::run::logs::readable;
@@ -16,8 +19,7 @@ use crate::run::signature::last_words;
 use crate::run::times::origin;
 use crate::run::times::{start_of, time_of};
 
-/// The characters of a log line, and of the anomaly's explanation.
-pub(super) const LINE: usize = 220;
+/// The characters of the anomaly's explanation.
 const EXPLANATION: usize = 500;
 /// The engine notes a fault at most this many nanoseconds after the simulator has carried it out.
 pub(super) const SAME_MOMENT: u64 = 2_000_000;
@@ -33,7 +35,7 @@ pub(super) struct Teller<'a> {
     pub until: u64,
     /// Whether a step has a lost reply that concerns the anomaly. Other lost replies would only distract from it.
     pub has_told_loss: bool,
-    pub facts: Vec<(u8, Step)>,
+    pub facts: Vec<(Rank, Step)>,
 }
 
 /// The steps that lead to an anomaly of the run in `dir`.
@@ -57,8 +59,8 @@ pub(super) fn steps(
     teller.notes(anomaly);
     teller.blocked(siblings);
     let words = last_words(dir, anomaly).map(|words| readable(&words));
-    let log_end =
-        anomaly.details.get("log_end").and_then(|log| log.as_str()?.lines().next_back().map(readable));
+    let Circumstances { node, ended, log_end, .. } = Circumstances::read(&anomaly.details);
+    let log_end = log_end.and_then(|log| log.lines().next_back().map(readable));
     teller.quotes(dir, siblings, anomaly, words.as_deref().or(log_end.as_deref()));
     let mut facts = teller.facts;
     facts.sort_by_key(|(rank, _)| *rank);
@@ -72,7 +74,7 @@ pub(super) fn steps(
     });
     let explanation = &anomaly.explanation;
     let first = explanation.lines().next().unwrap_or_default();
-    let text = match (words, first.strip_suffix(" Its log ends:")) {
+    let text = match (words, ended.filter(|_| log_end.is_some())) {
         (Some(words), None) if first.contains(&words) => first.to_owned(),
         (Some(words), ended) => format!("{} It says: {words}", ended.unwrap_or(first)),
         (None, Some(_)) => {
@@ -80,7 +82,7 @@ pub(super) fn steps(
         }
         (None, None) => explanation.split_whitespace().collect::<Vec<_>>().join(" "),
     };
-    let node = anomaly.details.get("node").and_then(|node| node.as_str()).map(str::to_owned);
+    let node = node.map(str::to_owned);
     let place = steps.partition_point(|step| step.at_nanos <= until);
     steps.insert(
         place,
@@ -90,8 +92,8 @@ pub(super) fn steps(
 }
 
 impl Teller<'_> {
-    pub fn add(&mut self, rank: u8, at_nanos: u64, node: Option<String>, kind: StepKind, text: String) {
-        self.facts.push((rank, Step { at_nanos, node, kind, text }));
+    pub fn add(&mut self, rank: Rank, at_nanos: u64, node: Option<String>, event: &Event) {
+        self.facts.push((rank, Step::of(event, at_nanos, node)));
     }
 
     /// A time of the simulator by the history's clock.
@@ -117,39 +119,34 @@ impl Teller<'_> {
     /// Elections and crashes. The terms of described systems are squall's own count, so they are not told.
     fn notes(&mut self, anomaly: &Anomaly) {
         let (history, from, until) = (self.history, self.trouble_begins(), self.until);
-        let is_the_anomaly =
-            |note: &Note| anomaly.details.contains_key("node") && note.time.abs_diff(until) < 1_000_000;
+        let is_the_anomaly = |note: &Note| {
+            Circumstances::read(&anomaly.details).node.is_some() && note.time.abs_diff(until) < 1_000_000
+        };
         let (mut elections, mut crashes, has_peers) = (0, 0, self.node(1).is_some());
         for note in history.notes.iter().rev().filter(|note| note.time <= until) {
-            let node = note.node.as_deref().unwrap_or("a node");
-            let is_crash = note.kind == "panic"
-                || note.kind == "exit" && note.data.get("expected") == Some(&false.into());
-            if note.kind == "leader"
+            let fact = Fact::of(note);
+            let is_crash =
+                matches!(fact, Fact::Panic(_) | Fact::ProgramExit(ProgramExit { expected: Some(false), .. }));
+            if matches!(fact, Fact::Election(_))
                 && (note.time >= from || elections == 0 && history.faults.is_empty())
                 && has_peers
             {
                 elections += 1;
-                let text = format!("{node} is seen to have been elected leader.");
                 self.add(
-                    if elections <= 2 { 2 } else { 6 },
+                    if elections <= 2 { Rank::Reaction } else { Rank::Earlier },
                     note.time,
                     note.node.clone(),
-                    StepKind::Leader,
-                    text,
+                    &Event::Elected,
                 );
             } else if is_crash && !is_the_anomaly(note) {
                 crashes += 1;
-                let last = note.data.get("log_end").and_then(|log| log.as_str()?.lines().next_back());
-                let last = last
-                    .map(|line| format!(" Its log ends: {}", shorten(&readable(line), LINE)))
-                    .unwrap_or_default();
-                let text = format!("{}.{last}", shorten(&note.text, LINE));
+                let last = ProgramExit::read(&note.data).log_end.and_then(|log| log.lines().next_back());
+                let crash = Event::Crash { description: note.text.clone(), last_line: last.map(readable) };
                 self.add(
-                    if crashes <= 1 { 2 } else { 6 },
+                    if crashes <= 1 { Rank::Reaction } else { Rank::Earlier },
                     note.time,
                     note.node.clone(),
-                    StepKind::Crash,
-                    text,
+                    &crash,
                 );
             }
         }
@@ -169,18 +166,14 @@ impl Teller<'_> {
         waits.sort_by_key(|it| it.since);
         for wait in waits.into_iter().filter(|it| told.insert((it.host, of_wait(it)))).take(2) {
             let (node, since) = (self.host(wait.host), self.since_origin(wait.since));
-            let peer = wait
-                .peer
-                .map(|(host, port)| format!(" on its connection to {}:{port}", self.host(host)))
-                .unwrap_or_default();
-            let text = format!(
-                "A thread of `{}` on {node} blocks in `{}`{peer}, without a timeout, and still waits {} later. No thread ends like that in {} passing runs.",
-                wait.program,
-                wait.call,
-                duration(wait.until - wait.since),
-                siblings.passing.runs
-            );
-            self.add(1, since, Some(node), StepKind::Blocked, text);
+            let blocked = Event::Blocked {
+                program: wait.program.clone(),
+                call: wait.call.clone(),
+                peer: wait.peer.map(|(host, port)| (self.host(host), port)),
+                waited: wait.until - wait.since,
+                passing_runs: siblings.passing.runs,
+            };
+            self.add(Rank::Evidence, since, Some(node), &blocked);
         }
     }
 }

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use serde_json::Value as Json;
 use squall_checkers::run::{AssertedState, Assertions};
 use squall_engine::run::LOG_FILE;
 use squall_engine::sdk::COVERAGE_FILE;
+use squall_facts::notes::SdkAssertion;
 use squall_history::History;
 use squall_history::runlog::read_log_file;
 use squall_reports::RunResult;
@@ -52,9 +52,8 @@ pub(super) fn count(report: &mut HuntReport, counts: &[AssertionRuns]) {
 
 /// Adds the results of assertions and the coverage of the run in `dir`.
 pub(super) fn add_features(features: &mut Features, history: &History, dir: &Path) {
-    let results = history.notes.iter().filter(|note| note.kind == Assertions::RESULT);
-    let results = results.filter(|note| note.data.get("holds").is_some_and(Json::is_boolean));
-    features.seen.extend(results.map(|note| mix(4, note.text.as_bytes())));
+    let results = SdkAssertion::all(history).filter(|(_, it)| it.holds.is_some());
+    features.seen.extend(results.map(|(note, _)| mix(4, note.text.as_bytes())));
     let edges = std::fs::read(dir.join(COVERAGE_FILE)).unwrap_or_default();
     features.seen.extend(edges.chunks_exact(4).take(EDGES_MAX).map(|edge| mix(6, edge)));
 }

@@ -7,18 +7,18 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use squall_campaign::internal::remove_tree;
-use squall_campaign::run::Job;
 use squall_campaign::{Registry, store};
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
-use squall_engine::{Error, Progress, Stop, lack_of_room};
+use squall_engine::{Error, Stop, lack_of_room};
+use squall_facts::Reason;
 use squall_history::{History, SCHEMA_VERSION};
 use squall_reports::hunt::{AssertionRuns, NoticeKind};
 use squall_reports::{Results, RunOutcome, RunResult};
 use squall_simulated::SiteCount;
 use squall_simulated::internal::Snapshots;
 
-use super::cause::cause;
+use super::cause::{cause, cause_of_run};
 use super::causes::{Causes, assign};
 use super::features::Features;
 use super::groups::{Example, Groups};
@@ -107,6 +107,7 @@ pub(super) struct Observed {
     pub assertions: Vec<AssertionRuns>,
     pub sometimes: Sometimes,
     pub mishaps: Mishaps,
+    pub reasons: Vec<Reason>,
     pub features: Features,
     pub sites: Vec<(String, u64)>,
     /// Its log, if it failed.
@@ -133,7 +134,8 @@ impl Shared<'_> {
         let folder = self.dir.join(pick.folder());
         let seed = pick.recipe.id;
         // The search raises `halt` when the run hangs, because it knows how long the others take.
-        let Ended { result: mut run, seen: mut observed, has_hung, took, cpu } = match deterministic {
+        let Ended { result: mut run, seen: mut observed, has_hung, took, cpu, reasons } = match deterministic
+        {
             true => self.on_started_cluster(&pick, &halt, number).await?,
             // The failure may never come again, so the first execution keeps its files.
             false => {
@@ -143,6 +145,9 @@ impl Shared<'_> {
         };
 
         self.active.borrow_mut().remove(&number);
+        observed.mishaps.add_reasons(&reasons);
+        // An error explains whatever the checks lack.
+        observed.reasons = if run.outcome == RunOutcome::Unknown { reasons } else { Vec::new() };
         let cut_short =
             halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
         let attempt = if !cut_short {
@@ -251,7 +256,9 @@ impl Shared<'_> {
                     attempt.example_of.push(name.clone());
                 }
             }
-            let is_first_problem = is_problem && groups.claim(Example::Problem, &cause(&attempt.run.reason));
+            let is_first_problem = is_problem
+                && groups
+                    .claim(Example::Problem, &cause_of_run(&attempt.run.reason, &attempt.observed.reasons));
             let is_kept = ends_hunt || !attempt.example_of.is_empty() || is_first_problem;
             self.claim_notices(&mut groups, attempt, is_kept) || is_kept
         };

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use squall_facts::Reason;
+use squall_reports::hunt::Problem;
 use squall_reports::text::gist;
 
 /// Words after which a number names an error, and does not count or measure something.
@@ -13,9 +15,25 @@ pub(super) fn cause(reason: &str) -> String {
     Vec::from_iter(clauses).join("; ")
 }
 
+/// The cause of a run with this `reason`. If too few operations were ok, it is their error, whichever a run happened to send.
+pub(super) fn cause_of_run(reason: &str, typed: &[Reason]) -> String {
+    let errors = BTreeSet::from_iter(typed.iter().filter_map(|it| match it {
+        Reason::TooFewOk { error, .. } => error.as_deref().map(cause),
+        _ => None,
+    }));
+    if errors.is_empty() || typed.iter().any(Reason::may_be_violation) {
+        cause(reason)
+    } else {
+        Vec::from_iter(errors).join("; ")
+    }
+}
+
+pub(super) fn cause_of(problem: &Problem) -> String {
+    cause_of_run(&problem.reason, problem.reasons.as_deref().unwrap_or_default())
+}
+
 fn clause(text: &str) -> String {
-    // The error of the operations is the cause, whichever of them a run happened to send.
-    let text = text.split_once("(most often: ").map_or(text, |(_, error)| error).to_lowercase();
+    let text = text.to_lowercase();
     let tokens = text.split_whitespace().filter(|token| !token.contains('/'));
     let words =
         tokens.flat_map(|token| token.split(|c: char| !c.is_alphanumeric())).filter(|word| !word.is_empty());
@@ -39,11 +57,19 @@ mod tests {
 
     #[test]
     fn errors_tell_causes_apart_and_counts_do_not() {
-        let few = |f: &str, error: &str| format!("only 3 `{f}` were ok (most often: {error})");
-        let both = format!("{}; {}", few("read", "n1 is full"), few("cas", "n2 is full"));
-        assert_eq!(cause(&both), cause(&few("write", "n3 is full")));
+        let few = |f: &str, error: &str| Reason::TooFewOk {
+            function: f.into(),
+            ok: 3,
+            minimum: 9,
+            error: Some(error.into()),
+        };
+        let of = |all: &[Reason]| cause_of_run(&all[0].to_string(), all);
+        assert_eq!(
+            of(&[few("read", "n1 is full"), few("cas", "n2 is full")]),
+            of(&[few("write", "n3 is full")])
+        );
         assert_eq!(cause("not key 1"), cause("not key 1, key 2 and 6 more"));
-        assert_ne!(cause(&few("read", "HTTP 401")), cause(&few("read", "HTTP 503")));
+        assert_ne!(of(&[few("read", "HTTP 401")]), of(&[few("read", "HTTP 503")]));
         assert_ne!(cause("n1 ended. Its log ends:\nno disk"), cause("n1 ended. Its log ends:\nno port"));
     }
 }

@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use squall_checkers::run::{Window, windows};
@@ -25,7 +25,7 @@ const EXPERIMENTS_MAX: u32 = 6;
 const TIME: (u32, Duration) = (20, Duration::from_secs(20));
 
 /// Kinds of fault.
-pub(super) type Harms = BTreeSet<String>;
+pub(super) type FaultKinds = BTreeSet<String>;
 
 /// A signature without the faults that it needs.
 pub(super) fn symptom_of(signature: &str) -> &str {
@@ -33,7 +33,7 @@ pub(super) fn symptom_of(signature: &str) -> &str {
 }
 
 /// What follows the symptom in the signature of a failure that needs these faults.
-pub(super) fn suffix(needed: &Harms) -> String {
+pub(super) fn suffix(needed: &FaultKinds) -> String {
     format!(
         "{MARK}{}",
         if needed.is_empty() { NOTHING.to_owned() } else { Vec::from_iter(needed.iter().cloned()).join("+") }
@@ -46,7 +46,7 @@ struct Cause {
     /// What follows the symptom in its signature.
     suffix: String,
     /// It needs all of these if that is measured, and else perhaps some.
-    harms: Harms,
+    harms: FaultKinds,
     /// Whether an experiment has shown that. If not, they are those of its first run.
     is_measured: bool,
 }
@@ -65,7 +65,7 @@ pub(super) enum Belongs {
     /// The one with this suffix.
     To(String),
     /// The one with this suffix, unless the run also fails without these faults.
-    Unless(String, Harms),
+    Unless(String, FaultKinds),
     /// The one with this suffix, which needs no fault, unless the run needs some.
     IfCalm(String),
     /// That takes an experiment.
@@ -91,7 +91,7 @@ impl Causes {
     }
 
     /// Adds a finding that was shown to need these faults. Returns its suffix.
-    pub fn add(&mut self, symptom: &str, harms: Harms) -> String {
+    pub fn add(&mut self, symptom: &str, harms: FaultKinds) -> String {
         let (causes, suffix) = (self.all.entry(symptom.to_owned()).or_default(), suffix(&harms));
         if causes.iter().all(|cause| cause.suffix != suffix) {
             causes.push(Cause { suffix: suffix.clone(), harms, is_measured: true });
@@ -100,7 +100,7 @@ impl Causes {
     }
 
     /// Records what the finding with this signature was shown to need.
-    pub fn measure(&mut self, signature: &str, harms: Harms) {
+    pub fn record_needed_faults(&mut self, signature: &str, harms: FaultKinds) {
         let (symptom, suffix) = signature.split_at(symptom_of(signature).len());
         if let Some(cause) =
             self.all.get_mut(symptom).and_then(|all| all.iter_mut().find(|it| it.suffix == suffix))
@@ -111,7 +111,7 @@ impl Causes {
 
     /// The finding of a run that has this symptom and these `kinds` of faults. A lost reply does what a reset does, but may also
     /// do more, so no kind stands for another.
-    pub fn of(&mut self, symptom: &str, kinds: &Harms) -> Belongs {
+    pub fn of(&mut self, symptom: &str, kinds: &FaultKinds) -> Belongs {
         let causes = self.all.entry(symptom.to_owned()).or_default();
         if causes.is_empty() {
             causes.push(Cause { suffix: String::new(), harms: kinds.clone(), is_measured: false });
@@ -141,7 +141,7 @@ impl Causes {
     }
 
     /// The suffix of a run after its experiment. `needed` is `None` if that has settled nothing.
-    pub fn after(&mut self, symptom: &str, needed: Option<Harms>) -> String {
+    pub fn after(&mut self, symptom: &str, needed: Option<FaultKinds>) -> String {
         match (self.all.get_mut(symptom).and_then(|all| all.first_mut()), needed) {
             // Nothing shows that the first run needed its faults either.
             (Some(first), Some(needed)) if needed.is_empty() && !first.is_measured => {
@@ -159,7 +159,7 @@ fn effective(history: &History) -> Vec<Window<'_>> {
 }
 
 /// The kinds of a run's faults that had an effect.
-fn kinds_of(history: &History) -> Harms {
+fn kinds_of(history: &History) -> FaultKinds {
     effective(history).iter().flat_map(|window| kinds(history, window)).collect()
 }
 
@@ -171,7 +171,7 @@ enum Less {
 }
 
 /// Runs a failure without its faults of these kinds.
-async fn without(lab: &mut Lab<'_>, failure: &Failure, gone: &Harms) -> anyhow::Result<Less> {
+async fn without(lab: &mut Lab<'_>, failure: &Failure, gone: &FaultKinds) -> anyhow::Result<Less> {
     let history = &failure.history;
     let others = effective(history).into_iter().filter(|it| kinds(history, it).is_disjoint(gone));
     let plan = with_only(&failure.plan, others.map(|it| it.begin.id));
@@ -222,17 +222,21 @@ pub(super) async fn assign(
 }
 
 /// The faults that a failure needs, if branches with and without them settle that. Its run `cost` so much.
-async fn needed(lab: &mut Lab<'_>, mut failure: Failure, cost: Duration) -> anyhow::Result<Option<Harms>> {
+async fn needed(
+    lab: &mut Lab<'_>,
+    mut failure: Failure,
+    cost: Duration,
+) -> anyhow::Result<Option<FaultKinds>> {
     lab.budget = Budget::of_cpu((cost * TIME.0).max(TIME.1));
     let history = Arc::clone(&failure.history);
     let all = effective(&history);
     if all.is_empty() {
-        return Ok(Some(Harms::new()));
+        return Ok(Some(FaultKinds::new()));
     }
     let [with, without] = compare(lab, &failure, &windows(&history), 2).await?;
     match Need::of(with, without) {
         Need::Unsettled => return Ok(None),
-        Need::Unneeded => return Ok(Some(Harms::new())),
+        Need::Unneeded => return Ok(Some(FaultKinds::new())),
         Need::Needed => {}
     }
     for kind in all.iter().map(|window| &window.begin.kind).collect::<BTreeSet<_>>() {
@@ -254,7 +258,7 @@ async fn needed(lab: &mut Lab<'_>, mut failure: Failure, cost: Duration) -> anyh
 mod tests {
     use super::*;
 
-    fn harms(kinds: &[&str]) -> Harms {
+    fn harms(kinds: &[&str]) -> FaultKinds {
         kinds.iter().map(|kind| (*kind).to_owned()).collect()
     }
 
@@ -277,7 +281,7 @@ mod tests {
         let (mut causes, to) = (Causes::default(), |suffix: &str| Belongs::To(suffix.to_owned()));
         assert_eq!(causes.of("t/a", &harms(&["kill", "clock"])), to(""));
         assert_eq!(causes.of("t/a", &harms(&["clock"])), to(""));
-        causes.measure("t/a", harms(&["kill"]));
+        causes.record_needed_faults("t/a", harms(&["kill"]));
         assert_eq!(causes.of("t/a", &harms(&["clock", "pause"])), Belongs::Unknown);
         assert_eq!(
             (causes.after("t/a", None), causes.after("t/a", Some(harms(&["pause"])))),

@@ -12,6 +12,8 @@ use super::known::{Known, listed_name};
 use super::ledger::{add_problem, catch_up};
 use super::mishaps;
 use super::record::{MANIFEST, REPORT, Record, State};
+use super::verdict::blind::add_test;
+use super::verdict::doubts_about_runs;
 
 /// How deep below a given path hunts are looked for. This reaches `artifacts/NAME/store/hunt/TIME`.
 const DEPTH: usize = 4;
@@ -208,7 +210,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
     let (own, other) = (&mut report.evidence, &part.report);
     let label = other.shard.as_ref().map_or_else(|| name(part), |shard| format!("shard {shard}"));
     let labelled = |doubt: Doubt| Doubt { reason: format!("{label}: {}", doubt.reason), ..doubt };
-    own.of_parts.extend(other.doubts_about_runs().into_iter().map(labelled));
+    own.of_parts.extend(doubts_about_runs(other).into_iter().map(labelled));
     match &other.evidence.shards[..] {
         [] => own.shards.extend(other.shard.clone().map(|shard| (shard, None))),
         shards => own.shards.extend_from_slice(shards),
@@ -223,7 +225,7 @@ fn add_evidence(report: &mut HuntReport, part: &Record) {
         *sums = (sums.0 + started, sums.1 + failed);
     }
     own.age_tested = own.age_tested.into_iter().chain(other.evidence.age_tested).reduce(|a, b| a + b);
-    other.evidence.tests.iter().for_each(|(target, test)| report.add_test(target, test));
+    other.evidence.tests.iter().for_each(|(target, test)| add_test(report, target, test));
     report.harm_seconds = report.harm_seconds.max(other.harm_seconds);
     report.warnings.extend_from_slice(&other.warnings);
     report.warnings.sort();

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use squall_campaign::campaign::{Choice, RunPlan};
+use squall_facts::details::Measured;
+use squall_facts::faults::plain_form;
 use squall_reports::{RunOutcome, RunResult};
-
-use super::space::plain_form;
 
 /// A fault is inert if it has had no effect in this many runs, and never had one.
 const MISSES: u32 = 2;
@@ -17,9 +17,9 @@ const REST: u64 = 50;
 pub(super) fn effective(run: &RunResult) -> BTreeSet<&str> {
     // Correct Maelstrom nodes may never talk, so cutting idle links counts, as it does in a single run.
     let proven = run.faults.iter().filter(|fault| {
-        fault.effective == Some(true) || fault.evidence.get("links_idle").is_some_and(|idle| *idle == true)
+        fault.effective == Some(true) || Measured::read(&fault.evidence).links_idle == Some(true)
     });
-    proven.flat_map(|fault| [&*fault.kind, plain_form(&fault.kind)]).collect()
+    proven.flat_map(|fault| [&*fault.kind, plain_form(&fault.kind).unwrap_or(&fault.kind)]).collect()
 }
 
 /// The random and the scheduled faults of a plan.

@@ -6,9 +6,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::Read as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use squall_engine::run::LOG_FILE;
+use squall_facts::notes::{Election, FailpointHit, Property};
 use squall_history::runlog::read_log_file;
 use squall_history::{FaultPhase, History};
 
@@ -77,10 +78,10 @@ impl Features {
             Fault(&'a squall_history::Fault),
             Leader(&'a String),
         }
-        for note in history.notes.iter().filter(|note| note.kind == "property") {
+        for note in history.notes.iter().filter(|note| note.kind == Property::KIND) {
             self.add(mix(4, note.text.as_bytes()));
         }
-        let leaders = history.notes.iter().filter(|note| note.kind == "leader");
+        let leaders = history.notes.iter().filter(|note| note.kind == Election::KIND);
         let leaders = leaders.filter_map(|note| Some((note.time, Event::Leader(note.node.as_ref()?))));
         let mut events: Vec<_> =
             history.faults.iter().map(|f| (f.time, Event::Fault(f))).chain(leaders).collect();
@@ -125,7 +126,7 @@ impl Features {
 /// What the last failpoints of the run in `dir` did, in words.
 pub(super) fn last_failpoints(dir: &Path) -> Vec<String> {
     let Ok((history, _)) = read_log_file(&dir.join(LOG_FILE)) else { return Vec::new() };
-    let notes: Vec<_> = history.notes.iter().filter(|note| note.kind == "failpoint").collect();
+    let notes: Vec<_> = history.notes.iter().filter(|note| note.kind == FailpointHit::KIND).collect();
     let last = &notes[notes.len().saturating_sub(5)..];
     last.iter().map(|note| format!("{}: {}", squall_reports::text::at(note.time), note.text)).collect()
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 
-use super::cause::cause;
+use super::cause::cause_of;
 use super::known::{Known, listed_name};
 use super::mishaps;
 use crate::run::signature::Symptom;
@@ -65,7 +65,7 @@ impl Groups {
             }
         }
         for problem in report.problems.iter().filter(|problem| problem.run.is_some()) {
-            groups.claim(Example::Problem, &cause(&problem.reason));
+            groups.claim(Example::Problem, &cause_of(problem));
         }
         for notice in &mut report.notices {
             notice.known = notice.signature.as_ref().is_some_and(|signature| groups.known.has(signature));

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 use squall_reports::RunOutcome;
 use squall_reports::hunt::{Finding, HuntReport, Problem, Sample};
 
-use super::cause::cause;
+use super::cause::cause_of;
 use super::groups::Groups;
 use super::known::{Known, listed_name};
 use super::record::{Record, SeedLine, now};
+use super::verdict::may_be_finding;
 use crate::run::signature::{Symptom, symptoms};
 use crate::run::stored::Stored;
 
@@ -29,19 +30,32 @@ pub(super) fn count(report: &mut HuntReport, line: &SeedLine, kept: bool) {
     if matches!(line.outcome, RunOutcome::Unknown | RunOutcome::Error) {
         let reason = squall_reports::text::cut(line.reason.as_deref().unwrap_or_default(), 2000);
         let run = kept.then(|| line.run.clone());
-        add_problem(report, Problem { outcome: line.outcome, reason, runs: 1, first_seed: line.seed, run });
+        add_problem(
+            report,
+            Problem {
+                outcome: line.outcome,
+                reason,
+                reasons: Some(line.reasons.clone()),
+                runs: 1,
+                first_seed: line.seed,
+                run,
+            },
+        );
     }
 }
 
 pub(super) fn add_problem(report: &mut HuntReport, mut problem: Problem) {
     let place = |problem: &Problem| {
-        let key = cause(&problem.reason);
-        report.problems.iter().position(|p| p.outcome == problem.outcome && cause(&p.reason) == key)
+        let key = cause_of(problem);
+        report.problems.iter().position(|p| p.outcome == problem.outcome && cause_of(p) == key)
     };
-    if report.problems.len() >= PROBLEMS_MAX && place(&problem).is_none() {
+    // The first that may be a finding keeps its row, because it decides the hunt.
+    let is_decisive = may_be_finding(&problem) && !report.problems.iter().any(may_be_finding);
+    if report.problems.len() >= PROBLEMS_MAX && place(&problem).is_none() && !is_decisive {
+        problem.reasons = Some(Vec::new());
         problem.reason = OTHER_REASONS.to_owned();
     }
-    match place(&problem) {
+    match place(&problem).filter(|_| !is_decisive) {
         Some(place) => {
             let same = &mut report.problems[place];
             same.runs += problem.runs;
@@ -151,7 +165,14 @@ mod tests {
             let reason = if n % 2 == 0 { format!("n{n} was not ready after {n} s") } else { word };
             add_problem(
                 &mut report,
-                Problem { outcome: RunOutcome::Error, reason, runs: 1, first_seed: 0, run: None },
+                Problem {
+                    outcome: RunOutcome::Error,
+                    reason,
+                    reasons: None,
+                    runs: 1,
+                    first_seed: 0,
+                    run: None,
+                },
             );
             report.seconds = f64::from(n);
             sample(&mut report, 0);

@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
 use squall_checkers::run::Properties;
-use squall_checkers::workload::prefix::Prefix;
-use squall_engine::described::{CHECK_ERROR, OF_TARGET};
 use squall_engine::losses::PREFIX;
-use squall_engine::tolerated::Tolerated;
+use squall_facts::Reason;
+use squall_facts::notes::{CheckError, LossyCrash, Property, Tolerated, Warned};
 use squall_history::{History, Note};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 use squall_reports::text::cut;
@@ -18,9 +16,6 @@ use super::cause::cause;
 /// The number of notices of each kind that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
 const OTHERS: &str = "others of this kind";
-/// The kinds of the properties of test commands after the recovery.
-const FINALLY: &str = "final-command";
-const EVENTUALLY: &str = "eventual-command";
 
 /// What one run has shown.
 #[derive(Debug, Default)]
@@ -45,41 +40,56 @@ impl Mishaps {
             run: None,
             signature,
             known: false,
+            topic: None,
         };
         let mut notices: Vec<Notice> =
             errors_of_test(history, run).iter().map(|error| notice(error.kind, &error.text, None)).collect();
         notices.extend(
             commands_without_result(history).map(|text| notice(NoticeKind::FailedCheck, &text, None)),
         );
-        notices.extend(Tolerated::of(history).map(|(Tolerated { program, crash }, text)| match crash {
-            Some(signal) => {
-                let signature = format!("{}/died/{program}/signal-{signal}", run.target);
-                notice(
-                    NoticeKind::Crash,
-                    text,
-                    Some(signature.replace(|c: char| c.is_whitespace() || c == '#', "-")),
-                )
+        notices.extend(Tolerated::all(history).map(|(Note { text, .. }, Tolerated { program, crash })| {
+            match crash {
+                Some(signal) => {
+                    let signature = format!("{}/died/{program}/signal-{signal}", run.target);
+                    notice(
+                        NoticeKind::Crash,
+                        text,
+                        Some(signature.replace(|c: char| c.is_whitespace() || c == '#', "-")),
+                    )
+                }
+                None => notice(NoticeKind::Warning, text, None),
             }
-            None => notice(NoticeKind::Warning, text, None),
         }));
         // The reason of a broken run is among the problems.
         let warnings =
             run.warnings.iter().filter(|it| breakage(history).is_none_or(|note| note.text != **it));
         notices.extend(warnings.map(|text| notice(NoticeKind::Warning, text, None)));
-        let mut seen = BTreeSet::new();
-        notices.retain(|notice| seen.insert(key(notice)));
+
         let has_started = match (has_phase(history, "warm-up"), broke_by_target(history)) {
             (true, _) => Some(true),
             (false, by_target) => {
                 (by_target == Some(true) && run.outcome == RunOutcome::Error).then_some(false)
             }
         };
-        // The check warns if none of its crashes has tested the age.
+
         let has_tested_age = matches!(run.outcome, RunOutcome::Pass | RunOutcome::Fail)
             && run.checks.contains_key(PREFIX)
-            && history.notes.iter().any(|note| note.kind == Prefix::CRASH)
-            && !run.warnings.iter().any(|warning| warning.starts_with(PREFIX));
+            && LossyCrash::all(history).next().is_some();
         Mishaps { notices, has_started, has_tested_age }
+    }
+
+    /// Completes them with the reasons of the run's checks, and keeps one notice of each thing.
+    pub fn add_reasons(&mut self, reasons: &[Reason]) {
+        self.has_tested_age &= !reasons.contains(&Reason::AgeUntested);
+        for reason in reasons {
+            // An injection without effect is described at length, and each differently.
+            let Reason::NoEffect { fault, .. } = reason else { continue };
+            let sentence = reason.to_string();
+            let own = self.notices.iter_mut().filter(|it| it.text.ends_with(&sentence));
+            own.for_each(|notice| notice.topic = Some(format!("no-effect/{fault}")));
+        }
+        let mut seen = BTreeSet::new();
+        self.notices.retain(|notice| seen.insert(key(notice)));
     }
 }
 
@@ -96,13 +106,8 @@ fn cut_middle(text: &str) -> String {
 /// A text that is equal for the notices of one thing.
 pub(super) fn key(notice: &Notice) -> String {
     let first = notice.text.lines().next().unwrap_or_default();
-    let subject = match (&notice.signature, notice.kind) {
-        (Some(signature), _) => signature.clone(),
-        // An injection without effect is described at length, and each differently.
-        (_, NoticeKind::Warning) if first.starts_with("vacuity: ") => {
-            let fault = first.split('`').nth(1);
-            fault.into_iter().chain(first.split(' ').rev().take(3)).collect::<Vec<_>>().join(" ")
-        }
+    let subject = match (notice.signature.as_ref().or(notice.topic.as_ref()), notice.kind) {
+        (Some(name), _) => name.clone(),
         // Advice and examples follow the first clause.
         (_, NoticeKind::Warning) => cause(first.split("; ").next().unwrap_or(first)),
         _ => cause(&notice.in_short()),
@@ -115,6 +120,7 @@ pub(super) fn add(report: &mut HuntReport, mut notice: Notice) {
     let place = |notice: &Notice| report.notices.iter().position(|own| key(own) == key(notice));
     let of_its_kind = report.notices.iter().filter(|own| own.kind == notice.kind).count();
     if of_its_kind >= NOTICES_MAX && place(&notice).is_none() {
+        notice.topic = None;
         (notice.text, notice.signature, notice.known) = (OTHERS.to_owned(), None, false);
     }
     match place(&notice) {
@@ -142,24 +148,20 @@ fn has_phase(history: &History, name: &str) -> bool {
     history.phases.iter().any(|phase| phase.name == name)
 }
 
-fn text<'a>(note: &'a Note, key: &str) -> &'a str {
-    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
-}
-
 /// The engine's note on why it broke.
 fn breakage(history: &History) -> Option<&Note> {
-    history.notes.iter().find(|note| note.data.contains_key(OF_TARGET))
+    Warned::all(history).find_map(|(note, it)| it.of_target.and(Some(note)))
 }
 
 /// Whether the target or its test has broken the run. `None` if the engine ended without an error.
 fn broke_by_target(history: &History) -> Option<bool> {
-    breakage(history)?.data.get(OF_TARGET)?.as_bool()
+    Warned::all(history).find_map(|(_, it)| it.of_target)
 }
 
 /// The errors of the test in a run whose cluster has served.
 pub(super) fn errors_of_test(history: &History, run: &RunResult) -> Vec<TestError> {
-    let of_checks = history.notes.iter().filter(|note| note.kind == CHECK_ERROR).map(|note| {
-        let name = text(note, "name").to_owned();
+    let of_checks = CheckError::all(history).map(|(note, error)| {
+        let name = error.name.to_owned();
         TestError {
             kind: NoticeKind::FailedCheck,
             text: format!("`{name}` could not be evaluated: {}", note.text),
@@ -182,14 +184,13 @@ pub(super) fn errors_of_test(history: &History, run: &RunResult) -> Vec<TestErro
 
 /// Sentences on the commands that ran after the recovery and gave no result, for example because they hung.
 fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
-    let results =
-        history.notes.iter().filter(|note| note.kind == Properties::RESULT && has_phase(history, "final"));
+    let results = Property::all(history).map(|(_, it)| it).filter(|_| has_phase(history, "final"));
     let (mut open, mut decided) = (BTreeMap::new(), BTreeSet::new());
-    for note in results.filter(|note| [FINALLY, EVENTUALLY].contains(&text(note, "kind"))) {
-        let command = (text(note, "kind"), text(note, "name"));
-        match note.data.get("holds").and_then(Json::as_bool) {
+    for result in results.filter(|result| [Property::FINAL, Property::EVENTUAL].contains(&result.kind)) {
+        let command = (result.kind, result.name);
+        match result.holds {
             Some(_) => _ = decided.insert(command),
-            None => _ = open.insert(command, text(note, "details")),
+            None => _ = open.insert(command, result.details),
         }
     }
     open.retain(|command, _| !decided.contains(command));
@@ -198,35 +199,54 @@ fn commands_without_result(history: &History) -> impl Iterator<Item = String> {
         last.and_then(|op| history.meta(op.index as usize)?.row.as_deref()) == Some("timeout")
     };
     // A correct system may still be working off its backlog, and then the later commands do not run.
-    if open.keys().any(|(kind, _)| *kind == EVENTUALLY) {
-        open.retain(|(kind, name), _| *kind == EVENTUALLY && has_hung(name));
+    if open.keys().any(|(kind, _)| *kind == Property::EVENTUAL) {
+        open.retain(|(kind, name), _| *kind == Property::EVENTUAL && has_hung(name));
     }
     open.into_iter().map(|((_, name), why)| format!("`{name}` gave no result: {why}"))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::verdict::doubts;
     use super::*;
 
     fn notice(kind: NoticeKind, text: &str) -> Notice {
-        Notice { kind, text: text.into(), runs: 1, first_seed: 1, run: None, signature: None, known: false }
+        Notice {
+            kind,
+            text: text.into(),
+            runs: 1,
+            first_seed: 1,
+            run: None,
+            signature: None,
+            known: false,
+            topic: None,
+        }
     }
 
     #[test]
     fn many_warnings_are_counted_and_crowd_out_no_doubt() {
         let mut report = HuntReport { passed: 1, ..HuntReport::default() };
-        for text in ["vacuity: `kill` at 1.0 s on n1 had no effect", "vacuity: `kill` at 2.5 s had no effect"]
-        {
-            add(&mut report, notice(NoticeKind::Warning, text));
-        }
-        assert_eq!((report.notices.len(), report.notices[0].runs), (1, 2));
-        add(&mut report, notice(NoticeKind::Warning, "vacuity: `pause` at 1.0 s had no effect"));
-        assert_eq!(report.notices.len(), 2);
+        let mut add_idle = |fault: &str, description: &str| {
+            let reason =
+                Reason::NoEffect { fault: fault.into(), at_seconds: 1.0, description: description.into() };
+            let mut run = Mishaps {
+                notices: vec![notice(NoticeKind::Warning, &format!("vacuity: {reason}"))],
+                ..Mishaps::default()
+            };
+            run.add_reasons(&[reason]);
+            add(&mut report, run.notices.remove(0));
+            report.notices.len()
+        };
+        assert_eq!(
+            [add_idle("kill", "of the leader"), add_idle("kill", ""), add_idle("pause", "")],
+            [1, 1, 2]
+        );
+
         (2..100).for_each(|length| add(&mut report, notice(NoticeKind::Warning, &"x".repeat(length))));
         assert_eq!(report.notices.len(), NOTICES_MAX + 1);
         assert_eq!(report.notices.iter().map(|notice| notice.runs).sum::<u64>(), 101);
-        assert!(!report.is_inconclusive());
+        assert!(doubts(&report).is_empty());
         add(&mut report, notice(NoticeKind::FailedCheck, "`audit` could not be evaluated"));
-        assert!(report.is_inconclusive());
+        assert!(!doubts(&report).is_empty());
     }
 }

@@ -36,6 +36,7 @@ mod space;
 mod steering;
 mod summary;
 mod tally;
+pub(crate) mod verdict;
 
 use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use squall_campaign::campaign::{Campaign, Expect, ProviderChoice, RunPlan};
-use squall_campaign::run::{Fitted, Job, fit};
-use squall_engine::Stop;
+use squall_campaign::run::{Fitted, fit};
+use squall_facts::faults::Trait;
 use squall_reports::hunt::{Finding, SecondOpinion};
 use squall_reports::text::{gist, seconds, shorten};
 use squall_reports::{RunOutcome, RunResult};
@@ -15,7 +15,6 @@ use super::attempt::{SCRATCH, Shared};
 use super::causes::symptom_of;
 use super::effects::planned;
 use crate::experiment::{Ended, FailureId, Place, Runner};
-use crate::run::signature::symptoms;
 
 /// The number of runs that are asked for.
 const RUNS: u32 = 5;
@@ -86,9 +85,7 @@ async fn on_local(shared: &Shared<'_>, file: &Path) -> anyhow::Result<Fitted> {
         Campaign::parse("the smallest campaign", &text).map_err(squall_campaign::Refused::from)?;
     campaign.resolve_paths(file);
     for plan in campaign.resolve(shared.registry)? {
-        if let Some(fault) =
-            planned(&plan).find(|it| squall_cluster::interception::FAULTS.contains(&&*it.name))
-        {
+        if let Some(fault) = planned(&plan).find(|it| Trait::Interception.is_of(&it.name)) {
             anyhow::bail!("only the simulation has the fault `{}`", fault.name);
         }
     }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+use squall_facts::faults::Trait;
 
 use super::space::{Choices, Space};
 use crate::experiment::with_start_seed;
@@ -86,7 +87,7 @@ impl Recipe {
 
 /// Whether this fault has failpoints whose sites the user has left open.
 fn takes_sites(fault: &Choice) -> bool {
-    (fault.name.starts_with("failpoint-") || fault.name == "rotate") && fault.options.get("sites").is_none()
+    Trait::TakesSites.is_of(&fault.name) && fault.options.get("sites").is_none()
 }
 
 /// The plan's faults of which one more injection stays within what the target is asked to survive. A fault that is

@@ -13,9 +13,10 @@ use squall_campaign::Refused;
 use squall_campaign::campaign::{RunPlan, Shard};
 use squall_campaign::store::{self, CampaignLock, Store, json, time_name};
 use squall_engine::Error;
+use squall_facts::Reason;
 use squall_history::SCHEMA_VERSION;
 use squall_reports::RunOutcome;
-use squall_reports::hunt::{Doubt, HuntReport, junit, page};
+use squall_reports::hunt::{HuntReport, junit, page};
 
 use super::causes::Causes;
 use super::corpus::Corpus;
@@ -55,6 +56,9 @@ pub(super) struct SeedLine {
     /// Why the run did not pass; absent if it passed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+    /// The typed parts of `reason`, if the run is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons: Vec<Reason>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signatures: Vec<String>,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -93,14 +97,6 @@ pub(super) struct State {
     pub description: BTreeMap<String, u64>,
     /// Whether the hunt began anew on another provider, in another folder.
     pub superseded: bool,
-}
-
-/// The contents of [`REPORT`].
-#[derive(Serialize)]
-struct Document<'a> {
-    #[serde(flatten)]
-    report: &'a HuntReport,
-    doubts: Vec<Doubt>,
 }
 
 /// The folder of a hunt, and its contents in memory.
@@ -191,8 +187,8 @@ impl Record {
         self.report.schema_version = SCHEMA_VERSION;
         let folder = self.dir.to_string_lossy();
         let state = serde_json::to_vec(&self.state).map_err(|e| Error::Broken(e.to_string()))?;
-        let document = Document { report: &self.report, doubts: self.report.doubts() };
-        store::write(&self.dir.join(REPORT), &json(&document)?)?;
+        self.report.doubts = super::verdict::doubts(&self.report);
+        store::write(&self.dir.join(REPORT), &json(&self.report)?)?;
         store::write(&self.dir.join(STATE), &state)?;
         store::write(&self.dir.join(JUNIT), junit(&self.report, &folder).as_bytes())?;
         store::write(&self.dir.join(PAGE), page(&self.report, &folder).as_bytes())

@@ -299,7 +299,7 @@ impl<'a> Search<'a> {
         };
         let Shrunk { smallest, story } = smallest.map_err(|e| warn("shrunk", e)).unwrap_or_default();
         if let Some(needed) = story.as_ref().and_then(|story| story.needed.clone()) {
-            self.shared.causes.borrow_mut().measure(&signature, needed.into_iter().collect());
+            self.shared.causes.borrow_mut().record_needed_faults(&signature, needed.into_iter().collect());
         }
         let nearby = nearby.map_err(|e| warn("studied", e)).ok().flatten();
         let finding = self.record.report.findings.iter_mut().find(|finding| finding.signature == signature);

@@ -78,7 +78,7 @@ impl HuntSummary {
         seconds: f64,
         kept_going: bool,
     ) -> Self {
-        let report = record.report.clone();
+        let report = HuntReport { doubts: super::verdict::doubts(&record.report), ..record.report.clone() };
         let path = |name: &String| record.dir.join(name).to_string_lossy().into_owned();
         let (mut findings, mut problems) = (report.findings.clone(), report.problems.clone());
         let of_findings = findings.iter_mut().flat_map(|finding| [&mut finding.run, &mut finding.smallest]);
@@ -89,7 +89,7 @@ impl HuntSummary {
         notices.iter_mut().filter_map(|notice| notice.run.as_mut()).for_each(|name| *name = path(name));
         let first =
             findings.iter().find(|f| found.as_ref().is_some_and(|found| found.signature == f.signature));
-        let doubts = report.doubts();
+        let doubts = report.doubts.clone();
         // A finding whose run could not be kept is not `found`.
         let is_without_example = report.new_findings().any(|it| it.run.is_none()) && tally.failed > 0;
         let exit = if found.is_some()

@@ -6,14 +6,13 @@ use std::time::Duration;
 use serde_json::{Map, Value as Json, json};
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 use squall_checkers::run::{Window, leader_at, reigns, windows};
+use squall_facts::faults::{Trait, plain_crash, plain_form};
+use squall_facts::notes::{Fact, FailpointHit, RotationTurn};
 use squall_history::{History, Note};
+use squall_nemesis::internal::{Struck, simplify};
 
 use crate::run::stored::{logged_step, millis};
 
-/// The options that name links in place of victims.
-const LINKS: [&str; 4] = ["between", "from", "to", "groups"];
-/// Options from which a plan's values are drawn, although the plan has no key of that name.
-const DRAWN_FROM: [&str; 6] = ["kinds", "shapes", "directions", "sites", "min_offset", "max_offset"];
 /// A failpoint is armed this many nanoseconds before its hit, because the next run may get there earlier.
 const ARMED_BEFORE: u64 = 100_000_000;
 const ARMED_FOR: Duration = Duration::from_secs(1);
@@ -23,14 +22,20 @@ pub(crate) fn parts<'a>(
     history: &'a History,
     window: &Window<'_>,
 ) -> impl Iterator<Item = (&'a Note, &'a str)> + use<'a> {
-    notes(history, window.begin.id).filter_map(|note| Some((note, note.data.get("way")?.as_str()?)))
+    notes(history, window.begin.id).filter_map(|(note, way)| Some((note, way?)))
 }
 
-fn notes(history: &History, fault: u32) -> impl Iterator<Item = &Note> {
-    let is_part = move |note: &&Note| {
-        ["rotation", "failpoint"].contains(&&*note.kind) && note.data.get("fault") == Some(&fault.into())
-    };
-    history.notes.iter().filter(is_part)
+/// The turns and hits of an injection, each with its fault unless a node returns.
+fn notes(history: &History, id: u32) -> impl Iterator<Item = (&Note, Option<&str>)> {
+    history.notes.iter().filter_map(move |note| match Fact::of(note) {
+        Fact::RotationTurn(RotationTurn { fault, way })
+        | Fact::FailpointHit(FailpointHit { fault, way, .. })
+            if fault == Some(id) =>
+        {
+            Some((note, way))
+        }
+        _ => None,
+    })
 }
 
 /// The number of a run's fault events.
@@ -65,26 +70,28 @@ pub(super) fn plain_steps(
 
 /// The step for a turn or a hit. A stall has no step, because its length would be drawn anew.
 fn part(history: &History, window: &Window<'_>, note: &Note, way: &str) -> Option<StepPlan> {
-    let node = note.node.as_ref().filter(|_| way != "failpoint-stall")?;
-    let fired = note.data.get("fired_nanos").and_then(Json::as_u64).filter(|_| way.starts_with("failpoint"));
+    let node = note.node.as_ref().filter(|_| !Trait::Holds.is_of(way) || plain_crash(way).is_some())?;
+    let hit = FailpointHit::read(&note.data);
+    let fired = hit.fired_nanos.filter(|_| plain_form(way).is_some());
     let (at, lasts, options) = match fired {
         Some(fired) => {
             let mut options = json!({"on": node, "times": 1});
-            for key in ["after", "before"] {
-                note.data.get(key).into_iter().for_each(|point| options[key] = point.clone());
+            for (key, point) in [("after", hit.after), ("before", hit.before)] {
+                point.into_iter().for_each(|point| options[key] = point.into());
             }
-            if way != "failpoint-error" {
-                let stalled = note.data.get("stalled_seconds").and_then(Json::as_f64).unwrap_or(0.0);
+            if Trait::Holds.is_of(way) {
+                let stalled = hit.stalled_seconds.unwrap_or(0.0);
                 options["stall"] = format!("{}ms", (stalled * 4e3).ceil()).into();
             }
             (fired.saturating_sub(ARMED_BEFORE), ARMED_FOR, options)
         }
         None => {
-            let is_return = |later: &&Note| {
-                later.time >= note.time && later.node == note.node && !later.data.contains_key("way")
+            let is_return = |(later, way): &(&Note, Option<&str>)| {
+                later.time >= note.time && later.node == note.node && way.is_none()
             };
-            let back = notes(history, window.begin.id).find(is_return).filter(|_| note.kind == "rotation");
-            let lasts = back.map_or(Duration::ZERO, |back| millis(back.time - note.time));
+            let back =
+                notes(history, window.begin.id).find(is_return).filter(|_| note.kind == RotationTurn::KIND);
+            let lasts = back.map_or(Duration::ZERO, |(back, _)| millis(back.time - note.time));
             (note.time, lasts.max(Duration::from_millis(1)), json!({"on": node}))
         }
     };
@@ -93,53 +100,14 @@ fn part(history: &History, window: &Window<'_>, note: &Note, way: &str) -> Optio
     Some(StepPlan { at, every: None, after: None, faults, lasts, times: 1, plan: Map::new(), on: None })
 }
 
-/// A logged step that says each thing once.
+/// Removes the options of a logged step that its plan repeats.
 fn tidied(history: &History, window: &Window<'_>, mut step: StepPlan) -> StepPlan {
     let names: Vec<&str> = history.run.iter().flat_map(|run| &run.nodes).map(|node| &*node.name).collect();
     let (mut options, plan) =
         (step.faults[0].options.as_object().cloned().unwrap_or_default(), &mut step.plan);
-    options.retain(|key, _| {
-        !DRAWN_FROM.contains(&&**key)
-            && !plan.contains_key(key)
-            && !plan.contains_key(&format!("{key}_seconds"))
-    });
-    let names_links = LINKS.iter().any(|key| options.contains_key(*key));
-    let on = |nodes: Vec<&str>| if let [only] = nodes[..] { json!(only) } else { json!(nodes) };
-    if let Some(targets) = plan.remove("targets") {
-        plan.retain(|key, _| !["nodes", "instead", "exact"].contains(&&**key));
-        let reigns = reigns(history);
-        let leads =
-            |node: &String| leader_at(&reigns, window.from()).is_some_and(|reign| reign.node == Some(node));
-        let has_roles =
-            names.iter().any(|name| name.strip_prefix('n').is_none_or(|rest| rest.parse::<u8>().is_err()));
-        let is_leader = targets == "leader" || matches!(&window.begin.nodes[..], [only] if leads(only));
-        if is_leader && !has_roles && !names_links {
-            options.remove("on");
-            options.insert("targets".into(), json!(["leader"]));
-        } else if !names_links {
-            let victims = names.iter().copied().filter(|name| window.begin.nodes.iter().any(|it| it == name));
-            options.insert("on".into(), on(victims.collect()));
-        }
-    } else if let Some(shape) = plan.get("shape").cloned() {
-        let order: Vec<usize> =
-            plan.get("order").and_then(|it| serde_json::from_value(it.clone()).ok()).unwrap_or_default();
-        let size = if shape == "halves" { plan.get("size").and_then(Json::as_u64).unwrap_or(1) } else { 1 };
-        if names_links {
-            plan.clear();
-        } else if shape == "isolate-leader" {
-            plan.clear();
-            options.insert("shapes".into(), json!([shape]));
-        } else if (shape == "halves" || shape == "isolate-one") && order.len() == names.len() {
-            plan.clear();
-            options.remove("from_others");
-            options
-                .insert("on".into(), on(order.iter().take(size as usize).map(|node| names[*node]).collect()));
-        }
-    }
-    plan.retain(|_, value| *value != "");
-    for value in plan.values_mut().filter(|value| value.is_f64()) {
-        *value = value.as_f64().and_then(|number| format!("{number:.2e}").parse::<f64>().ok()).into();
-    }
+    let reigns = reigns(history);
+    let leader = leader_at(&reigns, window.from()).and_then(|reign| reign.node);
+    simplify(&mut options, plan, &Struck { names: &names, victims: &window.begin.nodes, leader });
     step.faults[0].options = if options.is_empty() { Json::Null } else { options.into() };
     step
 }

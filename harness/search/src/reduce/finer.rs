@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value as Json;
 use squall_campaign::campaign::{Choice, Rate, RunPlan, StepPlan};
+use squall_facts::faults::plain_crash;
 
 use super::candidates::{Candidate, label};
 use crate::experiment::Failure;
@@ -41,10 +42,9 @@ pub(super) fn until(plan: &RunPlan, time_limit: Duration) -> Option<Candidate> {
 
 /// The step that does what a failpoint's does, without waiting for a system call.
 pub(super) fn at_any_point(step: &StepPlan) -> Option<StepPlan> {
-    let (mut step, is_plain) =
-        (step.clone(), |name: &&str| ["kill", "power-loss", "torn-write"].contains(name));
+    let mut step = step.clone();
     let fault = &mut step.faults[0];
-    fault.name = fault.name.strip_prefix("failpoint-").filter(is_plain)?.to_owned();
+    fault.name = plain_crash(&fault.name)?.to_owned();
     let options = fault.options.as_object_mut()?;
     options.retain(|key, _| ["on", "targets", "write_back", "sector"].contains(&key.as_str()));
     (!options.is_empty() && step.plan.is_empty()).then_some(StepPlan { lasts: GRAIN, ..step })

@@ -1,17 +1,14 @@
 //! Runs branches of a stored run, several at a time, and says which of them have its anomaly.
 
-use std::collections::BTreeSet;
 use std::path::Path;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use squall_campaign::campaign::RunPlan;
-use squall_campaign::run::Job;
 use squall_campaign::{Refused, Registry};
 use squall_engine::Stop;
 use squall_history::History;
 use squall_reports::{Rate, RunOutcome, RunResult};
-use squall_simulated::internal::Testimony;
-use tokio::task::JoinSet;
+use squall_simulated::internal::TraceLevel;
 
 use super::properties::Violated;
 use crate::experiment::{FailureId, Lab, Pace, Plans, RequiredFaults, Runner, Trial, branch, deadline};
@@ -109,7 +106,7 @@ impl<'a> Brancher<'a> {
         // A fault may have had no proven effect in the failed run, such as a wrong clock that the program never reads. If branches
         // had to prove it, none of a fixed program would have a verdict.
         lab.runner.required_faults = RequiredFaults::AllBut(stored.unproven_faults());
-        lab.runner.trace = Testimony::Nothing;
+        lab.runner.trace = TraceLevel::Nothing;
         let processors = std::thread::available_parallelism().map_or(1, usize::from);
         let crowding = budget.parallel.div_ceil(processors) as u32;
         (lab.pace, lab.parallel) =

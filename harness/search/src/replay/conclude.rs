@@ -6,7 +6,7 @@ use std::time::Duration;
 use squall_campaign::campaign::RunPlan;
 use squall_campaign::run::simulation::keep_nearby;
 use squall_cluster::shell_word;
-use squall_engine::described::UNTESTED;
+use squall_facts::Warning;
 use squall_reports::RunOutcome;
 use squall_reports::text::{counted, shorten};
 use squall_simulated::Summary;
@@ -137,7 +137,7 @@ impl Replay<'_> {
             .map(|why| format!("the runs without a verdict may hide the failure: {}", shorten(why, 300)));
         let warnings = self.summary.runs.iter().flat_map(|run| &run.warnings);
         let mut new = warnings.filter(|it| !self.stored.result.warnings.contains(it));
-        let untested = new.find_map(|it| it.strip_prefix(UNTESTED));
+        let untested = new.find_map(|it| Warning::read(it).untested());
         let untested = untested.map(|what| format!("less is tested than before: {what}"));
         let weakened = self.comparison.as_ref().and_then(|it| it.weakened.as_ref()).map(|key| {
             format!("the description's `{key}` has changed, and may only check less. Verify the fix with the checks that failed")

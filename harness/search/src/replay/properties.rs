@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::Deserialize as _;
-use serde_json::Value as Json;
 use squall_checkers::run::internal::{CaseResult, CaseState, EXECUTION, Executed, executions};
 use squall_checkers::run::{Assertions, CrashStates, Properties};
 use squall_engine::described::{CASE_TOTALS, CaseTotals};
-use squall_history::{History, Note};
+use squall_facts::notes::{Fact, Property, SdkAssertion};
+use squall_history::History;
 
 use crate::run::stored::{AnomalyType, MODEL, history};
 
@@ -36,14 +36,17 @@ pub(super) struct Violated {
     totals: BTreeMap<String, CaseTotals>,
 }
 
-fn notes<'a>(history: &'a History, name: &'a str) -> impl Iterator<Item = &'a Note> {
-    let results =
-        history.notes.iter().filter(|note| [Assertions::RESULT, Properties::RESULT].contains(&&*note.kind));
-    results.filter(move |note| note.data.get("name").is_some_and(|its| its == name))
-}
-
-fn holds(note: &Note) -> Option<bool> {
-    note.data.get("holds").and_then(Json::as_bool)
+/// The kind and the result of each note about the property or the assertion `wanted`.
+fn results<'a>(history: &'a History, wanted: &'a str) -> impl Iterator<Item = (&'a str, Option<bool>)> {
+    history.notes.iter().filter_map(move |note| match Fact::of(note) {
+        Fact::Property(Property { kind, name, holds, .. })
+        | Fact::SdkAssertion(SdkAssertion { kind, name, holds, .. })
+            if name == wanted =>
+        {
+            Some((kind, holds))
+        }
+        _ => None,
+    })
 }
 
 /// The test cases of each execution.
@@ -82,11 +85,11 @@ fn convicting(cases: &[CaseResult]) -> impl Iterator<Item = (String, Proof)> {
 impl Violated {
     pub fn of(failed: &History, findings: &BTreeSet<AnomalyType>) -> Violated {
         let property = |(_, name): &AnomalyType| {
-            let violation = notes(failed, name).find(|note| holds(note) == Some(false))?;
-            let is_declared = notes(failed, name).any(|note| holds(note).is_none());
-            let proof = match violation.data.get("kind").and_then(Json::as_str) {
-                Some("unreachable" | "always-or-unreachable") if is_declared => Proof::Declaration,
-                Some("unreachable" | "always-or-unreachable") => Proof::Sdk,
+            let (kind, _) = results(failed, name).find(|(_, holds)| *holds == Some(false))?;
+            let is_declared = results(failed, name).any(|(_, holds)| holds.is_none());
+            let proof = match kind {
+                "unreachable" | "always-or-unreachable" if is_declared => Proof::Declaration,
+                "unreachable" | "always-or-unreachable" => Proof::Sdk,
                 _ => Proof::Result,
             };
             Some((name.clone(), proof))
@@ -116,8 +119,8 @@ impl Violated {
             now.get(command).is_some_and(|it| it.evaluated < then.evaluated || it.skipped > then.skipped)
         });
         let lacks = |(name, proof): &&(String, Proof)| match proof {
-            Proof::Result => notes(&history, name).all(|note| holds(note).is_none()),
-            Proof::Declaration => notes(&history, name).next().is_none(),
+            Proof::Result => results(&history, name).all(|(_, holds)| holds.is_none()),
+            Proof::Declaration => results(&history, name).next().is_none(),
             Proof::Sdk => !Assertions::fits(&history),
             Proof::Case => passed.as_ref().map_or(has_fewer, |passed| !passed.contains(name)),
             Proof::Subtest => passed

@@ -10,9 +10,9 @@ mod tests;
 
 use std::path::Path;
 
-use serde_json::Value as Json;
 use squall_checkers::run::Assertions;
 use squall_checkers::{Anomaly, Valid};
+use squall_facts::details::Circumstances;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::logs::logs;
@@ -57,7 +57,7 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
         check.anomalies.iter().filter(is_direct).map(move |a| (&**name, a))
     });
     let anomalies: Vec<(&str, &Anomaly)> = direct.collect();
-    let node = |anomaly: &Anomaly| detail(anomaly, "node").map(str::to_owned);
+    let node = |anomaly: &Anomaly| details(anomaly).node.map(str::to_owned);
     let panicked: Vec<_> =
         anomalies.iter().filter(|(_, a)| a.kind == "panic").map(|(_, a)| node(a)).collect();
     let (mut crashes, mut others, mut stuck) = (Vec::new(), Vec::new(), Vec::new());
@@ -106,8 +106,8 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     all
 }
 
-fn detail<'a>(anomaly: &'a Anomaly, key: &str) -> Option<&'a str> {
-    anomaly.details.get(key).and_then(Json::as_str)
+fn details(anomaly: &Anomaly) -> Circumstances<'_> {
+    Circumstances::read(&anomaly.details)
 }
 
 /// The kind of an anomaly. Dependency cycles are one family, because their shape depends on the seed.
@@ -131,10 +131,10 @@ fn indirectness(anomaly: &Anomaly) -> usize {
 
 /// The line of a panic, and what follows it in the node's logs if the line alone does not tell panics apart.
 fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
-    if let Some(complaint) = detail(anomaly, "complaint") {
-        return format!("against the protocol {} {complaint}", detail(anomaly, "node").unwrap_or("a node"));
+    if let Some(complaint) = details(anomaly).complaint {
+        return format!("against the protocol {} {complaint}", details(anomaly).node.unwrap_or("a node"));
     }
-    let line = detail(anomaly, "line").unwrap_or_else(|| older::panic_line(&anomaly.explanation));
+    let line = details(anomaly).line.unwrap_or_else(|| older::panic_line(&anomaly.explanation));
     if line.contains("panic: runtime error: ") {
         // Every nil pointer in a Go program has the same message.
         return format!("{line} {}", go_function(&lines_after(node, line)).unwrap_or_default());
@@ -168,11 +168,11 @@ fn go_function(trace: &[String]) -> Option<&str> {
 
 /// The end of the signature of a cluster that did not recover: its cause, or what the probe of its first unready node last said.
 fn refusal(anomaly: &Anomaly) -> String {
-    if let Some(cause) = detail(anomaly, "cause") {
+    if let Some(cause) = details(anomaly).cause {
         return format!("/{cause}");
     }
-    let said = match anomaly.details.get("unready") {
-        Some(nodes) => nodes[0]["said"].as_str().and_then(|said| said.split("; ").next()),
+    let said = match details(anomaly).unready {
+        Some(nodes) => nodes.first().and_then(|node| node.said.split("; ").next()),
         None => older::first_refusal(&anomaly.explanation),
     };
     // A command probe quotes its command first, which is the same whatever is wrong.
@@ -187,7 +187,7 @@ fn exit_message(anomaly: &Anomaly) -> String {
 }
 
 fn exit_line(anomaly: &Anomaly) -> Option<&str> {
-    let log = detail(anomaly, "log_end").unwrap_or_else(|| older::log_end(&anomaly.explanation));
+    let log = details(anomaly).log_end.unwrap_or_else(|| older::log_end(&anomaly.explanation));
     let with = |word: &&str| log.lines().rev().find(|line| line.to_lowercase().contains(*word));
     // After a signal such as SIGSEGV, ordinary errors in the log are a coincidence.
     let is_signal = anomaly.signature.rsplit('/').next().is_some_and(|how| how.starts_with("signal"));
@@ -197,8 +197,8 @@ fn exit_line(anomaly: &Anomaly) -> Option<&str> {
 /// What a program of the run in `dir` said when it crashed, if the anomaly is a crash.
 pub(crate) fn last_words(dir: &Path, anomaly: &Anomaly) -> Option<String> {
     match &*anomaly.kind {
-        "panic" if detail(anomaly, "complaint").is_none() => {
-            Some(panic_message(&dir.join("nodes").join(detail(anomaly, "node")?), anomaly))
+        "panic" if details(anomaly).complaint.is_none() => {
+            Some(panic_message(&dir.join("nodes").join(details(anomaly).node?), anomaly))
         }
         "unexpected-exit" => exit_line(anomaly).map(str::to_owned),
         _ => None,

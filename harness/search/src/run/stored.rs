@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde_json::{Map, Value as Json};
 use squall_campaign::Refused;
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
 use squall_campaign::internal::parse_plan;
 use squall_campaign::store::{find_run, find_runs};
 use squall_checkers::Valid;
 use squall_engine::run::LOG_FILE;
+use squall_facts::details::Intent;
 use squall_history::runlog::read_log_file;
 use squall_history::{FaultPhase, History};
 use squall_nemesis::Origin;
@@ -132,13 +132,13 @@ pub(crate) fn logged_step(
     exact: Option<&History>,
 ) -> anyhow::Result<Option<StepPlan>> {
     let mut plan = plan.clone();
-    plan.schedule.extend(plan.simulation().amendment.into_iter().flat_map(|it| it.add));
+    plan.schedule.extend(plan.simulation().amendment.into_iter().flat_map(|it| it.steps()));
     choice_of(fault, &plan).map(|choice| step(choice, fault, exact)).transpose()
 }
 
 /// Finds the plan entry that caused a logged fault. Without a logged origin, uses the first of the same kind.
 fn choice_of<'a>(fault: &squall_history::Fault, plan: &'a RunPlan) -> Option<&'a Choice> {
-    let named = match serde_json::from_value(fault.detail["origin"].clone()) {
+    let named = match serde_json::from_value(Intent::read(&fault.detail).origin) {
         Ok(Origin::Faults(place)) => plan.faults.get(place),
         Ok(Origin::Schedule(step, place)) => plan.schedule.get(step).and_then(|step| step.faults.get(place)),
         Err(_) => None,
@@ -148,12 +148,9 @@ fn choice_of<'a>(fault: &squall_history::Fault, plan: &'a RunPlan) -> Option<&'a
 }
 
 fn step(choice: &Choice, fault: &squall_history::Fault, exact: Option<&History>) -> anyhow::Result<StepPlan> {
-    let nanos = |name: &str| {
-        let missing = || Refused::new(format!("the log has no `{name}` for the fault `{}`", fault.kind));
-        fault.detail[name].as_u64().ok_or_else(missing)
-    };
-    let (begin, end) = (nanos("planned_begin_nanos")?, nanos("planned_end_nanos")?);
-    let mut plan: Map<String, Json> = fault.detail["plan"].as_object().cloned().unwrap_or_default();
+    let Intent { mut plan, planned_begin_nanos, planned_end_nanos, .. } = Intent::read(&fault.detail);
+    let missing = || Refused::new(format!("the log has no planned times for the fault `{}`", fault.kind));
+    let (begin, end) = planned_begin_nanos.zip(planned_end_nanos).ok_or_else(missing)?;
     if let Some(header) = exact.and_then(|history| history.run.as_deref()) {
         let place = |name: &String| header.nodes.iter().position(|node| node.name == *name);
         let nodes: Vec<usize> = fault.nodes.iter().filter_map(place).collect();

@@ -1,6 +1,7 @@
 //! When things happened in a run.
 
 use squall_checkers::Anomaly;
+use squall_facts::details::Circumstances;
 use squall_history::{History, Op, Outcome};
 
 /// When an anomaly shows, by the history's clock.
@@ -10,8 +11,8 @@ pub(crate) fn time_of(history: &History, anomaly: &Anomaly) -> u64 {
         .iter()
         .filter(|it| (**it as usize) < history.len())
         .map(|it| history.op(*it as usize));
-    let said = anomaly.details.get("time").and_then(|time| time.as_u64());
-    let said = said.or_else(|| Some((anomaly.details.get("at_seconds")?.as_f64()? * 1e9) as u64));
+    let Circumstances { time, at_seconds, .. } = Circumstances::read(&anomaly.details);
+    let said = time.or(at_seconds.map(|at| (at * 1e9) as u64));
     // When a client gave up on an operation says nothing, if the answer to another shows the anomaly.
     let has_answer = ops.clone().any(|op| op.outcome == Outcome::Ok);
     let is_open = |op: &Op<'_>| op.end == u64::MAX || has_answer && op.outcome == Outcome::Info;

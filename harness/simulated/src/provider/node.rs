@@ -418,13 +418,10 @@ impl Node for SimulatedNode {
         let (stdout, stderr) = (take(&output), take(&errors));
         match ended {
             Ok(exit) => Ok(Output { exit: exit?, stdout, stderr }),
-            Err(_) => Err(Error::Timeout(format!(
-                "{} on {} did not end within {} s; output: {}",
-                program.name,
-                self.name,
-                limit.as_secs_f64(),
-                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim()
-            ))),
+            Err(_) => Err(Error::timed_out(
+                &format!("{} on {} did not end within {} s", program.name, self.name, limit.as_secs_f64()),
+                String::from_utf8_lossy(&[stdout, stderr].join(&b'\n')).trim(),
+            )),
         }
     }
 

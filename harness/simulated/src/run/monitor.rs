@@ -14,7 +14,7 @@ use squall_kernel::{Ask, BEGIN, Call, Kernel, Shared, Watch};
 use super::amendment::PlanChange;
 use super::debugger;
 use super::inputs::Recorder;
-use super::sequel::{Sequel, part_of};
+use super::sequel::{DeferredPlan, part_of};
 use super::trace::{self, Trace};
 use super::visit::{Visit, Visitor};
 use crate::Failed;
@@ -23,7 +23,7 @@ use crate::disk::Loss;
 use crate::root::{Listings, Surroundings};
 use crate::snapshot::Snapshots;
 use crate::traffic::Tap;
-use crate::witness::{Testimony, Witness};
+use crate::witness::{TraceLevel, Witness};
 
 /// What is done to a simulation from outside. Nodes are given by their index.
 #[derive(Clone, Debug, Default)]
@@ -44,8 +44,8 @@ pub struct Controls {
     /// The ids of injections that do not take place.
     pub(crate) dropped_faults: BTreeSet<u32>,
     pub(crate) amendment: Option<Arc<PlanChange>>,
-    pub(crate) sequel: Option<Arc<Sequel>>,
-    pub(crate) testimony: Testimony,
+    pub(crate) sequel: Option<Arc<DeferredPlan>>,
+    pub(crate) trace_level: TraceLevel,
     /// Whether the calls and the inputs are not recorded, because no run will be compared with this one.
     pub(crate) is_discarded: bool,
     pub(crate) visit: Option<Visit>,
@@ -56,9 +56,9 @@ pub struct Controls {
 
 /// What the controls have done to a run so far. Runs with the same past are the same until now.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Past {
+pub(crate) struct AppliedControls {
     /// `None` until the engine has asked for one.
-    pub sequel: Option<Arc<Sequel>>,
+    pub sequel: Option<Arc<DeferredPlan>>,
     branches: Vec<(u64, u64)>,
     /// Each injection that was due, and whether it took place.
     injections: Vec<(u32, bool)>,
@@ -83,12 +83,12 @@ pub(crate) struct Monitor {
     dropped_faults: BTreeSet<u32>,
     amendment: Option<Arc<PlanChange>>,
     only_faults: Option<BTreeSet<u32>>,
-    sequel: Option<Arc<Sequel>>,
-    testimony: Testimony,
+    sequel: Option<Arc<DeferredPlan>>,
+    trace_level: TraceLevel,
     tap: Option<Tap>,
     symbols: Symbols,
     pub visitor: Visitor,
-    past: Past,
+    past: AppliedControls,
 }
 
 impl Monitor {
@@ -109,11 +109,11 @@ impl Monitor {
             sequel: controls.sequel,
             dropped_faults: controls.dropped_faults,
             amendment: controls.amendment,
-            testimony: controls.testimony,
-            tap: (controls.testimony == Testimony::Everything).then(Tap::default),
+            trace_level: controls.trace_level,
+            tap: (controls.trace_level == TraceLevel::Everything).then(Tap::default),
             symbols: Symbols::default(),
             visitor: Visitor::new(controls.visit, origin),
-            past: Past::default(),
+            past: AppliedControls::default(),
         })
     }
 
@@ -167,19 +167,22 @@ impl Monitor {
 
     /// Whether other runs are likely to have the same past: this one has yet to branch, or has done nothing unusual.
     pub fn is_on_trunk(&self) -> bool {
-        let Past { branches, injections, amendment, .. } = &self.past;
+        let AppliedControls { branches, injections, amendment, .. } = &self.past;
         !self.branches.is_empty()
             || branches.is_empty()
                 && amendment.is_none()
                 && injections.iter().all(|(_, took_place)| *took_place)
     }
 
-    pub fn past(&self, kernel: &Kernel) -> Past {
-        Past { settled: self.due_branch(kernel).map_or(kernel.now, |at| at - 1), ..self.past.clone() }
+    pub fn past(&self, kernel: &Kernel) -> AppliedControls {
+        AppliedControls {
+            settled: self.due_branch(kernel).map_or(kernel.now, |at| at - 1),
+            ..self.past.clone()
+        }
     }
 
     /// Whether these controls, which have done nothing yet, lead to that past.
-    pub fn leads_to(&self, past: &Past) -> bool {
+    pub fn leads_to(&self, past: &AppliedControls) -> bool {
         self.branches.iter().rev().filter(|(at, _)| *at <= past.settled).eq(&past.branches)
             && self.amendment.as_ref().filter(|it| Some(it.tick) <= past.tick) == past.amendment.as_ref()
             && (past.sequel.is_none() || past.sequel == self.sequel)
@@ -187,7 +190,7 @@ impl Monitor {
     }
 
     /// Goes on after a past that these controls lead to.
-    pub fn resume(&mut self, past: &Past) {
+    pub fn resume(&mut self, past: &AppliedControls) {
         self.branches.retain(|(at, _)| *at > past.settled);
         self.past = past.clone();
     }
@@ -198,22 +201,22 @@ impl Monitor {
             tap.collect(kernel);
             tap.keep(&self.dir)?;
         }
-        match self.testimony {
-            Testimony::Nothing => Ok(()),
+        match self.trace_level {
+            TraceLevel::Nothing => Ok(()),
             _ => self.past.witness.keep(kernel, losses, &self.dir),
         }
     }
 
     /// Called before the first instruction, and after the harness has answered `ask`.
     pub fn look(&mut self, state: &mut Shared, ask: Ask, stop: &dyn Fn() -> bool) -> Result<(), Failed> {
-        let next_survey = (self.testimony != Testimony::Nothing).then(|| self.past.witness.survey(state));
+        let next_survey = (self.trace_level != TraceLevel::Nothing).then(|| self.past.witness.survey(state));
         let kernel = &mut state.kernel;
         kernel.watch.looking = ask == Ask::Records;
         self.tap.iter_mut().for_each(|tap| tap.collect(kernel));
         self.record_programs(kernel, ask);
         let reported = kernel.watch.take();
         let held = reported.and_then(|(call, result)| kernel.held_at_failpoint(&call, result));
-        if let Some(held) = held.filter(|_| self.testimony == Testimony::Everything) {
+        if let Some(held) = held.filter(|_| self.trace_level == TraceLevel::Everything) {
             self.past.witness.held(state, held, &mut self.symbols);
         }
         let kernel = &mut state.kernel;
@@ -232,7 +235,7 @@ impl Monitor {
         }
         let times = self.branches.last().map(|(at, _)| *at).into_iter().chain(self.stop.map(|(_, at)| at));
         kernel.watch.from = times.chain(next_survey).chain(self.visitor.due()).min().unwrap_or(0);
-        kernel.watch.writes = self.testimony == Testimony::Everything;
+        kernel.watch.writes = self.trace_level == TraceLevel::Everything;
         kernel.watch.nodes = self.trace.as_ref().map_or(0, Trace::nodes);
         kernel.watch.opens = self.inputs.is_some();
         Ok(())
@@ -267,7 +270,7 @@ impl Monitor {
         if let Some(inputs) = self.inputs.as_mut().filter(|_| Watch::loads(call, result)) {
             inputs.opened(process.real, result);
         }
-        if self.testimony == Testimony::Everything && kernel.has_written(call, result) {
+        if self.trace_level == TraceLevel::Everything && kernel.has_written(call, result) {
             self.past.witness.written(kernel, call, &self.dir);
         }
         let line = || trace::line(kernel, &self.dir, self.origin, call, result);

@@ -10,7 +10,7 @@ const PART: usize = 4000;
 
 /// The rest of a run's plan, and the seed of all decisions from the moment at which the engine asks for it.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Sequel {
+pub(crate) struct DeferredPlan {
     pub plan: Vec<u8>,
     pub seed: u64,
 }

@@ -18,13 +18,13 @@ use super::tree::{Sparse, Tree, id_of};
 use super::{clear, move_entries};
 use crate::memory::{STATE, State};
 use crate::root::{SavedFiles, remove};
-use crate::run::Past;
+use crate::run::AppliedControls;
 use crate::world::{Base, Children, World};
 
 /// A simulation at a moment at which the harness has yet to answer `ask`.
 pub(super) struct Snapshot {
     pub ask: Ask,
-    pub past: Past,
+    pub past: AppliedControls,
     /// The number of system calls until then.
     pub calls: u64,
     /// The memory and disk space that it takes.
@@ -44,7 +44,7 @@ pub(super) struct Snapshot {
 
 impl Snapshot {
     /// Stops and reads a simulation in the folder `run`. After an error it can go on as if nothing had happened.
-    pub fn read(world: &mut World<'_>, run: &Path, ask: Ask, past: Past) -> io::Result<Snapshot> {
+    pub fn read(world: &mut World<'_>, run: &Path, ask: Ask, past: AppliedControls) -> io::Result<Snapshot> {
         world.traps.disarm();
         let mut stopped = Vec::new();
         let snapshot = Snapshot::stop_and_read(world, run, ask, past, &mut stopped);
@@ -58,7 +58,7 @@ impl Snapshot {
         world: &World<'_>,
         run: &Path,
         ask: Ask,
-        past: Past,
+        past: AppliedControls,
         stopped: &mut Vec<Tracee>,
     ) -> io::Result<Snapshot> {
         let kernel = &world.state.kernel;

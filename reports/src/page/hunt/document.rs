@@ -3,8 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use squall_facts::Reason;
 
-use super::{Evidence, HarmResult, Notice, SecondOpinion};
+use super::{Doubt, Evidence, HarmResult, Notice, SecondOpinion};
 use crate::RunOutcome;
 use crate::story::Story;
 
@@ -59,6 +60,8 @@ pub struct HuntReport {
     pub harm_seconds: f64,
     /// What [`HuntReport::doubts`] judges.
     pub evidence: Evidence,
+    /// Why it has not passed, apart from its findings. This follows from the other fields, and is set when the hunt is saved.
+    pub doubts: Vec<Doubt>,
 }
 
 impl HuntReport {
@@ -92,7 +95,7 @@ impl HuntReport {
 
     /// Whether too little was tested for the lack of findings to mean anything.
     pub fn is_inconclusive(&self) -> bool {
-        !self.doubts().is_empty()
+        !self.doubts.is_empty()
     }
 }
 
@@ -215,6 +218,9 @@ pub struct Problem {
     pub outcome: RunOutcome,
     /// The reason of the first such run.
     pub reason: String,
+    /// Its typed parts. Older hunts have none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reasons: Option<Vec<Reason>>,
     /// The number of runs.
     pub runs: u64,
     /// The seed of the first.

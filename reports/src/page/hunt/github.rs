@@ -14,8 +14,7 @@ pub fn annotations(report: &HuntReport) -> String {
         )
     });
     let line = |start: &str, text: &str| format!("::{start}::{}\n", message(&shorten(text, 400)));
-    let doubts =
-        report.doubts().into_iter().map(|doubt| line("error title=inconclusive hunt", &doubt.reason));
+    let doubts = report.doubts.iter().map(|doubt| line("error title=inconclusive hunt", &doubt.reason));
     let warnings = report.warning_lines().into_iter().map(|warning| line("warning title=hunt", &warning));
     lines.chain(doubts).chain(warnings).collect()
 }
@@ -23,7 +22,7 @@ pub fn annotations(report: &HuntReport) -> String {
 /// The job summary: the result, and a table of the findings.
 pub fn job_summary(report: &HuntReport) -> String {
     let mut text = format!("## {} in {}\n\n", headline(report).0, counted(report.runs(), "run"));
-    for line in report.doubts().iter().map(|doubt| &doubt.reason).chain(&report.warning_lines()) {
+    for line in report.doubts.iter().map(|doubt| &doubt.reason).chain(&report.warning_lines()) {
         text += &format!("{}\n\n", markdown(&shorten(line, 1000)));
     }
     for result in &report.harms {

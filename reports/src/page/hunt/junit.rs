@@ -21,7 +21,7 @@ pub fn junit(report: &HuntReport, folder: &str) -> String {
     }
     let HuntReport { passed, failed, unknown, broke, seconds, .. } = report;
     let tally = format!("{passed} passed, {failed} failed, {unknown} unknown, {broke} broke");
-    let doubts: Vec<String> = report.doubts().into_iter().map(|doubt| doubt.reason).collect();
+    let doubts: Vec<String> = report.doubts.iter().map(|doubt| doubt.reason.clone()).collect();
     let error = match doubts.is_empty() {
         true => String::new(),
         false => format!("<error type=\"unknown\" message=\"{}\"/>", attribute(&doubts.join(". "))),

@@ -42,7 +42,7 @@ pub fn page(report: &HuntReport, folder: &str) -> String {
                     p.eyebrow { "squall hunt · " (targets) }
                     div.verdict.(tone) {
                         h1 { b { (headline) } " in " (counted(report.runs(), "run")) }
-                        @for doubt in report.doubts() { p.warned { (prose(&doubt.reason, false)) } }
+                        @for doubt in &report.doubts { p.warned { (prose(&doubt.reason, false)) } }
                         @if report.running { p.soft { "Reload this page for news." } }
                         @for warning in report.all_warnings() { p.soft { (prose(&warning, false)) } }
                         @if !report.notices.is_empty() {

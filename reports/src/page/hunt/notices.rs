@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use serde::{Deserialize, Serialize};
 
-use super::{Doubt, HuntReport, href};
+use super::{HuntReport, href};
 use crate::page::prose;
-use crate::text::{count, counted, shorten};
+use crate::text::{count, shorten};
 
 /// How much a notice weighs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -38,23 +38,12 @@ pub struct Notice {
     pub signature: Option<String>,
     /// Whether that file lists it.
     pub known: bool,
+    /// What its runs have in common, if their texts differ too much to tell.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<String>,
 }
 
 impl Notice {
-    /// Why it keeps a hunt from passing, if it does.
-    pub fn doubt(&self) -> Option<Doubt> {
-        let (runs, text) = (counted(self.runs, "run"), self.in_short());
-        let reason = match (self.kind, &self.signature) {
-            (NoticeKind::Warning, _) => return None,
-            _ if self.known => return None,
-            (NoticeKind::Crash, Some(signature)) => {
-                format!("a program crashed in {runs}: {text}; fix that, or list `{signature}` as known")
-            }
-            _ => format!("the test's own code failed in {runs}, which may be a finding: {text}"),
-        };
-        Some(Doubt { reason, broken: self.kind == NoticeKind::BrokenTest })
-    }
-
     /// The first line and the last two. A traceback ends with its exception, which advice may follow.
     pub fn in_short(&self) -> String {
         let lines = self.text.lines().map(str::trim).filter(|line| !line.is_empty());

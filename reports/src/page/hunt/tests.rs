@@ -28,7 +28,7 @@ fn junit_fails_on_new_findings_and_on_too_few_verdicts() {
     let xml = junit(&report(), "h");
     assert!(xml.contains("tests=\"3\" failures=\"1\" errors=\"0\" skipped=\"1\""), "{xml}");
     assert!(!xml.contains("<script") && !xml.contains("a/old"));
-    let broken = HuntReport { passed: 1, broke: 2, ..HuntReport::default() };
+    let broken = HuntReport { doubts: vec![Doubt::untested("too few")], ..HuntReport::default() };
     assert!(junit(&broken, "h").contains("failures=\"0\" errors=\"1\""));
     assert_eq!(headline(&broken).1, "unknown");
 }

@@ -270,9 +270,8 @@ impl<'a> Executor<'a> {
                 Ok(exit)
             }
             Err(error) => {
-                // Providers put the output of a command that timed out into the error.
-                if let squall_cluster::Error::Timeout(text) = &error {
-                    traces.stdout = text.split_once("; output: ").map_or("", |(_, output)| output).into();
+                if let Some(output) = error.output() {
+                    traces.stdout = output.into();
                 }
                 Err(error)
             }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use squall_checkers::run::internal::{UNCLEAR, took};
 use squall_engine::described::UNTESTED;
 use squall_engine::recorder::Recorder;
+use squall_facts::notes::Property;
 
 use super::execute::{Ended, Execution};
 use super::settings::TestOf;
@@ -15,10 +16,10 @@ use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
 const DRIVER: &str = "command";
-const UNDER_FAULTS: &str = "faulted-command";
-pub(super) const AGAIN: &str = "repeated-command";
-pub(super) const EVENTUALLY: &str = "eventual-command";
-pub(super) const FINALLY: &str = "final-command";
+const UNDER_FAULTS: &str = Property::UNDER_FAULTS;
+pub(super) const AGAIN: &str = Property::REPEATED;
+pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
+pub(super) const FINALLY: &str = Property::FINAL;
 
 /// The executions of a command that runs during faults.
 #[derive(Debug, Default)]

@@ -6,7 +6,13 @@
 //! - `outcome` reads test cases with `suite` and explains their failures, and `ledger` records them.
 //! - `crashes` takes the place of `drive` and `judge` in a test with `write` and `verify`.
 //!
-//! The commands have their own pace and timeout, so they do not use the engine's workers.
+//! # Rules
+//!
+//! - The commands have their own pace and timeout, so they do not use the engine's workers. They record
+//!   their own operations, and their results as properties.
+//! - A failure is a wrong answer, an outage or unclear (`suite/cause.rs`). Only a fault excuses an outage, and an unclear
+//!   one makes the run `unknown`. A command that cannot start is an error.
+//! - A quiet period of `ANTITHESIS_STOP_FAULTS` delays and ends faults in `nemesis/src/inject.rs`.
 
 mod collapse;
 mod crashes;

@@ -19,9 +19,9 @@ use squall_secrets::{Secret, find};
 use squall_targets::declared::Definition;
 use squall_targets::declared::internal::System;
 
-use super::cast::{self, Mismatch};
 use super::decode::{self, Scope};
 use super::load::{Descriptions, Loaded};
+use super::validate_roles::{self, Mismatch};
 
 use crate::Refused;
 use crate::campaign::Choice;
@@ -71,7 +71,7 @@ fn system(project: &Project) -> Result<System, Refused> {
     for service in &project.services {
         let own = Extension::of(service.x_squall.as_ref(), &service.at, &OF_SERVICE)?;
         let ports = service::ports(service, project, &own.node, &scope).map_err(|e| own.locate(&e))?;
-        cast::announce(&role_name(&service.name), &ports, &mut scope)
+        validate_roles::announce(&role_name(&service.name), &ports, &mut scope)
             .map_err(|text| refused(service, text))?;
         services.push((service, own, ports));
     }
@@ -82,7 +82,7 @@ fn system(project: &Project) -> Result<System, Refused> {
     let known =
         Definition { name: project.name.clone(), options: options.collect(), ..Definition::default() };
     scope.placeholders.extend(known.options.keys().map(|name| format!("option.{name}")));
-    let (whole, install) = decode::top(&top.node, known, &mut scope).map_err(|e| top.locate(&e))?;
+    let (whole, keys) = decode::top(&top.node, known, &mut scope).map_err(|e| top.locate(&e))?;
 
     let mut roles = Vec::new();
     for (service, own, ports) in services {
@@ -90,13 +90,13 @@ fn system(project: &Project) -> Result<System, Refused> {
         roles.push(role.map_err(|e| own.locate(&e))?);
     }
     let named = |name: &str| project.services.iter().rfind(|service| role_name(&service.name) == name);
-    let roles = cast::arrange(roles, &whole).map_err(|mismatch| match mismatch {
+    let roles = validate_roles::arrange(roles, &whole).map_err(|mismatch| match mismatch {
         Mismatch::Role(name, text) | Mismatch::Dependencies(name, text) => {
             refused(named(&name).unwrap_or(&project.services[0]), text)
         }
         Mismatch::All(text) => refused(&project.services[0], text),
     })?;
-    let system = System { options_are_applied: true, ..decode::with_roles(whole, install, roles) };
+    let system = System { options_are_applied: true, ..decode::with_roles(whole, keys, roles) };
     let mut system = decode::completed(&top.node, system, &scope).map_err(|e| top.locate(&e))?;
     variables::decide_conditions(&project.variables, &mut system)
         .map_err(|text| top.locate(&top.node.complain(text)))?;
@@ -113,7 +113,8 @@ pub fn compose_summary(target: &Choice) -> Result<Option<String>, Refused> {
 /// The name of a service's role, which is also a host name and a folder.
 fn role_name(service: &str) -> String {
     let name = service.to_ascii_lowercase().replace('.', "-");
-    let fits = name.starts_with(|c: char| c.is_ascii_lowercase()) && !cast::RESERVED.contains(&&*name);
+    let fits =
+        name.starts_with(|c: char| c.is_ascii_lowercase()) && !validate_roles::RESERVED.contains(&&*name);
     if fits { name } else { format!("service-{name}") }
 }
 

@@ -38,7 +38,8 @@ pub fn gate() -> Vec<Test> {
         })
     };
     let applications = [
-        clusters("the_tutorial_finds_a_double_charge", tutorial).nightly(),
+        clusters("the_tutorial_finds_a_double_charge", || tutorial("squall doctor")).nightly(),
+        Test::new("the_tutorial_works_in_a_simulation", || tutorial("squall doctor --provider simulated")),
         Test::new("a_job_beside_a_system_has_the_options_of_its_own_description", job_beside_a_system),
         Test::new("postgresql_restarts_after_a_kill_that_leaves_its_lock_file_empty", empty_lock_file),
     ];
@@ -95,7 +96,8 @@ fn assert_says(done: &Done, code: i32, text: &str) {
     );
 }
 
-fn tutorial() {
+/// `doctor` replaces the only command that needs a real cluster.
+fn tutorial(doctor: &str) {
     let home = tempfile::tempdir().expect("a folder");
     let expected = [
         (0, "is a copy of `shop`"),
@@ -108,7 +110,7 @@ fn tutorial() {
     typed_in.retain(|command| command.starts_with("squall") && !command.starts_with("squall hunt"));
     assert_eq!(typed_in.len(), expected.len(), "{typed_in:?}");
     for (command, (code, text)) in typed_in.iter().zip(expected) {
-        assert_says(&typed(home.path(), command), code, text);
+        assert_says(&typed(home.path(), &command.replace("squall doctor", doctor)), code, text);
     }
 }
 

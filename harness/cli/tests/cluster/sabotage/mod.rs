@@ -2,7 +2,7 @@
 //! a system or its test can be broken. Only the sound twin may pass.
 
 mod project;
-mod secrets;
+pub mod secrets;
 
 use squall_testing::Test;
 

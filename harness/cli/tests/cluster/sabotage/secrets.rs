@@ -19,7 +19,8 @@ secrets: {own: {file: ./secret}}
 x-squall: {test: {on: db, workload: [store, probe, '${PLAIN}']}}
 ";
 
-fn search(path: &Path) {
+/// Fails if a name or a file below `path` has a secret.
+pub fn search(path: &Path) {
     assert!(!path.to_string_lossy().contains(MARK), "{}", path.display());
     let kind = path.symlink_metadata().expect("it exists").file_type();
     if kind.is_dir() {

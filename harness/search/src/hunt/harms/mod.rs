@@ -9,15 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use squall_campaign::campaign::RunPlan;
-use squall_campaign::run::Job;
 use squall_cluster::Capability;
-use squall_engine::Stop;
 use squall_engine::described::{COMMANDS, HEALTH, tries_crash_states};
 use squall_reports::RunResult;
 use squall_reports::hunt::{Finding, Harm, HarmResult, HuntReport, Reaction, TriedTest};
 
 use super::attempt::{SCRATCH, Shared};
 use super::pool::Pool;
+use super::verdict::blind::set_test;
 use crate::experiment::{Ended, Place, Runner};
 use reaction::OwnChecks;
 
@@ -91,7 +90,7 @@ pub(super) async fn try_harms(
             (plans.collect::<anyhow::Result<_>>()?, target.described().is_some());
         if plans.is_empty() {
             let harms = Harm::ALL.map(|harm| HarmResult::not_tried(harm, "there is no test code")).into();
-            report.set_test(name, TriedTest { harms, ..TriedTest::default() });
+            set_test(report, name, TriedTest { harms, ..TriedTest::default() });
             continue;
         }
         let trials = Trials {
@@ -124,7 +123,7 @@ pub(super) async fn try_harms(
         let mut seen = report.findings.iter().filter(|finding| finding.runs > 0).filter(is_of_target);
         let has_failed =
             seen.any(|finding| trials.plans.iter().any(|(_, checks)| checks.has(&finding.check)));
-        report.set_test(name, TriedTest { harms, is_own, has_failed });
+        set_test(report, name, TriedTest { harms, is_own, has_failed });
     }
     Ok(())
 }

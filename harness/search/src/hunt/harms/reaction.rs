@@ -9,6 +9,7 @@ use squall_checkers::run::internal::UNCLEAR;
 use squall_checkers::run::{Assertions, Properties};
 use squall_checkers::{Check, Valid};
 use squall_engine::described::{COMMANDS, FINAL_LIES};
+use squall_facts::notes::Property;
 use squall_history::History;
 use squall_nemesis::internal::FLUSHES;
 use squall_reports::hunt::{Harm, HarmResult, Reaction};
@@ -100,11 +101,10 @@ fn failed_commands(harm: Harm, keeps_syntax: bool, history: &History, begun: u64
             failed.map(|op| op.f.to_owned()).collect()
         }
         // With the other harms, a restart may be what they have noticed.
-        Harm::WrongAnswer if keeps_syntax => {
-            let results = history.notes.iter().filter(|note| note.kind == Properties::RESULT);
-            let unclear = results.filter(|note| note.data.get("kind").is_some_and(|kind| kind == UNCLEAR));
-            unclear.filter_map(|note| Some(note.data.get("name")?.as_str()?.to_owned())).collect()
-        }
+        Harm::WrongAnswer if keeps_syntax => Property::all(history)
+            .filter(|(_, it)| it.kind == UNCLEAR)
+            .map(|(_, it)| it.name.to_owned())
+            .collect(),
         _ => Vec::new(),
     }
 }

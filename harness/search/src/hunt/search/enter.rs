@@ -6,12 +6,12 @@ use squall_campaign::campaign::RunPlan;
 use squall_engine::Error;
 use squall_engine::described::tries_crash_states;
 use squall_engine::losses::MayLose;
+use squall_facts::Warning;
 use squall_reports::hunt::{Doubt, Notice};
 use squall_reports::text::gist;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::{Found, Search};
-use crate::experiment::HUNG;
 use crate::hunt::attempt::Attempt;
 use crate::hunt::causes::symptom_of;
 use crate::hunt::effects::{effective, planned};
@@ -56,9 +56,7 @@ impl Search<'_> {
         }
         self.enter_evidence(&attempt, &line);
         self.enter_mishaps(&attempt, &line);
-        for warning in
-            attempt.run.warnings.iter().filter(|it| it.starts_with(squall_engine::described::UNTESTED))
-        {
+        for warning in attempt.run.warnings.iter().filter(|it| Warning::read(it).untested().is_some()) {
             if !self.record.report.warnings.contains(warning) {
                 self.observer.hunt_noted(&format!("warning: {warning}"));
                 self.record.report.warnings.push(warning.clone());
@@ -226,6 +224,7 @@ fn starvation(plan: &RunPlan, run: &RunResult) -> f64 {
 fn line(attempt: &Attempt, (seconds, cpu_seconds): (f64, f64)) -> SeedLine {
     let Attempt { pick, run, observed, .. } = attempt;
     SeedLine {
+        reasons: attempt.observed.reasons.clone(),
         seed: pick.recipe.id,
         run: pick.folder(),
         like: None,

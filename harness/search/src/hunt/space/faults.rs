@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value as Json, json};
 use squall_campaign::campaign::{Choice, RunPlan, StepPlan};
+use squall_facts::faults::Profile;
 use squall_nemesis::internal::{hitting, hitting_one, isolating_first};
 
 use super::catalog::Supported;
@@ -22,14 +23,6 @@ const KINDS: [(usize, u32); 5] = [(0, 1), (1, 8), (2, 6), (3, 2), (6, 1)];
 const KINDS_IN_OUTAGE: [(usize, u32); 2] = [(0, 2), (1, 1)];
 /// The factor of the weight of a fault that the workload favours.
 const FAVOUR: u32 = 4;
-/// Faults, and their forms that strike at a system call instead of at a time.
-const FAILPOINTS: [(&str, &str, f64); 5] = [
-    ("torn-write", "failpoint-torn-write", 0.5),
-    ("kill", "failpoint-kill", 0.5),
-    ("power-loss", "failpoint-power-loss", 0.5),
-    ("pause", "failpoint-stall", 0.2),
-    ("disk-error", "failpoint-error", 0.5),
-];
 /// Below this many operations per second few of them overlap, so the schedule of threads matters less.
 const RATE_OF_RACES: f64 = 100.0;
 /// How long one round of maintenance lasts. Each round draws its nodes anew, so a node that hangs delays only one.
@@ -105,10 +98,11 @@ impl Faults<'_> {
     /// leaves to chance, so they also apply to faults that the user chose.
     pub fn sharpen(&self, plan: &mut RunPlan, threads: bool, dice: &mut Dice<'_>) {
         for fault in &mut plan.faults {
-            let form = FAILPOINTS.iter().find(|(plain, sharp, _)| *plain == fault.name && self.has(sharp));
-            let form = form.filter(|(plain, ..)| *plain != "torn-write" || !dice.is_older());
-            if let Some((plain, sharp, share)) = form.filter(|_| has_failpoint_form(fault))
-                && dice.chance(&format!("fault.{plain}.at_failpoints"), *share)
+            let Profile { name: plain, failpoint, .. } = Profile::of(&fault.name);
+            let form =
+                failpoint.filter(|(sharp, _)| self.has(sharp) && (plain != "torn-write" || !dice.is_older()));
+            if let Some((sharp, share)) = form.filter(|_| has_failpoint_form(fault))
+                && dice.chance(&format!("fault.{plain}.at_failpoints"), share)
             {
                 *fault = Choice { options: fault.options.clone(), ..Choice::named(sharp) };
             }
@@ -214,11 +208,6 @@ pub(super) fn thread_schedules(length: Duration) -> StepPlan {
 /// Whether the fault can strike at a system call. Failpoint faults share only some options with their plain forms.
 pub(super) fn has_failpoint_form(fault: &Choice) -> bool {
     let mut options = fault.options.as_object().into_iter().flatten();
-    FAILPOINTS.iter().any(|(plain, ..)| *plain == fault.name)
+    Profile::of(&fault.name).failpoint.is_some()
         && options.all(|(name, _)| ["targets", "write_back", "sector"].contains(&name.as_str()))
-}
-
-/// The fault of which `kind` is the form that strikes at a system call, or else `kind` itself.
-pub fn plain_form(kind: &str) -> &str {
-    FAILPOINTS.iter().find(|(_, sharp, _)| *sharp == kind).map_or(kind, |(plain, ..)| plain)
 }

@@ -32,7 +32,6 @@ use squall_cluster::Provider;
 use super::effects::planned;
 use crate::run::logs::mix;
 pub use dice::Choices;
-pub use faults::plain_form;
 pub use fixed::Fixed;
 pub use scenario::special_settings;
 use support::{Support, Wishes};

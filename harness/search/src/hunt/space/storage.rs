@@ -5,9 +5,10 @@ use std::time::Duration;
 use serde_json::{Value as Json, json};
 use squall_campaign::campaign::RunPlan;
 use squall_engine::losses::MayLose;
+use squall_facts::faults::Trait;
 
 use super::dice::{Dice, set};
-use super::faults::{Faults, plain_form};
+use super::faults::Faults;
 use super::scenario::Scenario;
 use super::steps::{share, step};
 use super::workloads::Workloads;
@@ -89,7 +90,7 @@ pub(super) fn crash_after_calm(
 /// Lets the kernel write back early in some runs, so that a power loss meets old data without a wait of 30 s.
 pub(super) fn age(plan: &mut RunPlan, dice: &mut Dice<'_>) {
     let all = plan.faults.iter_mut().chain(plan.schedule.iter_mut().flat_map(|step| &mut step.faults));
-    let losses = all.filter(|fault| ["power-loss", "torn-write"].contains(&plain_form(&fault.name)));
+    let losses = all.filter(|fault| Trait::CutsPower.is_of(&fault.name));
     for fault in losses.filter(|fault| fault.options.get("write_back").is_none()) {
         if let Some(age) =
             dice.pick("write_back", &[("30s", 3), ("1s", 1), ("200ms", 1)]).filter(|age| *age != "30s")

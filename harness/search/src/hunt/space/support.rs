@@ -62,7 +62,7 @@ impl Support {
             None => TargetVariations::default(),
         };
         let is_lossy =
-            descriptions(registry).of(choice)?.is_some_and(|loaded| loaded.system.may_lose.is_some());
+            descriptions(registry).of(choice)?.is_some_and(|loaded| loaded.system.keys.may_lose.is_some());
         let workloads = Workloads { registry, target: &*target, declared: &declared }.candidates(is_lossy);
         Ok(Support { target: choice.clone(), declared, workloads, scopes: BTreeMap::new() })
     }

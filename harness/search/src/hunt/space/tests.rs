@@ -340,7 +340,10 @@ async fn only_the_workload_prefix_meets_the_crashes_that_may_lose_writes() {
         let draws =
             described(&format!("supports: [read, write]\nmay_lose: {{within: 1s, by: {by}}}\n"), json!(null))
                 .await;
-        let loses = |plan: &RunPlan| faults(plan).any(|fault| lossy.contains(&plain_form(fault)));
+        let loses = |plan: &RunPlan| {
+            faults(plan)
+                .any(|fault| lossy.contains(&squall_facts::faults::plain_form(fault).unwrap_or(fault)))
+        };
         let seen = all(&draws, |plan| (plan.nodes, plan.workload.name == "prefix", loses(plan)));
         assert_eq!(seen, [(1, false, false), (1, true, false), (1, true, true)].into(), "{by}");
     }

@@ -1,4 +1,4 @@
-use serde_json::json;
+use serde_json::{Value as Json, json};
 use squall_checkers::run::{COMPLAINT, Exits, LogScan, Recovery};
 use squall_checkers::{Budget, Check, Verdict};
 use squall_history::{History, Note};

@@ -1,0 +1,73 @@
+//! What hunts, shrinking, explanations and replays share: the identity of a failure, and runs that are amended.
+
+use serde_json::{Value as Json, json};
+use squall_testing::Test;
+
+use crate::scripted::{RUN, Scripted};
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("a_fix_is_told_from_another_panic", a_fix_is_told_from_another_panic),
+        Test::new(
+            "an_amendment_changes_nothing_before_its_time",
+            an_amendment_changes_nothing_before_its_time,
+        ),
+        Test::new("an_amended_run_is_repeated_by_snapshots", an_amended_run_is_repeated_by_snapshots),
+    ]
+}
+
+fn a_fix_is_told_from_another_panic() {
+    let project = Scripted::new("echo FATAL index out of range", "");
+    project.ends_with(1, RUN);
+    let replay = format!("replay {} --nearby 8", project.latest());
+    for (script, code, conclusion) in [
+        ("echo FATAL index out of range", 1, "still-fails"),
+        ("echo FATAL no such table", 1, "fails-differently"),
+        ("echo ready", 0, "gone"),
+    ] {
+        project.set_script(script);
+        assert_eq!(project.ends_with(code, &replay).json["conclusion"], conclusion);
+    }
+}
+
+fn an_amendment_changes_nothing_before_its_time() {
+    let project = Scripted::new("", "");
+    let run = |code: i32, amendment: &str| {
+        let campaign = "targets: [raftkv]\nnodes: 3\nseed: 1\nrate: 100\nwarm_up: 0s\ntime_limit: 4s\nschedule:\n\
+            - {at: 200ms, for: 100ms, fault: pause}\n- {at: 1500ms, for: 100ms, fault: pause}\n- {at: 2s, for: 2s, fault: delay}";
+        project
+            .write("c.yaml", format!("provider: {{simulated: {{amendment: {{{amendment}}}}}}}\n{campaign}"));
+        project.ends_with(code, "run c.yaml")
+    };
+    let history = || {
+        squall_history::runlog::read_log_file(format!("{}/history.jsonl.zst", project.latest()).as_ref())
+            .expect("a log")
+            .0
+    };
+    run(0, "");
+    let whole = history();
+    let done = run(0, "drop: [1000001], add: [{at: 1s, for: 100ms, fault: kill}], end: 2500ms");
+    let amended = history();
+    let faults = done.json["runs"][0]["faults"]
+        .as_array()
+        .expect("faults")
+        .iter()
+        .map(|it| json!([it["kind"], it["effective"]]));
+    assert_eq!(Json::from_iter(faults), json!([["pause", true], ["kill", true], ["delay", true]]));
+    let (from, until) = amended.main_phase();
+    assert!((2_500_000_000..3_900_000_000).contains(&(until - from)), "{}", until - from);
+    let [before, after] = [&whole, &amended].map(|it| {
+        Vec::from_iter(it.ops().map(|op| (op.start, op.end)).filter(|(_, end)| *end < from + 1_000_000_000))
+    });
+    assert!(before.len() > 50 && before == after);
+    assert!(run(254, "add: [{at: 1s, for: 1s, fault: power-loss}]").stderr.contains("without faulty disks"));
+}
+
+fn an_amended_run_is_repeated_by_snapshots() {
+    let project = Scripted::new("[ -e started ] && echo FATAL restarted; : > started", "");
+    let amendment = "{add: [{at: 2s, for: 100ms, fault: kill}], end: 3s}";
+    project.write("c.yaml", format!("provider: {{simulated: {{start_seed: 1, amendment: {amendment}}}}}\ntargets: [./target.yaml]\nnodes: 1\nseed: 1\nfaults: [none]\ntime_limit: 9s\n"));
+    project.ends_with(1, "run c.yaml");
+    let story = project.ends_with(0, "explain --time-limit 2s").json;
+    assert!(story["restored"].as_u64() > Some(0) && story["experiments"][0]["kind"] == "kill", "{story}");
+}

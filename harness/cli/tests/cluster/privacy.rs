@@ -1,0 +1,103 @@
+//! The user's secrets stay out of exports, arguments and leftovers, and programs beside the cluster change no file.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::process::{Command, Stdio};
+
+use squall_testing::Test;
+
+use crate::needs::clusters;
+use crate::sabotage::secrets::search;
+use crate::scripted::{RUN, Scripted};
+use crate::support::{finish, squall, wait_until};
+
+pub fn tests() -> Vec<Test> {
+    vec![
+        Test::new("an_export_has_no_secret_and_still_fails", an_export_has_no_secret_and_still_fails),
+        Test::new("an_export_that_blanking_breaks_is_refused", an_export_that_blanking_breaks_is_refused),
+        Test::new("killed_commands_leave_no_secret_for_long", killed_commands_leave_no_secret_for_long),
+        clusters("a_version_command_changes_no_file", a_version_command_changes_no_file),
+    ]
+}
+
+fn an_export_has_no_secret_and_still_fails() {
+    let script = "cat $here/app.xml $here/.env.local; printf '\\377\\n'; . $here/production.conf; [ $cache = on ] && echo FATAL";
+    let project = Scripted::new(script, "");
+    project.write("app.xml", b"<!-- Gr\xf6\xdfe --><password>hush-in-xml</password>\n");
+    project.write(".env.local", "TIER=production\nSIGNING_KEY=\"hush-1\nhush-2\"\n");
+    project.write("production.conf", "cache=on\n");
+    project.ends_with(1, RUN);
+    project.ends_with(0, "explain --time-limit 1s --export bug");
+    search(&project.path("bug"));
+    assert!(
+        fs::read_to_string(project.path("bug/README.md"))
+            .expect("a report")
+            .contains("and showed the failure")
+    );
+    assert!(project.ends_with(0, "run bug/smallest.yaml").stderr.contains("INVALID (as expected)"));
+}
+
+fn an_export_that_blanking_breaks_is_refused() {
+    let project = Scripted::new("password=hush-in-code\ncase $password in h*) echo FATAL; esac", "");
+    project.ends_with(1, RUN);
+    assert!(project.ends_with(254, "explain --time-limit 1s --export bug").stderr.contains("system/app.sh"));
+    assert!(!project.path("bug").exists());
+}
+
+/// The command lines of the processes below this one.
+fn arguments_below(process: &str) -> String {
+    let read = |path: String| fs::read_to_string(path).unwrap_or_default();
+    let tasks = fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
+    let children: String = tasks.map(|task| read(format!("{}/children", task.path().display()))).collect();
+    children
+        .split_whitespace()
+        .map(|child| read(format!("/proc/{child}/cmdline")) + &arguments_below(child))
+        .collect()
+}
+
+fn killed_commands_leave_no_secret_for_long() {
+    let script = ". $here/.env; echo $DB_PASSWORD > $DB_PASSWORD; while sleep 1; do :; done";
+    let project = Scripted::new(script, "setup: {command: 'true', env: {API_TOKEN: hush-in-env}}");
+    project.write(".env", "DB_PASSWORD=hush-in-dotenv\n");
+    for command in
+        [RUN.replace("1s", "100h"), "hunt target.yaml --nodes 1 --provider simulated --parallel 1".to_owned()]
+    {
+        let mut child =
+            project.command(&command).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts");
+        let (mut arguments, mut grep) = (String::new(), Command::new("grep"));
+        grep.args(["-rqs", "hush-in-dotenv"]).arg(project.path("store"));
+        wait_until("the secret is written", || {
+            arguments = arguments_below(&child.id().to_string());
+            arguments.contains("simulated-engine") && grep.status().is_ok_and(|it| it.success())
+        });
+        child.kill().and_then(|()| child.wait()).expect("it ends");
+        assert!(!arguments.contains("hush-"), "{arguments}");
+        let left = fs::read_dir(project.path("store/latest"))
+            .expect("a folder")
+            .flatten()
+            .filter_map(|it| it.metadata().ok());
+        assert!(left.filter(|it| it.is_dir()).any(|it| it.permissions().mode() & 0o77 == 0));
+        // A child that was being started holds the lock for a moment longer.
+        wait_until("the next command clears the store", || {
+            project.ends_with(0, RUN);
+            grep.status().is_ok_and(|it| !it.success())
+        });
+        search(&project.path("store"));
+    }
+}
+
+fn a_version_command_changes_no_file() {
+    let project = Scripted::new("", "version: 'echo 1.2.3 > notes && cat notes'");
+    project.write("notes", "mine");
+    assert_eq!(
+        project.ends_with(0, &RUN.replace("simulated", "local")).json["runs"][0]["target_version"],
+        "1.2.3"
+    );
+    let without_namespaces = ["__squall-confined", "landlock", "sh", "-c", "echo > notes"];
+    assert!(
+        finish(squall().current_dir(project.path("")).args(without_namespaces))
+            .stderr
+            .contains("Permission denied")
+    );
+    assert_eq!(fs::read_to_string(project.path("notes")).expect("a file"), "mine");
+}

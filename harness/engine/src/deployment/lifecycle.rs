@@ -1,0 +1,126 @@
+//! What a node's role says about the ends of its program and about its health check, beyond [`Restart`].
+
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
+use std::time::Duration;
+
+use squall_cluster::Exit;
+
+use crate::Deployment;
+use crate::described::{Restart, role_of};
+
+/// How long a program may take to end when it is asked to, unless the fault or the role has a time of its own.
+pub const STOP_GRACE: Duration = Duration::from_secs(5);
+
+/// The limits of one node's restart policy, and how far it has got.
+#[derive(Debug, Default)]
+pub struct Lifecycle {
+    max_restarts: Option<u32>,
+    may_finish: bool,
+    stop_grace: Option<Duration>,
+    restarts: AtomicU32,
+    has_finished: AtomicBool,
+    has_given_up: AtomicBool,
+}
+
+/// The times that a node's health check is allowed.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct HealthLimits {
+    /// For one check.
+    pub timeout: Duration,
+    /// After each start, in addition to the campaign's limits.
+    pub start_period: Duration,
+}
+
+/// What follows when a program has ended by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum AfterExit {
+    RestartAfter(Duration),
+    /// It was a set-up, and its node has no program from now on.
+    Finished,
+    /// It would be restarted, but has been so many times already.
+    NoAttemptsLeft(u32),
+    /// It would have been a set-up, had it ended before the faults.
+    TooLate,
+    Nothing,
+}
+
+impl Lifecycle {
+    /// With `may_finish`, an exit with code 0 before any fault is the end of a set-up.
+    pub fn new(max_restarts: Option<u32>, may_finish: bool) -> Self {
+        Lifecycle { max_restarts, may_finish, ..Lifecycle::default() }
+    }
+
+    /// Replaces [`STOP_GRACE`] for the node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_stop_grace(self, stop_grace: Option<Duration>) -> Self {
+        Lifecycle { stop_grace, ..self }
+    }
+
+    /// Whether its program was a set-up, and has ended.
+    pub fn has_finished(&self) -> bool {
+        self.has_finished.load(Relaxed)
+    }
+}
+
+fn of(deployment: &Deployment, node: usize) -> Option<&Lifecycle> {
+    deployment.target.described()?.lifecycle(node)
+}
+
+fn restart(deployment: &Deployment, node: usize) -> Restart {
+    role_of(&*deployment.target, node).map(|role| role.keys.restart).unwrap_or_default()
+}
+
+/// How long a node's programs may take to end, if a fault gives them `asked`.
+pub(crate) fn stop_grace(deployment: &Deployment, node: usize, asked: Duration) -> Duration {
+    of(deployment, node).and_then(|it| it.stop_grace).filter(|_| asked == STOP_GRACE).unwrap_or(asked)
+}
+
+pub(crate) fn health_limits(deployment: &Deployment, node: usize) -> HealthLimits {
+    deployment.target.described().map(|described| described.health_limits(node)).unwrap_or_default()
+}
+
+/// The longest start period of these nodes.
+pub(crate) fn start_period(deployment: &Deployment, nodes: &[usize]) -> Duration {
+    nodes.iter().map(|node| health_limits(deployment, *node).start_period).max().unwrap_or_default()
+}
+
+pub(crate) fn has_finished(deployment: &Deployment, node: usize) -> bool {
+    of(deployment, node).is_some_and(Lifecycle::has_finished)
+}
+
+/// Whether nothing will make up for this exit. That may show only once [`decide`] has seen it.
+pub(crate) fn is_final(deployment: &Deployment, node: usize, exit: Exit) -> bool {
+    let lifecycle = of(deployment, node);
+    let may_finish = exit == Exit::Code(0) && lifecycle.is_some_and(|it| it.may_finish);
+    let has_given_up = lifecycle.is_some_and(|it| it.has_given_up.load(Relaxed));
+    has_given_up || (restart(deployment, node).after(exit).is_none() && !may_finish)
+}
+
+/// A fault has ended the node's program. Docker counts restarts anew after a start from outside.
+pub(crate) fn count_anew(deployment: &Deployment, node: usize) {
+    of(deployment, node).inspect(|lifecycle| lifecycle.restarts.store(0, Relaxed));
+}
+
+/// Decides on an exit that nobody has asked for.
+pub(crate) fn decide(deployment: &Deployment, node: usize, exit: Exit) -> AfterExit {
+    let delay = restart(deployment, node).after(exit);
+    let Some(lifecycle) = of(deployment, node) else {
+        return delay.map_or(AfterExit::Nothing, AfterExit::RestartAfter);
+    };
+    let is_last = (0..deployment.nodes.len()).all(|other| other == node || has_finished(deployment, other));
+    let after_exit = match (delay, lifecycle.max_restarts) {
+        (Some(_), Some(most)) if lifecycle.restarts.fetch_add(1, Relaxed) >= most => {
+            AfterExit::NoAttemptsLeft(most)
+        }
+        (Some(delay), _) => AfterExit::RestartAfter(delay),
+        (None, _) if exit != Exit::Code(0) || !lifecycle.may_finish || is_last => AfterExit::Nothing,
+        (None, _) if deployment.was_harmed() => AfterExit::TooLate,
+        (None, _) => AfterExit::Finished,
+    };
+    lifecycle.has_finished.fetch_or(after_exit == AfterExit::Finished, Relaxed);
+    lifecycle
+        .has_given_up
+        .store(!matches!(after_exit, AfterExit::Finished | AfterExit::RestartAfter(_)), Relaxed);
+    after_exit
+}

@@ -1,0 +1,120 @@
+//! Power losses, and the promise of a store that may lose its latest writes in a crash.
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use squall_cluster::internal::{CUT_WITHIN_PAGE, UNFLUSHED_FILES_MAX};
+use squall_cluster::{Discarded, PowerLoss};
+use squall_facts::notes::{LossyCrash, warning};
+
+use crate::described::{Group, UNTESTED};
+use crate::protocol::Target;
+use crate::{Deployment, Error};
+
+/// The workload that checks such a promise.
+pub const PREFIX: &str = "prefix";
+
+/// What a store may lose.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MayLose {
+    /// How old a lost write may be; `None` for any age.
+    pub within: Option<Duration>,
+    /// Whether the end of its process is enough, as opposed to a power loss.
+    pub by_kill: bool,
+}
+
+impl MayLose {
+    /// The promise of a target, if it is that weak.
+    pub fn of(target: &dyn Target) -> Option<MayLose> {
+        target.described()?.keys().may_lose
+    }
+
+    /// The fault that is enough to lose writes. Others include it.
+    pub fn fault(self) -> &'static str {
+        if self.by_kill { "kill" } else { "power-loss" }
+    }
+}
+
+/// When a node's programs were last started, and when one of them last ended.
+#[derive(Debug, Default)]
+pub(crate) struct Life(Mutex<[Option<Instant>; 2]>);
+
+impl Life {
+    fn times(&self) -> MutexGuard<'_, [Option<Instant>; 2]> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn begin(&self) {
+        self.times()[0] = Some(Instant::now());
+    }
+
+    /// An exit may be reported after the next start, so it brings its own time.
+    pub fn end(&self, at: Instant) {
+        let ended = &mut self.times()[1];
+        *ended = Some(at).max(*ended);
+    }
+
+    /// An exit that is not reported yet has only just happened.
+    fn down_since(&self) -> Instant {
+        let [begun, ended] = *self.times();
+        ended.filter(|_| ended > begun).unwrap_or_else(Instant::now)
+    }
+}
+
+/// Refuses replicas under the workload [`PREFIX`]: what one of them has lost may show long after its crash.
+pub(crate) fn check(target: &dyn Target, workload: &str, nodes: usize) -> Result<(), Error> {
+    let replicated = Group::all(target).into_iter().find(|group| group.nodes(nodes).len() > 1);
+    match replicated.filter(|_| workload == PREFIX && MayLose::of(target).is_some()) {
+        Some(group) => Err(Error::Config(format!(
+            "`may_lose` can be checked only without replicas, but `{}` has {} nodes; use `--nodes 1` or `count: 1`",
+            group.name,
+            group.nodes(nodes).len()
+        ))),
+        None => Ok(()),
+    }
+}
+
+impl Deployment {
+    /// Discards what is not durable on a node that is down. With `write_back`, changes of that age count as durable.
+    #[doc(hidden)]
+    pub async fn lose_power(
+        &self,
+        node: usize,
+        loss: PowerLoss,
+        write_back: Option<Duration>,
+    ) -> Result<Discarded, Error> {
+        let disk = self.disk(node)?;
+        write_back.map_or(Ok(()), |age| disk.write_back(age))?;
+        let lost = disk.power_loss(loss).await?;
+        self.note_crash(node, None);
+        let untested =
+            |what: &str| self.recorder.tell(warning(Some(&self.name(node)), format!("{UNTESTED}{what}")));
+        if disk.take_files_saved_early() > 0 {
+            untested(&format!(
+                "the loss of the oldest unflushed data, which squall wrote back because it remembers at most \
+                 {UNFLUSHED_FILES_MAX} files of a node, and on `local` 256 MiB; let the node write less, or flush more"
+            ));
+        }
+        if disk.take_whole_flush_of_mapping() {
+            untested(
+                "the ranges of `msync`, which on `local` saves the whole mapped file; use `--provider simulated`",
+            );
+        }
+        if disk.take_undone_cut_within_page() {
+            untested(&format!("one state after a truncation that was not flushed: {CUT_WITHIN_PAGE}"));
+        }
+        Ok(lost)
+    }
+
+    /// Logs a moment at which a node is down after the end of a program, or else a power loss, if the target may lose
+    /// writes by that.
+    pub(crate) fn note_crash(&self, node: usize, program: Option<&str>) {
+        let Some(may) = MayLose::of(&*self.target).filter(|may| may.by_kill == program.is_some()) else {
+            return;
+        };
+        let down_since = self.recorder.clock().at(self.lives[node].down_since());
+        let (name, within_nanos) = (self.name(node), may.within.map(|within| within.as_nanos() as u64));
+        let crash = LossyCrash { program, down_since_nanos: Some(down_since), within_nanos };
+        self.recorder.tell(crash.note(Some(&name), format!("{name} may have lost its latest writes")));
+    }
+}

@@ -1,0 +1,175 @@
+//! What a cluster must do again before it counts as recovered: whatever it has done for the workload before.
+//!
+//! The criteria come from the run itself, so a standby that never served, or an operation that never worked, is not held
+//! against the system.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use crate::described::OWN;
+use crate::operation::{Completion, Operation, Outcome};
+use crate::stop::Stop;
+
+/// Something that a working cluster does, the most general first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Criterion {
+    /// Some operation succeeds.
+    Succeed,
+    /// Some operation of a built-in workload that is not a read succeeds.
+    Write,
+    /// An operation that the client program defines succeeds, or is refused as it was before any fault.
+    Answer(Arc<str>),
+    /// A node answers. This is asked only if all did before the first fault, because otherwise they take turns.
+    Node(usize),
+}
+
+/// The attempts at a criterion since it was last met.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Misses {
+    pub count: u32,
+    /// How many of them the system has refused itself.
+    pub refused: u32,
+    pub last_error: String,
+    /// Whether there was one since [`RecoveryCriteria::await_open`].
+    is_recent: bool,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// The criteria that were ever met.
+    known: BTreeSet<Criterion>,
+    /// Those of them that are not met now.
+    open: BTreeMap<Criterion, Misses>,
+    /// The nodes on which an operation succeeded before the first fault.
+    serving: BTreeSet<usize>,
+    /// The functions that were refused before the first fault.
+    refusable: BTreeSet<Arc<str>>,
+    /// Raised when no criterion is open. From when it is set, a criterion that was met stays met.
+    all_met: Option<Stop>,
+}
+
+/// The criteria of a run's cluster.
+#[derive(Debug, Default)]
+pub(crate) struct RecoveryCriteria(Mutex<State>);
+
+impl RecoveryCriteria {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Takes note of an operation on `node`. `is_calm` says that no fault has begun yet.
+    pub fn observe(&self, op: &Operation, node: usize, completion: &Completion, is_calm: bool) {
+        let is_ok = matches!(completion.outcome, Outcome::Ok(_));
+        let meta = completion.meta.as_deref();
+        let was_sent = meta.is_none_or(|meta| meta.row.as_deref() != Some(crate::scheduler::NO_CONNECTION));
+        // A read also fails if it gets no answer.
+        let is_refused = completion.outcome == Outcome::Fail && was_sent && !op.read_only;
+        let state = &mut *self.state();
+        state.refusable.extend((is_refused && is_calm).then(|| op.f.clone()));
+        let of_operation = match op.on {
+            OWN => Some((
+                Criterion::Answer(op.f.clone()),
+                is_ok || is_refused && state.refusable.contains(&op.f),
+            )),
+            _ => (!op.read_only).then_some((Criterion::Write, is_ok)),
+        };
+        state.serving.extend((is_ok && is_calm).then_some(node));
+        let general = [(Criterion::Succeed, is_ok), (Criterion::Node(node), is_ok || is_refused)];
+        for (criterion, is_met) in general.into_iter().chain(of_operation) {
+            if is_met {
+                state.open.remove(&criterion);
+                state.known.extend(is_ok.then_some(criterion));
+            } else if state.all_met.is_none() && state.known.contains(&criterion) {
+                state.open.entry(criterion).or_default();
+            } else if let Some(misses) = state.open.get_mut(&criterion) {
+                misses.count += 1;
+                misses.refused += u32::from(is_refused);
+                misses.last_error = meta.and_then(|meta| meta.error.clone()).unwrap_or_default();
+                misses.is_recent = true;
+            }
+        }
+        if let Some(all_met) = state.all_met.as_ref().filter(|_| state.open.is_empty()) {
+            all_met.stop("the workload succeeds again");
+        }
+    }
+
+    /// Whether any operation has succeeded.
+    pub fn has_served(&self) -> bool {
+        self.state().known.contains(&Criterion::Succeed)
+    }
+
+    /// Decides what is due after the main phase: after faults everything, and otherwise what failed last. Clients connect
+    /// to `nodes` nodes, of which those that `is_member` rejects owe nothing.
+    pub fn settle(&self, was_harmed: bool, nodes: usize, is_member: impl Fn(usize) -> bool) {
+        let State { known, open, serving, .. } = &mut *self.state();
+        if was_harmed {
+            open.extend(known.iter().map(|criterion| (criterion.clone(), Misses::default())));
+        }
+        open.retain(|criterion, _| match criterion {
+            Criterion::Node(node) => serving.len() == nodes && is_member(*node),
+            _ => true,
+        });
+    }
+
+    /// A flag that is raised once all criteria are met. `None` if they are already.
+    pub fn await_open(&self) -> Option<Stop> {
+        let mut state = self.state();
+        state.open.values_mut().for_each(|misses| misses.is_recent = false);
+        (!state.open.is_empty()).then(|| state.all_met.insert(Stop::default()).clone())
+    }
+
+    /// Drops the criteria that no operation has tried since [`RecoveryCriteria::await_open`], and returns the first that is left.
+    pub fn first_missed(&self) -> Option<(Criterion, Misses)> {
+        let mut state = self.state();
+        state.open.retain(|_, misses| misses.is_recent);
+        state.open.first_key_value().map(|(criterion, misses)| (criterion.clone(), misses.clone()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_history::Value;
+
+    use super::*;
+
+    /// The missed criterion of two nodes. A word is an operation (`r`ead, `w`rite or `o`wn), its node, and `+` for ok, `-` for
+    /// fail or `?` for info.
+    fn missed(before: &str, after: &str) -> Option<Criterion> {
+        let criteria = RecoveryCriteria::default();
+        let play = |words: &str, is_calm| {
+            for word in words.split(' ').map(str::as_bytes) {
+                let mut op = Operation::new(&"f".into(), Value::Nil, Value::Nil);
+                (op.read_only, op.on) = (word[0] == b'r', if word[0] == b'o' { OWN } else { "set" });
+                let completion = match word[2] {
+                    b'+' => Completion::ok(1),
+                    b'-' => Completion::fail("row", "no"),
+                    _ => Completion::info("row", "silence"),
+                };
+                criteria.observe(&op, usize::from(word[1] - b'0'), &completion, is_calm);
+            }
+        };
+        play(before, true);
+        criteria.settle(true, 2, |_| true);
+        criteria.await_open()?;
+        play(after, false);
+        criteria.first_missed().map(|(criterion, _)| criterion)
+    }
+
+    #[test]
+    fn what_worked_before_must_work_again() {
+        assert_eq!(missed("w0+ w1+", "w0? r1-"), Some(Criterion::Succeed));
+        assert_eq!(missed("w0+ w1+", "r0+ r1+ w0- w1-"), Some(Criterion::Write));
+        assert_eq!(missed("w0+ w1+", "w0+ w1? r1-"), Some(Criterion::Node(1)));
+        assert_eq!(missed("o0+ r0+", "r0+ o0?"), Some(Criterion::Answer("f".into())));
+        assert_eq!(missed("o0+ r0+", "r0+ o0-"), Some(Criterion::Answer("f".into())));
+    }
+
+    #[test]
+    fn standbys_refusals_and_later_misses_are_no_stall() {
+        assert_eq!(missed("w0+ w1?", "w0? w1+"), None, "the primary has changed");
+        assert_eq!(missed("w0+ r1+", "w0+ w1-"), None, "a node that refuses is alive");
+        assert_eq!(missed("o0+ o0- r0+", "r0+ o0-"), None, "sold out");
+        assert_eq!(missed("w0+ w1+", "w0+ w0? w1+"), None);
+        assert_eq!(missed("r0+ w0?", "r0+ w0?"), None, "writes never worked");
+    }
+}

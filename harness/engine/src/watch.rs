@@ -1,0 +1,13 @@
+//! Observes the nodes during a run, and notes what they do: exits, logs, leaders, states, traffic and disk space.
+
+pub(crate) mod crash_loops;
+pub(crate) mod exits;
+pub mod inside;
+pub(crate) mod logscan;
+pub(crate) mod longlogs;
+pub(crate) mod monitor;
+pub(crate) mod notes;
+pub(crate) mod room;
+pub(crate) mod tolerated;
+pub(crate) mod traffic;
+pub(crate) mod twins;

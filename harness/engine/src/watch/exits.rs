@@ -1,0 +1,171 @@
+//! Ends of nodes' programs: each is noted, with whether anybody need mind it, and a watchdog starts them again.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use squall_cluster::{Exit, ExitEvent};
+use squall_facts::notes::plain;
+use tokio::sync::broadcast::Receiver;
+use tokio::task::JoinSet;
+
+use crate::deployment::Deployment;
+use crate::deployment::lifecycle::{self, AfterExit};
+use crate::described::{Restart, UNTESTED};
+use crate::failed_start::last_lines;
+use crate::membership::Standing;
+use crate::watch::crash_loops::CrashLoops;
+use crate::watch::notes::note_exit;
+use crate::watch::room::Room;
+use crate::watch::twins::Twins;
+
+/// What decides whether an end is excused.
+#[derive(Clone, Debug)]
+pub(crate) struct Watched {
+    pub deployment: Arc<Deployment>,
+    /// Whether the cluster has served: an end before that is a failed start, not the target's misbehaviour.
+    pub served: Arc<AtomicBool>,
+    pub room: Room,
+    pub crash_loops: CrashLoops,
+    pub twins: Twins,
+    /// After how long what ended by itself is started again; never if not said.
+    pub watchdog: Option<Duration>,
+}
+
+impl Watched {
+    /// Watches every node, a task each.
+    pub fn watch(self, tasks: &mut JoinSet<()>) {
+        for role in crate::described::roles(&*self.deployment.target).iter().filter(|role| role.keys.twins) {
+            tasks.spawn(self.twins.clone().watch(self.deployment.clone(), role.clone()));
+        }
+        for index in 0..self.deployment.nodes.len() {
+            // From now on: the task may begin after the first program has ended.
+            let exits = self.deployment.nodes[index].exits();
+            tasks.spawn(self.clone().watch_node(index, exits));
+        }
+    }
+
+    async fn watch_node(self, index: usize, mut exits: Receiver<ExitEvent>) {
+        let Watched { deployment, served, room, crash_loops, twins, watchdog } = self;
+        let node = &deployment.nodes[index];
+        let (mut restarts, mut warned) = (JoinSet::new(), BTreeSet::new());
+        let has_ports = deployment.target.described().is_none_or(|it| !it.ports(index).is_empty());
+        let mut is_server = has_ports;
+        let mut last_exit = Instant::now();
+        while let Ok(event) = exits.recv().await {
+            deployment.lives[index].end(event.at);
+            let previous = std::mem::replace(&mut last_exit, Instant::now()).elapsed();
+            let after_exit = if event.expected {
+                lifecycle::count_anew(&deployment, index);
+                AfterExit::Nothing
+            } else {
+                lifecycle::decide(&deployment, index, event.exit)
+            };
+            let by_role = if let AfterExit::RestartAfter(delay) = after_exit { Some(delay) } else { None };
+            let has_finished = after_exit == AfterExit::Finished;
+            let watchdog = watchdog.filter(|_| !has_finished).or(by_role);
+            let serves = served.load(Ordering::Relaxed);
+            // A removal can take effect long after the fault that asked for it, and the node then ends by itself.
+            let leaves = deployment.roll.standing(index) != Standing::Member;
+            let is_twin = crate::described::is_twin(&*deployment.target, index);
+            let may_end = !serves || leaves || has_finished || is_twin || watchdog.is_some();
+            let excused = may_end || deployment.excuses.now(index) || room.is_short();
+            let minded = !event.expected && !excused;
+            let last_words = if minded { last_lines(&deployment, index, &event.program) } else { Vec::new() };
+            note_exit(&deployment.recorder, node.name(), &event, excused, &last_words);
+            let is_notable = event.exit != Exit::Code(0) || has_ports && serves && by_role.is_some();
+            if excused && !event.expected && is_notable && !room.is_short() {
+                crate::watch::tolerated::note(&deployment, index, &event, serves);
+            }
+            if let Some(text) = explanation(after_exit, node.name()).filter(|_| watchdog.is_none()) {
+                warn(&deployment, text);
+            }
+            if is_twin && serves && !event.expected && watchdog.is_none() {
+                note_lost_twin(&deployment, index, &event);
+            }
+            if let Some(disk) = node.disk().filter(|_| has_finished) {
+                // Nothing would repeat a set-up whose files a power loss has taken. If this fails, so will the fault.
+                disk.write_back(Duration::ZERO).ok();
+            }
+            // With the node itself gone there is nothing to go on with: healing will say the same.
+            if let Err(gone) = node.is_paused().await {
+                deployment.stop.stop(&format!("a node was lost: {gone}"));
+            }
+            // Many services exit until those that they need are up, and rely on their restart policy.
+            let delay = if serves { watchdog } else { by_role };
+            if let Some(after) = delay.filter(|_| !event.expected) {
+                // A job may end again and again, and so may a server that has done so without any fault.
+                is_server &= !serves || deployment.was_harmed();
+                let failed = is_server || Restart::OnFailure.after(event.exit).is_some();
+                if is_twin {
+                    twins.note_restart(index);
+                } else if serves && failed {
+                    crash_loops.failed(index, &event.program, event.exit, previous);
+                }
+                if serves && by_role.is_some() && (failed || has_ports) {
+                    let (program, name) = (&event.program, node.name());
+                    let text =
+                        format!("`{program}` on {name} ended with {}; its role restarts it", event.exit);
+                    if warned.insert(text.clone()) {
+                        warn(&deployment, text);
+                    }
+                }
+                while restarts.try_join_next().is_some() {}
+                restarts.spawn(revive(deployment.clone(), index, after));
+            }
+        }
+    }
+}
+
+/// What the user should know about what follows an exit on this node.
+fn explanation(after_exit: AfterExit, node: &str) -> Option<String> {
+    const ONCE: &str = "`x-squall: {once: true}`";
+    match after_exit {
+        AfterExit::Finished => Some(format!(
+            "{UNTESTED}`{node}` ended with exit code 0 before any fault, so it counts as a set-up and stays down; with \
+             {ONCE} the test waits for it"
+        )),
+        AfterExit::TooLate => Some(format!(
+            "`{node}` ended with exit code 0 after the faults began; if it is a set-up, give it {ONCE}"
+        )),
+        AfterExit::NoAttemptsLeft(most) => Some(format!(
+            "`{node}` stays down, because `max_attempts` is {most}; as in Docker Compose, `delay` does not space them"
+        )),
+        AfterExit::RestartAfter(_) | AfterExit::Nothing => None,
+    }
+}
+
+/// A twin may end, but one that is alone contradicts nobody. If that happens before any fault, the run is unknown.
+fn note_lost_twin(deployment: &Deployment, node: usize, event: &ExitEvent) {
+    let twins = crate::described::role_of(&*deployment.target, node).map(|role| role.nodes.clone());
+    let left =
+        twins.into_iter().flatten().filter(|twin| *twin != node && deployment.running(*twin) > 0).count();
+    let what = format!("the twin {} ended with {}", deployment.name(node), event.exit);
+    match left < 2 && !deployment.was_harmed() {
+        true => {
+            note(deployment, "no-twins", format!("{what} before any fault; see its log, or set `restart`"))
+        }
+        false => warn(deployment, format!("{what}, and stays down; `restart` would start it again")),
+    }
+}
+
+fn warn(deployment: &Deployment, text: String) {
+    note(deployment, "warning", text);
+}
+
+fn note(deployment: &Deployment, kind: &str, text: String) {
+    deployment.recorder.tell(plain(kind, None, text));
+}
+
+/// Restarts a node's programs after a delay, or later if a fault keeps the node down or paused then.
+async fn revive(deployment: Arc<Deployment>, node: usize, after: Duration) {
+    loop {
+        tokio::time::sleep(after).await;
+        // If it cannot be started, it stays down, as its exit says already.
+        let postponed = matches!(deployment.revive(node).await, Ok(false));
+        if !postponed || deployment.running(node) == deployment.programs(node).len() {
+            return;
+        }
+    }
+}

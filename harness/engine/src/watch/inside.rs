@@ -1,0 +1,257 @@
+//! Logs what nodes report of their own state, for the check `invariants`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use serde::Serialize;
+use serde_json::{Value as Json, json};
+use squall_checkers::run::Invariants;
+use squall_history::{Entry, Note};
+use tokio::task::JoinSet;
+
+use crate::described::role_of;
+use crate::protocol::Via;
+pub use crate::watch::logscan::{ERASED, files as logs};
+use crate::{Deployment, Error};
+
+/// While a node only makes progress, its state is logged at most this often.
+const ROUTINE: Duration = Duration::from_secs(1);
+
+/// What a node says of itself at one moment.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct State {
+    /// Tells apart the consensus groups of one role.
+    pub group: String,
+    pub term: Option<u64>,
+    /// What it calls its role, in lower case.
+    pub role: Option<String>,
+    /// Set only if it leads.
+    pub leads: Option<bool>,
+    pub commit: Option<u64>,
+    /// The index at which its log ends.
+    pub last: Option<u64>,
+    /// The index of which `digest` is the state.
+    pub applied: Option<u64>,
+    pub digest: Option<String>,
+    /// Why one of its fields could not be read.
+    pub unreadable: Option<String>,
+    /// The log that it is from. Only the states of one log are known to be in order.
+    pub file: Option<String>,
+    /// Whether it may be of an earlier life, because a rotation has just moved its line to another log.
+    #[serde(skip)]
+    pub may_be_old: bool,
+}
+
+impl State {
+    /// Whether this later state could be left out without hiding much.
+    fn is_progress_from(&self, before: &State) -> bool {
+        (self.term, self.leads, &self.digest, &self.unreadable) == (before.term, before.leads, &None, &None)
+            && self.commit >= before.commit
+            && self.last >= before.last
+    }
+}
+
+/// A way to see a node's state.
+#[derive(Clone, Debug)]
+pub struct Source {
+    /// For people. It is the same on all nodes of a role.
+    pub name: String,
+    /// The fields of [`State`] that it should give.
+    pub fields: Vec<String>,
+    /// The same for sources that are known to compute their digests in the same way.
+    pub digest_kind: String,
+    /// The time between two looks.
+    pub pause: Duration,
+    /// Only roles with the same cluster are compared.
+    pub cluster: Option<String>,
+}
+
+/// A target whose nodes show their state.
+#[async_trait]
+pub trait Inside: Send + Sync {
+    fn sources(&self, node: usize) -> Vec<Source>;
+
+    /// The states that the source at this place has shown since the last look, in order. It ends in time by itself.
+    /// `has_stayed_up` says that the node's programs have run since then.
+    async fn look(
+        &self,
+        node: usize,
+        source: usize,
+        has_stayed_up: bool,
+        via: Via<'_>,
+    ) -> Result<Vec<State>, Error>;
+}
+
+fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
+    let of_node = |node: usize| {
+        let sources = deployment.target.inside().map(|inside| inside.sources(node)).unwrap_or_default();
+        sources.into_iter().enumerate().map(move |(place, source)| (node, place, source))
+    };
+    (0..deployment.nodes.len()).flat_map(of_node).map(|(node, place, source)| Watcher {
+        deployment: deployment.clone(),
+        node,
+        place,
+        source,
+        life: None,
+        latest: BTreeMap::new(),
+        was_running: false,
+        told: Told::Nothing,
+    })
+}
+
+/// Looks at every source again and again.
+pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
+    for mut watcher in watchers(deployment) {
+        let Source { name, fields, pause, cluster, digest_kind } = watcher.source.clone();
+        let mut data =
+            json!({ "fields": fields, "cluster": cluster.unwrap_or_default(), "digest_kind": digest_kind });
+        data["described"] = json!(deployment.target.described().map(|_| true));
+        watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
+        tasks.spawn(async move {
+            loop {
+                watcher.look().await;
+                tokio::time::sleep(pause).await;
+            }
+        });
+    }
+}
+
+/// Looks once more, so that the end of a log is read too.
+pub(crate) fn last_look(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
+    for mut watcher in watchers(deployment) {
+        tasks.spawn(async move { watcher.look().await });
+    }
+}
+
+/// The latest state of a group, in which life it was seen, when a state was last logged, and whether this one was.
+struct Latest {
+    state: State,
+    life: Option<u64>,
+    logged: Instant,
+    is_logged: bool,
+}
+
+/// What a watcher has logged so far.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Told {
+    Nothing,
+    Failure,
+    /// A spare node has no state to give, but one that runs has.
+    FailureWhileRunning,
+    State,
+}
+
+struct Watcher {
+    deployment: Arc<Deployment>,
+    node: usize,
+    place: usize,
+    source: Source,
+    /// The node's life before the last look.
+    life: Option<u64>,
+    was_running: bool,
+    /// By group and log.
+    latest: BTreeMap<(String, Option<String>), Latest>,
+    told: Told,
+}
+
+impl Watcher {
+    /// A number that changes whenever a program of the node is started. `None` unless all of them are known to run.
+    fn life(&self) -> Option<u64> {
+        let sum: u64 = self.deployment.pids(self.node)?.into_iter().map(u64::from).sum();
+        (sum > 0).then(|| sum | u64::from(self.deployment.kills(self.node) as u32) << 32)
+    }
+
+    /// Whether no program of the node is known to be down. On `attach`, none has a pid.
+    fn is_running(&self) -> bool {
+        self.deployment.pids(self.node).is_some_and(|pids| !pids.is_empty())
+    }
+
+    async fn look(&mut self) {
+        let deployment = self.deployment.clone();
+        let Some(inside) = deployment.target.inside() else { return };
+        let now = self.life();
+        let before = std::mem::replace(&mut self.life, now);
+        let runs = self.is_running();
+        let running =
+            (std::mem::replace(&mut self.was_running, runs) && runs && before == now).then_some(true);
+        let (why, quiet) = match inside.look(self.node, self.place, running.is_some(), deployment.via()).await
+        {
+            Ok(states) if states.is_empty() => ("no line of its logs matches".to_owned(), Some(true)),
+            Ok(states) => {
+                // A line of a log may be as old as the look before this one.
+                let life = before.filter(|_| before == self.life());
+                return states.into_iter().for_each(|state| self.take(state, life));
+            }
+            Err(why) => (why.to_string(), None),
+        };
+        let told = if running.is_some() { Told::FailureWhileRunning } else { Told::Failure };
+        if told > self.told {
+            self.told = told;
+            self.note(Invariants::SILENT, why, json!({ "running": running, "quiet": quiet }));
+        }
+    }
+
+    fn take(&mut self, state: State, life: Option<u64>) {
+        let life = life.filter(|_| !state.may_be_old);
+        let key = (state.group.clone(), state.file.clone());
+        let mut new = Latest { state, life, logged: Instant::now(), is_logged: true };
+        match self.latest.remove(&key) {
+            Some(old) if old.life == life && old.state == new.state => new = old,
+            Some(old)
+                if old.life == life
+                    && new.state.is_progress_from(&old.state)
+                    && old.logged.elapsed() < ROUTINE =>
+            {
+                (new.logged, new.is_logged) = (old.logged, false);
+            }
+            old => {
+                let unlogged = old.filter(|old| {
+                    !(old.is_logged || old.life == life && new.state.is_progress_from(&old.state))
+                });
+                unlogged.iter().chain([&new]).for_each(|latest| self.log(latest));
+            }
+        }
+        self.told = Told::State;
+        self.latest.insert(key, new);
+    }
+
+    fn log(&self, Latest { state, life, .. }: &Latest) {
+        let numbers = [
+            ("term", state.term),
+            ("commit index", state.commit),
+            ("last index", state.last),
+            ("applied index", state.applied),
+        ];
+        let numbers: Vec<String> =
+            numbers.iter().filter_map(|(name, number)| Some(format!("{name} {}", (*number)?))).collect();
+        let (name, leads) =
+            (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
+        let (mut data, cluster) = (json!(state), self.source.cluster.as_deref());
+        data["life"] = json!(life);
+        // A program may be a script that starts its server again, which squall does not see.
+        let is_harmed = self.deployment.excuses.since(self.node).is_some();
+        data["may_give_up"] =
+            json!((is_harmed && self.deployment.target.described().is_some()).then_some(true));
+        data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
+        data["digest_kind"] = json!(state.digest.as_ref().map(|_| &self.source.digest_kind));
+        let role = role_of(&*self.deployment.target, self.node).filter(|_| cluster.is_none());
+        data["unnamed"] = json!(role.map(|role| &role.name));
+        // Several nodes of one role may be a cluster by themselves.
+        data["apart"] = json!(role.filter(|role| role.nodes.len() > 1).map(|role| &role.name));
+        self.note(Invariants::STATE, format!("{name} {leads}: {}", numbers.join(", ")), data);
+    }
+
+    fn note(&self, kind: &str, text: String, mut data: Json) {
+        data["source"] = self.source.name.clone().into();
+        let data = data.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
+        let (data, node) = (
+            data.map(|(name, value)| (name.clone(), value.clone())).collect(),
+            self.deployment.name(self.node),
+        );
+        self.deployment.recorder.note(|time| {
+            Entry::Note(Box::new(Note { time, kind: kind.into(), node: Some(node), text, data }))
+        });
+    }
+}

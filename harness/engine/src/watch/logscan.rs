@@ -1,0 +1,179 @@
+//! Looks in nodes' logs for texts that mean trouble.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read as _, Seek as _, SeekFrom};
+use std::path::{Path, PathBuf};
+
+use serde_json::Value as Json;
+use squall_facts::notes::{LogLine, Panic};
+use squall_history::Note;
+
+use crate::protocol::LogPattern;
+
+/// A log that repeats itself is not repeated in the report.
+pub const FINDINGS_MAX: usize = 10;
+/// Replaces `.log` in the name of the file that keeps what a node has erased from a log.
+pub const ERASED: &str = ".erased.log";
+/// Longer lines are looked at in pieces.
+const LINE_BYTES_MAX: u64 = 64 << 10;
+const TEXT_CHARS_MAX: usize = 300;
+const TRACEBACK: &str = "Traceback (most recent call last):";
+const TAIL_BYTES: u64 = 16 << 10;
+
+/// Findings in all `*.log` files of a node's log folder, as notes of kind `panic`. `written` says by when a file had a
+/// length.
+pub fn scan(
+    node: &str,
+    dir: &Path,
+    patterns: &[LogPattern],
+    written: impl Fn(&Path, u64) -> Option<u64>,
+) -> std::io::Result<Vec<Note>> {
+    let mut notes = Vec::new();
+    for file in files(dir)? {
+        scan_file(node, &file, patterns, |length| written(&file, length), &mut notes)?;
+    }
+    Ok(notes)
+}
+
+/// The logs in a node's log folder, by name.
+pub fn files(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
+    let mut files =
+        std::fs::read_dir(dir)?.map(|entry| entry.map(|e| e.path())).collect::<Result<Vec<_>, _>>()?;
+    files.retain(|file| file.extension().is_some_and(|e| e == "log") && file.is_file());
+    files.sort();
+    Ok(files)
+}
+
+/// The names of the links in a node's log folder, each with its file and whether that has ever existed.
+pub fn linked(dir: &Path) -> Vec<(String, PathBuf, bool)> {
+    let link = |entry: std::fs::DirEntry| {
+        let name = entry.file_name().to_str()?.strip_suffix(".log")?.to_owned();
+        let existed = entry.path().is_file() || dir.join(format!("{name}{ERASED}")).exists();
+        Some((name, std::fs::read_link(entry.path()).ok()?, existed))
+    };
+    std::fs::read_dir(dir).into_iter().flatten().flatten().filter_map(link).collect()
+}
+
+fn scan_file(
+    node: &str,
+    path: &Path,
+    patterns: &[LogPattern],
+    written: impl Fn(u64) -> Option<u64>,
+    notes: &mut Vec<Note>,
+) -> std::io::Result<()> {
+    let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
+    // The limit is for each log, so that the excused lines of one cannot hide those of another.
+    let most = notes.len() + FINDINGS_MAX;
+    let found = |Place { number, end }: Place, text: &str| {
+        if notes.len() < most {
+            let exception = text.contains(TRACEBACK).then(|| exception(path, end)).flatten();
+            let panic = Panic {
+                file: &name,
+                line: Some(LogLine::Number(number)),
+                written_nanos: written(end),
+                exception: exception.as_deref(),
+            };
+            notes.push(trouble(node, text, 0, panic.fields().collect()));
+        }
+    };
+    look_through(&mut BufReader::new(File::open(path)?), patterns, u64::MAX, found).map(drop)
+}
+
+/// The line that ends the Python traceback whose frames begin at `offset`: the first one that is not indented.
+fn exception(path: &Path, offset: u64) -> Option<String> {
+    let mut file = File::open(path).ok()?;
+    file.seek(SeekFrom::Start(offset)).ok()?;
+    let mut lines = BufReader::new(file.take(LINE_BYTES_MAX)).lines().map_while(Result::ok).peekable();
+    let is_frame = |line: &String| line.starts_with(' ');
+    // A logger that prefixes each line hides where the frames end.
+    lines.next_if(is_frame)?;
+    Some(lines.find(|line| !is_frame(line))?.chars().take(TEXT_CHARS_MAX).collect())
+}
+
+/// Where a line is in its log.
+#[derive(Clone, Copy, Debug)]
+pub struct Place {
+    pub number: u64,
+    /// The offset of the next line.
+    pub end: u64,
+}
+
+/// What a line with trouble becomes.
+pub fn trouble(node: &str, text: &str, time: u64, data: BTreeMap<String, Json>) -> Note {
+    let text = text.trim_end().chars().take(TEXT_CHARS_MAX).collect();
+    Note { time, kind: Panic::KIND.into(), node: Some(node.to_owned()), text, data }
+}
+
+/// Reads whole lines until there were so many bytes or no more come, and tells of each with trouble.
+/// Gives how many bytes were read.
+pub fn look_through(
+    reader: &mut impl BufRead,
+    patterns: &[LogPattern],
+    bytes: u64,
+    mut found: impl FnMut(Place, &str),
+) -> std::io::Result<u64> {
+    let (mut line, mut read) = (Vec::new(), 0);
+    for number in 1u64.. {
+        line.clear();
+        let length = reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
+        read += length as u64;
+        let text = String::from_utf8_lossy(&line);
+        if patterns.iter().any(|p| text.contains(&p.text)) {
+            found(Place { number, end: read }, &text);
+        }
+        if length == 0 || read >= bytes {
+            break;
+        }
+    }
+    Ok(read)
+}
+
+/// The end of a log, which may be long.
+pub fn tail(path: &Path) -> std::io::Result<String> {
+    let mut file = File::open(path)?;
+    let length = file.metadata()?.len();
+    file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))?;
+    let mut bytes = Vec::new();
+    file.take(TAIL_BYTES).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_panic_is_found_with_its_place() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("server.log"), "fine\nthread 'main' panicked at x\nfine\n").unwrap();
+        std::fs::write(dir.path().join("data.bin"), "panicked at").unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("panicked at")], |_, end| Some(end)).unwrap();
+        assert_eq!(notes[0].data["written_nanos"], 33);
+        assert_eq!(notes.len(), 1);
+        assert_eq!(notes[0].data["line"], 2);
+        assert_eq!(notes[0].node.as_deref(), Some("n1"));
+    }
+
+    #[test]
+    fn a_log_that_repeats_itself_hides_no_other() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::write(dir.path().join("a.log"), "ERROR again\n".repeat(50)).unwrap();
+        std::fs::create_dir(dir.path().join("b.log")).unwrap();
+        std::fs::write(dir.path().join("c.log"), "ERROR once\n").unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("ERROR")], |_, _| None).unwrap();
+        assert_eq!((notes.len(), &*notes[notes.len() - 1].text), (FINDINGS_MAX + 1, "ERROR once"));
+    }
+
+    #[test]
+    fn a_traceback_has_its_exception() {
+        let dir = tempfile::tempdir().unwrap();
+        let log = format!(
+            "{TRACEBACK}\n  File \"a.py\"\n    1 / 0\nZeroDivisionError: no\nE {TRACEBACK}\nE   File\n"
+        );
+        std::fs::write(dir.path().join("app.log"), log).unwrap();
+        let notes = scan("n1", dir.path(), &[LogPattern::new("Traceback")], |_, _| None).unwrap();
+        let exceptions: Vec<_> = notes.iter().map(|note| note.data.get("exception")).collect();
+        assert_eq!(exceptions, [Some(&"ZeroDivisionError: no".into()), None]);
+    }
+}

@@ -1,0 +1,46 @@
+//! The parts of an anomaly's details, and of an injection's plan and evidence, that other crates than their writer read.
+
+use serde_json::{Map, Value as Json};
+
+use crate::notes::Unready;
+use crate::record::records;
+
+records! {
+    /// Where and when an anomaly showed, and what its node said.
+    Circumstances<'a> {
+        node: Option<&'a str>,
+        /// The time of a violated property, in nanoseconds.
+        time: Option<u64>,
+        /// The time of a crash or of a node's state.
+        at_seconds: Option<f64>,
+        /// The line of a log that shows a panic, and the complaint in it if the node broke its protocol.
+        line: Option<&'a str>,
+        complaint: Option<&'a str>,
+        /// The sentence that a program has ended, and the last lines of its log.
+        ended: Option<&'a str>,
+        log_end: Option<&'a str>,
+        /// As in [`crate::notes::Recovered`].
+        unready: Option<Vec<Unready<'a>>>,
+        cause: Option<&'a str>,
+    }
+
+    /// What an injection was meant to do. Times count from the start of the main phase.
+    Intent {
+        plan: Map<String, Json>,
+        /// The entry of the campaign that it comes from.
+        origin: Json,
+        planned_begin_nanos: Option<u64>,
+        planned_end_nanos: Option<u64>,
+    }
+
+    /// What was measured at the end of an injection.
+    Measured {
+        links_cut: Option<u64>,
+        packets_dropped: Option<u64>,
+        /// Whether it cut only links that carried no messages.
+        links_idle: Option<bool>,
+        /// What a power loss has taken.
+        discarded_bytes: Option<u64>,
+        discarded_names: Option<u64>,
+    }
+}

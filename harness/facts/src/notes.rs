@@ -1,0 +1,274 @@
+//! The notes of a run's log that one crate writes and another reads. `docs/format.md` describes them for users.
+
+use serde::{Deserialize, Serialize};
+use squall_history::{History, Note};
+
+use crate::record::records;
+
+/// Defines a record for each kind of note, and the enum of them all.
+macro_rules! notes {
+    ($($(#[$about:meta])* $kind:literal => $name:ident $(<$life:lifetime>)? { $($fields:tt)* })*) => {
+        /// What a note says.
+        #[derive(Clone, Debug, PartialEq)]
+        pub enum Fact<'a> {
+            $($name($name $(<$life>)?),)*
+            /// A note that has only a text, or that belongs to one check.
+            Other,
+        }
+
+        impl<'a> Fact<'a> {
+            pub fn of(note: &'a Note) -> Fact<'a> {
+                match &*note.kind {
+                    $($kind => Fact::$name($name::read(&note.data)),)*
+                    _ => Fact::Other,
+                }
+            }
+        }
+
+        $(
+            records! { $(#[$about])* $name $(<$life>)? { $($fields)* } }
+
+            impl<'a> $name $(<$life>)? {
+                pub const KIND: &'static str = $kind;
+
+                /// The notes of this kind in a log, with what they say.
+                pub fn all(history: &'a History) -> impl DoubleEndedIterator<Item = (&'a Note, Self)> + Clone {
+                    history.notes.iter().filter(|note| note.kind == $kind).map(|note| (note, Self::read(&note.data)))
+                }
+
+                /// Its note, with a sentence for people. The recorder sets the time.
+                pub fn note(&self, node: Option<&str>, text: impl Into<String>) -> Note {
+                    Note { data: self.fields().collect(), ..plain($kind, node, text) }
+                }
+            }
+        )*
+    };
+}
+
+notes! {
+    /// A program has ended.
+    "exit" => ProgramExit<'a> {
+        program: &'a str,
+        /// Whether squall has ended it.
+        expected: Option<bool>,
+        /// Whether a fault or `restart` allows it to end.
+        excused: bool,
+        code: Option<i32>,
+        signal: Option<i32>,
+        /// The last lines of its log.
+        log_end: Option<&'a str>,
+    }
+
+    /// A program has failed without making its run invalid. A hunt counts these, and does not pass over a crash.
+    "tolerated-exit" => Tolerated<'a> {
+        program: &'a str,
+        /// The signal, if the exit is a crash that its circumstances do not explain.
+        crash: Option<i32> = null,
+    }
+
+    /// A line of a node's log shows trouble.
+    "panic" => Panic<'a> {
+        file: &'a str,
+        line: Option<LogLine<'a>>,
+        /// When the line was written. Logs are searched when the run ends.
+        written_nanos: Option<u64>,
+        /// The line that ends a Python traceback.
+        exception: Option<&'a str>,
+    }
+
+    /// A node is seen to have been elected.
+    "leader" => Election {
+        term: Option<u64>,
+        /// The last time at which it was seen not to lead.
+        elected_after_nanos: Option<u64>,
+    }
+
+    /// A node reports another term or role.
+    "term" => Term {
+        term: Option<u64>,
+        leads: bool,
+    }
+
+    /// A node reports its time.
+    "clock" => ClockOffset {
+        offset_seconds: Option<f64>,
+    }
+
+    /// Links between nodes have changed.
+    "links" => LinkChanges {
+        links: Vec<LinkChange>,
+    }
+
+    /// A store that may lose writes has crashed.
+    "lossy-crash" => LossyCrash<'a> {
+        /// `None` for a whole node.
+        program: Option<&'a str>,
+        down_since_nanos: Option<u64>,
+        /// The greatest age of a write that may be lost.
+        within_nanos: Option<u64>,
+    }
+
+    /// Whether the cluster serves again after the faults.
+    "recovery" => Recovered<'a> {
+        /// `None` if that is undecided.
+        recovered: Option<bool> = null,
+        seconds: Option<f64>,
+        unready: Option<Vec<Unready<'a>>>,
+        /// What is wrong although the probes pass. It is part of a signature.
+        cause: Option<&'a str> = null,
+    }
+
+    /// How many operations were scheduled, and how many of them were sent.
+    "offered" => Offered {
+        offered: Option<u64>,
+        started: Option<u64>,
+    }
+
+    /// What the test has sent to the nodes since the first fault.
+    "traffic" => TestTraffic {
+        packets: Option<u64>,
+        /// Whether no connection has carried data.
+        only_refusals: Option<bool>,
+    }
+
+    /// A result of a client program's property, or of a test command.
+    "property" => Property<'a> {
+        kind: &'a str,
+        name: &'a str,
+        /// `None` if it could not be evaluated.
+        holds: Option<bool> = null,
+        details: &'a str,
+        /// The end of a failed command's output.
+        output: Option<&'a str>,
+        /// Each by its process and its start, because the engine does not know their numbers yet.
+        operations: Vec<(u32, u64)>,
+    }
+
+    /// A declaration or a result of an assertion of an Antithesis SDK.
+    "assertion" => SdkAssertion<'a> {
+        kind: &'a str,
+        name: &'a str,
+        /// `None` in a declaration.
+        holds: Option<bool> = null,
+        location: &'a str,
+        function: &'a str,
+        details: &'a str,
+    }
+
+    /// A lifecycle event of an SDK, which the note's text names.
+    "sdk-event" => SdkEvent<'a> {
+        details: &'a str,
+    }
+
+    "sdk-totals" => SdkTotals {
+        edges: u64,
+        events_omitted: u64,
+    }
+
+    /// A check of the client program has raised an error.
+    "check-error" => CheckError<'a> {
+        name: &'a str,
+    }
+
+    /// A failpoint has fired and taken effect.
+    "failpoint" => FailpointHit<'a> {
+        /// The id of its injection.
+        fault: Option<u32>,
+        /// The fault that does the same.
+        way: Option<&'a str>,
+        fired_nanos: Option<u64>,
+        /// The system calls around it.
+        after: Option<&'a str>,
+        before: Option<&'a str>,
+        stalled_seconds: Option<f64>,
+        discarded_bytes: Option<u64>,
+        discarded_names: Option<u64>,
+    }
+
+    /// `rotate` takes a node out, or lets it return.
+    "rotation" => RotationTurn<'a> {
+        /// The id of its injection.
+        fault: Option<u32>,
+        /// The fault that takes the node out. `None` if it returns.
+        way: Option<&'a str>,
+    }
+
+    /// Something that the user should know.
+    "warning" => Warned {
+        /// If the run has broken: whether by an error of the target or its test.
+        of_target: Option<bool>,
+        /// If an `eventually` was slow: the time that it had.
+        limit_seconds: Option<u64>,
+    }
+}
+
+/// The number of a line, whose text is then that of the note, or its text.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum LogLine<'a> {
+    Number(u64),
+    Text(&'a str),
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum LinkChange {
+    /// The sender, the receiver and the new state.
+    Known([String; 3]),
+    /// An entry of another form, which must not hide the rest.
+    Other(serde_json::Value),
+}
+
+/// A node that did not recover, and what its probe last said.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Unready<'a> {
+    #[serde(default)]
+    pub node: String,
+    pub said: &'a str,
+}
+
+impl Property<'_> {
+    /// The kinds of the properties that a test command passes: during the faults, after them, as an `eventually`, and at the end.
+    pub const UNDER_FAULTS: &'static str = "faulted-command";
+    pub const REPEATED: &'static str = "repeated-command";
+    pub const EVENTUAL: &'static str = "eventual-command";
+    pub const FINAL: &'static str = "final-command";
+}
+
+/// A note without data.
+pub fn plain(kind: &str, node: Option<&str>, text: impl Into<String>) -> Note {
+    Note { kind: kind.to_owned(), node: node.map(str::to_owned), text: text.into(), ..Note::default() }
+}
+
+/// A warning, which the run's summary and report show.
+pub fn warning(node: Option<&str>, text: impl Into<String>) -> Note {
+    plain(Warned::KIND, node, text)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_note_is_stored_as_the_releases_did_and_reads_back() {
+        let property =
+            Property { kind: "always", name: "a", operations: vec![(1, 2)], ..Property::default() };
+        let note = property.note(None, "");
+        assert_eq!(
+            json!(note.data),
+            json!({"kind": "always", "name": "a", "holds": null, "details": "", "operations": [[1, 2]]})
+        );
+        assert_eq!(Fact::of(&note), Fact::Property(property));
+    }
+
+    #[test]
+    fn a_field_of_another_type_does_not_hide_the_others() {
+        let data = json!({"program": 7, "expected": false, "signal": 11});
+        assert_eq!(
+            ProgramExit::read(&data),
+            ProgramExit { expected: Some(false), signal: Some(11), ..ProgramExit::default() }
+        );
+    }
+}

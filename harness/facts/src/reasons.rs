@@ -1,0 +1,106 @@
+//! The reasons and warnings of a run on which a hunt or a replay decides something.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value as Json};
+
+/// Why a check has no verdict, or has tested less than it should.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "kind", rename_all = "kebab-case")]
+pub enum Reason {
+    /// A test command has failed, by a wrong answer or by an outage.
+    UnclearFailure { command: String, message: String },
+    /// The nodes' states contradict each other, which may have an innocent cause.
+    Contradiction { what: String },
+    /// `error` is what the other operations of the function ended with most often.
+    TooFewOk { function: String, ok: u64, minimum: u64, error: Option<String> },
+    /// An injection did nothing.
+    NoEffect { fault: String, at_seconds: f64, description: String },
+    /// No crash came late enough to hold the store to the age in `may_lose`.
+    AgeUntested,
+}
+
+impl Reason {
+    /// The key of a verdict's details that lists them.
+    pub const KEY: &'static str = "reasons";
+
+    /// Whether the run may have found a bug, so that no number of other runs can make up for it.
+    pub fn may_be_violation(&self) -> bool {
+        matches!(self, Reason::UnclearFailure { .. } | Reason::Contradiction { .. })
+    }
+
+    /// The entry of a verdict's details that holds these reasons, if there are any.
+    pub fn detail(all: &[Reason]) -> Option<(String, Json)> {
+        (!all.is_empty()).then(|| (Reason::KEY.to_owned(), serde_json::json!(all)))
+    }
+
+    /// The reasons in a verdict's details.
+    pub fn all(details: &Map<String, Json>) -> Vec<Reason> {
+        details.get(Reason::KEY).and_then(|all| Vec::deserialize(all).ok()).unwrap_or_default()
+    }
+}
+
+impl fmt::Display for Reason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Reason::UnclearFailure { command, message } => write!(
+                f,
+                "`{command}` failed, and squall cannot tell a wrong answer from an outage ({message}); add a pattern for this \
+                 message to `wrong_answer` or `outage` under `test`, or set `violations`"
+            ),
+            Reason::Contradiction { what } => write!(f, "a contradiction may be a violation: {what}"),
+            Reason::TooFewOk { function, ok, minimum, error } => {
+                write!(f, "only {ok} `{function}` were ok in the main phase, below the minimum of {minimum}")?;
+                error.iter().try_for_each(|error| write!(f, " (most often: {error})"))
+            }
+            Reason::NoEffect { fault, at_seconds, description } => {
+                let what = if description.is_empty() { String::new() } else { format!(" ({description})") };
+                write!(f, "`{fault}` at {at_seconds:.1} s{what} had no effect")
+            }
+            Reason::AgeUntested => f.write_str(
+                "the age in `may_lose` was not tested: before no crash had the store worked that long without another fault",
+            ),
+        }
+    }
+}
+
+/// The tag of [`Warning::Untested`].
+pub const UNTESTED: &str = "not tested: ";
+const BROKE: &str = "the run broke: ";
+
+/// A warning of a run. Results store warnings as a list of strings, so the variant is a tag before the text. The tags are part of
+/// that format, and must not change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Warning<'a> {
+    /// Something that the user may believe to be tested is not.
+    Untested(&'a str),
+    /// The error that has ended the run.
+    Broke(&'a str),
+    Other(&'a str),
+}
+
+impl<'a> Warning<'a> {
+    pub fn read(stored: &'a str) -> Warning<'a> {
+        let tagged = stored
+            .strip_prefix(UNTESTED)
+            .map(Warning::Untested)
+            .or(stored.strip_prefix(BROKE).map(Warning::Broke));
+        tagged.unwrap_or(Warning::Other(stored))
+    }
+
+    /// What was not tested, if it is about that.
+    pub fn untested(self) -> Option<&'a str> {
+        if let Warning::Untested(what) = self { Some(what) } else { None }
+    }
+}
+
+impl fmt::Display for Warning<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Warning::Untested(what) => write!(f, "{UNTESTED}{what}"),
+            Warning::Broke(error) => write!(f, "{BROKE}{error}"),
+            Warning::Other(text) => f.write_str(text),
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! The events of which a failure's story is made. `squall-reports` words them. Times are nanoseconds by the history's clock.
+
+use squall_history::Outcome;
+
+/// How much an event deserves a place in a story, the most first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Rank {
+    /// A fault near the anomaly.
+    Cause,
+    /// What was lost or stuck, and the operations that show it.
+    Evidence,
+    /// What the nodes did about it.
+    Reaction,
+    LogLine,
+    Context,
+    /// More of a kind that is told already.
+    Repetition,
+    /// An earlier election, crash or hit of a failpoint.
+    Earlier,
+    /// A fault far from the anomaly.
+    Distant,
+}
+
+/// Something that has happened on the way to a failure.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Event {
+    /// `ended` has its duration and its measured effect.
+    Fault {
+        kind: String,
+        description: String,
+        ended: Option<(u64, String)>,
+        leader: Option<String>,
+    },
+    /// A turn of `rotate` or a hit of a failpoint, with the functions of its thread, the innermost first.
+    Hit {
+        description: String,
+        was_leader: bool,
+        backtrace: Vec<String>,
+    },
+    /// A node shortens a file after its restart.
+    Cut {
+        file: String,
+        size: u64,
+        before: SizeBefore,
+    },
+    /// What a power loss did to some files, and to how many more.
+    Loss {
+        files: Vec<String>,
+        more: u64,
+        unflushed: Option<Unflushed>,
+        caveat: Option<String>,
+    },
+    LostReply {
+        client: String,
+        request: String,
+        reply: String,
+        sent_again: Option<u64>,
+    },
+    /// The requests on one connection that concern a `value`.
+    Requests {
+        server: String,
+        value: String,
+        requests: Vec<Request>,
+    },
+    /// A kind of request that `usual.0` of the `usual.1` earlier operations had, and this one lacks.
+    MissingRequest {
+        example: String,
+        hosts: [String; 2],
+        operation: u32,
+        value: String,
+        usual: (usize, usize),
+    },
+    /// `remarks` are sentences about its messages.
+    Operation {
+        index: u32,
+        process: u32,
+        what: String,
+        outcome: Outcome,
+        end: u64,
+        error: Option<String>,
+        remarks: String,
+    },
+    /// The first operation that fails with an error.
+    Refusal {
+        index: u32,
+        what: String,
+        error: String,
+    },
+    /// What later reads have seen.
+    Aftermath(String),
+    /// Each line says whether all `passing_runs` lack it.
+    Logged {
+        lines: Vec<(String, bool)>,
+        passing_runs: u32,
+    },
+    Elected,
+    Crash {
+        description: String,
+        last_line: Option<String>,
+    },
+    /// A call that never returns, and does in all `passing_runs`.
+    Blocked {
+        program: String,
+        call: String,
+        peer: Option<(String, u16)>,
+        waited: u64,
+        passing_runs: u32,
+    },
+}
+
+/// The size of a file before its node cut it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum SizeBefore {
+    LeftByPowerLoss(u64),
+    Written { size: u64, at: u64 },
+}
+
+/// A file whose data was not flushed for a time, in which so many writes were confirmed.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Unflushed {
+    pub file: String,
+    pub since: u64,
+    pub confirmed: u64,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Request {
+    pub text: String,
+    pub is_lost: bool,
+    pub reply_has_value: bool,
+    pub is_reply_lost: bool,
+}

@@ -1,0 +1,192 @@
+//! The rule that says whether a hunt without new findings has passed. The exit code and every form of the report use it.
+
+pub(crate) mod blind;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_facts::Reason;
+use squall_reports::hunt::{Doubt, Evidence, HuntReport, Notice, NoticeKind, Problem};
+use squall_reports::text::counted;
+
+use blind::doubt_about_checks;
+
+/// One run in this many may hang, because a busy machine can make a large run look that way.
+const RUNS_PER_HANG: u64 = 50;
+/// The number of items that a reason names.
+const NAMED: usize = 10;
+/// What hunts without typed reasons have stored for [`Reason::may_be_violation`]. These stay when the messages change.
+const STORED_AS_UNCLEAR: [&str; 2] =
+    ["squall cannot tell a wrong answer from an outage", "a contradiction may be a violation"];
+
+/// Why the hunt has not passed, apart from its findings.
+pub(super) fn doubts(report: &HuntReport) -> Vec<Doubt> {
+    let mut doubts = doubts_about_runs(report);
+    if !report.merged.is_empty() {
+        doubts.extend(about_shards(&report.evidence.shards));
+    }
+    doubts.extend(report.notices.iter().filter_map(about_notice).take(NAMED));
+    // Settings that a hunt has drawn may be impossible, but not if other runs have started with them.
+    let starts = report.evidence.starts.values().filter(|(started, _)| *started > 0);
+    if let failed @ 1.. = starts.map(|(_, failed)| failed).sum() {
+        let runs = counted(failed, "run");
+        let reason =
+            format!("the system did not start in {runs}, although it did in others with the same settings");
+        doubts.push(Doubt { reason, broken: true });
+    }
+    // A hunt may end at a new finding, before it has tried everything.
+    if report.runs() > 0 && report.new_findings().next().is_none() {
+        doubts.extend(doubts_about_coverage(report).chain(doubt_about_checks(report)));
+    }
+    doubts
+}
+
+/// The doubts that remain when the hunt is merged with others.
+pub(super) fn doubts_about_runs(report: &HuntReport) -> Vec<Doubt> {
+    let Evidence { hung, hung_seconds, unconfirmed, of_parts, latest, .. } = &report.evidence;
+    let mut doubts = of_parts.clone();
+    if report.running && report.merged.is_empty() {
+        doubts.push(Doubt::untested("the hunt has not ended: it is still running, or was killed"));
+    }
+    doubts.extend(latest.ended_early.clone());
+    let all = report.verdicts();
+    let since = latest.resumed_after.map(|before| [0, 1, 2].map(|i| all[i].saturating_sub(before[i])));
+    doubts.extend(too_few(all, "").or_else(|| too_few(since?, " since the hunt was resumed")));
+    if hung * RUNS_PER_HANG > report.runs() || *hung_seconds > report.seconds / 2.0 {
+        doubts.push(Doubt::untested(format!("{} did not end and had to be stopped", counted(*hung, "run"))));
+    }
+    if *unconfirmed > 0 {
+        let failures = counted(*unconfirmed, "failure");
+        doubts.push(Doubt::untested(format!("{failures} did not come again with the same seed")));
+    }
+
+    if let Some(unclear) = report.problems.iter().find(|problem| may_be_finding(problem)) {
+        doubts.push(Doubt::untested(format!("a failure may be a finding: {}", unclear.reason)));
+    }
+    if latest.fatal_errors > 0 && !doubts.iter().any(|doubt| doubt.broken) {
+        let reason = format!("{} broke; `--keep-going` tolerates some", counted(latest.fatal_errors, "run"));
+        doubts.push(Doubt { reason, broken: true });
+    }
+    doubts
+}
+
+fn doubts_about_coverage(report: &HuntReport) -> impl Iterator<Item = Doubt> {
+    fn never(runs: &BTreeMap<String, u64>) -> impl Iterator<Item = String> {
+        runs.iter().filter(|(_, runs)| **runs == 0).map(|(name, _)| format!("`{name}`"))
+    }
+    let always = report.unreached().filter(|it| it.kind == "always").map(|it| format!("`{}`", it.name));
+    [
+        listing(
+            "`always` assertions that no run evaluated",
+            always,
+            "extend the workload, or use `always-or-unreachable`",
+        ),
+        listing(
+            "`sometimes` properties that were never true",
+            never(&report.evidence.sometimes),
+            "hunt for longer, or extend the workload",
+        ),
+        listing(
+            "faults that took effect in no run with a verdict",
+            never(&report.evidence.faults),
+            "hunt for longer, or leave them out",
+        ),
+    ]
+    .into_iter()
+    .flatten()
+}
+
+/// Whether these runs without a verdict may have found a bug.
+pub(super) fn may_be_finding(problem: &Problem) -> bool {
+    match &problem.reasons {
+        Some(reasons) => reasons.iter().any(Reason::may_be_violation),
+        None => STORED_AS_UNCLEAR.iter().any(|words| problem.reason.contains(words)),
+    }
+}
+
+/// Why it keeps a hunt from passing, if it does.
+fn about_notice(notice: &Notice) -> Option<Doubt> {
+    let (runs, text) = (counted(notice.runs, "run"), notice.in_short());
+    let reason = match (notice.kind, &notice.signature) {
+        (NoticeKind::Warning, _) => return None,
+        _ if notice.known => return None,
+        (NoticeKind::Crash, Some(signature)) => {
+            format!("a program crashed in {runs}: {text}; fix that, or list `{signature}` as known")
+        }
+        _ => format!("the test's own code failed in {runs}, which may be a finding: {text}"),
+    };
+    Some(Doubt { reason, broken: notice.kind == NoticeKind::BrokenTest })
+}
+
+fn too_few([decided, unknown, broke]: [u64; 3], when: &str) -> Option<Doubt> {
+    let reason = match decided + unknown + broke {
+        0 => format!("no run has ended{when}"),
+        runs if decided * 2 < runs => format!("too few runs have a verdict{when}: {decided} of {runs}"),
+        _ => return None,
+    };
+    Some(Doubt { reason, broken: broke > unknown })
+}
+
+fn about_shards(shards: &[(String, Option<String>)]) -> Vec<Doubt> {
+    let parse = |shard: &str| shard.split_once('/').and_then(|(m, n)| m.parse().ok().zip(n.parse().ok()));
+    let mut given: BTreeMap<(u32, u32), u32> = BTreeMap::new();
+    for shard in shards.iter().filter_map(|(shard, _)| parse(shard)) {
+        *given.entry(shard).or_default() += 1;
+    }
+    let sizes: BTreeSet<u32> = given.keys().map(|(_, of)| *of).collect();
+    let digests: BTreeSet<&String> = shards.iter().filter_map(|(_, digest)| digest.as_ref()).collect();
+    let name = |(part, of): (u32, u32)| format!("{part}/{of}");
+    let expected = sizes.iter().flat_map(|&of| (1..=of).map(move |part| (part, of)));
+    let missing = expected.filter(|shard| !given.contains_key(shard)).map(name);
+    let repeated = given.iter().filter(|(_, times)| **times > 1).map(|(shard, _)| name(*shard));
+    let mixed = "the shards belong to different hunts; give each the same description, campaign and flags";
+    [
+        listing("shards are missing", missing, "run them, and merge again"),
+        listing("shards are given more than once", repeated, "merge one hunt of each"),
+        (sizes.len() > 1 || digests.len() > 1).then(|| Doubt::untested(mixed)),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+/// A doubt that names `items`, if there are any.
+fn listing(what: &str, mut items: impl Iterator<Item = String>, advice: &str) -> Option<Doubt> {
+    let named: Vec<String> = items.by_ref().take(NAMED).collect();
+    let more = if items.next().is_some() { " and more" } else { "" };
+    (!named.is_empty()).then(|| Doubt::untested(format!("{what}: {}{more}; {advice}", named.join(", "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_reports::RunOutcome;
+
+    use super::*;
+    use crate::hunt::ledger::add_problem;
+
+    #[test]
+    fn an_unclear_failure_is_a_doubt_in_any_words_and_among_many_problems() {
+        let problem = |reason: String, reasons| Problem {
+            outcome: RunOutcome::Unknown,
+            reason,
+            reasons: Some(reasons),
+            runs: 1,
+            first_seed: 1,
+            run: None,
+        };
+        let mut report = HuntReport { passed: 1000, ..HuntReport::default() };
+        add_problem(&mut report, problem(format!("a node logged: {}", STORED_AS_UNCLEAR[0]), Vec::new()));
+        (1..200).for_each(|length| add_problem(&mut report, problem("a".repeat(length), Vec::new())));
+        assert_eq!(doubts(&report), []);
+        add_problem(
+            &mut report,
+            problem("reworded".into(), vec![Reason::Contradiction { what: String::new() }]),
+        );
+        assert_eq!(doubts(&report), [Doubt::untested("a failure may be a finding: reworded")]);
+    }
+
+    #[test]
+    fn a_hunt_needs_a_verdict_in_half_of_its_runs() {
+        let count = |passed| doubts(&HuntReport { passed, broke: 2, ..HuntReport::default() }).len();
+        assert_eq!([1, 2].map(count), [1, 0]);
+    }
+}

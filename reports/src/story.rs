@@ -156,10 +156,11 @@ impl Story {
             let _ = writeln!(out, "{number}. **{time}** {}", plain(&step.text));
         }
         let _ = writeln!(out, "\nThis is the smallest run that was found to fail. It has {}.", self.size());
-        if !self.experiments.is_empty() {
+        let tried = Vec::from_iter(self.experiments.iter().filter(|it| it.with.runs + it.without.runs > 0));
+        if !tried.is_empty() {
             out += "\n| fault | runs that fail with it | without it |\n| --- | --- | --- |\n";
         }
-        for Experiment { event, with, without, .. } in &self.experiments {
+        for Experiment { event, with, without, .. } in tried {
             let _ = writeln!(
                 out,
                 "| {} | {} of {} | {} of {} |",

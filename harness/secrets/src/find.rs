@@ -5,13 +5,13 @@ mod settings;
 mod tests;
 mod variables;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
 
-use crate::Secret;
 use crate::names::{Hint, suggests_secret};
 use crate::secret::{UNNAMED_BYTES_MIN, is_ordinary};
+use crate::{Mask, Secret};
 pub use settings::settings;
 pub use variables::variables;
 
@@ -21,6 +21,8 @@ const FILE_BYTES_MAX: u64 = 1 << 20;
 const CREDENTIAL_FILES: [&str; 7] =
     [".netrc", ".pgpass", ".npmrc", ".pypirc", ".htpasswd", ".git-credentials", "userlist.txt"];
 const KEY_STORES: [&str; 5] = ["key", "p12", "pfx", "jks", "keystore"];
+/// Parts of the names of files with lines `user:password`.
+const LISTS_OF_USERS: [&str; 5] = ["pw", "user", "account", "login", "auth"];
 /// The extensions of files of variables that are committed as examples.
 const EXAMPLES: [&str; 4] = ["example", "sample", "template", "dist"];
 
@@ -35,7 +37,12 @@ pub fn passwords(text: &str) -> impl Iterator<Item = Secret> {
 }
 
 fn in_urls(text: &str) -> impl Iterator<Item = &str> {
-    text.split("://").skip(1).filter_map(|rest| {
+    // Go's driver for MySQL writes `user:password@tcp(host)`.
+    let ends = text.match_indices("@tcp(").chain(text.match_indices("@unix("));
+    let of_go = ends.filter_map(|(end, _)| {
+        Some(text[..end].rsplit([' ', '\n', '"', '\'', '`']).next()?.rsplit("://").next()?.split_once(':')?.1)
+    });
+    let of_urls = text.split("://").skip(1).filter_map(|rest| {
         // People do not always escape a `/` or an `@` in a password.
         let (login, _) = rest.split(char::is_whitespace).next()?.split("\",").next()?.rsplit_once('@')?;
         let (user, password) = login.split_once(':').unwrap_or((login, ""));
@@ -43,7 +50,8 @@ fn in_urls(text: &str) -> impl Iterator<Item = &str> {
         let is_token = user.len() >= UNNAMED_BYTES_MIN && !is_ordinary(user) && !user.contains(['{', '$']);
         let secret = if is_token && ["", "x-oauth-basic"].contains(&password) { user } else { password };
         (!user.contains('/') && !secret.is_empty()).then_some(secret)
-    })
+    });
+    of_urls.chain(of_go)
 }
 
 /// Whether a variable is a secret by its name, or has a password in its value.
@@ -128,7 +136,25 @@ pub fn in_folder(dir: &Path) -> Vec<Secret> {
         Vec::from_iter(std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()));
     files.retain(|file| has_variables(file) && !EXAMPLES.contains(&&*name_and_extension(file)[1]));
     files.sort();
-    files.iter().flat_map(|file| variables(&small_file(file))).collect()
+    // Only `.env` is surely in use, so the ordinary words of the others stay.
+    let values = |file: &PathBuf| {
+        let mut all = variables(&small_file(file));
+        all.retain(|it| file.ends_with(".env") || it.is_telling());
+        all
+    };
+    files.iter().flat_map(values).collect()
+}
+
+/// The lines of a file of variables for someone who must write their own: the names, with those values that `mask` blanks whole.
+pub fn blanked_variables(path: &Path, text: &str, mask: &Mask) -> Vec<String> {
+    let line = |secret: Secret| {
+        let mut value = secret.value.into_bytes();
+        mask.blank(&mut value);
+        let shown =
+            if value.iter().all(|byte| *byte == b'x') { "x".repeat(value.len()) } else { "…".into() };
+        format!("{}={shown}", secret.label)
+    };
+    variables(text).into_iter().filter(|_| has_variables(path)).map(line).collect()
 }
 
 /// Whether a file exists to hold secrets, so that no part of it may be handed on.
@@ -159,6 +185,19 @@ pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
             .filter(|line| !line.starts_with('#'))
             .filter_map(|line| line.trim().rsplit([':', ' ']).next());
         all.extend(last.map(|it| Secret::certain("password", it.trim_matches('"'))));
+    }
+    if Hint::of(&name) >= Hint::Ambiguous || LISTS_OF_USERS.iter().any(|word| name.contains(word)) {
+        let entries = text
+            .lines()
+            .map(str::trim)
+            .filter(|line| !line.contains([' ', '"', '=']) || line.contains(":$"))
+            .filter_map(|line| line.split_once(':'));
+        // The lines of `/etc/passwd` have more fields, and no password.
+        all.extend(
+            entries
+                .filter(|(_, rest)| !rest.contains(':'))
+                .map(|(_, password)| Secret::certain("password", password)),
+        );
     }
     // Docker and Kubernetes give each secret a file of its own.
     let is_named = Hint::of(name.trim_end_matches(".txt")) >= Hint::Ambiguous

@@ -11,9 +11,9 @@ use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use serde_json::Value as Json;
 
 use crate::find::passwords;
-use crate::names::Hint;
+use crate::names::{Hint, names_setting};
 use crate::placeholders::{CLOSE, OPEN};
-use crate::secret::{GUESSED_BYTES_MIN, is_ordinary};
+use crate::secret::{BYTES_MIN, GUESSED_BYTES_MIN, is_ordinary};
 use crate::{Mask, Secret, suggests_secret};
 
 #[derive(Default)]
@@ -51,6 +51,19 @@ pub fn masked(text: &str) -> String {
     mask().text(text)
 }
 
+/// A message as the signature of a finding uses it: without secrets, and without the values of `.env`. Releases masked those in
+/// logs, so files of known findings lack them.
+pub fn without_values(text: &str) -> String {
+    mask().without_values(text)
+}
+
+/// Adds the secrets of an export, and what replaces them there. Its failure then has the signature of the original.
+pub fn remember_blanked(mask: &Mask) {
+    let mut known = known();
+    known.all.extend(mask);
+    known.all.extend(&Mask::new(&[Secret::certain("", &"x".repeat(BYTES_MIN))], &[]));
+}
+
 /// Whether a text with options names a secret or has a password.
 pub fn may_hold_secret(text: &str) -> bool {
     text.split([' ', ':', '=']).any(|word| Hint::of(word) >= Hint::Ambiguous)
@@ -64,7 +77,7 @@ pub fn withhold(options: &mut Json) {
         // Stores have options about keys and authentication, such as `keyspace: orders`, which a replay must find in its plan.
         let hint = Hint::of(option);
         let is_named = hint == Hint::Certain
-            || hint == Hint::Ambiguous && suggests_secret(option)
+            || hint == Hint::Ambiguous && suggests_secret(option) && !names_setting(option)
             || hint > Hint::None && !is_ordinary(text);
         let secrets = Vec::from_iter(passwords(text).chain(is_named.then(|| Secret::variable(option, text))));
         if text.len() >= GUESSED_BYTES_MIN && !secrets.is_empty() {

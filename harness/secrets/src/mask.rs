@@ -1,6 +1,6 @@
 //! Overwrites secrets in what programs print and store. That cannot be undone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Bound, Range};
 use std::sync::{Arc, OnceLock};
 
@@ -23,6 +23,8 @@ const CUT_BUFFER: (&str, usize) = ("\"...", 256);
 pub struct Mask {
     patterns: Arc<BTreeMap<Vec<u8>, Scope>>,
     searcher: Arc<OnceLock<AhoCorasick>>,
+    /// The values that only signatures leave out.
+    settings: BTreeSet<String>,
 }
 
 impl Mask {
@@ -38,6 +40,9 @@ impl Mask {
             for line in secret.value.lines().chain(decoded.lines()).map(str::trim) {
                 let scope = secret.scope(line);
                 if scope == Scope::Nowhere || public.iter().any(|name| name.contains(line)) {
+                    continue;
+                } else if scope == Scope::Signatures {
+                    mask.settings.insert(line.to_owned());
                     continue;
                 }
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
@@ -64,6 +69,7 @@ impl Mask {
 
     pub fn extend(&mut self, other: &Mask) {
         other.patterns.iter().for_each(|(pattern, scope)| self.insert(pattern, *scope));
+        self.settings.extend(other.settings.iter().cloned());
     }
 
     pub fn is_empty(&self) -> bool {
@@ -79,7 +85,7 @@ impl Mask {
     pub fn for_sources(&self) -> Mask {
         let mut patterns = BTreeMap::clone(&self.patterns);
         patterns.retain(|_, scope| *scope == Scope::Everywhere);
-        Mask { patterns: Arc::new(patterns), searcher: Arc::default() }
+        Mask { patterns: Arc::new(patterns), ..Mask::default() }
     }
 
     /// The places of secrets, which may overlap.
@@ -132,6 +138,12 @@ impl Mask {
         !places.is_empty()
     }
 
+    /// The text without secrets and without the values of settings.
+    pub(crate) fn without_values(&self, text: &str) -> String {
+        // In reverse order a value comes before those that it begins with.
+        self.settings.iter().rev().fold(self.text(text), |text, value| text.replace(value, "*"))
+    }
+
     /// Like [`Mask::bytes`], for a text.
     pub fn text(&self, text: &str) -> String {
         let mut bytes = text.as_bytes().to_owned();
@@ -152,6 +164,11 @@ mod tests {
     fn a_secret_that_a_trace_has_cut_is_masked() {
         let masked = of("TOKEN", "Tiger55abc").text(r#"write(2, "is Tiger5"..., 99) Tiger"#);
         assert_eq!(masked, r#"write(2, "is ******"..., 99) Tiger"#);
+    }
+
+    #[test]
+    fn a_signature_lacks_the_settings_that_releases_masked() {
+        assert_eq!(of("APP_ENV", "production").without_values("production is corrupt"), "* is corrupt");
     }
 
     #[test]
@@ -192,8 +209,11 @@ mod tests {
             ("TOKEN_FILE", "/run/secrets/bot", false, false),
             ("KEYSPACE", "orders", false, false),
             ("GREETING", "swordfish", true, false),
-            ("SORT_KEY", "created", true, false),
-            ("PASSWORD_DB", "swordfish", true, false),
+            ("SORT_KEY", "created", false, false),
+            ("PASSWORD_DB", "swordfish", true, true),
+            ("JWT_KEY", "purple-monkey", true, true),
+            ("STORAGE", "PostgresAdapter", true, false),
+            ("DB_PASSWORD", "test", true, false),
             ("DB_PASSWORD", "swordfish", true, true),
             ("PROXY_PASS", "swordfish", true, true),
             ("DB_HOST", "c7f3a9e1b2.cloud.test", true, true),

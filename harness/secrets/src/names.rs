@@ -14,16 +14,19 @@ const PARTS: &str = "pass secret token key credential _pw";
 /// Last words that say what a value is, and that it is no secret.
 const SETTINGS: &str = "env environment stage mode profile level format driver backend adapter engine provider \
     host hostname server domain region zone timezone tz lang locale name user username db database schema table keyspace \
-    queue topic bucket namespace prefix dir folder path file method type algorithm policy strategy enabled module";
+    queue topic bucket namespace prefix dir folder path file method type algorithm policy strategy enabled module service class id";
 /// Those of them that also say so after a word such as `TOKEN`.
 const ABOUT_SECRETS: &str =
     "dir folder path file method type algorithm policy strategy enabled prefix name mode format";
+/// Words that make a `key` that of a table, a cache or a message.
+const KINDS_OF_KEYS: &str =
+    "sort partition shard primary foreign cache routing lock leader queue stream counter redis row group";
 
 /// How strongly a name suggests a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Hint {
     None,
-    /// As `API_KEYS` or `keyspace`.
+    /// As `keys` or `keyspace`.
     Related,
     /// As `SIGNING_KEY`, `TOKEN_OF_BOT` or `sort_key`.
     Ambiguous,
@@ -51,7 +54,11 @@ impl Hint {
         let words = words(name);
         let (joined, separated) = (words.concat(), words.join("_"));
         let ends_with = |list: &str| list.split(' ').any(|ending| joined.ends_with(ending));
-        let is_secret_word = |word: &String| word == "key" || ENDINGS.split(' ').any(|it| it == word);
+        let is_secret_word = |word: &String| {
+            let one = word.strip_suffix('s').unwrap_or(word);
+            one == "key" && (words.len() > 1 || one == word)
+                || ENDINGS.split(' ').any(|it| it == word || it == one)
+        };
         // `PWD` is the working directory.
         if ends_with(FALSE_ENDINGS)
             && words.last().is_some_and(|last| last != "pass" || name.ends_with("_pass"))
@@ -83,6 +90,11 @@ pub fn suggests_secret(name: &str) -> bool {
 /// Whether a name such as `APP_ENV` or `TOKEN_FILE` says that its value is something else than a secret.
 pub(crate) fn names_setting(name: &str) -> bool {
     let words = words(name);
+    if let [before @ .., last] = &words[..]
+        && last == "key"
+    {
+        return ends_in(before, KINDS_OF_KEYS);
+    }
     // `PASSWORD_DB` and `TOKEN_USER` are the password of the database and the token of the user.
     ends_in(&words, SETTINGS)
         && (!words.iter().any(|word| Hint::of(word) >= Hint::Ambiguous) || ends_in(&words, ABOUT_SECRETS))

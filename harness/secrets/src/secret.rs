@@ -9,6 +9,9 @@ pub(crate) const GUESSED_BYTES_MIN: usize = 6;
 pub(crate) const UNNAMED_BYTES_MIN: usize = 8;
 /// A longer run of letters is no word.
 const WORD_LETTERS_MAX: usize = 14;
+/// Values that everybody would guess, and that descriptions and programs also have as words.
+const DEFAULT_PASSWORDS: &str = "test testing pass password secret token admin root guest user example default local none null \
+    true false postgres mysql redis";
 
 /// A value that must not be stored.
 #[derive(Clone, Debug)]
@@ -24,8 +27,10 @@ pub struct Secret {
 /// Where a value is replaced for good.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Scope {
-    /// It is too short to keep anything secret, or an ordinary setting.
+    /// It is too short to keep anything secret.
     Nowhere,
+    /// Only in the signatures of findings, because it is an ordinary setting.
+    Signatures,
     /// In what programs print. It reads like ordinary words, so a program's source may have it for another reason.
     Output,
     Everywhere,
@@ -56,37 +61,51 @@ impl Secret {
         self.is_by_place || suggests_secret(&self.name)
     }
 
+    /// Whether it is more than an ordinary word or a setting.
+    pub(crate) fn is_telling(&self) -> bool {
+        self.value.lines().any(|line| self.scope(line.trim()) == Scope::Everywhere)
+    }
+
     /// Where a line of the value is replaced.
     pub(crate) fn scope(&self, line: &str) -> Scope {
         let hint = if self.is_by_place { Hint::Certain } else { Hint::of(&self.name) };
-        let is_named = hint > Hint::None && line.parse::<f64>().is_err();
+        let is_named =
+            (self.is_sensitive() || hint > Hint::None && !is_ordinary(line)) && line.parse::<f64>().is_err();
         if line.len() < if is_named { BYTES_MIN } else { UNNAMED_BYTES_MIN }
-            || ["true", "false", "none", "null"].contains(&&*line.to_lowercase())
+            || ["true", "false"].contains(&line)
         {
             Scope::Nowhere
-        } else if hint == Hint::Certain || !is_ordinary(line) {
+        } else if !is_ordinary(line) {
             Scope::Everywhere
-        } else if names_setting(&self.name) {
-            Scope::Nowhere
-        } else {
+        } else if hint < Hint::Certain && names_setting(&self.name) {
+            Scope::Signatures
+        } else if hint < Hint::Ambiguous
+            || DEFAULT_PASSWORDS.split(' ').any(|it| it.eq_ignore_ascii_case(line))
+        {
             Scope::Output
+        } else {
+            Scope::Everywhere
         }
     }
 }
 
-/// Whether a value consists of words and small numbers, as `production`, `eu-west-1` and `db.internal:5432` do.
+/// Whether a value consists of words and small numbers, as `production`, `eu-west-1`, `db.internal:5432` and `FileStore` do.
 pub(crate) fn is_ordinary(value: &str) -> bool {
-    value.split(['-', '_', '.', ':', '/', ' ', ',']).all(|part| {
+    let is_plain = |part: &str| {
         let letters = part.trim_end_matches(|c: char| c.is_ascii_digit());
-        let is_word = letters.chars().all(|c| c.is_ascii_uppercase())
-            || letters
-                .chars()
-                .zip(0..)
-                .all(|(c, at)| c.is_ascii_lowercase() || at == 0 && c.is_ascii_uppercase());
-        is_word
-            && letters.len() <= WORD_LETTERS_MAX
-            && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 1 }
-    }) && !(value.contains(char::is_uppercase)
-        && value.contains(char::is_lowercase)
-        && value.contains(|c: char| c.is_ascii_digit()))
+        is_words(letters) && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 1 }
+    };
+    let has_all_classes =
+        [char::is_uppercase, char::is_lowercase, char::is_numeric].iter().all(|class| value.contains(class));
+    value.split(['-', '_', '.', ':', '/', ' ', ',']).all(is_plain) && !has_all_classes
+}
+
+/// Whether letters are one word, or several in camel case.
+fn is_words(letters: &str) -> bool {
+    let mut humps = letters.split(|c: char| c.is_ascii_uppercase()).enumerate();
+    let is_hump = |(at, rest): (usize, &str)| {
+        rest.bytes().all(|c| c.is_ascii_lowercase())
+            && (at.min(1) * 2..=WORD_LETTERS_MAX).contains(&rest.len())
+    };
+    letters.len() <= WORD_LETTERS_MAX && letters.bytes().all(|c| c.is_ascii_uppercase()) || humps.all(is_hump)
 }

@@ -23,7 +23,7 @@ use super::{Campaign, Choice, Rate, RunPlan};
 use crate::Registry;
 use crate::internal::parse_plan;
 use crate::run::{Job, exceptions, fit};
-use crate::store::remove::remove_tree;
+use crate::store::leftovers::Scratch;
 use crate::store::{StoredCampaign, resume, time_name};
 
 /// The rates of the trials. The second follows only if the first was sustained.
@@ -149,7 +149,9 @@ impl Campaign {
         let fitted = fit(registry, &mut calm).await?;
         let folder =
             self.store.join(&self.name).join(format!("{}-trial-{}", time_name(), std::process::id()));
-        std::fs::create_dir_all(&folder).map_err(|e| {
+        let created = std::fs::create_dir_all(self.store.join(&self.name))
+            .and_then(|()| Scratch::create(folder.clone()));
+        let _scratch = created.map_err(|e| {
             squall_engine::Error::io(format!("the store {} cannot be written", folder.display()), e)
         })?;
         let (mut lowest, mut is_measured, mut said) = (f64::INFINITY, true, Vec::new());
@@ -203,8 +205,7 @@ impl Campaign {
                 self.add_run_without_faults();
             }
         }
-        // What cannot be removed is an empty folder.
-        remove_tree(&folder).ok();
+
         self.set_rate(Rate(Some(rate)));
         let why = match is_measured {
             _ if crashing_rate.is_some() => {

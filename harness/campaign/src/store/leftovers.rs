@@ -112,11 +112,12 @@ fn clear_within(execution: &Path) {
 pub(super) fn clear(dir: &Path) {
     if let Some(_lock) = abandoned(&dir.join(SCRATCH)) {
         remove_tree(dir).ok();
-    } else if let Some((lock, project)) = abandoned(&dir.join(UNMASKED))
+    } else if let Some((_lock, project)) = abandoned(&dir.join(UNMASKED))
         && let Some(mask) = squall_secrets::known::mask_of(Path::new(&project))
         && crate::run::scrub::folder(dir, &mask).is_ok()
     {
-        Unmasked { dir: dir.to_owned(), _lock: lock }.clear().ok();
+        // The folder stays private, because the run may have had other secrets than the system has now.
+        fs::remove_file(dir.join(UNMASKED)).ok();
     }
 }
 

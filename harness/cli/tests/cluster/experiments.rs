@@ -7,6 +7,7 @@ use crate::scripted::{RUN, Scripted};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("a_test_that_never_worked_convicts_nothing", a_test_that_never_worked_convicts_nothing),
         Test::new("a_fix_is_told_from_another_panic", a_fix_is_told_from_another_panic),
         Test::new(
             "an_amendment_changes_nothing_before_its_time",
@@ -70,4 +71,13 @@ fn an_amended_run_is_repeated_by_snapshots() {
     project.ends_with(1, "run c.yaml");
     let story = project.ends_with(0, "explain --time-limit 2s").json;
     assert!(story["restored"].as_u64() > Some(0) && story["experiments"][0]["kind"] == "kill", "{story}");
+}
+
+fn a_test_that_never_worked_convicts_nothing() {
+    for (workload, finally, code) in [(5, 5, 2), (5, 77, 1), (0, 5, 1)] {
+        let test = format!(
+            "test: {{violations: [77], workload: 'sleep 0.3; exit {workload}', finally: 'exit {finally}'}}"
+        );
+        Scripted::new("", &test).ends_with(code, RUN);
+    }
 }

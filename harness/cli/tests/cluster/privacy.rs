@@ -21,7 +21,7 @@ pub fn tests() -> Vec<Test> {
 }
 
 fn an_export_has_no_secret_and_still_fails() {
-    let script = "cat $here/app.xml $here/.env.local; printf '\\377\\n'; . $here/production.conf; [ $cache = on ] && echo FATAL";
+    let script = "cat $here/app.xml $here/.env.local; printf '\\377\\n'; . $here/production.conf; [ $cache = on ] && echo FATAL $(tail -c 32 $here/app.xml)";
     let project = Scripted::new(script, "");
     project.write("app.xml", b"<!-- Gr\xf6\xdfe --><password>hush-in-xml</password>\n");
     project.write(".env.local", "TIER=production\nSIGNING_KEY=\"hush-1\nhush-2\"\n");

@@ -218,7 +218,7 @@ impl Node for SshNode {
         exit.map(|exit| Output { exit, stdout: stdout.clone(), stderr: stderr.clone() }).ok_or_else(|| {
             let said = String::from_utf8_lossy(if stderr.is_empty() { &stdout } else { &stderr });
             let (program, name, said) = (&program.name, &self.name, said.trim());
-            Error::timed_out(&format!("{program} on {name} timed out after {limit:?}"), said.as_ref())
+            Error::timed_out(&format!("{program} on {name} timed out after {limit:?}"), said)
         })
     }
 

@@ -10,7 +10,6 @@ use squall_campaign::campaign::RunPlan;
 use squall_campaign::internal::Scratch;
 use squall_checkers::run::Properties;
 use squall_checkers::{Check as _, Valid};
-use squall_cluster::Provider;
 use squall_history::History;
 use squall_reports::internal::Sample;
 use squall_reports::{RunOutcome, RunResult};

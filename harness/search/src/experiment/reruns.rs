@@ -8,7 +8,6 @@ use squall_campaign::internal::remove_tree;
 use squall_campaign::run::is_interrupted;
 use squall_campaign::store::{Store, time_name};
 use squall_campaign::{Refused, home};
-use squall_cluster::Provider;
 use squall_reports::RunResult;
 
 use super::{Ended, FailureId, Pace, Place, RequiredFaults, Runner};

@@ -77,6 +77,8 @@ impl<'a> Runner<'a> {
 
     /// A runner on the provider of `plan`.
     pub fn of(registry: &'a Registry, plan: &RunPlan, stop: &Stop) -> Result<Runner<'a>, Refused> {
+        // Signatures leave out the description's secrets, which are known once it is read. A run reports it if that fails.
+        plan.spec(registry, PathBuf::new()).ok();
         Ok(Runner::new(registry, plan.provider.make()?, stop))
     }
 

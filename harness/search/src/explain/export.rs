@@ -61,6 +61,7 @@ pub async fn export(
     );
     let loaded = descriptions(registry).of(&smallest.plan.target)?;
     let files = Files::of(&smallest, loaded.as_deref(), campaign)?;
+    squall_secrets::known::remember_blanked(&files.source_mask);
     lab.wanted = FailureId::any_symptom(&smallest);
     let tried = try_out(&mut lab, &files, true).await;
     // Only if the same files fail with their secrets is the blanking to blame.

@@ -209,6 +209,7 @@ pub(crate) fn last_words(dir: &Path, anomaly: &Anomaly) -> Option<String> {
 /// in hexadecimal, dates, absolute paths and quoted values. Of a JSON log line only the message is used.
 pub(crate) fn masked(line: &str) -> String {
     const DATES: &str = "mon tue wed thu fri sat sun jan feb mar apr may jun jul aug sep oct nov dec";
+    let line = &*squall_secrets::known::without_values(line);
     let field = ["\"msg\":\"", "\"message\":\""].iter().find_map(|key| line.split_once(key));
     let line = field.map_or(line, |(_, rest)| rest.split('"').next().unwrap_or(rest));
     let is_value = |token: &&str| {

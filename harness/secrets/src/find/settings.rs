@@ -3,7 +3,7 @@
 use super::in_urls;
 use super::variables::{quoted, unescaped};
 use crate::Secret;
-use crate::names::Hint;
+use crate::names::{Hint, names_setting};
 use crate::secret::{GUESSED_BYTES_MIN, is_ordinary};
 
 /// In files with these extensions a word without quotes is the name of a variable.
@@ -14,6 +14,8 @@ const STEMS: [&str; 12] =
     ["pass", "secret", "token", "cred", "key", "auth", "pw", "psk", "salt", "pepper", "bearer", "identified"];
 /// The bytes after a name in which its value is looked for.
 const WINDOW: usize = 8192;
+/// From this length, words under a name such as `signing_key` are a passphrase.
+const PHRASE_BYTES: usize = 16;
 const BLANKS: [char; 2] = [' ', '\t'];
 
 pub(super) fn is_source(extension: &str) -> bool {
@@ -24,6 +26,9 @@ pub(super) fn is_source(extension: &str) -> bool {
 pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
     let of_urls = in_urls(text).filter(|password| !is_reference(password));
     let mut all = Vec::from_iter(of_urls.map(|password| Secret::certain("password", password)));
+    // A user of Redis is `user NAME on >PASSWORD`.
+    let rules = text.lines().filter(|line| line.starts_with("user ")).flat_map(str::split_whitespace);
+    all.extend(rules.filter_map(|rule| Some(Secret::certain("password", rule.strip_prefix('>')?))));
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c);
     let mut start = 0;
     for piece in text.split_inclusive(is_separator) {
@@ -41,26 +46,68 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
             }
             _ => (Hint::of(name), value_after((before, name, after), extension)),
         };
-        let Some(value) =
-            value.map(str::trim).filter(|it| it.len() >= GUESSED_BYTES_MIN && !is_reference(it))
-        else {
-            continue;
-        };
-        let is_secret = match hint {
-            // To blank the value of `password = password` would blank its name too.
-            Hint::Certain => !lower.contains(&value.to_lowercase()),
-            Hint::Ambiguous => !is_ordinary(value) && value.parse::<f64>().is_err(),
-            Hint::Related | Hint::None => false,
-        };
-        if is_secret {
-            let in_markup = [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
-            let plain =
-                in_markup.iter().fold(unescaped(value), |text, (entity, sign)| text.replace(entity, sign));
-            all.push(Secret::certain(name, value));
-            all.extend((plain != value).then(|| Secret::certain(name, &plain)));
+        // A role or a service can be called `auth` or `token-store`, so only a plural or a clear name stands for what is below it.
+        let values = members(before, after, extension)
+            .filter(|_| hint == Hint::Certain || lower.ends_with('s'))
+            .unwrap_or_else(|| Vec::from_iter(value.map(|it| (hint, it))));
+        for (most, value) in values {
+            all.extend(readings(name, hint.min(most), value.trim()));
         }
     }
     all
+}
+
+/// The value as it is written and as it is meant, if it is a secret.
+fn readings(name: &str, hint: Hint, value: &str) -> Vec<Secret> {
+    let is_phrase = || {
+        value.len() >= PHRASE_BYTES
+            && !value.contains([':', '/', '.', ' '])
+            && !names_setting(name)
+            && name.len() > "auth".len()
+    };
+    let is_secret = match hint {
+        // To blank the value of `password = password` would blank its name too.
+        Hint::Certain => !name.to_lowercase().contains(&value.to_lowercase()),
+        Hint::Ambiguous => (!is_ordinary(value) || is_phrase()) && value.parse::<f64>().is_err(),
+        Hint::Related | Hint::None => false,
+    };
+    if !is_secret || value.len() < GUESSED_BYTES_MIN || is_reference(value) {
+        return Vec::new();
+    }
+    let in_markup = [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&apos;", "'"), ("&amp;", "&")];
+    let plain = in_markup.iter().fold(unescaped(value), |text, (entity, sign)| text.replace(entity, sign));
+    vec![Secret::certain(name, value), Secret::certain(name, &plain)]
+}
+
+/// The values of the list, the map or the indented lines after a name, each with the most that the name can say about it.
+fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hint, &'a str)>> {
+    let rest =
+        after.trim_start_matches(['"', '\'', ' ']).strip_prefix([':', '='])?.trim_start_matches(BLANKS);
+    let entries: Vec<&str> = if let Some(list) = rest.strip_prefix(['[', '{']) {
+        list.split([']', '}'])
+            .next()?
+            .split(',')
+            .filter(|it| it.contains(['"', '\'']) || rest.starts_with('[') && !is_source(extension))
+            .collect()
+    } else if rest.starts_with(['\r', '\n']) && !is_source(extension) {
+        let indent = before.rsplit('\n').next()?.len();
+        let is_within = |line: &&str| line.len() - line.trim_start_matches([' ', '-']).len() > indent;
+        rest.lines().skip(1).take_while(is_within).collect()
+    } else {
+        return None;
+    };
+    let is_scalar =
+        matches!(entries[..], [only] if !only.contains(':') && !only.trim_start().starts_with('-'));
+    let value = |entry: &'a str| {
+        let entry = entry.trim().trim_start_matches("- ");
+        let value =
+            entry.split_once(": ").or(entry.split_once("\":")).map_or(entry, |(_, value)| value.trim());
+        let value = quoted(value).unwrap_or(value);
+        // A section such as `auth` or Compose's `secrets` also has names, paths and commands.
+        let is_other = is_ordinary(value) || value.contains([' ', ':', '[']) || value.starts_with(['/', '.']);
+        (is_scalar || !is_other).then_some((if is_scalar { Hint::Certain } else { Hint::Ambiguous }, value))
+    };
+    Some(entries.into_iter().filter_map(value).collect())
 }
 
 /// Whether a value is a path, or stands for a variable.
@@ -140,7 +187,13 @@ fn value_after<'a>((before, name, after): (&str, &str, &'a str), extension: &str
         return (is_in_string && after.starts_with('=')).then(|| word(&after[1..]));
     }
     let bare = line.split(" #").next()?.split(" ;").next()?.trim_end();
+    let is_in_comment = before.chars().rev().take(WINDOW).take_while(|c| *c != '\n').any(|c| c == '#');
+    let is_prose = signed.is_some()
+        && rest.starts_with(": ")
+        && is_ordinary(word(bare))
+        && (is_in_comment && bare.contains(' ') || lead.ends_with(char::is_alphabetic) && !begins_line);
     match signed {
+        _ if is_prose => None,
         Some(_) if ["|", "|-", "|+", ">", ">-"].contains(&bare) => Some(indented_block(&value[line.len()..])),
         Some(_) if begins_line && !is_flag && !["sh", "bash"].contains(&extension) => Some(bare),
         Some(_) => Some(word(bare)),

@@ -31,6 +31,11 @@ fn passwords_are_found_in_each_format_and_encoding() {
         ("a.yaml", "- name: DB_PASSWORD\n  value: §"),
         ("a.yaml", "command: [redis-server, --requirepass, §]"),
         ("a.yaml", "DB_PASSWORD: ${DB_PASSWORD:-§}"),
+        ("a.yaml", "dsn: root:§@tcp(db:3306)/shop"),
+        ("a.acl", "user default on >§ ~* +@all"),
+        ("a.yaml", "api_keys: [\"§\"]"),
+        ("a.yaml", "passwords:\n  alice: §\nid: A1b2C3d4"),
+        ("a.yaml", "password:\n  §"),
         ("a.toml", "secret = \"\"\"\n§\n\"\"\""),
         ("a.sh", "PGPASSWORD=§ psql shop"),
         ("a.sh", "app --password § --port 1"),
@@ -43,6 +48,8 @@ fn passwords_are_found_in_each_format_and_encoding() {
         ("a.py", "config['SECRET_KEY'] = b'§'"),
         ("a.js", "const p = process.env.DB_PASSWORD || '§';"),
         (".netrc", "machine db login a password §"),
+        ("rsyncd.secrets", "alice:§\nbob:§"),
+        ("users.txt", "alice:§"),
         (".pgpass", "db:5432:shop:app:§"),
         ("secrets/db", "§\n"),
         (".env.local", "export A=\"§\n§\"\nB: §"),
@@ -65,6 +72,10 @@ fn methods_variables_paths_and_prose_stay() {
             "password = settings.DB_PW\nprint('password: ', given, 'refused')\nif token == 'number': pass",
         ),
         ("a.py", "url = f'redis://:{password}@db'\nfields = ('password', 'address')"),
+        (
+            "a.yaml",
+            "# second pass: replication is checked\nsecrets:\n  - db_password\nauth:\n  image: web2go",
+        ),
         ("a.sh", "app --password \"$DB_PASSWORD\" --no-password --verbose"),
     ] {
         assert_eq!(blanked(file, text.as_bytes()), text);

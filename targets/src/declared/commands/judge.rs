@@ -35,6 +35,8 @@ struct Tally {
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
+    /// Whether one has failed before any fault, without passing a test case.
+    has_failed_when_calm: bool,
 }
 
 pub(super) struct Judge {
@@ -98,10 +100,12 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
+        // What a command had passed when it timed out may precede the faults.
+        let has_passed_case = matches!(execution.ended, Ended::Failed(_))
+            && execution.cases.iter().any(|case| case.state == State::Passed);
+        tally.has_failed_when_calm |=
+            is_calm && matches!(execution.ended, Ended::Failed(_)) && !has_passed_case;
         if !is_calm {
-            // What a command had passed when it timed out may precede the faults.
-            let has_passed_case = matches!(execution.ended, Ended::Failed(_))
-                && execution.cases.iter().any(|case| case.state == State::Passed);
             // A fault that hits the command itself is tested by the next execution.
             let has_tested = has_passed_case || matches!(execution.ended, Ended::Passed | Ended::Killed);
             tally.has_tested |= has_tested;
@@ -155,6 +159,13 @@ impl Judge {
                 self.satisfy(kind, name);
                 self.warn_of_skips(name, execution);
             }
+            Ended::Failed(_) if self.is_broken_test(execution) => {
+                self.expect(
+                    kind,
+                    name,
+                    &format!("the workload has never worked either; {}", execution.summary()),
+                );
+            }
             Ended::Failed(_) => self.violated(kind, name, execution, when),
             Ended::TimedOut if execution.cause() == Some(Cause::WrongAnswer) && kind != EVENTUALLY => {
                 self.violated(kind, name, execution, when);
@@ -169,6 +180,18 @@ impl Judge {
             }
             Ended::Skipped | Ended::TimedOut | Ended::Killed => self.expect(kind, name, &execution.summary()),
         }
+    }
+
+    /// Whether a check may have failed only because the test cannot use the system at all, as with a wrong password.
+    fn is_broken_test(&self, check: &Execution) -> bool {
+        let (tallies, cause) = (self.tallies(), check.cause());
+        let never_worked = |it: &Tally| {
+            it.passed == 0 && !it.has_tested && (it.has_failed_when_calm || cause == Some(Cause::Excused))
+        };
+        self.is_workload
+            && cause != Some(Cause::WrongAnswer)
+            && !tallies.is_empty()
+            && tallies.values().all(never_worked)
     }
 
     fn warn_of_skips(&self, name: &str, execution: &Execution) {

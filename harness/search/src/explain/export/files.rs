@@ -87,6 +87,9 @@ impl Files {
                 file.withheld.get_or_insert("it holds a secret");
             }
             missing.extend(file.withheld.map(|why| format!("{}: {why}", file.name.display())));
+            let variables =
+                find::blanked_variables(&file.name, &file.text().unwrap_or_default(), &source_mask);
+            missing.extend(variables.iter().map(|line| format!("  {line}")));
         }
         Ok(Files { campaign, missing, mask, source_mask, needed })
     }

@@ -139,6 +139,7 @@ pub fn in_folder(dir: &Path) -> Vec<Secret> {
     // Only `.env` is surely in use, so the ordinary words of the others stay.
     let values = |file: &PathBuf| {
         let mut all = variables(&small_file(file));
+        all.extend(Vec::from_iter(all.iter().flat_map(|it| passwords(&it.value))));
         all.retain(|it| file.ends_with(".env") || it.is_telling());
         all
     };
@@ -186,7 +187,8 @@ pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
             .filter_map(|line| line.trim().rsplit([':', ' ']).next());
         all.extend(last.map(|it| Secret::certain("password", it.trim_matches('"'))));
     }
-    if Hint::of(&name) >= Hint::Ambiguous || LISTS_OF_USERS.iter().any(|word| name.contains(word)) {
+    let has_passwords = Hint::of(&name) >= Hint::Ambiguous;
+    if has_passwords || LISTS_OF_USERS.iter().any(|word| name.contains(word)) {
         let entries = text
             .lines()
             .map(str::trim)
@@ -195,7 +197,7 @@ pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
         // The lines of `/etc/passwd` have more fields, and no password.
         all.extend(
             entries
-                .filter(|(_, rest)| !rest.contains(':'))
+                .filter(|(_, rest)| !rest.contains(':') && (has_passwords || !is_ordinary(rest)))
                 .map(|(_, password)| Secret::certain("password", password)),
         );
     }

@@ -19,8 +19,7 @@ const SETTINGS: &str = "env environment stage mode profile level format driver b
 const ABOUT_SECRETS: &str =
     "dir folder path file method type algorithm policy strategy enabled prefix name mode format";
 /// Words that make a `key` that of a table, a cache or a message.
-const KINDS_OF_KEYS: &str =
-    "sort partition shard primary foreign cache routing lock leader queue stream counter redis row group";
+const KINDS_OF_KEYS: &str = "sort partition shard primary foreign cache routing lock leader queue stream counter redis row group idempotency";
 
 /// How strongly a name suggests a secret.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,8 @@ use crate::names::{Hint, names_setting, suggests_secret};
 pub(crate) const BYTES_MIN: usize = 4;
 pub(crate) const GUESSED_BYTES_MIN: usize = 6;
 pub(crate) const UNNAMED_BYTES_MIN: usize = 8;
+/// From this length, words under a name such as `signing_key` are a passphrase.
+pub(crate) const PHRASE_BYTES: usize = 16;
 /// A longer run of letters is no word.
 const WORD_LETTERS_MAX: usize = 14;
 /// Values that everybody would guess, and that descriptions and programs also have as words.
@@ -61,9 +63,19 @@ impl Secret {
         self.is_by_place || suggests_secret(&self.name)
     }
 
-    /// Whether it is more than an ordinary word or a setting.
+    /// Whether it is more than an ordinary word, a setting or an address.
     pub(crate) fn is_telling(&self) -> bool {
-        self.value.lines().any(|line| self.scope(line.trim()) == Scope::Everywhere)
+        let (hint, value) = (Hint::of(&self.name), &self.value);
+        let has_token = value
+            .split(['/', '?', '&', '=', '.', '@', ':'])
+            .any(|part| part.len() >= PHRASE_BYTES && !is_ordinary(part));
+        let is_plain = if value.contains("://") {
+            !has_token
+        } else {
+            value.len() < PHRASE_BYTES && is_ordinary(value) && !value.contains(char::is_numeric)
+        };
+        (self.is_by_place || hint == Hint::Certain || !is_plain)
+            && value.lines().any(|line| self.scope(line.trim()) == Scope::Everywhere)
     }
 
     /// Where a line of the value is replaced.
@@ -93,7 +105,7 @@ impl Secret {
 pub(crate) fn is_ordinary(value: &str) -> bool {
     let is_plain = |part: &str| {
         let letters = part.trim_end_matches(|c: char| c.is_ascii_digit());
-        is_words(letters) && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 1 }
+        is_words(letters) && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 2 }
     };
     let has_all_classes =
         [char::is_uppercase, char::is_lowercase, char::is_numeric].iter().all(|class| value.contains(class));

@@ -108,7 +108,13 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
     let set = |place: &mut u32, given: Option<u32>| *place = given.unwrap_or(*place);
     set(&mut campaign.nodes, args.nodes);
     set(&mut campaign.repeat, args.repeat);
-    if let Some(provider) = &args.provider {
+    // To name the campaign's own provider again must not drop its branches or its amendment.
+    let is_the_same = args.provider.as_ref().is_some_and(|it| {
+        it.name() == campaign.provider.name()
+            && it.name() == squall_simulated::PROVIDER
+            && serde_json::json!(it).is_string()
+    });
+    if let Some(provider) = args.provider.as_ref().filter(|_| !is_the_same) {
         campaign.provider.clone_from(provider);
     }
     campaign.concurrency = args.concurrency.unwrap_or(campaign.concurrency);

@@ -68,7 +68,7 @@ fn an_amended_run_is_repeated_by_snapshots() {
     let project = Scripted::new("[ -e started ] && echo FATAL restarted; : > started", "");
     let amendment = "{add: [{at: 2s, for: 100ms, fault: kill}], end: 3s}";
     project.write("c.yaml", format!("provider: {{simulated: {{start_seed: 1, amendment: {amendment}}}}}\ntargets: [./target.yaml]\nnodes: 1\nseed: 1\nfaults: [none]\ntime_limit: 9s\n"));
-    project.ends_with(1, "run c.yaml");
+    project.ends_with(1, "run c.yaml --provider simulated");
     let story = project.ends_with(0, "explain --time-limit 2s").json;
     assert!(story["restored"].as_u64() > Some(0) && story["experiments"][0]["kind"] == "kill", "{story}");
 }
@@ -80,4 +80,10 @@ fn a_test_that_never_worked_convicts_nothing() {
         );
         Scripted::new("", &test).ends_with(code, RUN);
     }
+    let project = Scripted::new(
+        "",
+        "test: {violations: [77], workload: 'sleep 1; exit 5', finally: 'sleep 1; exit 5'}",
+    );
+    let hunt = project.ends_with(2, "hunt target.yaml --nodes 1 --faults none --seeds 1");
+    assert!(hunt.json["doubts"].to_string().contains("a failure may be a finding"), "{}", hunt.stderr);
 }

@@ -30,7 +30,8 @@ const SAVE_EVERY: Duration = Duration::from_secs(10);
 const LEEWAY: u32 = 4;
 /// The largest share of the slots' time that shrinking gets while the search goes on.
 const SHRINK_SHARE: f64 = 0.2;
-/// Each finding is shrunk, and then studied, for a twentieth of the hunt's time limit, within these bounds.
+/// Each finding is shrunk, and then studied, for a twentieth of the hunt's time limit, within these bounds. A hunt that is
+/// shorter than the lower one gives its own time, down to a third of that.
 const SHRINK_BOUNDS: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(600));
 
 /// The first run of this execution that showed a new finding.
@@ -263,7 +264,8 @@ impl<'a> Search<'a> {
     }
 
     fn shrink_limit(&self) -> Duration {
-        (self.options.time_limit / 20).clamp(SHRINK_BOUNDS.0, SHRINK_BOUNDS.1)
+        let least = self.options.time_limit.clamp(SHRINK_BOUNDS.0 / 3, SHRINK_BOUNDS.0);
+        (self.options.time_limit / 20).clamp(least, SHRINK_BOUNDS.1)
     }
 
     /// Begins to examine the oldest new finding that still needs it.

@@ -4,7 +4,7 @@ use super::in_urls;
 use super::variables::{quoted, unescaped};
 use crate::Secret;
 use crate::names::{Hint, names_setting};
-use crate::secret::{GUESSED_BYTES_MIN, is_ordinary};
+use crate::secret::{GUESSED_BYTES_MIN, PHRASE_BYTES, UNNAMED_BYTES_MIN, is_ordinary};
 
 /// In files with these extensions a word without quotes is the name of a variable.
 const SOURCE_CODE: [&str; 14] =
@@ -14,8 +14,6 @@ const STEMS: [&str; 12] =
     ["pass", "secret", "token", "cred", "key", "auth", "pw", "psk", "salt", "pepper", "bearer", "identified"];
 /// The bytes after a name in which its value is looked for.
 const WINDOW: usize = 8192;
-/// From this length, words under a name such as `signing_key` are a passphrase.
-const PHRASE_BYTES: usize = 16;
 const BLANKS: [char; 2] = [' ', '\t'];
 
 pub(super) fn is_source(extension: &str) -> bool {
@@ -50,7 +48,8 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
         let values = members(before, after, extension)
             .filter(|_| hint == Hint::Certain || lower.ends_with('s'))
             .unwrap_or_else(|| Vec::from_iter(value.map(|it| (hint, it))));
-        for (most, value) in values {
+        let literals = is_source(extension).then(|| literals(after)).into_iter().flatten();
+        for (most, value) in values.into_iter().chain(literals.map(|it| (Hint::Ambiguous, it))) {
             all.extend(readings(name, hint.min(most), value.trim()));
         }
     }
@@ -99,7 +98,7 @@ fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hin
     let is_scalar =
         matches!(entries[..], [only] if !only.contains(':') && !only.trim_start().starts_with('-'));
     let value = |entry: &'a str| {
-        let entry = entry.trim().trim_start_matches("- ");
+        let entry = entry.split(" #").next()?.trim().trim_start_matches("- ");
         let value =
             entry.split_once(": ").or(entry.split_once("\":")).map_or(entry, |(_, value)| value.trim());
         let value = quoted(value).unwrap_or(value);
@@ -110,11 +109,28 @@ fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hin
     Some(entries.into_iter().filter_map(value).collect())
 }
 
+/// The strings that look like passwords in the rest of a statement, as in `getenv("PASSWORD") or "…"` and `auth=("admin", "…")`.
+fn literals(after: &str) -> impl Iterator<Item = &str> {
+    let mut ends = after.match_indices('\n').map(|(at, _)| at);
+    let end = ends.find(|at| !after[..*at].trim_end().ends_with(['(', '=', '\\'])).unwrap_or(after.len());
+    let pieces = Vec::from_iter(after[..end].split(['"', '\'']));
+    let inner = pieces.len().saturating_sub(2);
+    let is_password = |it: &&str| {
+        it.starts_with(char::is_alphanumeric)
+            && it.contains(char::is_alphabetic)
+            && !is_ordinary(it)
+            && !it.contains([' ', ',', ':', '(', ')', '[', '{', '%', '\\', '.'])
+    };
+    pieces.into_iter().skip(1).take(inner).filter(is_password).filter(|it| it.len() >= UNNAMED_BYTES_MIN)
+}
+
 /// Whether a value is a path, or stands for a variable.
 fn is_reference(value: &str) -> bool {
     let is_path = value.starts_with(['/', '.', '~']) && value.contains('/') && is_ordinary(&value[1..]);
-    let is_variable =
-        value.strip_prefix('$').is_some_and(|name| name.starts_with(['{', '(']) || is_ordinary(name));
+    let is_variable = value.strip_prefix('$').is_some_and(|name| {
+        name.starts_with(['{', '('])
+            || is_ordinary(name) && (name == name.to_uppercase() || name == name.to_lowercase())
+    });
     let is_template = value.starts_with('{')
         || value
             .split_once('{')
@@ -169,8 +185,8 @@ fn value_after<'a>((before, name, after): (&str, &str, &'a str), extension: &str
         ["\"\"\"", "'''"].iter().find_map(|mark| Some(value.strip_prefix(mark)?.split_once(mark)?.0))
     {
         return Some(text);
-    } else if line.strip_prefix('b').unwrap_or(line).starts_with(['"', '\'']) {
-        let string = line.strip_prefix('b').unwrap_or(line);
+    } else if line.strip_prefix(['b', 'r', 'u']).unwrap_or(line).starts_with(['"', '\'']) {
+        let string = line.strip_prefix(['b', 'r', 'u']).unwrap_or(line);
         // In `print("password: ", x, "…")` the mark ends a string.
         let marks = before
             .chars()

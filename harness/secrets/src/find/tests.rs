@@ -46,6 +46,10 @@ fn passwords_are_found_in_each_format_and_encoding() {
         ("a.py", "connect('host=db password=§')"),
         ("a.py", "os.getenv('DB_PASSWORD', '§')"),
         ("a.py", "config['SECRET_KEY'] = b'§'"),
+        ("a.py", "os.getenv('DB_PASSWORD') or '§'"),
+        ("a.py", "get(url, auth=('admin', '§'))"),
+        ("a.py", "SECRET_KEY = (\n  r'§'\n)"),
+        ("a.yaml", "credentials:\n  admin: § # live"),
         ("a.js", "const p = process.env.DB_PASSWORD || '§';"),
         (".netrc", "machine db login a password §"),
         ("rsyncd.secrets", "alice:§\nbob:§"),
@@ -76,6 +80,7 @@ fn methods_variables_paths_and_prose_stay() {
             "a.yaml",
             "# second pass: replication is checked\nsecrets:\n  - db_password\nauth:\n  image: web2go",
         ),
+        ("users.txt", "alice:ready"),
         ("a.sh", "app --password \"$DB_PASSWORD\" --no-password --verbose"),
     ] {
         assert_eq!(blanked(file, text.as_bytes()), text);
@@ -88,4 +93,14 @@ fn each_reading_of_a_variable_is_masked() {
     let masked =
         Mask::new(&variables(text), &[]).text("first-1 second-2 third-3 fourth-4 fifth-5 open-6 a\"b-7 note");
     assert_eq!(masked.replace('*', "").trim(), "note");
+}
+
+#[test]
+fn a_file_that_may_be_unused_gives_only_its_real_secrets() {
+    let dir = tempfile::tempdir().unwrap();
+    let text = "TIER=payments\nORDERS_KEY=orders\nCACHE=redis://cache001:6379\nDB=pg://a:walnut@db\nDB_PASSWORD=quince";
+    std::fs::write(dir.path().join(".env.test"), text).unwrap();
+    let masked =
+        Mask::new(&in_folder(dir.path()), &[]).text("payments orders redis://cache001:6379 walnut quince");
+    assert_eq!(masked, "payments orders redis://cache001:6379 ****** ******");
 }

@@ -35,7 +35,7 @@ struct Tally {
     /// Executions that met a fault or followed one: whether any gave a result, and whether any only failed or hung.
     has_tested: bool,
     has_tried_in_vain: bool,
-    /// Whether one has failed before any fault, without passing a test case.
+    /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
 }
 
@@ -100,12 +100,12 @@ impl Judge {
         let mut tallies = self.tallies();
         let tally = tallies.entry(name.to_owned()).or_default();
         tally.killed += u32::from(matches!(execution.ended, Ended::Killed | Ended::TimedOut));
-        // What a command had passed when it timed out may precede the faults.
-        let has_passed_case = matches!(execution.ended, Ended::Failed(_))
-            && execution.cases.iter().any(|case| case.state == State::Passed);
-        tally.has_failed_when_calm |=
-            is_calm && matches!(execution.ended, Ended::Failed(_)) && !has_passed_case;
+
+        tally.has_failed_when_calm |= is_calm && matches!(execution.ended, Ended::Failed(_));
         if !is_calm {
+            // What a command had passed when it timed out may precede the faults.
+            let has_passed_case = matches!(execution.ended, Ended::Failed(_))
+                && execution.cases.iter().any(|case| case.state == State::Passed);
             // A fault that hits the command itself is tested by the next execution.
             let has_tested = has_passed_case || matches!(execution.ended, Ended::Passed | Ended::Killed);
             tally.has_tested |= has_tested;
@@ -160,11 +160,11 @@ impl Judge {
                 self.warn_of_skips(name, execution);
             }
             Ended::Failed(_) if self.is_broken_test(execution) => {
-                self.expect(
-                    kind,
-                    name,
-                    &format!("the workload has never worked either; {}", execution.summary()),
-                );
+                let why = format!("the workload has never worked either; {}", execution.summary());
+                self.expect(kind, name, &execution.how);
+                // The system may also have started unusable, so no hunt may pass over this. Under the name of a driver that
+                // never passed, the check would leave it out.
+                self.expect(UNCLEAR, &format!("{name} (after the faults)"), &why);
             }
             Ended::Failed(_) => self.violated(kind, name, execution, when),
             Ended::TimedOut if execution.cause() == Some(Cause::WrongAnswer) && kind != EVENTUALLY => {
@@ -186,10 +186,10 @@ impl Judge {
     fn is_broken_test(&self, check: &Execution) -> bool {
         let (tallies, cause) = (self.tallies(), check.cause());
         let never_worked = |it: &Tally| {
-            it.passed == 0 && !it.has_tested && (it.has_failed_when_calm || cause == Some(Cause::Excused))
+            it.passed == 0 && (it.has_failed_when_calm || it.tolerated > 0 && cause == Some(Cause::Excused))
         };
         self.is_workload
-            && cause != Some(Cause::WrongAnswer)
+            && matches!(cause, Some(Cause::Excused | Cause::Unclear))
             && !tallies.is_empty()
             && tallies.values().all(never_worked)
     }

@@ -151,15 +151,18 @@ impl Check for Properties {
                     open.push(format!("`{name}` was never true"));
                     "never true"
                 }
-                // That it never passed says more.
-                None if kind == UNCLEAR && all.get(&("command", name)).is_some_and(|it| !it.held) => continue,
+
                 None if kind == UNCLEAR => {
                     let reason = Reason::UnclearFailure {
                         command: name.to_owned(),
                         message: seen.error.unwrap_or_default().to_owned(),
                     };
+                    reasons.push(reason.clone());
+                    // That it never passed tells the user more.
+                    if all.get(&("command", name)).is_some_and(|it| !it.held) {
+                        continue;
+                    }
                     open.push(reason.to_string());
-                    reasons.push(reason);
                     "not evaluated"
                 }
                 None => {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use crate::names::{Hint, suggests_secret};
-use crate::secret::{UNNAMED_BYTES_MIN, is_ordinary};
+use crate::secret::{UNNAMED_BYTES_MIN, is_like_password, is_ordinary};
 use crate::{Mask, Secret};
 pub use settings::settings;
 pub use variables::variables;
@@ -31,7 +31,8 @@ pub fn passwords(text: &str) -> impl Iterator<Item = Secret> {
     let settings =
         text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
             let (name, value) = word.split_once('=')?;
-            suggests_secret(name).then(|| Secret::variable(name, value.trim_matches(['"', '\''])))
+            (suggests_secret(name) || Hint::of(name) == Hint::Certain)
+                .then(|| Secret::variable(name, value.trim_matches(['"', '\''])))
         });
     in_urls(text).map(|password| Secret::certain("password", password)).chain(settings)
 }
@@ -197,7 +198,7 @@ pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
         // The lines of `/etc/passwd` have more fields, and no password.
         all.extend(
             entries
-                .filter(|(_, rest)| !rest.contains(':') && (has_passwords || !is_ordinary(rest)))
+                .filter(|(_, rest)| !rest.contains(':') && (has_passwords || is_like_password(rest)))
                 .map(|(_, password)| Secret::certain("password", password)),
         );
     }

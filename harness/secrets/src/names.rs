@@ -86,6 +86,18 @@ pub fn suggests_secret(name: &str) -> bool {
     PARTS.split(' ').any(|part| name.contains(part))
 }
 
+/// Whether a name has more than the word `key` to suggest a secret, as `SIGNING_KEY` and `DB_PASSWORD_PROD` do.
+pub(crate) fn is_about_security(name: &str) -> bool {
+    const WORDS: &str =
+        "signing encryption jwt hmac master api access private license licence auth app session";
+    let hint = Hint::of(name);
+    let is_telling = |word: &String| {
+        [word, word.trim_end_matches('s')].map(Hint::of).contains(&Hint::Certain)
+            || WORDS.split(' ').any(|it| it == word)
+    };
+    hint == Hint::Certain || hint == Hint::Ambiguous && words(name).iter().any(is_telling)
+}
+
 /// Whether a name such as `APP_ENV` or `TOKEN_FILE` says that its value is something else than a secret.
 pub(crate) fn names_setting(name: &str) -> bool {
     let words = words(name);

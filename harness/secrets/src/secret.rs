@@ -1,6 +1,6 @@
 //! A value that may be secret, and how far it must be hidden.
 
-use crate::names::{Hint, names_setting, suggests_secret};
+use crate::names::{Hint, is_about_security, names_setting, suggests_secret};
 
 /// Shorter values would match all over a log: any, one that is only guessed from a setting or an option, and a number or a value
 /// with an ordinary name.
@@ -65,16 +65,13 @@ impl Secret {
 
     /// Whether it is more than an ordinary word, a setting or an address.
     pub(crate) fn is_telling(&self) -> bool {
-        let (hint, value) = (Hint::of(&self.name), &self.value);
-        let has_token = value
-            .split(['/', '?', '&', '=', '.', '@', ':'])
-            .any(|part| part.len() >= PHRASE_BYTES && !is_ordinary(part));
-        let is_plain = if value.contains("://") {
-            !has_token
-        } else {
-            value.len() < PHRASE_BYTES && is_ordinary(value) && !value.contains(char::is_numeric)
-        };
-        (self.is_by_place || hint == Hint::Certain || !is_plain)
+        let value = &self.value;
+        let has_token = value.split(['/', '?', '&', '=', '.', '@', ':']).any(|part| {
+            part.len() >= UNNAMED_BYTES_MIN && !is_ordinary(part.trim_end_matches(char::is_numeric))
+        });
+        let is_plain =
+            if value.contains("://") { !has_token } else { value.len() < PHRASE_BYTES && is_ordinary(value) };
+        (self.is_by_place || is_about_security(&self.name) || !is_plain)
             && value.lines().any(|line| self.scope(line.trim()) == Scope::Everywhere)
     }
 
@@ -110,6 +107,14 @@ pub(crate) fn is_ordinary(value: &str) -> bool {
     let has_all_classes =
         [char::is_uppercase, char::is_lowercase, char::is_numeric].iter().all(|class| value.contains(class));
     value.split(['-', '_', '.', ':', '/', ' ', ',']).all(is_plain) && !has_all_classes
+}
+
+/// Whether a value that stands where passwords do looks like one: it is not ordinary, or a word with digits such as `hunter2`.
+pub(crate) fn is_like_password(value: &str) -> bool {
+    !is_ordinary(value)
+        || value.starts_with(char::is_alphabetic)
+            && value.ends_with(char::is_numeric)
+            && value.chars().all(char::is_alphanumeric)
 }
 
 /// Whether letters are one word, or several in camel case.

@@ -3,8 +3,8 @@
 use super::in_urls;
 use super::variables::{quoted, unescaped};
 use crate::Secret;
-use crate::names::{Hint, names_setting};
-use crate::secret::{GUESSED_BYTES_MIN, PHRASE_BYTES, UNNAMED_BYTES_MIN, is_ordinary};
+use crate::names::{Hint, is_about_security, names_setting};
+use crate::secret::{GUESSED_BYTES_MIN, PHRASE_BYTES, UNNAMED_BYTES_MIN, is_like_password, is_ordinary};
 
 /// In files with these extensions a word without quotes is the name of a variable.
 const SOURCE_CODE: [&str; 14] =
@@ -48,7 +48,8 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
         let values = members(before, after, extension)
             .filter(|_| hint == Hint::Certain || lower.ends_with('s'))
             .unwrap_or_else(|| Vec::from_iter(value.map(|it| (hint, it))));
-        let literals = is_source(extension).then(|| literals(after)).into_iter().flatten();
+        let literals =
+            (is_source(extension) && is_about_security(name)).then(|| literals(after)).into_iter().flatten();
         for (most, value) in values.into_iter().chain(literals.map(|it| (Hint::Ambiguous, it))) {
             all.extend(readings(name, hint.min(most), value.trim()));
         }
@@ -67,7 +68,12 @@ fn readings(name: &str, hint: Hint, value: &str) -> Vec<Secret> {
     let is_secret = match hint {
         // To blank the value of `password = password` would blank its name too.
         Hint::Certain => !name.to_lowercase().contains(&value.to_lowercase()),
-        Hint::Ambiguous => (!is_ordinary(value) || is_phrase()) && value.parse::<f64>().is_err(),
+        Hint::Ambiguous => {
+            (!is_ordinary(value)
+                || is_phrase()
+                || value.len() >= UNNAMED_BYTES_MIN && is_like_password(value) && is_about_security(name))
+                && value.parse::<f64>().is_err()
+        }
         Hint::Related | Hint::None => false,
     };
     if !is_secret || value.len() < GUESSED_BYTES_MIN || is_reference(value) {
@@ -98,12 +104,14 @@ fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hin
     let is_scalar =
         matches!(entries[..], [only] if !only.contains(':') && !only.trim_start().starts_with('-'));
     let value = |entry: &'a str| {
-        let entry = entry.split(" #").next()?.trim().trim_start_matches("- ");
+        let entry = entry.trim().trim_start_matches("- ");
         let value =
             entry.split_once(": ").or(entry.split_once("\":")).map_or(entry, |(_, value)| value.trim());
-        let value = quoted(value).unwrap_or(value);
+        let (is_quoted, value) = (quoted(value).is_some(), quoted(value).or(value.split(" #").next())?);
         // A section such as `auth` or Compose's `secrets` also has names, paths and commands.
-        let is_other = is_ordinary(value) || value.contains([' ', ':', '[']) || value.starts_with(['/', '.']);
+        let is_other = !is_like_password(value)
+            || !is_quoted && value.contains([' ', ':', '['])
+            || value.starts_with(['/', '.']);
         (is_scalar || !is_other).then_some((if is_scalar { Hint::Certain } else { Hint::Ambiguous }, value))
     };
     Some(entries.into_iter().filter_map(value).collect())
@@ -118,8 +126,8 @@ fn literals(after: &str) -> impl Iterator<Item = &str> {
     let is_password = |it: &&str| {
         it.starts_with(char::is_alphanumeric)
             && it.contains(char::is_alphabetic)
-            && !is_ordinary(it)
-            && !it.contains([' ', ',', ':', '(', ')', '[', '{', '%', '\\', '.'])
+            && is_like_password(it)
+            && !it.contains([' ', ',', ':', '(', ')', '[', '{', '%', '\\'])
     };
     pieces.into_iter().skip(1).take(inner).filter(is_password).filter(|it| it.len() >= UNNAMED_BYTES_MIN)
 }

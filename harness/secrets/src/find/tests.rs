@@ -81,6 +81,7 @@ fn methods_variables_paths_and_prose_stay() {
             "# second pass: replication is checked\nsecrets:\n  - db_password\nauth:\n  image: web2go",
         ),
         ("users.txt", "alice:ready"),
+        ("a.py", "key = hashlib.new('sha512_256')"),
         ("a.sh", "app --password \"$DB_PASSWORD\" --no-password --verbose"),
     ] {
         assert_eq!(blanked(file, text.as_bytes()), text);
@@ -98,7 +99,7 @@ fn each_reading_of_a_variable_is_masked() {
 #[test]
 fn a_file_that_may_be_unused_gives_only_its_real_secrets() {
     let dir = tempfile::tempdir().unwrap();
-    let text = "TIER=payments\nORDERS_KEY=orders\nCACHE=redis://cache001:6379\nDB=pg://a:walnut@db\nDB_PASSWORD=quince";
+    let text = "TIER=payments\nORDERS_KEY=orders\nCACHE=redis://cache001:6379\nDB=pg://a:walnut@db\nDB_PASSWORD_PROD=quince";
     std::fs::write(dir.path().join(".env.test"), text).unwrap();
     let masked =
         Mask::new(&in_folder(dir.path()), &[]).text("payments orders redis://cache001:6379 walnut quince");

@@ -162,9 +162,8 @@ impl Judge {
             Ended::Failed(_) if self.is_broken_test(execution) => {
                 let why = format!("the workload has never worked either; {}", execution.summary());
                 self.expect(kind, name, &execution.how);
-                // The system may also have started unusable, so no hunt may pass over this. Under the name of a driver that
-                // never passed, the check would leave it out.
-                self.expect(UNCLEAR, &format!("{name} (after the faults)"), &why);
+                // The system may also have started unusable, so no hunt may pass over this.
+                self.expect(UNCLEAR, name, &why);
             }
             Ended::Failed(_) => self.violated(kind, name, execution, when),
             Ended::TimedOut if execution.cause() == Some(Cause::WrongAnswer) && kind != EVENTUALLY => {
@@ -189,7 +188,7 @@ impl Judge {
             it.passed == 0 && (it.has_failed_when_calm || it.tolerated > 0 && cause == Some(Cause::Excused))
         };
         self.is_workload
-            && matches!(cause, Some(Cause::Excused | Cause::Unclear))
+            && cause != Some(Cause::WrongAnswer)
             && !tallies.is_empty()
             && tallies.values().all(never_worked)
     }

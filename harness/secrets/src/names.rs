@@ -88,8 +88,7 @@ pub fn suggests_secret(name: &str) -> bool {
 
 /// Whether a name has more than the word `key` to suggest a secret, as `SIGNING_KEY` and `DB_PASSWORD_PROD` do.
 pub(crate) fn is_about_security(name: &str) -> bool {
-    const WORDS: &str =
-        "signing encryption jwt hmac master api access private license licence auth app session";
+    const WORDS: &str = "signing encryption jwt hmac master api access private license licence auth admin";
     let hint = Hint::of(name);
     let is_telling = |word: &String| {
         [word, word.trim_end_matches('s')].map(Hint::of).contains(&Hint::Certain)

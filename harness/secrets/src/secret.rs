@@ -67,10 +67,14 @@ impl Secret {
     pub(crate) fn is_telling(&self) -> bool {
         let value = &self.value;
         let has_token = value.split(['/', '?', '&', '=', '.', '@', ':']).any(|part| {
-            part.len() >= UNNAMED_BYTES_MIN && !is_ordinary(part.trim_end_matches(char::is_numeric))
+            part.len() >= PHRASE_BYTES && !is_ordinary(part)
+                || part.len() >= UNNAMED_BYTES_MIN && !is_ordinary(part.trim_end_matches(char::is_numeric))
         });
-        let is_plain =
-            if value.contains("://") { !has_token } else { value.len() < PHRASE_BYTES && is_ordinary(value) };
+        let is_plain = if value.contains("://") {
+            !has_token
+        } else {
+            value.len() < PHRASE_BYTES && is_ordinary(value) && !is_like_password(value)
+        };
         (self.is_by_place || is_about_security(&self.name) || !is_plain)
             && value.lines().any(|line| self.scope(line.trim()) == Scope::Everywhere)
     }
@@ -104,9 +108,8 @@ pub(crate) fn is_ordinary(value: &str) -> bool {
         let letters = part.trim_end_matches(|c: char| c.is_ascii_digit());
         is_words(letters) && part.len() - letters.len() <= if letters.is_empty() { 5 } else { 2 }
     };
-    let has_all_classes =
-        [char::is_uppercase, char::is_lowercase, char::is_numeric].iter().all(|class| value.contains(class));
-    value.split(['-', '_', '.', ':', '/', ' ', ',']).all(is_plain) && !has_all_classes
+
+    value.split(['-', '_', '.', ':', '/', ' ', ',']).all(is_plain) && !has_all_classes(value)
 }
 
 /// Whether a value that stands where passwords do looks like one: it is not ordinary, or a word with digits such as `hunter2`.
@@ -125,4 +128,9 @@ fn is_words(letters: &str) -> bool {
             && (at.min(1) * 2..=WORD_LETTERS_MAX).contains(&rest.len())
     };
     letters.len() <= WORD_LETTERS_MAX && letters.bytes().all(|c| c.is_ascii_uppercase()) || humps.all(is_hump)
+}
+
+/// Whether a value has capitals, small letters and digits.
+pub(crate) fn has_all_classes(value: &str) -> bool {
+    [char::is_uppercase, char::is_lowercase, char::is_numeric].iter().all(|class| value.contains(class))
 }

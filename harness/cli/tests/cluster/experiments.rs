@@ -7,6 +7,7 @@ use crate::scripted::{RUN, Scripted};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("a_merge_keeps_each_finding_with_its_own_run", a_merge_keeps_each_finding_with_its_own_run),
         Test::new("a_test_that_never_worked_convicts_nothing", a_test_that_never_worked_convicts_nothing),
         Test::new("a_fix_is_told_from_another_panic", a_fix_is_told_from_another_panic),
         Test::new(
@@ -80,10 +81,22 @@ fn a_test_that_never_worked_convicts_nothing() {
         );
         Scripted::new("", &test).ends_with(code, RUN);
     }
-    let project = Scripted::new(
-        "",
-        "test: {violations: [77], workload: 'sleep 1; exit 5', finally: 'sleep 1; exit 5'}",
-    );
+    let project = Scripted::new("", "test: {violations: [77], workload: 'sleep 1; exit 5'}");
     let hunt = project.ends_with(2, "hunt target.yaml --nodes 1 --faults none --seeds 1");
     assert!(hunt.json["doubts"].to_string().contains("a failure may be a finding"), "{}", hunt.stderr);
+}
+
+fn a_merge_keeps_each_finding_with_its_own_run() {
+    let project = Scripted::new("", "");
+    for table in ["orders", "payments"] {
+        project.set_script(&format!("echo FATAL {table}"));
+        project.ends_with(
+            1,
+            &format!("hunt target.yaml --nodes 1 --faults none --seeds 1 --no-shrink --store {table}"),
+        );
+    }
+    project.ends_with(1, "hunt --merge orders payments --store both");
+    let merged = project.ends_with(1, "hunt --merge both payments").json;
+    let findings = merged["findings"].as_array().expect("findings");
+    assert!(findings.len() == 2 && findings[0]["run"] != findings[1]["run"], "{merged}");
 }

@@ -107,7 +107,8 @@ fn absorb(state: &mut State, other: State) {
     }
 }
 
-/// Reads the hunts that a merge combines. The result of an earlier merge is left out if one of its parts is given.
+/// Reads the hunts that a merge combines. The result of an earlier merge is left out if all its parts are given.
+/// Otherwise some runs count twice, but no finding is lost.
 pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
     for path in paths {
         if find(std::slice::from_ref(path), "--merge")?.is_empty() {
@@ -122,7 +123,14 @@ pub(super) fn parts(paths: &[PathBuf]) -> anyhow::Result<Vec<Record>> {
         parts.iter().filter(|part| !part.state.superseded).map(|part| part.report.shard.clone()).collect();
     parts.retain(|part| !part.state.superseded || !moved_to.contains(&part.report.shard));
     let names: Vec<String> = parts.iter().map(name).collect();
-    parts.retain(|part| !part.report.merged.iter().any(|merged| names.contains(merged)));
+    // Hunts that began in the same second have the same name.
+    let times = |all: &[String], name: &String| all.iter().filter(|it| *it == name).count();
+    let is_repeated = |merge: &Record| {
+        let (own, its) = (name(merge), &merge.report.merged);
+        !its.is_empty()
+            && its.iter().all(|part| times(&names, part) - usize::from(own == *part) >= times(its, part))
+    };
+    parts.retain(|part| !is_repeated(part));
     Ok(parts)
 }
 
@@ -134,14 +142,14 @@ fn name(record: &Record) -> String {
 pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> {
     let report = &mut into.report;
     report.progress = summed_progress(&parts);
-    let mut findings = Vec::new();
+    let (mut findings, mut copies) = (Vec::new(), BTreeMap::new());
     for part in parts {
         report.merged.push(name(&part));
         add_evidence(report, &part);
         let Record { dir, report: other, state, .. } = part;
         absorb(&mut into.state, state);
         add_totals(report, &other);
-        let take = |run: &Option<String>| copy_run(&dir, run.as_deref(), &into.dir);
+        let mut take = |run: &Option<String>| copy_run(&dir, run.as_deref(), &into.dir, &mut copies);
         for mut problem in other.problems {
             problem.run = take(&problem.run)?;
             add_problem(report, problem);
@@ -161,7 +169,9 @@ pub(super) fn merge(into: &mut Record, parts: Vec<Record>) -> Result<(), Error> 
         let rank = |f: &Finding| (f.runs > 0, f.run.is_some(), f.shrinking == Shrinking::Done);
         let is_better = own.as_ref().is_none_or(|own| rank(&finding) > rank(own));
         if is_better {
-            finding.run = copy_run(&dir, finding.run.as_deref(), &into.dir)?;
+            finding.run = copy_run(&dir, finding.run.as_deref(), &into.dir, &mut copies)?;
+            let file = finding.smallest.as_deref().and_then(|path| path.rsplit('/').next());
+            finding.smallest = finding.run.as_ref().zip(file).map(|(run, file)| format!("{run}/{file}"));
             if finding.run.is_none() {
                 (finding.signature, finding.smallest, finding.story) = (listed_name(&finding), None, None);
             }
@@ -311,7 +321,13 @@ fn summed_progress(parts: &[Record]) -> Vec<Sample> {
 }
 
 /// Copies a run's folder from one hunt to another. Returns its name, or `None` if there is no such folder.
-fn copy_run(from: &Path, run: Option<&str>, to: &Path) -> Result<Option<String>, Error> {
+/// `copies` has the names of those that were copied, because runs of different hunts can have the same.
+fn copy_run(
+    from: &Path,
+    run: Option<&str>,
+    to: &Path,
+    copies: &mut BTreeMap<PathBuf, String>,
+) -> Result<Option<String>, Error> {
     fn copy(from: &Path, to: &Path) -> std::io::Result<()> {
         fs::create_dir_all(to)?;
         let entries: BTreeMap<_, _> = fs::read_dir(from)?
@@ -330,9 +346,11 @@ fn copy_run(from: &Path, run: Option<&str>, to: &Path) -> Result<Option<String>,
     // The name comes from a file, and must not lead out of either folder.
     let is_plain = |run: &&str| Path::new(run).file_name().is_some_and(|name| name == *run);
     let Some(run) = run.filter(is_plain).filter(|run| from.join(run).is_dir()) else { return Ok(None) };
-    copy(&from.join(run), &to.join(run))
+    let free = if to.join(run).exists() { format!("{run}-{}", copies.len()) } else { run.to_owned() };
+    let name = copies.entry(from.join(run)).or_insert(free);
+    copy(&from.join(run), &to.join(&name))
         .map_err(|e| Error::io(format!("{} cannot be copied", from.join(run).display()), e))?;
-    Ok(Some(run.to_owned()))
+    Ok(Some(name.clone()))
 }
 
 #[cfg(test)]

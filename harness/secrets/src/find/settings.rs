@@ -4,7 +4,9 @@ use super::in_urls;
 use super::variables::{quoted, unescaped};
 use crate::Secret;
 use crate::names::{Hint, is_about_security, names_setting};
-use crate::secret::{GUESSED_BYTES_MIN, PHRASE_BYTES, UNNAMED_BYTES_MIN, is_like_password, is_ordinary};
+use crate::secret::{
+    GUESSED_BYTES_MIN, PHRASE_BYTES, UNNAMED_BYTES_MIN, has_all_classes, is_like_password, is_ordinary,
+};
 
 /// In files with these extensions a word without quotes is the name of a variable.
 const SOURCE_CODE: [&str; 14] =
@@ -48,8 +50,10 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
         let values = members(before, after, extension)
             .filter(|_| hint == Hint::Certain || lower.ends_with('s'))
             .unwrap_or_else(|| Vec::from_iter(value.map(|it| (hint, it))));
-        let literals =
-            (is_source(extension) && is_about_security(name)).then(|| literals(after)).into_iter().flatten();
+        let literals = (is_source(extension) && lower != "key")
+            .then(|| literals(after, lower == "auth"))
+            .into_iter()
+            .flatten();
         for (most, value) in values.into_iter().chain(literals.map(|it| (Hint::Ambiguous, it))) {
             all.extend(readings(name, hint.min(most), value.trim()));
         }
@@ -118,15 +122,16 @@ fn members<'a>(before: &str, after: &'a str, extension: &str) -> Option<Vec<(Hin
 }
 
 /// The strings that look like passwords in the rest of a statement, as in `getenv("PASSWORD") or "…"` and `auth=("admin", "…")`.
-fn literals(after: &str) -> impl Iterator<Item = &str> {
+/// Only in a pair of user and password is a word with digits enough.
+fn literals(after: &str, is_login: bool) -> impl Iterator<Item = &str> {
     let mut ends = after.match_indices('\n').map(|(at, _)| at);
     let end = ends.find(|at| !after[..*at].trim_end().ends_with(['(', '=', '\\'])).unwrap_or(after.len());
     let pieces = Vec::from_iter(after[..end].split(['"', '\'']));
     let inner = pieces.len().saturating_sub(2);
-    let is_password = |it: &&str| {
+    let is_password = move |it: &&str| {
         it.starts_with(char::is_alphanumeric)
             && it.contains(char::is_alphabetic)
-            && is_like_password(it)
+            && (has_all_classes(it) || is_login && is_like_password(it))
             && !it.contains([' ', ',', ':', '(', ')', '[', '{', '%', '\\'])
     };
     pieces.into_iter().skip(1).take(inner).filter(is_password).filter(|it| it.len() >= UNNAMED_BYTES_MIN)

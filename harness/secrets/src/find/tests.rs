@@ -81,6 +81,7 @@ fn methods_variables_paths_and_prose_stay() {
             "# second pass: replication is checked\nsecrets:\n  - db_password\nauth:\n  image: web2go",
         ),
         ("users.txt", "alice:ready"),
+        ("a.py", "token = login('customer1')"),
         ("a.py", "key = hashlib.new('sha512_256')"),
         ("a.sh", "app --password \"$DB_PASSWORD\" --no-password --verbose"),
     ] {

@@ -364,6 +364,7 @@ impl TestCommands for Driver<'_> {
 
     async fn conclude(&self, limit: Duration) -> Result<(), Error> {
         self.judge.warn_of_tolerated();
+        self.judge.doubt_if_unusable();
         // A final check judges what the commands have left behind, however they ended.
         if self.of(&[Kind::Eventually, Kind::Finally]).is_empty() {
             self.judge.doubt_if_untested();

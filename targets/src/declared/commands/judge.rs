@@ -247,6 +247,17 @@ impl Judge {
         }
     }
 
+    /// Keeps a hunt from passing over a workload that failed before any fault and never passed: the system may have started unusable.
+    pub fn doubt_if_unusable(&self) {
+        let is_unusable =
+            |it: &Tally| self.is_workload && it.passed + it.violations == 0 && it.has_failed_when_calm;
+        for (name, tally) in
+            self.tallies().iter().filter(|(_, tally)| is_unusable(tally) && tally.unclear == 0)
+        {
+            self.expect(UNCLEAR, name, &tally.last_tolerated);
+        }
+    }
+
     /// Warns of failures that were no violations. A command that never passed has them in its result instead.
     pub fn warn_of_tolerated(&self) {
         for (name, tally) in

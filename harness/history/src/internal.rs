@@ -1,7 +1,7 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
-pub use crate::import::answers::{answer_values, is_empty_text_unclear, may_mean_absent};
+pub use crate::import::answers::{answer_values, is_empty_text_unclear, may_be_answer, may_mean_absent};
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
 pub use crate::reply::{DECLINED, MISSED, UNMATCHED};
@@ -24,10 +24,14 @@ pub fn unanswered(history: &crate::History, indices: &[usize]) -> crate::History
     copy
 }
 
-/// A copy in which these failed operations have this answer.
+/// A copy in which these failed or unanswered operations have this answer. For the latter, the starts must be in order.
 pub fn answered(history: &crate::History, indices: &[usize], answer: &crate::Value) -> crate::History {
     let mut copy = history.clone();
     indices.iter().for_each(|&index| copy.set_answered(index, answer.clone()));
+    // An operation with an unknown outcome has no rank for its end.
+    if indices.iter().any(|&index| history.op(index).outcome == crate::Outcome::Info) {
+        copy.order_by_time();
+    }
     copy
 }
 

@@ -18,7 +18,7 @@ fn version_order() -> impl TypedValueParser<Value = VersionOrder> {
 
 /// Flags of `check`.
 #[derive(Clone, Debug, Args)]
-#[command(args(Renames::flags()), arg(Renames::answers()))]
+#[command(args(Renames::flags()), args(Renames::of_check()))]
 pub struct CheckArgs {
     /// Histories: Jepsen's EDN or logs, JSON lines, CSV, run logs, dbcop's files, text formats, also compressed.
     /// `-` is standard input; a folder is that of a run, a Jepsen or Maelstrom test, or an etcd robustness report

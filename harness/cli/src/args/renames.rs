@@ -10,6 +10,7 @@ use crate::Refused;
 use crate::check::Meaning;
 
 const ABSENT: &str = "absent";
+const LITERAL: &str = "literal";
 const ANSWERS: &str = "answers";
 /// The flags that take pairs, each with its help.
 const PAIRS: [(&str, &str); 3] = [
@@ -30,6 +31,7 @@ pub(crate) struct Renames {
     functions: Vec<(String, String)>,
     pub notation: Notation,
     pub meanings: Vec<Meaning>,
+    pub is_literal: bool,
 }
 
 impl Renames {
@@ -61,11 +63,15 @@ impl Renames {
         flag.help("The rows before the first operation, if answers have their values. Pass it to `check` too")
     }
 
-    /// The flag that only `check` has.
-    pub fn answers() -> Arg {
-        let flag =
+    /// The flags that only `check` has.
+    pub fn of_check() -> [Arg; 2] {
+        let answers =
             Arg::new(ANSWERS).long(ANSWERS).value_name("MEANING").value_parser(clap::value_parser!(Meaning));
-        flag.action(ArgAction::Append).help("What a write, an append, an add or a delete of a range answers, so that a wrong answer is a violation")
+        let literal = Arg::new(LITERAL).long(LITERAL).action(ArgAction::SetTrue);
+        [
+answers.action(ArgAction::Append).help("What a write, an append, an add or a delete of a range answers, so that a wrong answer is a violation"),
+literal.help("Report a violation even if another notation, such as inclusive bounds, would explain it"),
+]
     }
 
     /// Their values in a parsed command line.
@@ -92,6 +98,7 @@ impl Renames {
             functions: functions?,
             notation: notation.with_initial(initial.unwrap_or_default()),
             meanings,
+            is_literal: given.try_get_one(LITERAL).ok().flatten() == Some(&true),
         })
     }
 

@@ -42,6 +42,8 @@ pub(super) struct Case<'a> {
     pub budget: &'a Budget,
     /// What `--answers` says.
     pub meanings: &'a [Meaning],
+    /// Whether `--literal` rules out other readings of a violation.
+    pub is_literal: bool,
 }
 
 impl Case<'_> {
@@ -124,6 +126,7 @@ impl Case<'_> {
         }
         hints::lacks_revisions(&history, &by).map_or(Ok(()), Err)?;
         warnings.extend(hints::free_lock(&history, &by));
+        hints::unjudged_order(&history).filter(|_| history.run.is_none()).map_or(Ok(()), Err)?;
         warnings.extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
         let verdict = answers::judge(self, &by, (&history, &origins), verdict)?;
         Ok((by, verdict))

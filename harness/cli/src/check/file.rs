@@ -178,7 +178,14 @@ fn judge(
     let by_again =
         without_initial.as_ref().map(command::by).transpose().map_err(|it| Problem::Refused(it.0))?;
     let (args, by) = (without_initial.as_ref().unwrap_or(args), by_again.as_ref().map_or(by, Option::as_ref));
-    let case = Case { path, format, args, budget: &limits.remaining(), meanings: &renames.meanings };
+    let case = Case {
+        path,
+        format,
+        args,
+        budget: &limits.remaining(),
+        meanings: &renames.meanings,
+        is_literal: renames.is_literal,
+    };
     let has_judged_answers = renames.meanings.iter().any(|it| *it != Meaning::Nothing);
     let untested = read::untested(&history).filter(|_| !has_judged_answers);
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;

@@ -259,6 +259,18 @@ pub(super) fn misplaced_argument(history: &History, by: &By, valid: Valid) -> Op
     })
 }
 
+/// A map has no order, so a store that ignores `reverse` can pass.
+pub(super) fn unjudged_order(history: &History) -> Option<String> {
+    let is_reverse =
+        |op: &Op<'_>| op.input.as_map().unwrap_or_default().contains(&("reverse".into(), true.into()));
+    let scan = named(history, &["scan"])
+        .find(|op| is_reverse(op) && op.output.as_map().is_some_and(|rows| rows.len() > 1))?;
+    Some(format!(
+        "the reverse scan #{} answers a map, which has no order; record its rows as a list of [key, value]",
+        scan.index
+    ))
+}
+
 /// Every model allows a lock to refuse, so one that refuses for ever passes.
 pub(super) fn free_lock(history: &History, by: &By) -> Option<String> {
     // For each lock, how often it may be held, and the attempts that have failed since it is certainly free.

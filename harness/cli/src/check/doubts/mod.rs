@@ -1,9 +1,13 @@
 //! Answers that can be read in two ways. A verdict stands only if the other reading has it too.
 
+mod conventions;
+mod errors;
 #[cfg(test)]
 mod form_tests;
 mod ranges;
 mod reads;
+#[cfg(test)]
+mod recorder_tests;
 mod revisions;
 mod strange;
 #[cfg(test)]
@@ -13,7 +17,7 @@ use std::collections::HashSet;
 
 use squall_checkers::{Valid, Verdict};
 use squall_history::import::Format;
-use squall_history::internal::{DECLINED, MISSED, Rewritten, answered, has_errors, rewritten, unanswered};
+use squall_history::internal::{MISSED, Rewritten, answered, has_errors, rewritten, unanswered};
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
 use super::answers::{Meaning, Origins, write_flag};
@@ -22,6 +26,9 @@ use super::choice::Case;
 use super::command::initial;
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{foreign_values, is_default};
+
+/// From so many operations on, an oddity is more likely a habit of the recorder than an accident.
+const SYSTEMATIC: usize = 3;
 
 /// The history in the other reading, and what to say if that has another verdict.
 struct Doubt {
@@ -61,19 +68,28 @@ pub(super) fn settle(
         (is_versioned, &revisions::unversioned_misses),
         (is_versioned, &|history| revisions::idle_deletes(history, origins)),
         (is_versioned, &revisions::of_the_store),
+        (true, &conventions::inclusive_bounds),
+        (true, &conventions::other_order),
+        (true, &conventions::other_keys),
+        (
+            is_of_objects && case.args.initial.is_none() && !history.nil_reads_may_be_unknown,
+            &conventions::earlier_rows,
+        ),
     ];
+    let judges_answers = !case.meanings.contains(&Meaning::Nothing);
     let of_success: [(bool, Finder<'_>); _] = [
-        (true, &|history| silent_deletes(history, origins)),
-        (true, &conditional_inserts),
-        (has_errors(history), &reads::unmatched),
-        (true, &|history| declined_amounts(history, is_counter)),
-        (true, &|history| vanished_object(history, is_counter)),
-        (has_failures, &|history| reads::failed_misses(history, origins, by.model())),
+        (has_failures, &|history| errors::failed_misses(history, origins, by.model())),
+        (has_failures, &errors::failed_mismatches),
+        (judges_answers, &|history| silent_deletes(history, origins)),
+        (judges_answers, &errors::conditional_inserts),
+        (judges_answers && has_errors(history), &reads::unmatched),
+        (judges_answers, &|history| declined_amounts(history, is_counter)),
+        (judges_answers, &|history| vanished_object(history, is_counter)),
     ];
     let finders = match valid {
         _ if history.run.is_some() => &[][..],
-        Valid::No => &of_violation,
-        Valid::Yes if !case.meanings.contains(&Meaning::Nothing) => &of_success,
+        Valid::No if !case.is_literal => &of_violation,
+        Valid::Yes => &of_success,
         _ => &[],
     };
     let agrees = |other: Verdict| {
@@ -183,28 +199,6 @@ fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
             first.index,
             origins.name(&first)
         ),
-    })
-}
-
-/// An `insert` overwrites a row, but one that can be declined may not.
-fn conditional_inserts(history: &History) -> Option<Doubt> {
-    let is_insert = |op: &Op<'_>| op.f == "insert" && !op.key.is_nil() && op.outcome != Outcome::Fail;
-    let cas = |op: &Op<'_>| {
-        let pair = || Value::list([Value::Nil, op.input.clone()]);
-        is_insert(op).then(|| Rewritten { f: "cas", key: op.key.clone(), input: pair(), output: pair() })
-    };
-    let is_declined = |op: Op<'_>| {
-        let error = || history.meta(op.index as usize)?.error.as_deref().map(str::to_ascii_lowercase);
-        let says_so = |error: String| {
-            [DECLINED, "unique", "duplicate", "exists", "conflict"].iter().any(|word| error.contains(word))
-        };
-        op.f == "insert" && op.outcome != Outcome::Ok && error().is_some_and(says_so)
-    };
-    (history.function("insert").is_some() && history.ops().any(is_declined)).then(|| Doubt {
-        other: rewritten(history, cas),
-        advice: "some inserts are declined, and the history is valid only if the others may overwrite a row. Pass --function \
-                 insert=put-if-absent if they may not, or else --answers nothing"
-            .to_owned(),
     })
 }
 

@@ -5,11 +5,12 @@ use squall_history::{History, Op, Value};
 
 use super::Doubt;
 
+const RANGED: [&str; 2] = ["scan", "delete-range"];
+
 type Parts = Vec<(Value, Value)>;
 
 /// The first operation for which `new` has another range, and the history with all of those.
 fn with_ranges(history: &History, new: impl Fn(&Op<'_>) -> Option<Parts>) -> Option<(Op<'_>, History)> {
-    const RANGED: [&str; 2] = ["scan", "delete-range"];
     let rewrite = |op: &Op<'_>| {
         let f = RANGED.into_iter().find(|f| *f == op.f)?;
         Some(Rewritten { f, key: Value::Nil, input: Value::map(new(op)?), output: op.output.clone() })
@@ -80,20 +81,49 @@ pub(super) fn keys_as_texts(history: &History) -> Option<Doubt> {
     })
 }
 
+/// A range that includes its upper bound, if it has one. `key` is that of its operation.
+fn closed(key: &Value, range: &Value) -> Option<Parts> {
+    let mut parts: Parts = match (range.as_map(), range.as_list()) {
+        (Some(parts), _) => parts.to_vec(),
+        (_, Some(list)) => {
+            ["from", "to", "limit"].map(Value::from).into_iter().zip(list.iter().cloned()).collect()
+        }
+        _ => vec![("to".into(), range.clone())],
+    };
+    parts.extend((!key.is_nil()).then(|| ("from".into(), key.clone())));
+    parts.iter_mut().find(|(name, bound)| name.as_str() == Some("to") && !bound.is_nil())?.0 =
+        "through".into();
+    Some(parts)
+}
+
 /// The history in which ranges include their upper bounds, if one has such a bound.
 pub(in crate::check) fn with_upper_bounds(history: &History) -> Option<History> {
-    let closed = with_ranges(history, |op| {
-        let mut parts: Parts = match (op.input.as_map(), op.input.as_list()) {
-            (Some(parts), _) => parts.to_vec(),
-            (_, Some(list)) => {
-                ["from", "to", "limit"].map(Value::from).into_iter().zip(list.iter().cloned()).collect()
-            }
-            _ => vec![("to".into(), op.input.clone())],
-        };
-        parts.extend((!op.key.is_nil()).then(|| ("from".into(), op.key.clone())));
-        parts.iter_mut().find(|(name, bound)| name.as_str() == Some("to") && !bound.is_nil())?.0 =
-            "through".into();
-        Some(parts)
-    });
-    closed.map(|(_, other)| other)
+    let step = |step: &Value| match step.as_list()? {
+        [f, range, rest @ ..] if RANGED.contains(&f.as_str()?) => {
+            Some(Value::list([&[f.clone(), Value::map(closed(&Value::Nil, range)?)], rest].concat()))
+        }
+        _ => None,
+    };
+    let steps = |all: &Value| {
+        Value::list(Vec::from_iter(
+            all.as_list().unwrap_or_default().iter().map(|it| step(it).unwrap_or_else(|| it.clone())),
+        ))
+    };
+    let has_bound = |op: &Op<'_>| {
+        op.f == "txn" && op.input.as_list().unwrap_or_default().iter().any(|it| step(it).is_some())
+    };
+    let rewrite = |op: &Op<'_>| {
+        has_bound(op).then(|| Rewritten {
+            f: "txn",
+            key: Value::Nil,
+            input: steps(op.input),
+            output: steps(op.output),
+        })
+    };
+    let alone = with_ranges(history, |op| closed(op.key, op.input)).map(|(_, other)| other);
+    history
+        .ops()
+        .any(|op| has_bound(&op))
+        .then(|| rewritten(alone.as_ref().unwrap_or(history), rewrite))
+        .or(alone)
 }

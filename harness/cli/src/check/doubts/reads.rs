@@ -3,15 +3,15 @@
 use std::collections::HashSet;
 
 use squall_history::internal::{
-    Rewritten, UNMATCHED, absent_value, answered, may_mean_absent, rewritten, tells_empty_rows, unanswered,
+    Rewritten, UNMATCHED, absent_value, may_mean_absent, rewritten, tells_empty_rows, unanswered,
 };
 use squall_history::{History, Op, Outcome, Value, plain_name, usual_name};
 
-use super::Doubt;
 use super::strange::is_error;
+use super::{Doubt, SYSTEMATIC};
 use crate::check::answers::Origins;
 
-const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
+pub(super) const READS: [&str; 4] = ["read", "get", "dequeue", "pop"];
 /// What languages and stores print for nothing.
 const NOTHING: [&str; 8] = ["none", "nil", "<nil>", "(nil)", "null", "undefined", "empty", "absent"];
 /// How many characters the first piece of a string may have for it to be recognized.
@@ -66,7 +66,7 @@ fn held<'a>(history: &'a History, initial: &'a Value) -> Option<HashSet<&'a Valu
     (absent_value(history) != Some(&Value::Nil)).then_some(all)
 }
 
-fn without<'a>(history: &History, reads: impl Iterator<Item = Op<'a>>) -> History {
+pub(super) fn without<'a>(history: &History, reads: impl Iterator<Item = Op<'a>>) -> History {
     let mut indices = Vec::from_iter(reads.map(|op| op.index as usize));
     indices.dedup();
     unanswered(history, &indices)
@@ -104,6 +104,17 @@ fn class(c: char) -> char {
     }
 }
 
+/// A value without what stores and drivers change: its type, padding and case, and the last digits of a fraction.
+fn loosely(value: &Value) -> String {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned).trim().to_lowercase();
+    match (&*text, text.parse::<f64>()) {
+        ("true" | "t", _) => "1".to_owned(),
+        ("false" | "f", _) => "0".to_owned(),
+        (_, Ok(number)) if text.contains('.') => (number as f32).to_string(),
+        _ => text.parse::<i64>().map_or(text, |number| number.to_string()),
+    }
+}
+
 /// Tells whether an answer is unlike all values. No list of statuses is complete, so a text is foreign too if it has a class of
 /// characters that no value has. A structure is foreign if no value has its form.
 pub(in crate::check) fn foreign_values<'a>(
@@ -116,6 +127,15 @@ pub(in crate::check) fn foreign_values<'a>(
         held.iter().filter_map(|value| value.as_str()).flat_map(str::chars).map(class).collect();
     let are_texts =
         !classes.is_empty() && held.iter().all(|value| value.is_nil() || value.as_str().is_some());
+    let loose: HashSet<String> = held.iter().map(|value| loosely(value)).collect();
+    let answers: HashSet<&Value> =
+        seen(history).map(|(_, value)| value).filter(|value| !value.is_nil()).collect();
+    // A store that never returns what it was given more likely encodes it, as in hexadecimal or Base64.
+    let are_encoded = !has_appends
+        && !forms.is_empty()
+        && answers.len() >= SYSTEMATIC
+        && answers.is_disjoint(&held)
+        && answers.iter().all(|value| value.as_int().is_none());
     Some(move |value: &Value| {
         let is_appended = |text: &str| {
             has_appends
@@ -138,6 +158,12 @@ pub(in crate::check) fn foreign_values<'a>(
         };
         match value.as_str() {
             _ if held.contains(value) => false,
+            _ if !value.is_nil()
+                && !history.nil_reads_may_be_unknown
+                && (are_encoded || loose.contains(&loosely(value))) =>
+            {
+                true
+            }
             None if are_texts && matches!(value, Value::Int(400..600)) => true,
             Some(text) => !is_appended(text) && (looks_so(text) || sounds_so(text)),
             None => {
@@ -212,7 +238,7 @@ pub(super) fn defaults(history: &History, origins: &Origins, initial: &Value) ->
     })
 }
 
-fn error<'a>(history: &'a History, op: &Op<'_>) -> Option<&'a str> {
+pub(super) fn error<'a>(history: &'a History, op: &Op<'_>) -> Option<&'a str> {
     history.meta(op.index as usize)?.error.as_deref()
 }
 
@@ -270,31 +296,4 @@ pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
 
 pub(super) fn read_of_nothing(op: &Op<'_>) -> Rewritten {
     Rewritten { f: "read", key: op.key.clone(), input: Value::Nil, output: Value::Nil }
-}
-
-/// An operation that is recorded as failed may have found nothing.
-pub(super) fn failed_misses(history: &History, origins: &Origins, model: &str) -> Option<Doubt> {
-    let is_delete = origins.those(|f| model != "set" && usual_name(&plain_name(f)) == Some("delete"));
-    let is_miss = |op: &Op<'_>| {
-        op.outcome == Outcome::Fail
-            && (READS.contains(&op.f) || op.f == "scan" || is_delete(op) && op.input.is_nil())
-            && error(history, op).is_some_and(may_mean_absent)
-    };
-    let misses = Vec::from_iter(history.ops().filter(is_miss).map(|op| op.index as usize));
-    let word = error(history, &history.op(*misses.first()?))?.replace('\'', r"'\''");
-    let nothing = match model {
-        "counter" => Value::Int(0),
-        "set" => Value::list([]),
-        _ => Value::Nil,
-    };
-    let scans = Vec::from_iter(misses.iter().copied().filter(|&index| history.op(index).f == "scan"));
-    let as_read = |op: &Op<'_>| (is_delete(op) && is_miss(op)).then(|| read_of_nothing(op));
-    Some(Doubt {
-        other: answered(&answered(&rewritten(history, as_read), &misses, &nothing), &scans, &Value::list([])),
-        advice: format!(
-            "the history is valid only if errors such as that of operation #{} do not mean that there was nothing. Pass \
-             --status '{word}=not-found' or =fail",
-            misses[0]
-        ),
-    })
 }

@@ -5,7 +5,7 @@ use crate::import::ImportError;
 use crate::names::is_swap;
 use crate::notation::{NOT_FOUND, Notation, USUAL};
 use crate::object::errors::{may_be_absent, may_be_empty};
-use crate::reply::{MISSED, was_found};
+use crate::reply::{MISSED, UNMATCHED, was_found};
 use crate::{History, NEVER, Op, Outcome, Value};
 
 const OF_ROWS: [&str; 8] = ["write", "cas", "insert", "delete", "txn", "append", "scan", "delete-range"];
@@ -19,6 +19,16 @@ pub fn may_mean_absent(text: &str) -> bool {
     (USUAL.says_absent(text) || may_be_absent(text) || may_be_empty(text))
         && !text.ends_with(OVERRULED)
         && text != MISSED
+}
+
+/// Whether an error may come from the store's answer: it names no outage, and the user has not said what it means.
+pub fn may_be_answer(error: &str) -> bool {
+    const OUTAGES: &str = "timeout timed deadline connect econn unavailable unreachable leader quorum eof pipe reset closed refused cancel abort \
+locked deadlock busy serializ socket network shut loading retry again indeterminate";
+    let lower = error.to_ascii_lowercase();
+    !OUTAGES.split(' ').any(|word| lower.contains(word))
+        && !error.ends_with(OVERRULED)
+        && ![MISSED, UNMATCHED].contains(&error)
 }
 
 fn has_rows(known: &Functions) -> bool {
@@ -62,7 +72,9 @@ pub(super) fn mark_unanswered(history: &mut History, notation: &Notation) {
         let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
         op.outcome != Outcome::Ok
             && error.is_some_and(|error| {
-                (USUAL.says_absent(error) || may_mean_absent(error) && notation.status_of(error).is_some())
+                (USUAL.says_absent(error)
+                    || may_mean_absent(error) && notation.status_of(error).is_some()
+                    || may_be_answer(error) && matches!(notation.status_of(error), Some("fail" | "info")))
                     && !notation.says_absent(error)
             })
     };

@@ -19,7 +19,7 @@ mod wrappers;
 
 use rustc_hash::FxHashSet;
 
-pub use absent::{is_empty_text_unclear, may_mean_absent};
+pub use absent::{is_empty_text_unclear, may_be_answer, may_mean_absent};
 pub(super) use rows::row;
 pub use statuses::answer_values;
 

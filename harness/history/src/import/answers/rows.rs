@@ -37,10 +37,7 @@ impl Stored {
             return Err(format!("this is no number of rows; pass --status={code}=fail, =info or =ok"));
         }
         let has = |flag: &str| range.as_map().unwrap_or_default().contains(&(flag.into(), true.into()));
-        if !has("keys-only") {
-            return self.unwrapped(f, answer, false);
-        }
-        let rows = self.unwrapped(f, answer, true)?;
+        let rows = self.unwrapped(f, answer, has("keys-only"))?;
         if let Some(key) = rows
             .as_list()
             .unwrap_or_default()
@@ -50,6 +47,9 @@ impl Stored {
             return Err(format!(
                 "the key {key} of a listing looks like a row; record the rows with their values"
             ));
+        }
+        if !has("keys-only") {
+            return Ok(rows);
         }
         let is_filler = |value: &Value| {
             is_unset(value) || [Value::Bool(true), Value::list([]), Value::map(Vec::new())].contains(value)

@@ -1,0 +1,147 @@
+//! Violations that are so regular that the store may simply have another convention. `--literal` says that it has not.
+
+use std::collections::{HashMap, HashSet};
+
+use squall_history::{History, NEVER, Op, Outcome, Value};
+
+use super::reads::without;
+use super::{Doubt, SYSTEMATIC, with_upper_bounds};
+
+/// A scan that has answered, alone or in a transaction.
+struct Scan<'a> {
+    op: Op<'a>,
+    range: &'a Value,
+    rows: &'a Value,
+}
+
+impl<'a> Scan<'a> {
+    fn keys(&self) -> impl Iterator<Item = &'a Value> + use<'a> {
+        let listed = self
+            .rows
+            .as_list()
+            .unwrap_or_default()
+            .iter()
+            .map(|row| row.as_pair().map_or(row, |(key, _)| key));
+        listed.chain(self.rows.as_map().unwrap_or_default().iter().map(|(key, _)| key))
+    }
+
+    fn part(&self, wanted: &str) -> Option<&'a Value> {
+        self.range.as_map()?.iter().find(|(name, _)| name.as_str() == Some(wanted)).map(|(_, part)| part)
+    }
+
+    fn has_its_upper_bound(&self) -> bool {
+        let bound = self.part("to").or_else(|| self.range.as_list()?.get(1)).unwrap_or(self.range);
+        self.keys().any(|key| key == bound)
+    }
+
+    fn is_out_of_order(&self) -> bool {
+        let is_reverse = self.part("reverse") == Some(&Value::Bool(true));
+        self.rows.as_list().is_some()
+            && !self.keys().is_sorted_by(|a, b| if is_reverse { a >= b } else { a <= b })
+    }
+}
+
+/// The function, the key or range, and the value of an operation or of each of its steps.
+fn steps<'a>(op: &Op<'a>) -> Vec<(&'a str, &'a Value, &'a Value)> {
+    let step = |step: &'a Value| match step.as_list()? {
+        [f, key, rest @ ..] => Some((f.as_str()?, key, rest.first().unwrap_or(&Value::Nil))),
+        _ => None,
+    };
+    match op.f {
+        "txn" => {
+            op.output.as_list().or(op.input.as_list()).unwrap_or_default().iter().filter_map(step).collect()
+        }
+        "scan" => vec![(op.f, op.input, op.output)],
+        _ => vec![(op.f, op.key, op.output)],
+    }
+}
+
+fn scans(history: &History) -> impl Iterator<Item = Scan<'_>> {
+    let answered = history.ops().filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "scan" | "txn"));
+    answered.flat_map(|op| {
+        steps(&op).into_iter().filter(|step| step.0 == "scan").map(move |(_, range, rows)| Scan {
+            op,
+            range,
+            rows,
+        })
+    })
+}
+
+/// SQL's `BETWEEN` and the ranges of Redis include both bounds.
+pub(super) fn inclusive_bounds(history: &History) -> Option<Doubt> {
+    let clears = history.ops().filter(|op| op.f == "delete-range");
+    let example =
+        scans(history).filter(Scan::has_its_upper_bound).map(|it| it.op).chain(clears).nth(SYSTEMATIC - 1)?;
+    Some(Doubt {
+        other: with_upper_bounds(history)?,
+        advice: format!(
+            "the history is invalid only if ranges such as that of operation #{} exclude their upper bounds. If they should, pass \
+             --literal; if not, record them as {{\"from\": A, \"through\": B}}",
+            example.index
+        ),
+    })
+}
+
+/// A store may promise no order, or compare keys as numbers or without case.
+pub(super) fn other_order(history: &History) -> Option<Doubt> {
+    let example = scans(history).filter(Scan::is_out_of_order).nth(SYSTEMATIC - 1)?;
+    Some(Doubt {
+        other: without(history, scans(history).map(|it| it.op)),
+        advice: format!(
+            "scans such as #{} do not return their keys in the order of their bytes or numbers. If they should, pass --literal; if the \
+             store promises no order, write the rows as a map; if another, record keys that sort as it does",
+            example.op.index
+        ),
+    })
+}
+
+/// Scans may return keys with a prefix, or as the client prints them.
+pub(super) fn other_keys(history: &History) -> Option<Doubt> {
+    let example = scans(history).filter(|it| it.keys().next().is_some()).nth(SYSTEMATIC - 1)?;
+    let used: HashSet<&Value> = history.ops().flat_map(|op| steps(&op)).map(|(_, key, _)| key).collect();
+    let key = example
+        .keys()
+        .next()
+        .filter(|_| scans(history).flat_map(|it| it.keys()).all(|key| !used.contains(key)))?;
+    Some(Doubt {
+        other: without(history, scans(history).map(|it| it.op)),
+        advice: format!(
+            "scans return only keys that no other operation uses, such as {key}. Record keys alike everywhere, or pass --literal"
+        ),
+    })
+}
+
+/// A store that was not cleared begins with the rows of an earlier test.
+pub(super) fn earlier_rows(history: &History) -> Option<Doubt> {
+    let is_read = |f: &str| matches!(f, "r" | "read" | "get" | "scan");
+    // For each key, the first invocation of a change and the first completion of one that replaces its value.
+    let mut changes: HashMap<&Value, (u32, u32)> = HashMap::new();
+    for op in history.ops() {
+        for (f, key, _) in steps(&op).into_iter().filter(|step| !is_read(step.0)) {
+            let (_, end) = changes.entry(key).or_insert((op.invoked, NEVER));
+            if op.outcome == Outcome::Ok && f != "cas" {
+                *end = op.completed.min(*end);
+            }
+        }
+    }
+    let times = |key: &Value| changes.get(key).copied().unwrap_or((NEVER, NEVER));
+    let reads = history
+        .ops()
+        .filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "read" | "get") && !op.output.is_nil());
+    let found = reads
+        .map(|op| (op, op.key))
+        .chain(scans(history).flat_map(|it| it.keys().map(move |key| (it.op, key))));
+    let (example, key) =
+        found.filter(|(op, key)| !key.is_nil() && op.completed < times(key).0).nth(SYSTEMATIC - 1)?;
+    let early = history.ops().filter(|op| {
+        op.outcome == Outcome::Ok && steps(op).iter().any(|(_, key, _)| op.invoked < times(key).1)
+    });
+    Some(Doubt {
+        other: without(history, early),
+        advice: format!(
+            "operations such as #{} find the key {key} before anybody writes it. If the store began with rows, pass their value or a map \
+             of them as --initial; if it began empty, pass --literal",
+            example.index
+        ),
+    })
+}

@@ -1,0 +1,97 @@
+//! The habits of hasty recorders: exceptions for answers, converted values, other conventions, and stores that were not cleared.
+
+use serde_json::{Value as Json, json};
+use squall_checkers::Valid;
+
+use super::tests::{NO, YES, expect};
+use crate::check::notation_tests::valid;
+
+/// The operations of `round` for three numbers.
+fn thrice(round: impl Fn(i64) -> Json) -> Json {
+    (1..=3).flat_map(|n| round(n).as_array().unwrap().clone()).collect()
+}
+
+#[test]
+fn an_exception_in_place_of_an_answer_does_not_pass() {
+    for (f, input, error, status) in [
+        ("get", json!(null), "NoneType", "not-found"),
+        ("delete", json!(null), "k", "not-found"),
+        ("cas", json!([1, 2]), "stale", "mismatch"),
+    ] {
+        let check = |error: &str, flags: &str| {
+            let before = [json!({"f": "put", "input": 1}), json!({"f": "get", "output": 1})];
+            let all = before.into_iter().chain(vec![json!({"f": f, "input": input, "error": error}); 3]);
+            let line = |(at, mut op): (usize, Json)| {
+                (op["key"], op["start"], op["end"]) = (json!("k"), json!(2 * at), json!(2 * at + 1));
+                format!("{op}\n")
+            };
+            valid(&String::from_iter(all.enumerate().map(line)), &format!("--model ordered-map {flags}"))
+        };
+        assert!(check(error, "--answers nothing").unwrap_err().contains(status), "{f}");
+        assert_eq!(check(error, &format!("--status {error}={status}")), Ok(Valid::No), "{f}");
+        assert_eq!(check(error, &format!("--status {error}=info")), Ok(Valid::Yes), "{f}");
+        assert_eq!(check("timeout", ""), Ok(Valid::Yes), "{f}");
+    }
+}
+
+#[test]
+fn an_insert_is_declined_only_beside_a_row() {
+    let ops =
+        |key: &str| json!([["insert", "a", "x", true], ["insert", key, "y", false], ["get", "a", null, "x"]]);
+    expect(&ops("a"), "--model ordered-map", YES);
+    expect(&ops("b"), "--model ordered-map", Err("put-if-absent"));
+}
+
+#[test]
+fn a_convention_convicts_only_if_it_is_ruled_out() {
+    for (ops, advice) in [
+        (thrice(|n| json!([["put", n, true, null], ["get", n, null, 1]])), "unlike"),
+        (thrice(|n| json!([["put", n, n, null], ["get", n, null, format!("{n}.0")]])), "unlike"),
+        (
+            thrice(|n| json!([["put", n, format!("v{n}"), null], ["get", n, null, format!("763{n}aa")]])),
+            "unlike",
+        ),
+        (
+            thrice(|n| json!([["put", n, "v", null], ["scan", null, [-n, n], Vec::from_iter(1..=n)]])),
+            "upper bounds",
+        ),
+        (
+            thrice(|n| {
+                json!([[
+                    "txn",
+                    null,
+                    [["w", 1, n], ["scan", [0, 1], null]],
+                    [["w", 1, n], ["scan", [0, 1], [[1, n]]]]
+                ]])
+            }),
+            "upper bounds",
+        ),
+        (
+            thrice(|n| {
+                json!([
+                    ["put", "a", n, null],
+                    ["put", "B", n, null],
+                    ["put", "c", n, null],
+                    ["scan", null, ["A", "z"], ["a", "B", "c"]]
+                ])
+            }),
+            "order",
+        ),
+        (
+            thrice(|n| json!([["put", "a", n, null], ["scan", null, null, [["b'a'", n]]]])),
+            "no other operation",
+        ),
+        (
+            thrice(|n| json!([["get", n, null, n + 10], ["put", n, n, null], ["get", n, null, n]])),
+            "--initial",
+        ),
+    ] {
+        expect(&ops, "--model ordered-map", Err(advice));
+        expect(&ops, "--model ordered-map --literal", NO);
+    }
+    expect(
+        &json!([["put", [1, 2], "v", null], ["scan", null, null, [[1, 2]]]]),
+        "--model ordered-map",
+        Err("looks like a row"),
+    );
+}

@@ -17,6 +17,11 @@ pub use variables::variables;
 
 /// A larger file is not read for secrets.
 const FILE_BYTES_MAX: u64 = 1 << 20;
+/// The number of a project's folders that are searched for files of variables, and those that tools fill.
+const FOLDERS_MAX: usize = 200;
+const GENERATED: [&str; 6] = ["store", "target", "node_modules", "vendor", "venv", "__pycache__"];
+const CONFIGURATIONS: [&str; 10] =
+    ["ini", "conf", "cfg", "cnf", "yaml", "yml", "toml", "json", "properties", "xml"];
 /// Files that exist to hold credentials, and the extensions of such files.
 const CREDENTIAL_FILES: [&str; 7] =
     [".netrc", ".pgpass", ".npmrc", ".pypirc", ".htpasswd", ".git-credentials", "userlist.txt"];
@@ -131,17 +136,39 @@ fn has_variables(path: &Path) -> bool {
     name.starts_with(".env") || extension == "env"
 }
 
-/// The values in a folder's files of variables, such as `.env.local`, which programs may read themselves.
+/// The entries of a folder, of its parent, and of the nearest folders below it.
+fn near(dir: &Path) -> Vec<PathBuf> {
+    let list = |dir: &Path| {
+        let mut all =
+            Vec::from_iter(std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()));
+        all.sort();
+        all
+    };
+    let is_own = |path: &Path| {
+        let [name, _] = name_and_extension(path);
+        !name.starts_with('.')
+            && !GENERATED.contains(&&*name)
+            && path.symlink_metadata().is_ok_and(|it| it.is_dir())
+    };
+    let (mut all, mut next) = (list(dir), 0);
+    for _ in 0..FOLDERS_MAX {
+        let Some(at) = (next..all.len()).find(|&at| is_own(&all[at])) else { break };
+        all.extend(list(&all[at]));
+        next = at + 1;
+    }
+    all.extend(dir.parent().map(list).unwrap_or_default());
+    all
+}
+
+/// The values in a project's files of variables, such as `api/.env.local`, which programs may read themselves.
 pub fn in_folder(dir: &Path) -> Vec<Secret> {
-    let mut files =
-        Vec::from_iter(std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()));
+    let mut files = near(dir);
     files.retain(|file| has_variables(file) && !EXAMPLES.contains(&&*name_and_extension(file)[1]));
-    files.sort();
     // Only `.env` is surely in use, so the ordinary words of the others stay.
     let values = |file: &PathBuf| {
         let mut all = variables(&small_file(file));
         all.extend(Vec::from_iter(all.iter().flat_map(|it| passwords(&it.value))));
-        all.retain(|it| file.ends_with(".env") || it.is_telling());
+        all.retain(|it| *file == dir.join(".env") || it.is_telling());
         all
     };
     files.iter().flat_map(values).collect()
@@ -176,11 +203,37 @@ fn private_keys(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
+/// The secrets in a file that a program has read from outside its project. Those of libraries have none.
+pub fn in_outside_file(path: &Path) -> Vec<Secret> {
+    let is_of_library =
+        path.starts_with("/usr") || path.iter().any(|part| part == "node_modules" || part == "site-packages");
+    let is_configuration = !is_of_library && CONFIGURATIONS.contains(&&*name_and_extension(path)[1]);
+    let is_private = is_private(path, "");
+    let mut all = if is_private || is_configuration { in_file(path, &small_file(path)) } else { Vec::new() };
+    all.retain(|it| is_private || it.is_telling());
+    all
+}
+
+/// The cells of a table's columns whose headings name a secret.
+fn in_columns(text: &str) -> Vec<Secret> {
+    fn cells(line: &str) -> impl Iterator<Item = &str> {
+        line.split([',', ';', '\t']).map(|cell| cell.trim().trim_matches('"'))
+    }
+    let headings = text.lines().next().unwrap_or_default();
+    let all = text.lines().skip(1).flat_map(|line| cells(headings).zip(cells(line)));
+    all.filter(|(name, _)| Hint::of(name) == Hint::Certain)
+        .map(|(name, cell)| Secret::certain(name, cell))
+        .collect()
+}
+
 /// The secrets in any file that a program has read. `path` is relative to the project.
 pub fn in_file(path: &Path, text: &str) -> Vec<Secret> {
     let [name, extension] = name_and_extension(path);
     let mut all = if has_variables(path) { variables(text) } else { settings(text, &extension) };
     all.extend(private_keys(text).map(|body| Secret::certain("key", &body.replace(r"\n", "\n"))));
+    if ["csv", "tsv"].contains(&&*extension) {
+        all.extend(in_columns(text));
+    }
     if CREDENTIAL_FILES.contains(&&*name) && !name.ends_with("rc") {
         let last = text
             .lines()

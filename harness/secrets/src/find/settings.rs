@@ -29,6 +29,7 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
     // A user of Redis is `user NAME on >PASSWORD`.
     let rules = text.lines().filter(|line| line.starts_with("user ")).flat_map(str::split_whitespace);
     all.extend(rules.filter_map(|rule| Some(Secret::certain("password", rule.strip_prefix('>')?))));
+    all.extend(text.lines().flat_map(by_position).flat_map(|it| readings("password", Hint::Certain, it)));
     let is_separator = |c: char| !c.is_ascii_alphanumeric() && !"_-.".contains(c);
     let mut start = 0;
     for piece in text.split_inclusive(is_separator) {
@@ -59,6 +60,23 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
         }
     }
     all
+}
+
+/// The passwords in a line that only their place in a command or a header gives away.
+fn by_position(line: &str) -> Vec<&str> {
+    let words = Vec::from_iter(line.split([' ', '\t', '"', '\'', ',']).filter(|word| !word.is_empty()));
+    let runs = |programs: &[&str]| programs.iter().any(|name| line.contains(name));
+    let password = |at: usize| match words[at..] {
+        ["auth-pass", _, password, ..] => Some(password),
+        ["Basic", login, ..] if !is_ordinary(login) && runs(&["uthorization"]) => Some(login),
+        ["-u" | "--user", login, ..] if runs(&["curl", "etcdctl"]) => Some(login.split_once(':')?.1),
+        ["-a", password, ..] if runs(&["redis-cli", "valkey-cli"]) => Some(password),
+        [flag, ..] => {
+            flag.strip_prefix("-p").filter(|it| is_like_password(it) && runs(&["mysql", "mariadb"]))
+        }
+        [] => None,
+    };
+    (0..words.len()).filter_map(password).collect()
 }
 
 /// The value as it is written and as it is meant, if it is a secret.

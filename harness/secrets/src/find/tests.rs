@@ -11,6 +11,12 @@ fn blanked(file: &str, bytes: &[u8]) -> String {
 fn passwords_are_found_in_each_format_and_encoding() {
     for (file, template) in [
         ("a.conf", "requirepass §\nuser a >§"),
+        ("a.conf", "sentinel auth-pass mymaster §"),
+        ("a.sh", "curl -H 'Authorization: Basic §' db"),
+        ("a.sh", "curl -u admin:§ db"),
+        ("a.sh", "redis-cli -a § ping"),
+        ("a.sh", "mysql -p§ shop"),
+        ("a.csv", "name,password,role\nalice,§,manager"),
         ("a.conf", "masterauth §"),
         ("a.conf", "# password=§"),
         ("a.conf", "primary_conninfo = 'host=db password=§ port=1'"),
@@ -105,4 +111,22 @@ fn a_file_that_may_be_unused_gives_only_its_real_secrets() {
     let masked =
         Mask::new(&in_folder(dir.path()), &[]).text("payments orders redis://cache001:6379 walnut quince");
     assert_eq!(masked, "payments orders redis://cache001:6379 ****** ******");
+}
+
+#[test]
+fn files_beside_and_below_a_description_are_searched() {
+    let root = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(root.path().join("tests/api")).unwrap();
+    for (file, text) in [
+        (".env", "TOKEN=Above77token\nMODE=orders"),
+        ("tests/api/.env", "TOKEN=Below77token"),
+        ("a.ini", "password = Beside77word"),
+    ] {
+        std::fs::write(root.path().join(file), text).unwrap();
+    }
+    let all = [in_folder(&root.path().join("tests")), in_outside_file(&root.path().join("a.ini"))].concat();
+    assert_eq!(
+        Mask::new(&all, &[]).text("Above77token Below77token Beside77word orders").replace('*', ""),
+        "   orders"
+    );
 }

@@ -70,8 +70,8 @@ impl Files {
                         relative,
                         read.contains(file) || loaded.is_composed_of(file),
                     )?);
-                } else if find::is_private(file, "") {
-                    secrets.extend(find::in_file(file, &find::small_file(file)));
+                } else {
+                    secrets.extend(find::in_outside_file(file));
                 }
             }
             campaign =

@@ -12,7 +12,7 @@ use crate::{Anomaly, Budget, Check, Verdict};
 /// What a simulated network writes into the log of a node that broke its protocol begins so.
 pub const COMPLAINT: &str = "squall: this node ";
 
-/// The check `log-scan`: every note of kind `panic` is an anomaly, one for each node and file.
+/// The check `log-scan`: every note of kind `panic` is an anomaly, one for each node, file and message.
 ///
 /// Details of an anomaly: the first `line`, and the `complaint` in it if the node broke its protocol.
 #[derive(Clone, Copy, Debug, Default)]
@@ -29,7 +29,10 @@ impl Check for LogScan {
             found.entry((node(note), panic.file)).or_default().push(note);
         }
         let panics: usize = found.values().map(Vec::len).sum();
-        let anomalies = found.iter().map(|((node, file), notes)| {
+        let reports = found.iter().flat_map(|(place, notes)| {
+            by_message(history, notes).into_iter().map(move |notes| (place, notes))
+        });
+        let anomalies = reports.map(|((node, file), notes)| {
             let first = Panic::read(&notes[0].data);
             let line = match first.line {
                 Some(LogLine::Text(line)) if !line.is_empty() => line,
@@ -47,13 +50,72 @@ impl Check for LogScan {
                 None => format!("The log of {node}{from} shows a panic: {line}{exception}{more}"),
             };
             let mut anomaly = anomaly(history, "log-scan", "panic", "", explanation, notes[0]);
-            anomaly
-                .details
-                .extend(Circumstances { line: Some(line), complaint, ..Circumstances::default() }.fields());
+            let stands_alone =
+                (first.pattern.is_some() && exits(history, node).next().is_none()).then_some(true);
+            let cases = first.exception.map(|line| vec![line]);
+            anomaly.details.extend(
+                Circumstances {
+                    line: Some(line),
+                    complaint,
+                    stands_alone,
+                    cases,
+                    ..Circumstances::default()
+                }
+                .fields(),
+            );
             anomaly
         });
         Verdict::from_anomalies("log-scan", anomalies.collect()).with("panics", panics)
     }
+}
+
+/// When the programs of a node ended without being asked to.
+fn exits<'a>(history: &'a History, of: &'a str) -> impl Iterator<Item = u64> {
+    ProgramExit::all(history)
+        .filter(move |(note, exit)| exit.expected == Some(false) && node(note) == of)
+        .map(|(note, _)| note.time)
+}
+
+/// Whether a line may be among the last words of a program that ended at this time. Its own time is up to half a second late.
+fn may_lead_to(panic: &Panic<'_>, exit: u64) -> bool {
+    const BEFORE: u64 = 400_000_000;
+    const AFTER: u64 = 1_000_000_000;
+    panic.written_nanos.is_none_or(|at| (exit.saturating_sub(BEFORE)..=exit + AFTER).contains(&at))
+}
+
+/// Groups the lines of one log. The report of one crash can match several patterns, and stays with its first line.
+fn by_message<'a>(history: &History, notes: &[&'a Note]) -> Vec<Vec<&'a Note>> {
+    let (mut groups, mut places) = (Vec::<Vec<&Note>>::new(), BTreeMap::new());
+    let mut report: Option<(Panic<'_>, usize)> = None;
+    for &note in notes {
+        let panic = Panic::read(&note.data);
+        let is_of_crash = |first: &Panic<'_>| {
+            (first.pattern != panic.pattern || note.text.starts_with(char::is_whitespace))
+                && exits(history, node(note)).any(|at| may_lead_to(first, at) && may_lead_to(&panic, at))
+        };
+        let place = match &report {
+            Some((first, place)) if panic.pattern.is_none() || is_of_crash(first) => *place,
+            _ => {
+                let place = *places.entry(panic.message(&note.text)).or_insert(groups.len());
+                report = Some((panic, place));
+                place
+            }
+        };
+        groups.resize(groups.len().max(place + 1), Vec::new());
+        groups[place].push(note);
+    }
+    groups
+}
+
+/// Whether the node of an exit has panics, but at other times.
+fn is_beside_panics(history: &History, exit: &Note) -> bool {
+    let own = Vec::from_iter(
+        Panic::all(history).filter(|(note, _)| note.node == exit.node).map(|(_, panic)| panic),
+    );
+    // The later lines of a program that crashes again and again have no notes.
+    let is_loop = own.len() >= Panic::REPEATS_MAX
+        && exits(history, node(exit)).any(|at| own.iter().any(|it| may_lead_to(it, at)));
+    !own.is_empty() && !is_loop && own.iter().all(|it| it.pattern.is_some() && !may_lead_to(it, exit.time))
 }
 
 /// The check `exits`: a program that ended although nobody asked it to is an anomaly, unless the log excuses
@@ -88,8 +150,13 @@ impl Check for Exits {
             let mut anomaly =
                 anomaly(history, "exits", "unexpected-exit", &how.replace(' ', "-"), explanation, note);
             anomaly.details.extend(
-                Circumstances { ended: Some(&ended), log_end: Some(said), ..Circumstances::default() }
-                    .fields(),
+                Circumstances {
+                    ended: Some(&ended),
+                    log_end: Some(said),
+                    stands_alone: is_beside_panics(history, note).then_some(true),
+                    ..Circumstances::default()
+                }
+                .fields(),
             );
             anomaly
         });

@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value as Json, json};
 use squall_facts::Reason;
+use squall_facts::details::Circumstances;
 use squall_facts::notes::Property;
 use squall_history::{History, Note};
 
-use super::test_cases::{CASES_FIGURE, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions};
+use super::test_cases::{
+    CASES_FIGURE, CaseState, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions,
+};
 use crate::{Anomaly, Budget, Check, Verdict};
 
 const NAME: &str = "properties";
@@ -128,6 +131,13 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
     let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
     let signature = format!("{NAME}/{name}");
     let mut anomaly = Anomaly { kind: name.to_owned(), signature, explanation, operations, details };
+    if is_command(property.kind) {
+        let all = case_counts(&executions(history));
+        let wrong =
+            all.iter().filter(|it| it.command == name && it.results.contains_key(&CaseState::WrongAnswer));
+        let cases = Some(Vec::from_iter(wrong.map(|it| &*it.case))).filter(|cases| !cases.is_empty());
+        anomaly.details.extend(Circumstances { cases, ..Circumstances::default() }.fields());
+    }
     anomaly.omit(seen.failures - 1);
     anomaly
 }

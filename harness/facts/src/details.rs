@@ -16,6 +16,10 @@ records! {
         /// The line of a log that shows a panic, and the complaint in it if the node broke its protocol.
         line: Option<&'a str>,
         complaint: Option<&'a str>,
+        /// Set for a panic after which no program of its node ended, and for an exit that no panic of its node led to.
+        stands_alone: Option<bool>,
+        /// The exception of a traceback, or the test cases of a command that got wrong answers.
+        cases: Option<Vec<&'a str>>,
         /// The sentence that a program has ended, and the last lines of its log.
         ended: Option<&'a str>,
         log_end: Option<&'a str>,

@@ -74,6 +74,8 @@ notes! {
         written_nanos: Option<u64>,
         /// The line that ends a Python traceback.
         exception: Option<&'a str>,
+        /// The place of its pattern among the target's. Logs of releases lack it.
+        pattern: Option<u64>,
     }
 
     /// A node is seen to have been elected.
@@ -243,6 +245,21 @@ pub fn plain(kind: &str, node: Option<&str>, text: impl Into<String>) -> Note {
 /// A warning, which the run's summary and report show.
 pub fn warning(node: Option<&str>, text: impl Into<String>) -> Note {
     plain(Warned::KIND, node, text)
+}
+
+impl Panic<'_> {
+    /// A log has a note for so many lines, and after them only for lines with a new message.
+    pub const REPEATS_MAX: usize = 10;
+
+    /// The words of its `line` that a repetition has too: those without digits.
+    pub fn message(&self, line: &str) -> String {
+        let words = [line, self.exception.unwrap_or_default()]
+            .into_iter()
+            .flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
+        let varies =
+            |word: &str| word.contains(char::is_numeric) || word.bytes().all(|b| b.is_ascii_hexdigit());
+        Vec::from_iter(words.filter(|word| !varies(word))).join(" ")
+    }
 }
 
 #[cfg(test)]

@@ -156,3 +156,9 @@ def pipe(key: str) -> Change:
         project.top["test"][key] = " ".join(project.top["test"][key]) + " | cat"
 
     return change
+
+
+def print_a_known_line(dice: Dice, project: Project) -> None:
+    project.print_at_start(b"BROKEN: the cache is cold")
+    project.files["known.txt"] = "*/crash/*broken-the-cache-is-cold\n"
+    project.flags += ["--known", "known.txt"]

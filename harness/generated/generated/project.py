@@ -38,6 +38,10 @@ class Project:
         """The path below the data directory of a file in a program's working directory."""
         return f"data/{name}" if self.has_images else name
 
+    def print_at_start(self, line: bytes) -> None:
+        """The database gets each half of a byte as a letter, so that `bug.conf` itself has no secret."""
+        self.bug["prints"] = "".join(chr(ord("a") + int(it, 16)) for it in line.hex())
+
     def vary(self, key: str) -> Map:
         values: Map = self.top.setdefault("vary", {}).setdefault(key, {})
         return values

@@ -35,7 +35,7 @@ def plant(dice: Dice, project: Project) -> None:
     if not dice.one_in("secret", 3):
         return
     value = VALUES[dice.pick("secret-value", VALUES)]
-    place = dice.pick("secret-place", ".env .env.local test.env option url")
+    place = dice.pick("secret-place", ".env .env.local test.env bin/.env option url")
     if place == "url":
         login = urllib.parse.quote(value, safe="")
         project.files[".env"] = f"DATABASE_URL=store://shop:{login}@db/shop\n"
@@ -43,9 +43,7 @@ def plant(dice: Dice, project: Project) -> None:
         project.top["options"]["admin_password"] = value
     else:
         project.files[place.replace("option", ".env")] = f'DB_PASSWORD="{value}"\n'
-    printed = ENCODINGS[dice.pick("secret-encoding", ENCODINGS)](value)
-    # The program gets each half of a byte as a letter, so that `bug.conf` itself has no secret.
-    project.bug["prints"] = "".join(chr(ord("a") + int(it, 16)) for it in printed.hex())
+    project.print_at_start(ENCODINGS[dice.pick("secret-encoding", ENCODINGS)](value))
     dice.one_in("handed-on", 4)
 
 

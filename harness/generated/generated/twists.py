@@ -164,6 +164,15 @@ TWISTS: dict[str, Twist] = {
         named="is excused.*BROKEN",
         hide=changes.remove("trouble"),
     ),
+    **{
+        f"{name}-after-a-known-line": Twist(
+            {**UNRESTARTED, "trouble": "yes", "trial": "hunt", "secret": "no"},
+            {"bug": name, "in": "db"},
+            prepare=changes.print_a_known_line,
+            weight=1,
+        )
+        for name in ("complaint", "segfault")
+    },
     "complains-beside-its-log": Twist(
         {
             **MEMBERS,

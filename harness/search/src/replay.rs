@@ -26,7 +26,7 @@ use squall_simulated::{TRACE_FILE, Waiting};
 
 use crate::SearchObserver;
 use crate::experiment::{FailureId, Pace, Reruns, Runner};
-use crate::run::stored::{Stored, has_roles};
+use crate::run::stored::{Stored, findings, has_roles};
 pub(crate) use branches::NearbyLimits;
 use compare::Comparison;
 pub(crate) use compare::changes_since;
@@ -204,6 +204,14 @@ pub async fn replay(
     }
     if is_simulated_failure(&replay.stored) {
         replay.conclude().await?;
+    } else if replay.summary.again == 0
+        && replay.summary.runs.iter().any(|it| it.outcome == RunOutcome::Pass && !findings(it).is_empty())
+        && !replay.stored.findings().is_empty()
+    {
+        // `expect` names only a kind of anomaly, which another bug can have too.
+        replay.summary.conclusion = Some(Conclusion::FailsDifferently);
+        replay.summary.explanation =
+            Some("fails differently: the anomaly is of the expected kind, but has another signature".into());
     }
     Ok(replay.summary)
 }

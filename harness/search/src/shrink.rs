@@ -77,6 +77,7 @@ pub async fn shrink(
         return Err(Refused::new(text).into());
     }
     let file = options.output.clone().unwrap_or_else(|| stored.dir.join("smallest.yaml"));
+    refuse_input(&file, &stored)?;
     let (mut goal, (times, limit)) = (stored.findings(), (options.times, options.time_limit));
     let (Tried { plan, found, times }, runs) =
         if stored.plan.provider.make().map_err(Refused::from)?.is_deterministic() {
@@ -108,6 +109,22 @@ pub async fn shrink(
         workers: plan.workers,
         time_limit_seconds: plan.time_limit.as_secs_f64(),
     })
+}
+
+/// Fails if writing `file` would destroy a part of the system.
+fn refuse_input(file: &Path, stored: &Stored) -> Result<(), Refused> {
+    let Ok(real) = file.canonicalize() else { return Ok(()) };
+    let read = squall_simulated::Inputs::of(&stored.dir).unwrap_or_default().files.into_keys();
+    match read
+        .chain([stored.plan.target.name.clone()])
+        .any(|it| Path::new(&it).canonicalize().is_ok_and(|it| it == real))
+    {
+        true => Err(Refused(format!(
+            "--output: {} is a file of the system under test; choose another name",
+            file.display()
+        ))),
+        false => Ok(()),
+    }
 }
 
 /// A run that was tried, and how often it failed.

@@ -121,7 +121,7 @@ impl SearchObserver for Console {
     fn baseline_tried(&self, faults: usize, found: u32, times: u32) {
         say(&format!("original run with {faults} faults: failed {found} of {times}"));
         if found == 0 {
-            say("the failure did not come again, so nothing was shrunk (try --times 10)");
+            say("the failure did not come again, so nothing was shrunk (try `squall shrink --times 10`)");
         }
     }
 

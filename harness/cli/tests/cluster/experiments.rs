@@ -7,6 +7,9 @@ use crate::scripted::{RUN, Scripted};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("a_known_line_hides_no_other_trouble", a_known_line_hides_no_other_trouble),
+        Test::new("a_known_case_hides_no_other", a_known_case_hides_no_other),
+        Test::new("a_shrunk_run_expects_its_own_panic", a_shrunk_run_expects_its_own_panic),
         Test::new("a_merge_keeps_each_finding_with_its_own_run", a_merge_keeps_each_finding_with_its_own_run),
         Test::new("a_test_that_never_worked_convicts_nothing", a_test_that_never_worked_convicts_nothing),
         Test::new("a_fix_is_told_from_another_panic", a_fix_is_told_from_another_panic),
@@ -99,4 +102,44 @@ fn a_merge_keeps_each_finding_with_its_own_run() {
     let merged = project.ends_with(1, "hunt --merge both payments").json;
     let findings = merged["findings"].as_array().expect("findings");
     assert!(findings.len() == 2 && findings[0]["run"] != findings[1]["run"], "{merged}");
+}
+
+const HUNT_KNOWN: &str =
+    "hunt target.yaml --nodes 1 --faults none --seeds 1 --no-shrink --no-harms --known known";
+
+fn a_known_line_hides_no_other_trouble() {
+    let project = Scripted::new("", "");
+    project.write("known", "app/crash/fatal-noise");
+    for (later, code) in [("", 0), ("echo FATAL data lost", 1), ("sleep 1; kill -SEGV $$", 1)] {
+        project.set_script(&format!("for i in $(seq 12); do echo FATAL noise $i; done; {later}"));
+        project.ends_with(code, HUNT_KNOWN);
+    }
+}
+
+fn a_known_case_hides_no_other() {
+    let project = Scripted::new("", "test: {finally: {suite: 'cat {dir}/tap; exit 1'}}");
+    let fails = |case: &str| {
+        project.write("tap", format!("TAP version 13\n1..1\nnot ok 1 - {case}\n# AssertionError: 1 != 2\n"))
+    };
+    fails("orders");
+    project.ends_with(1, &format!("{HUNT_KNOWN} --update-known"));
+    project.ends_with(0, HUNT_KNOWN);
+    fails("payments");
+    project.ends_with(1, HUNT_KNOWN);
+    project.write("known", "app/properties/suite");
+    project.ends_with(0, HUNT_KNOWN);
+}
+
+fn a_shrunk_run_expects_its_own_panic() {
+    let raises =
+        |error: &str| format!("printf 'FATAL Traceback (most recent call last):\\n  File a\\n{error}\\n'");
+    let project = Scripted::new(&raises("KeyError"), "");
+    project.ends_with(1, RUN);
+    project.ends_with(254, "shrink -o target.yaml");
+    project.ends_with(0, "shrink -o small.yaml --time-limit 1s");
+    project.ends_with(0, "run small.yaml");
+    let replay = format!("replay {}", project.latest());
+    project.ends_with(0, &replay);
+    project.set_script(&raises("OSError"));
+    assert_eq!(project.ends_with(1, &replay).json["conclusion"], "fails-differently");
 }

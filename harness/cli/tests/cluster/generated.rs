@@ -11,7 +11,7 @@ use crate::support::squall;
 const CHEAP: &str = "provider=simulated trial=campaign language=c package=none slow=none side=none,idle \
     campaign-repeat=no report=plain,tap,junit,code";
 /// The seeds and the choices of each test in the gate.
-const GATE: [(&str, &str, &str); 14] = [
+const GATE: [(&str, &str, &str); 6] = [
     ("secrets", "1-2", "twist=complains secret=yes fault=none members=none apps=0 way=health handed-on=no"),
     ("sample", "1-4", ""),
     ("half_named_cluster", "1", "twist=half-named-cluster fault=none"),
@@ -21,16 +21,18 @@ const GATE: [(&str, &str, &str); 14] = [
         "twist=loses workload=mix way=client form=roles apps=1 members=none",
     ),
     ("leaders_in_two_roles", "1", "twist=two-leaders members=apart state=both rotation=rename"),
-    ("logs_begin_anew", "1", "twist=two-leaders-after-restart rotation=at-start"),
-    ("terms_are_0", "1", "twist=no-terms"),
-    ("twins_never_run", "1", "twist=twins-never-run twin-restart=always members=none"),
-    ("files_in_an_image", "1", "twist=misspelt-log form=images setup=yes"),
-    ("copies_on_a_faulty_disk", "1", "twist=loses fault=power-loss copy=sendfile members=none"),
     (
         "replay_without_its_check",
         "1",
         "twist=complains trial=replay form=plain apps=0 way=health members=none",
     ),
+];
+/// Defects that were found once, and that take too long for the gate.
+const NIGHTLY: [(&str, &str, &str); 39] = [
+    ("logs_begin_anew", "1", "twist=two-leaders-after-restart rotation=at-start"),
+    ("terms_are_0", "1", "twist=no-terms"),
+    ("twins_never_run", "1", "twist=twins-never-run twin-restart=always members=none"),
+    ("copies_on_a_faulty_disk", "1", "twist=loses fault=power-loss copy=sendfile members=none"),
     (
         "equal_reports_in_a_row",
         "1",
@@ -38,9 +40,12 @@ const GATE: [(&str, &str, &str); 14] = [
     ),
     ("python_takes_a_list", "1", "twist=list-of-results package=python members=none"),
     ("python_defines_an_unused_check", "1", "twist=check-beside-handlers package=python members=none"),
-];
-/// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 30] = [
+    ("files_in_an_image", "1", "twist=misspelt-log form=images setup=yes"),
+    (
+        "known_lines",
+        "1-3",
+        "twist=complaint-after-a-known-line,segfault-after-a-known-line trial=hunt members=none apps=0 shrinks=no",
+    ),
     ("secrets_in_exports", "1-8", "twist=complains secret=yes handed-on=yes"),
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
     (

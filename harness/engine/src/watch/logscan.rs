@@ -1,6 +1,6 @@
 //! Looks in nodes' logs for texts that mean trouble.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read as _, Seek as _, SeekFrom};
 use std::path::{Path, PathBuf};
@@ -11,8 +11,8 @@ use squall_history::Note;
 
 use crate::protocol::LogPattern;
 
-/// A log that repeats itself is not repeated in the report.
-pub const FINDINGS_MAX: usize = 10;
+/// The most lines of one log that become notes.
+const FINDINGS_MAX: usize = 60;
 /// Replaces `.log` in the name of the file that keeps what a node has erased from a log.
 pub const ERASED: &str = ".erased.log";
 /// Longer lines are looked at in pieces.
@@ -64,20 +64,43 @@ fn scan_file(
 ) -> std::io::Result<()> {
     let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     // The limit is for each log, so that the excused lines of one cannot hide those of another.
-    let most = notes.len() + FINDINGS_MAX;
-    let found = |Place { number, end }: Place, text: &str| {
-        if notes.len() < most {
-            let exception = text.contains(TRACEBACK).then(|| exception(path, end)).flatten();
-            let panic = Panic {
-                file: &name,
-                line: Some(LogLine::Number(number)),
-                written_nanos: written(end),
-                exception: exception.as_deref(),
-            };
-            notes.push(trouble(node, text, 0, panic.fields().collect()));
+    let mut quota = Quota::default();
+    let found = |Place { number, end, pattern }: Place, text: &str| {
+        let exception = text.contains(TRACEBACK).then(|| exception(path, end)).flatten();
+        let panic = Panic {
+            file: &name,
+            line: Some(LogLine::Number(number)),
+            written_nanos: None,
+            exception: exception.as_deref(),
+            pattern: Some(pattern),
+        };
+        if quota.admits(&panic, text) {
+            notes.push(trouble(
+                node,
+                text,
+                0,
+                Panic { written_nanos: written(end), ..panic }.fields().collect(),
+            ));
         }
     };
     look_through(&mut BufReader::new(File::open(path)?), patterns, u64::MAX, found).map(drop)
+}
+
+/// Limits the notes of one log, so that a line that it repeats neither fills the report nor hides another.
+#[derive(Clone, Debug, Default)]
+pub struct Quota {
+    lines: usize,
+    messages: BTreeSet<String>,
+}
+
+impl Quota {
+    /// Whether this line gets a note.
+    pub fn admits(&mut self, panic: &Panic<'_>, line: &str) -> bool {
+        let is_admitted = self.lines < FINDINGS_MAX
+            && (self.messages.insert(panic.message(line)) || self.lines < Panic::REPEATS_MAX);
+        self.lines += usize::from(is_admitted);
+        is_admitted
+    }
 }
 
 /// The line that ends the Python traceback whose frames begin at `offset`: the first one that is not indented.
@@ -97,6 +120,8 @@ pub struct Place {
     pub number: u64,
     /// The offset of the next line.
     pub end: u64,
+    /// The place of the first pattern that it matches.
+    pub pattern: u64,
 }
 
 /// What a line with trouble becomes.
@@ -119,8 +144,8 @@ pub fn look_through(
         let length = reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
         read += length as u64;
         let text = String::from_utf8_lossy(&line);
-        if patterns.iter().any(|p| text.contains(&p.text)) {
-            found(Place { number, end: read }, &text);
+        if let Some(pattern) = patterns.iter().position(|p| text.contains(&p.text)) {
+            found(Place { number, end: read, pattern: pattern as u64 }, &text);
         }
         if length == 0 || read >= bytes {
             break;
@@ -162,7 +187,7 @@ mod tests {
         std::fs::create_dir(dir.path().join("b.log")).unwrap();
         std::fs::write(dir.path().join("c.log"), "ERROR once\n").unwrap();
         let notes = scan("n1", dir.path(), &[LogPattern::new("ERROR")], |_, _| None).unwrap();
-        assert_eq!((notes.len(), &*notes[notes.len() - 1].text), (FINDINGS_MAX + 1, "ERROR once"));
+        assert_eq!((notes.len(), &*notes[notes.len() - 1].text), (Panic::REPEATS_MAX + 1, "ERROR once"));
     }
 
     #[test]

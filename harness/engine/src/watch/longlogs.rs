@@ -14,10 +14,11 @@ use std::time::{Duration, Instant};
 
 use nix::fcntl::{FallocateFlags, OFlag, fallocate};
 use squall_cluster::Node;
+use squall_facts::notes::Panic;
 use squall_history::Note;
 
 use crate::protocol::LogPattern;
-use crate::watch::logscan::{FINDINGS_MAX, look_through, trouble};
+use crate::watch::logscan::{Quota, look_through, trouble};
 
 /// A longer log loses its middle.
 const LOG_BYTES_MAX: u64 = 256 << 20;
@@ -47,6 +48,7 @@ struct Middle {
     to: u64,
     /// Pattern matches in the discarded range.
     found: Vec<Note>,
+    quota: Quota,
 }
 
 impl LongLogs {
@@ -92,7 +94,7 @@ impl LongLogs {
         let mut notes = Vec::new();
         for (path, middle) in middles {
             let name = path.file_name().unwrap_or_default().to_string_lossy().into_owned();
-            let Middle { node, from, to, found } = middle;
+            let Middle { node, from, to, found, .. } = middle;
             let text = format!(
                 "the log {name} of {node} was longer than {} MiB: {} MiB from the middle were scanned for \
                  errors and discarded",
@@ -172,22 +174,29 @@ impl Inner {
                 (at, at)
             }
         };
-        let mut found = Vec::new();
+        let (mut found, mut quota) =
+            (Vec::new(), middles.get(&path).map(|middle| middle.quota.clone()).unwrap_or_default());
         reader.seek(SeekFrom::Start(to))?;
         let wanted = (length - self.limit / 2).saturating_sub(to);
-        to += look_through(&mut reader, &self.patterns, wanted, |_, text| {
-            if found.len() < FINDINGS_MAX {
-                found.push(trouble(node, text, 0, BTreeMap::new()));
+        to += look_through(&mut reader, &self.patterns, wanted, |place, text| {
+            let panic = Panic { pattern: Some(place.pattern), ..Panic::default() };
+            if quota.admits(&panic, text) {
+                found.push(trouble(node, text, 0, panic.fields().collect()));
             }
         })?;
         let hole = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
         // If the file system cannot punch holes, the space is freed only after the programs exit.
         fallocate(&file, hole, from as i64, (to - from) as i64).ok();
-        let middle =
-            middles.entry(path).or_insert(Middle { node: node.to_owned(), from, to, found: Vec::new() });
+        let middle = middles.entry(path).or_insert(Middle {
+            node: node.to_owned(),
+            from,
+            to,
+            found: Vec::new(),
+            quota: Quota::default(),
+        });
         middle.to = to;
         middle.found.extend(found);
-        middle.found.truncate(FINDINGS_MAX);
+        middle.quota = quota;
         Ok(())
     }
 }

@@ -10,7 +10,7 @@ use squall_history::History;
 use squall_reports::{RunOutcome, RunResult};
 
 use crate::run::siblings::stuck;
-use crate::run::signature::{Symptom, symptoms};
+use crate::run::signature::{CASE, Symptom, symptoms};
 use crate::run::stored::{Stored, findings};
 use crate::run::times::origin;
 
@@ -34,13 +34,13 @@ impl FailureId {
 
     /// For judging a fix, or a run that never repeats exactly: any symptom of a stored run.
     pub fn any_symptom(stored: &Stored) -> FailureId {
-        let all = shown(&stored.dir, &stored.result).into_iter().map(|it| it.signature).collect();
+        let all = closest(shown(&stored.dir, &stored.result)).into_iter().map(|it| it.signature).collect();
         FailureId { target: Some(stored.result.target.clone()), ..FailureId::any_of(all) }
     }
 
     /// For shrinking, which must not slip to another bug: both the first symptom of a stored run, and the first that is no crash.
     pub fn main_symptoms(stored: &Stored) -> FailureId {
-        let all = shown(&stored.dir, &stored.result);
+        let all = closest(shown(&stored.dir, &stored.result));
         let main = all.iter().find(|it| !it.is_crash()).into_iter().chain(all.first());
         let mut signatures = Vec::from_iter(main.map(|it| it.signature.clone()));
         signatures.dedup();
@@ -56,6 +56,14 @@ impl FailureId {
         let has_waits = || self.waits.is_empty() || self.waits.is_subset(&stuck(dir).into_keys().collect());
         found > 0 && (!self.needs_all || found == self.signatures.len()) && has_waits()
     }
+}
+
+/// Leaves out the signature that all tracebacks have, if their exceptions are known.
+fn closest(all: Vec<Symptom>) -> Vec<Symptom> {
+    let has_cases = |whole: &Symptom| {
+        all.iter().filter_map(|it| it.signature.split_once(CASE)).any(|(of, _)| of == whole.signature)
+    };
+    all.iter().filter(|it| !it.is_crash() || !has_cases(it)).cloned().collect()
 }
 
 /// The symptoms of the run in `dir`, whether or not its campaign expects them.

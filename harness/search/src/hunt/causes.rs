@@ -14,6 +14,7 @@ use squall_history::History;
 
 use crate::experiment::{Budget, Failure, Lab, Plans, with_only};
 use crate::explain::needs::{Need, compare, kinds};
+use crate::run::signature::CASE;
 
 const MARK: &str = "@needs:";
 /// What a signature says in place of faults if it needs none.
@@ -30,6 +31,12 @@ pub(super) type FaultKinds = BTreeSet<String>;
 /// A signature without the faults that it needs.
 pub(super) fn symptom_of(signature: &str) -> &str {
     signature.rsplit_once(MARK).map_or(signature, |(symptom, _)| symptom)
+}
+
+/// The signature that a test case or an exception shares with the others, if this is that of one.
+pub(super) fn without_case(signature: &str) -> Option<String> {
+    let (symptom, needs) = signature.split_at(symptom_of(signature).len());
+    Some(format!("{}{needs}", symptom.split_once(CASE)?.0))
 }
 
 /// What follows the symptom in the signature of a failure that needs these faults.

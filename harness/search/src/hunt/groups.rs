@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_reports::hunt::{HuntReport, Notice, NoticeKind};
 
 use super::cause::cause_of;
+use super::causes::without_case;
 use super::known::{Known, listed_name};
 use super::mishaps;
 use crate::run::signature::Symptom;
@@ -83,7 +84,12 @@ impl Groups {
         let mut naming: Vec<Symptom> = Vec::new();
         for symptom in symptoms {
             let (signature, known) = (&symptom.signature, self.known.has(&symptom.signature));
-            let name = match self.names.get(signature) {
+            // One bug fails many test cases, so a case is a finding only beside known ones.
+            let whole = without_case(signature).filter(|whole| self.known.has(whole) == known);
+            let name = match self
+                .names
+                .get(whole.as_ref().filter(|_| self.names.len() < SIGNATURES_MAX).unwrap_or(signature))
+            {
                 Some(name) if shown(name) && self.known.has(name) == known => name.clone(),
                 None if self.names.len() >= SIGNATURES_MAX => {
                     if !known && naming.iter().all(|other| other.signature != OVERFLOW) {

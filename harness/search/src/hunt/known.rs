@@ -10,7 +10,8 @@ use squall_engine::Error;
 use squall_reports::hunt::{Finding, HuntReport};
 use squall_reports::text::{inert, shorten};
 
-use super::causes::{Causes, suffix, symptom_of};
+use super::causes::{Causes, suffix, symptom_of, without_case};
+use crate::run::signature::CASE;
 
 /// The terminal shows `[` with a backslash after `##`, and people copy signatures from there.
 const ESCAPED: [char; 4] = ['\\', '*', '#', '['];
@@ -59,8 +60,17 @@ impl Known {
         Ok(Known(patterns))
     }
 
-    /// Whether a pattern matches. One that names no faults matches a symptom with every cause.
+    /// Whether a pattern matches. One that names no faults matches a symptom with every cause, and with every case unless
+    /// others name some of its cases.
     pub fn has(&self, signature: &str) -> bool {
+        let covers_cases = |whole: String| {
+            let mut listed = self.0.iter().filter_map(|pattern| pattern.split_once(CASE));
+            self.lists(&whole) && !listed.any(|(pattern, _)| matches(pattern, symptom_of(&whole)))
+        };
+        self.lists(signature) || without_case(signature).is_some_and(covers_cases)
+    }
+
+    fn lists(&self, signature: &str) -> bool {
         let shown = inert(signature);
         let forms = [signature, &shown, symptom_of(signature), symptom_of(&shown)];
         self.0.iter().any(|pattern| forms.iter().any(|text| pattern == text || matches(pattern, text)))

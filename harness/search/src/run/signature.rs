@@ -24,6 +24,8 @@ const TRACE_LINES: usize = 40;
 /// Words that mark the line of a log that says why a program ended, the most telling first.
 const LAST_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "error", "fail"];
 
+/// Joins a signature and one of the test cases or exceptions that share it.
+pub(crate) const CASE: &str = "@case:";
 const CYCLE: &str = "cycle";
 const ORDER_CYCLE: &str = "order-cycle";
 
@@ -80,14 +82,19 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
                 let folder = dir.join("nodes").join(node(anomaly).unwrap_or_default());
                 crashes.push(symptom(format!("crash/{}", masked(&panic_message(&folder, anomaly)))));
             }
-            "unexpected-exit" if panicked.contains(&node(anomaly)) => {}
+            "unexpected-exit"
+                if panicked.contains(&node(anomaly)) && details(anomaly).stands_alone.is_none() => {}
             "unexpected-exit" => crashes.push(symptom(format!("crash/{}", exit_message(anomaly)))),
             "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered{}", refusal(anomaly)))),
             _ => others.push(symptom(format!("{name}/{}", family(anomaly)))),
         }
+        let own = if anomaly.kind == "panic" && check != "properties" { &mut crashes } else { &mut others };
+        own.extend(own.last().map(|whole| cases(whole, anomaly)).unwrap_or_default());
     }
     // A cluster whose nodes crash cannot be expected to recover.
-    stuck.retain(|_| crashes.is_empty());
+    let has_ended =
+        |a: &Anomaly| a.kind == "unexpected-exit" || a.kind == "panic" && details(a).stands_alone.is_none();
+    stuck.retain(|_| crashes.is_empty() || !anomalies.iter().any(|(_, a)| has_ended(a)));
     let mut all: Vec<Symptom> = Vec::new();
     for symptom in crashes.into_iter().chain(others).chain(stuck) {
         if all.iter().all(|seen| seen.signature != symptom.signature) {
@@ -104,6 +111,20 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
         });
     }
     all
+}
+
+/// All tracebacks of Python have one signature, and so have all test cases of a command. These tell them apart.
+fn cases(whole: &Symptom, anomaly: &Anomaly) -> Vec<Symptom> {
+    let name = |case: &str| {
+        if whole.is_crash() {
+            masked(case)
+        } else {
+            case.replace(|c: char| c.is_whitespace() || c == '#', "-")
+        }
+    };
+    let symptom =
+        |case| Symptom { signature: format!("{}{CASE}{}", whole.signature, name(case)), ..whole.clone() };
+    details(anomaly).cases.into_iter().flatten().map(symptom).collect()
 }
 
 fn details(anomaly: &Anomaly) -> Circumstances<'_> {
@@ -183,7 +204,9 @@ fn refusal(anomaly: &Anomaly) -> String {
 /// How a program ended, and the line of its log that says why, if there is one.
 fn exit_message(anomaly: &Anomaly) -> String {
     let how = anomaly.signature.rsplit('/').next().unwrap_or_default();
-    exit_line(anomaly).map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
+    exit_line(anomaly)
+        .filter(|_| details(anomaly).stands_alone.is_none())
+        .map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
 }
 
 fn exit_line(anomaly: &Anomaly) -> Option<&str> {

@@ -133,7 +133,7 @@ pub fn failures_are_violations() {
     run_of(&dir, "simulated", 1, &format!("{KILL}\nexpect: {{invalid: [one start]}}"))
         .assert(0, "as expected");
     assert_eq!(command(&dir, "doctor target.yaml --provider simulated").json["ready"], true);
-    let hunted = command(&dir, "hunt target.yaml --seeds 20 --seed 1");
+    let hunted = command(&dir, "hunt target.yaml --seeds 20 --seed 1 --time-limit 90s --no-second-opinion");
     for says in ["t/properties/one-start", "smallest.yaml"] {
         assert!(
             hunted.code == Some(1) && format!("{}{}", hunted.json, hunted.stderr).contains(says),

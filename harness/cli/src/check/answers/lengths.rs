@@ -49,18 +49,29 @@ pub(super) fn judge(case: Case<'_>, by: &By, history: &History, rule: Rule) -> R
     Ok(Verdict { certificate: None, ..verdict })
 }
 
-/// Refuses a history whose answers look like lengths, but contradict each other. Identifiers never repeat, and a status hardly varies.
-pub(super) fn guess(case: Case<'_>, by: &By, history: &History, passed: Verdict) -> Result<Verdict, String> {
+/// Refuses a history whose answers look like lengths, but do not fit. Identifiers never repeat, and a status hardly varies.
+pub(super) fn guess(
+    case: Case<'_>,
+    by: &By,
+    (history, rule): (&History, Rule),
+    passed: Verdict,
+) -> Result<Verdict, String> {
     let Some(first) = additions(history).find(|op| op.output != op.input && op.output.as_int().is_some())
     else {
         return Ok(passed);
     };
     let mut seen = HashSet::new();
-    let look_so = additions(history)
-        .all(|op| op.output.as_int().is_some_and(|it| (1..=history.len() as i64).contains(&it)))
-        && additions(history).any(|op| op.output != first.output)
+    let lengths = || {
+        additions(history)
+            .filter_map(|op| op.output.as_int())
+            .filter(|it| (1..=history.len() as i64).contains(it))
+    };
+    let are_codes = lengths().all(|it| (200..300).contains(&it) || (400..600).contains(&it));
+    let look_so = 2 * lengths().count() > additions(history).count()
+        && lengths().min() != lengths().max()
+        && !are_codes
         && additions(history).any(|op| !seen.insert((op.key, op.output)));
-    match look_so.then(|| by_themselves(case, by, history).valid) {
+    match look_so.then(|| judge(case, by, history, rule).map_or(Valid::No, |it| it.valid)) {
         Some(Valid::No) => Err(ask(first.f, &first, &[Meaning::Length])),
         Some(Valid::Unknown) => Ok(Verdict::unknown(
             &passed.check,

@@ -137,7 +137,7 @@ pub(super) fn judge(
     let may_guess = case.meanings.iter().all(|it| *it == Meaning::Removed) && history.run.is_none();
     match (&said[..], lengths::rule(by)) {
         ([Meaning::Length], Some(rule)) => return lengths::judge(case, by, history, rule),
-        ([], Some(_)) if may_guess => return lengths::guess(case, by, history, passed),
+        ([], Some(rule)) if may_guess => return lengths::guess(case, by, (history, rule), passed),
         ([said @ (Meaning::New | Meaning::Replaced)], _) => {
             let strict = presence::judge(case, by, (history, origins), **said)?;
             return if strict.valid == Valid::Yes {

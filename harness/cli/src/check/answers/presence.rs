@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use squall_checkers::{Valid, Verdict};
-use squall_history::internal::{Rewritten, rewritten};
+use squall_history::internal::{Rewritten, answer_values, rewritten};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::reading::as_wrong_answers;
@@ -121,12 +121,39 @@ pub(super) fn judge(
     Ok(Verdict { certificate: None, ..verdict })
 }
 
+/// A write that answers no flag, although most of its function's do, and both. One such answer must not keep the others from being judged.
+fn stray<'a>(history: &'a History, origins: &Origins) -> Option<Op<'a>> {
+    let mut functions: BTreeMap<u16, Vec<Op<'a>>> = BTreeMap::new();
+    let writes = history.ops().filter(|op| {
+        op.outcome == Outcome::Ok && op.f == "write" && !op.input.is_nil() && op.output != op.input
+    });
+    writes.for_each(|op| functions.entry(origins.of(&op)).or_default().push(op));
+    functions.into_values().find_map(|ops| {
+        let [no, yes] =
+            [false, true].map(|it| ops.iter().filter(|op| flag(op.output) == Some(Flag::Bare(it))).count());
+        let are_flags = no > 0
+            && yes > 0
+            && 2 * (no + yes) > ops.len()
+            && !origins.is_swap(&ops[0])
+            && !answer_values(history, &ops);
+        // MySQL answers 0, 1 or 2 for an upsert.
+        ops.into_iter().find(|op| are_flags && flag(op.output).is_none() && *op.output != Value::Int(2))
+    })
+}
+
 /// Refuses a history whose flags fit no meaning. Returns a warning that names the meaning, if there are flags.
 pub(super) fn guess(
     case: Case<'_>,
     by: &By,
     (history, origins): (&History, &Origins),
 ) -> Result<Option<String>, String> {
+    if let Some(op) = stray(history, origins) {
+        return Err(format!(
+            "{}; if that answer is a failure, pass --status '{}=fail' or =info",
+            ask(origins.name(&op), &op, &[Meaning::New, Meaning::Replaced]),
+            op.output
+        ));
+    }
     let flags = flags(history, origins, false);
     let Some(first) = flags
         .iter()

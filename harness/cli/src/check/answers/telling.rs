@@ -1,6 +1,6 @@
 //! Finds the functions whose answers tell something of the state.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use squall_history::internal::{function_ids, is_swap};
 use squall_history::{History, Op, Outcome, Value};
@@ -214,7 +214,7 @@ pub(super) fn functions(
                 ops.iter().rfind(is_value)
             }
             _ if declared.is_some() || is_about_the_request(ops, object, &written) => None,
-            _ => own().rfind(is_value),
+            _ => own().rfind(is_value).or_else(|| of_other_keys(ops, &written)),
         };
         all.extend(example.map(|op| Function {
             origin,
@@ -234,6 +234,22 @@ pub(super) fn functions(
             Ok((all, silent.into_iter().map(|origin| origins.names[usize::from(origin)].clone()).collect()))
         }
     }
+}
+
+/// An operation whose answer holds a value of any key, if most do, alone or in a structure. Small numbers are values by chance.
+fn of_other_keys<'a, 'b>(ops: &'b [Op<'a>], written: &Written<'_>) -> Option<&'b Op<'a>> {
+    let values: HashSet<&Value> = written.keys().map(|(_, value)| *value).filter(|it| !it.is_nil()).collect();
+    let held = |op: &Op<'a>| {
+        let named = op.output.as_map().unwrap_or_default().iter().map(|(_, part)| part);
+        let parts =
+            named.chain(op.output.as_list().unwrap_or_default()).filter(|part| part.as_str().is_some());
+        parts.chain([op.output]).find(|it| *it != op.input && *it != op.key && values.contains(it))
+    };
+    let own = || ops.iter().filter(|op| op.output != op.input && !op.output.is_nil());
+    let vary = HashSet::<&Value>::from_iter(own().filter_map(held)).len() > 3;
+    own()
+        .rfind(|op| held(op).is_some())
+        .filter(|_| vary && 2 * own().filter_map(held).count() > own().count())
 }
 
 fn looks_like(object: Object, op: &Op<'_>, answer: &Value, written: &Written<'_>) -> bool {

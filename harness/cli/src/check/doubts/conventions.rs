@@ -145,3 +145,38 @@ pub(super) fn earlier_rows(history: &History) -> Option<Doubt> {
         ),
     })
 }
+
+/// `SADD`, `RPUSH` and `LPOP` take or return several elements at once.
+pub(super) fn batches(history: &History) -> Option<Doubt> {
+    fn parts(value: &Value) -> &[Value] {
+        value.as_list().unwrap_or_default()
+    }
+    fn element<'a>(op: &Op<'a>) -> &'a Value {
+        match op.f {
+            "add" | "remove" | "enqueue" | "push" => op.input,
+            "dequeue" | "pop" => op.output,
+            _ => &Value::Nil,
+        }
+    }
+    history.ops().find(|op| element(op).as_list().is_some())?;
+    let read = history.ops().filter(|op| matches!(op.f, "read" | "drain")).flat_map(|op| parts(op.output));
+    let elements: HashSet<&Value> =
+        history.ops().map(|op| element(&op)).chain(read).filter(|it| !it.is_nil()).collect();
+    let is_batch = |op: &Op<'_>| parts(element(op)).iter().any(|part| elements.contains(part));
+    let example = history.ops().find(is_batch)?;
+    let keys: HashSet<&Value> =
+        history.ops().filter(|op| element(op).as_list().is_some()).map(|op| op.key).collect();
+    Some(Doubt {
+        other: without(
+            history,
+            history.ops().filter(|op| op.outcome == Outcome::Ok && keys.contains(op.key)),
+        ),
+        advice: format!(
+            "operation #{}, `{}`, has the list {}. If these are several elements, record one operation for each; if it is one, \
+             pass --literal",
+            example.index,
+            example.f,
+            element(&example)
+        ),
+    })
+}

@@ -71,6 +71,7 @@ pub(super) fn settle(
         (true, &conventions::inclusive_bounds),
         (true, &conventions::other_order),
         (true, &conventions::other_keys),
+        (!history.nil_reads_may_be_unknown, &conventions::batches),
         (
             is_of_objects && case.args.initial.is_none() && !history.nil_reads_may_be_unknown,
             &conventions::earlier_rows,

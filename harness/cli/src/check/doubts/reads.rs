@@ -269,10 +269,14 @@ pub(super) fn first_changes(history: &History) -> Option<Doubt> {
     Some(Doubt { other: without(history, missed()), advice })
 }
 
-/// A write of null is a delete, but a store that has deletes too may keep it as a value.
+/// A write of null is a delete, but a store that also has deletes, or lists its keys, may keep it as a value.
 pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
     let is_null = |op: &Op<'_>| matches!(op.f, "write" | "insert") && op.input.is_nil() && !op.key.is_nil();
-    let first = history.ops().find(|op| op.f == "delete").and_then(|_| history.ops().find(is_null))?;
+
+    let first = history
+        .ops()
+        .find(|op| matches!(op.f, "delete" | "scan"))
+        .and_then(|_| history.ops().find(is_null))?;
     let keys: HashSet<&Value> = history.ops().filter(is_null).map(|op| op.key).collect();
     let stored = rewritten(history, |op| {
         is_null(op).then(|| Rewritten {
@@ -283,7 +287,9 @@ pub(super) fn stored_nulls(history: &History) -> Option<Doubt> {
         })
     });
     let unclear = history.ops().filter(|op| {
+        let has_null = |row: &Value| row.as_pair().is_some_and(|(_, value)| value.is_nil());
         op.f == "read" && op.outcome == Outcome::Ok && op.output.is_nil() && keys.contains(op.key)
+            || op.f == "scan" && op.output.as_list().unwrap_or_default().iter().any(has_null)
     });
     Some(Doubt {
         other: without(&stored, unclear),

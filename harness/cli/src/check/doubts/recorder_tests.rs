@@ -95,3 +95,47 @@ fn a_convention_convicts_only_if_it_is_ruled_out() {
         Err("looks like a row"),
     );
 }
+
+#[test]
+fn counts_batches_and_stored_nulls_convict_no_sound_store() {
+    let missed =
+        json!([["put", "a", "x", 1], ["put", "a", "y", 0], ["put", "a", "z", 0], ["get", "a", null, "x"]]);
+    expect(&missed, "", Err("0=fail"));
+    expect(
+        &json!([["push", "q", ["a", "b"], null], ["pop", "q", null, "a"]]),
+        "--model fifo-queue",
+        Err("several elements"),
+    );
+    expect(
+        &json!([["put", "b", 1, null], ["put", "a", null, null], ["contains", "a", null, true]]),
+        "",
+        Err("writes null"),
+    );
+}
+
+#[test]
+fn one_impossible_answer_does_not_excuse_the_others() {
+    let pushes = |last: i64| {
+        thrice(|n| {
+            json!([
+                ["push", n, "a", 1],
+                ["pop", n, null, "a"],
+                ["push", n, "b", 1],
+                ["push", n, "c", if n == 3 { last } else { 2 }]
+            ])
+        })
+    };
+    expect(&pushes(2), "--model fifo-queue", YES);
+    expect(&pushes(0), "--model fifo-queue", Err("--answers length"));
+    let flags =
+        json!([["put", "a", "x", 1], ["put", "a", "y", 0], ["put", "a", "z", -1], ["get", "a", null, "z"]]);
+    expect(&flags, "", Err("--answers new"));
+    let crossed = thrice(|n| {
+        json!([
+            ["put", "a", format!("a{n}"), format!("b{}", n - 1)],
+            ["put", "b", format!("b{n}"), format!("a{n}")],
+            ["get", "b", null, format!("b{n}")]
+        ])
+    });
+    expect(&crossed, "", Err("--answers previous"));
+}

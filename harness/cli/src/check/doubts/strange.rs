@@ -87,7 +87,9 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
     };
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     own.iter().for_each(|op| *counts.entry(form(op)).or_default() += 1);
-    let has_success = own.iter().any(|it| it.output.as_int().is_some_and(|code| code / 100 == 2));
+    let has_success = own.iter().any(|it| {
+        it.output.as_int().is_some_and(|code| code / 100 == 2 || code == 1 && counts.contains_key("0"))
+    });
     let is_usual = |op: &Op<'_>| {
         let form = form(op);
         let is_code_of_success = op.output.as_int().is_some_and(|code| code == 1 || code / 100 == 2);

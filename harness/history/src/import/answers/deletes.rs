@@ -335,8 +335,10 @@ impl<'a> Reading<'a> {
                 "this may be a number of rows, or the old value (for a number, pass --status 0=not-found)",
             );
         } else if !are_flags && 2 * old.len() < values.len() {
-            let strange =
-                values.iter().find(|(_, pair)| !reading.written.contains(pair)).unwrap_or(&values[0]);
+            let strange = values
+                .iter()
+                .find(|(_, pair)| !reading.written.contains(pair) && !is_count(pair.1))
+                .unwrap_or(&values[0]);
             return refuse(&strange.0, "this is no flag, and most such answers are no values of their keys");
         }
         let texts: FxHashSet<&Value> = reading.written.iter().map(|(_, value)| *value).collect();

@@ -82,13 +82,14 @@ fn with_keys_of(history: &History, notation: &Notation) -> Notation {
     }
 }
 
-/// Gives the steps `get`, `put` and `set` the names that all checkers know.
+/// Gives the steps `get`, `put`, `set` and `del` the names that all checkers know.
 fn name_steps(history: &mut History) {
     let Some(txn) = history.function("txn") else { return };
     let step = |name: &str, rest: &[Value]| {
         let name = match name {
             "get" => "r",
             "put" | "set" => "w",
+            "del" => "delete",
             _ => return Ok(None),
         };
         Ok(Some(Value::list([&[name.into()], rest].concat())))

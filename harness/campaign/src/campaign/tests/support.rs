@@ -153,8 +153,8 @@ fn the_manual_says_what_works_where() {
 
 #[test]
 fn every_way_to_describe_a_system_has_the_same_faults() {
-    let dir = project();
-    for kind in Registry::default().faults() {
+    let (dir, registry) = (project(), crate::internal::reading_once(Registry::default()));
+    for kind in registry.faults() {
         // These need something of the system itself: its members, its tasks, its options or its snapshots.
         if ["membership", "maintenance", "upgrade", "restore"].contains(&kind.name) {
             continue;
@@ -164,7 +164,7 @@ fn every_way_to_describe_a_system_has_the_same_faults() {
                 let keys = format!("targets: [{target}]\nworkloads: [health]\nfaults: [{}]", kind.name);
                 let mut campaign = Campaign::parse("c", &format!("provider: {provider}\n{keys}")).unwrap();
                 campaign.resolve_paths(&dir.path().join("c.yaml"));
-                crate::internal::check(&Registry::default(), &mut campaign).is_ok()
+                crate::internal::check(&registry, &mut campaign).is_ok()
             };
             // Where the plain description is refused for lack of a leader, the others may have one.
             let others = ["roles.yaml", "image.yaml", "compose.yaml"].map(works);

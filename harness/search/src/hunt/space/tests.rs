@@ -13,7 +13,7 @@ const SERVER: &str = "name: t\nports: {client: 1}\nprograms: [{name: s, command:
 
 /// The draws for the first seeds, from a campaign file or, if `text` is empty, from the default.
 async fn draws(text: &str, change: impl FnOnce(&mut Campaign, Fixed) -> Fixed) -> Vec<Draw> {
-    let registry = Registry::default();
+    let registry = squall_campaign::internal::reading_once(Registry::default());
     let mut campaign =
         if text.is_empty() { Campaign::to_hunt() } else { Campaign::parse("c", text).unwrap() };
     campaign.provider = squall_simulated::PROVIDER.parse().unwrap();
@@ -270,7 +270,7 @@ async fn a_slow_system_gets_the_times_that_it_declares() {
 
 #[test]
 fn failpoints_and_thread_schedules_need_a_simulation() {
-    let registry = Registry::default();
+    let registry = squall_campaign::internal::reading_once(Registry::default());
     let target = registry.make_target("raftkv", &json!(null)).unwrap();
     for (provider, simulated) in
         [("simulated", true), ("{simulated: {names: [a, b, c, d, e]}}", true), ("local", false)]
@@ -297,7 +297,7 @@ fn failpoints_and_thread_schedules_need_a_simulation() {
 
 #[tokio::test]
 async fn added_faults_are_announced() {
-    let registry = Registry::default();
+    let registry = squall_campaign::internal::reading_once(Registry::default());
     for (faults, threads, failpoints) in
         [("kill", true, true), ("partition", true, false), ("none", false, false)]
     {
@@ -353,7 +353,8 @@ async fn only_the_workload_prefix_meets_the_crashes_that_may_lose_writes() {
 #[tokio::test]
 async fn stored_examples_keep_their_runs() {
     async fn older(target: Option<Choice>) -> Vec<Draw> {
-        let (registry, mut campaign) = (Registry::default(), Campaign::to_hunt());
+        let (registry, mut campaign) =
+            (squall_campaign::internal::reading_once(Registry::default()), Campaign::to_hunt());
         (campaign.provider, campaign.targets) =
             (squall_simulated::PROVIDER.parse().unwrap(), target.map_or(campaign.targets, |it| vec![it]));
         let fixed = Fixed::of(&campaign);

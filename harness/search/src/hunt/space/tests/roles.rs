@@ -63,7 +63,7 @@ async fn a_stored_run_without_a_role_keeps_its_random_faults() {
     let mut campaign = Campaign::to_hunt();
     campaign.provider = squall_simulated::PROVIDER.parse().unwrap();
     campaign.targets = vec![Choice::named(path.to_str().unwrap())];
-    let registry = Registry::default();
+    let registry = squall_campaign::internal::reading_once(Registry::default());
     let space = Space::prepare(&registry, campaign, &Fixed::default()).await.unwrap();
     let stored =
         [("faults", "1"), ("fault1", "stop")].map(|(name, value)| (name.into(), value.into())).into();

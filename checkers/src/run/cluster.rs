@@ -29,9 +29,9 @@ impl Check for LogScan {
             found.entry((node(note), panic.file)).or_default().push(note);
         }
         let panics: usize = found.values().map(Vec::len).sum();
-        let reports = found.iter().flat_map(|(place, notes)| {
-            by_message(history, notes).into_iter().map(move |notes| (place, notes))
-        });
+        let reports = found
+            .iter()
+            .flat_map(|(place, notes)| by_message(notes).into_iter().map(move |notes| (place, notes)));
         let anomalies = reports.map(|((node, file), notes)| {
             let first = Panic::read(&notes[0].data);
             let line = match first.line {
@@ -52,13 +52,14 @@ impl Check for LogScan {
             let mut anomaly = anomaly(history, "log-scan", "panic", "", explanation, notes[0]);
             let stands_alone =
                 (first.pattern.is_some() && exits(history, node).next().is_none()).then_some(true);
-            let cases = first.exception.map(|line| vec![line]);
+
             anomaly.details.extend(
                 Circumstances {
                     line: Some(line),
                     complaint,
                     stands_alone,
-                    cases,
+                    exception: first.exception,
+                    function: first.function,
                     ..Circumstances::default()
                 }
                 .fields(),
@@ -83,39 +84,46 @@ fn may_lead_to(panic: &Panic<'_>, exit: u64) -> bool {
     panic.written_nanos.is_none_or(|at| (exit.saturating_sub(BEFORE)..=exit + AFTER).contains(&at))
 }
 
-/// Groups the lines of one log. The report of one crash can match several patterns, and stays with its first line.
-fn by_message<'a>(history: &History, notes: &[&'a Note]) -> Vec<Vec<&'a Note>> {
+/// Groups the lines of one log. A line stays with the one before it if it only quotes that, as Go's panic does after a logger's.
+fn by_message<'a>(notes: &[&'a Note]) -> Vec<Vec<&'a Note>> {
     let (mut groups, mut places) = (Vec::<Vec<&Note>>::new(), BTreeMap::new());
-    let mut report: Option<(Panic<'_>, usize)> = None;
+    let mut before: Option<(Panic<'_>, String, usize)> = None;
     for &note in notes {
         let panic = Panic::read(&note.data);
-        let is_of_crash = |first: &Panic<'_>| {
-            (first.pattern != panic.pattern || note.text.starts_with(char::is_whitespace))
-                && exits(history, node(note)).any(|at| may_lead_to(first, at) && may_lead_to(&panic, at))
+        let message = panic.message(&note.text);
+        let quotes = |first: &Panic<'_>, said: &str| {
+            (first.pattern != panic.pattern || note.text.starts_with('\t'))
+                && message.split_once(' ').is_some_and(|(_, rest)| said.contains(rest))
         };
-        let place = match &report {
-            Some((first, place)) if panic.pattern.is_none() || is_of_crash(first) => *place,
-            _ => {
-                let place = *places.entry(panic.message(&note.text)).or_insert(groups.len());
-                report = Some((panic, place));
-                place
-            }
+        let place = match &before {
+            Some((first, said, place)) if panic.pattern.is_none() || quotes(first, said) => *place,
+            _ => *places.entry(message.clone()).or_insert(groups.len()),
         };
         groups.resize(groups.len().max(place + 1), Vec::new());
         groups[place].push(note);
+        before = Some((panic, message, place));
     }
     groups
 }
 
-/// Whether the node of an exit has panics, but at other times.
+/// Whether the node of an exit has panics, and none of them explains it.
 fn is_beside_panics(history: &History, exit: &Note) -> bool {
-    let own = Vec::from_iter(
-        Panic::all(history).filter(|(note, _)| note.node == exit.node).map(|(_, panic)| panic),
-    );
-    // The later lines of a program that crashes again and again have no notes.
-    let is_loop = own.len() >= Panic::REPEATS_MAX
-        && exits(history, node(exit)).any(|at| own.iter().any(|it| may_lead_to(it, at)));
-    !own.is_empty() && !is_loop && own.iter().all(|it| it.pattern.is_some() && !may_lead_to(it, exit.time))
+    const SIGSEGV: i32 = 11;
+    let own =
+        Vec::from_iter(Panic::all(history).filter(|(note, _)| note.node == exit.node).map(|(note, _)| note));
+    let (ended, all) = (ProgramExit::read(&exit.data), Vec::from_iter(exits(history, node(exit))));
+    let leads_to = |note: &Note, at: u64| may_lead_to(&Panic::read(&note.data), at);
+    // A line that the program has survived at another time is no cause. The later lines of a crash loop have no notes.
+    let explains = |lines: &Vec<&Note>| {
+        lines.iter().all(|line| all.iter().any(|at| leads_to(line, *at)))
+            && (own.len() >= Panic::REPEATS_MAX || lines.iter().any(|line| leads_to(line, exit.time)))
+    };
+    // A program that catches a segmentation fault says so before it dies of it.
+    let said = String::from_iter(own.iter().map(|note| &*note.text).chain(ended.log_end)).to_lowercase();
+    let is_sudden = ended.signal == Some(SIGSEGV)
+        && !["sig", "segm", "crash", "assert", "bug report"].iter().any(|it| said.contains(it));
+    own.iter().any(|note| Panic::read(&note.data).pattern.is_some())
+        && (is_sudden || !by_message(&own).iter().any(explains))
 }
 
 /// The check `exits`: a program that ended although nobody asked it to is an anomaly, unless the log excuses

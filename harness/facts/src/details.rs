@@ -18,7 +18,10 @@ records! {
         complaint: Option<&'a str>,
         /// Set for a panic after which no program of its node ended, and for an exit that no panic of its node led to.
         stands_alone: Option<bool>,
-        /// The exception of a traceback, or the test cases of a command that got wrong answers.
+        /// As in [`crate::notes::Panic`].
+        exception: Option<&'a str>,
+        function: Option<&'a str>,
+        /// The test cases of a command that got wrong answers.
         cases: Option<Vec<&'a str>>,
         /// The sentence that a program has ended, and the last lines of its log.
         ended: Option<&'a str>,

@@ -72,8 +72,10 @@ notes! {
         line: Option<LogLine<'a>>,
         /// When the line was written. Logs are searched when the run ends.
         written_nanos: Option<u64>,
-        /// The line that ends a Python traceback.
+        /// The line that ends a Python traceback, or the message of a Rust panic.
         exception: Option<&'a str>,
+        /// The innermost function of a traceback.
+        function: Option<&'a str>,
         /// The place of its pattern among the target's. Logs of releases lack it.
         pattern: Option<u64>,
     }
@@ -253,7 +255,7 @@ impl Panic<'_> {
 
     /// The words of its `line` that a repetition has too: those without digits.
     pub fn message(&self, line: &str) -> String {
-        let words = [line, self.exception.unwrap_or_default()]
+        let words = [line, self.exception.unwrap_or_default(), self.function.unwrap_or_default()]
             .into_iter()
             .flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
         let varies =

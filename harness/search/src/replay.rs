@@ -131,6 +131,20 @@ pub struct ReplaySummary {
 }
 
 impl ReplaySummary {
+    /// Says what came in place of an expected anomaly. `expect` names only its kind, which another bug can have too.
+    fn tell_unexpected(&mut self) {
+        let is_other = self.runs.iter().any(expects_anomaly);
+        self.conclusion = is_other.then_some(Conclusion::FailsDifferently);
+        self.explanation = Some(match is_other {
+            true => {
+                "fails differently: the anomaly is of the expected kind, but has another signature".into()
+            }
+            false => {
+                "the expected anomaly did not come; to verify a fix, replay the run that was found".into()
+            }
+        });
+    }
+
     /// The outcomes that decide the exit code.
     pub fn outcomes(&self) -> Vec<RunOutcome> {
         let conclusion = match self.conclusion {
@@ -162,7 +176,7 @@ pub async fn replay(
         stored.plan.nodes = descriptions(registry).nodes_needed(&stored.plan.target);
     }
     let mut plan = plan(registry, &stored, options)?;
-    if stored.result.outcome == RunOutcome::Pass && !stored.findings().is_empty() {
+    if expects_anomaly(&stored.result) {
         observer.replay_note(
             "warning: this run expects its anomaly, so exit code 0 means that it is still there; to verify a fix, replay a \
              run without `expect`, such as the one that was found",
@@ -204,16 +218,14 @@ pub async fn replay(
     }
     if is_simulated_failure(&replay.stored) {
         replay.conclude().await?;
-    } else if replay.summary.again == 0
-        && replay.summary.runs.iter().any(|it| it.outcome == RunOutcome::Pass && !findings(it).is_empty())
-        && !replay.stored.findings().is_empty()
-    {
-        // `expect` names only a kind of anomaly, which another bug can have too.
-        replay.summary.conclusion = Some(Conclusion::FailsDifferently);
-        replay.summary.explanation =
-            Some("fails differently: the anomaly is of the expected kind, but has another signature".into());
+    } else if replay.summary.again == 0 && expects_anomaly(&replay.stored.result) {
+        replay.summary.tell_unexpected();
     }
     Ok(replay.summary)
+}
+
+fn expects_anomaly(run: &RunResult) -> bool {
+    run.outcome == RunOutcome::Pass && !findings(run).is_empty()
 }
 
 fn is_simulated_failure(stored: &Stored) -> bool {

@@ -77,7 +77,7 @@ pub async fn shrink(
         return Err(Refused::new(text).into());
     }
     let file = options.output.clone().unwrap_or_else(|| stored.dir.join("smallest.yaml"));
-    refuse_input(&file, &stored)?;
+    options.output.as_deref().map_or(Ok(()), refuse_foreign)?;
     let (mut goal, (times, limit)) = (stored.findings(), (options.times, options.time_limit));
     let (Tried { plan, found, times }, runs) =
         if stored.plan.provider.make().map_err(Refused::from)?.is_deterministic() {
@@ -111,16 +111,13 @@ pub async fn shrink(
     })
 }
 
-/// Fails if writing `file` would destroy a part of the system.
-fn refuse_input(file: &Path, stored: &Stored) -> Result<(), Refused> {
-    let Ok(real) = file.canonicalize() else { return Ok(()) };
-    let read = squall_simulated::Inputs::of(&stored.dir).unwrap_or_default().files.into_keys();
-    match read
-        .chain([stored.plan.target.name.clone()])
-        .any(|it| Path::new(&it).canonicalize().is_ok_and(|it| it == real))
-    {
+/// Fails if `file` has something else than an earlier result, such as the description or a program.
+fn refuse_foreign(file: &Path) -> Result<(), Refused> {
+    let is_foreign =
+        |bytes: Vec<u8>| !bytes.is_empty() && !bytes.starts_with(campaign_file::HEADING.as_bytes());
+    match file.is_file() && std::fs::read(file).is_ok_and(is_foreign) {
         true => Err(Refused(format!(
-            "--output: {} is a file of the system under test; choose another name",
+            "--output: {} exists, and `shrink` has not written it; remove it, or choose another name",
             file.display()
         ))),
         false => Ok(()),

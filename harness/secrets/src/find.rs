@@ -5,6 +5,7 @@ mod settings;
 mod tests;
 mod variables;
 
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
@@ -19,7 +20,9 @@ pub use variables::variables;
 const FILE_BYTES_MAX: u64 = 1 << 20;
 /// The number of a project's folders that are searched for files of variables, and those that tools fill.
 const FOLDERS_MAX: usize = 200;
-const GENERATED: [&str; 6] = ["store", "target", "node_modules", "vendor", "venv", "__pycache__"];
+const PARENTS_MAX: usize = 3;
+const GENERATED: [&str; 8] =
+    [".git", ".venv", ".cache", "target", "node_modules", "vendor", "venv", "__pycache__"];
 const CONFIGURATIONS: [&str; 10] =
     ["ini", "conf", "cfg", "cnf", "yaml", "yml", "toml", "json", "properties", "xml"];
 /// Files that exist to hold credentials, and the extensions of such files.
@@ -136,34 +139,44 @@ fn has_variables(path: &Path) -> bool {
     name.starts_with(".env") || extension == "env"
 }
 
-/// The entries of a folder, of its parent, and of the nearest folders below it.
-fn near(dir: &Path) -> Vec<PathBuf> {
-    let list = |dir: &Path| {
-        let mut all =
-            Vec::from_iter(std::fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()));
-        all.sort();
-        all
-    };
-    let is_own = |path: &Path| {
-        let [name, _] = name_and_extension(path);
-        !name.starts_with('.')
-            && !GENERATED.contains(&&*name)
-            && path.symlink_metadata().is_ok_and(|it| it.is_dir())
-    };
-    let (mut all, mut next) = (list(dir), 0);
-    for _ in 0..FOLDERS_MAX {
-        let Some(at) = (next..all.len()).find(|&at| is_own(&all[at])) else { break };
-        all.extend(list(&all[at]));
-        next = at + 1;
+/// The files of variables in a folder and the few above it, in the nearest below it, and in the nearest of its repository.
+fn near(dir: &Path) -> BTreeSet<PathBuf> {
+    let above = || dir.ancestors().take(1 + PARENTS_MAX);
+    let repository = above().find(|it| it.join(".git").exists()).filter(|it| *it != dir);
+    let walks = [dir]
+        .into_iter()
+        .chain(repository)
+        .map(|it| (it, FOLDERS_MAX))
+        .chain(above().skip(1).map(|it| (it, 1)));
+    walks.flat_map(|(root, folders)| below(root, folders)).collect()
+}
+
+/// The files of variables in the first so many folders from `root` on, breadth first.
+fn below(root: &Path, folders: usize) -> Vec<PathBuf> {
+    let (mut queue, mut files) = (VecDeque::from([root.to_owned()]), Vec::new());
+    for _ in 0..folders {
+        let Some(folder) = queue.pop_front() else { break };
+        let mut inner = BTreeSet::new();
+        for entry in std::fs::read_dir(&folder).into_iter().flatten().flatten() {
+            let name = entry.file_name();
+            if !entry.file_type().is_ok_and(|it| it.is_dir()) {
+                files.extend(has_variables(name.as_ref()).then(|| entry.path()));
+            } else if folders > 1 && !GENERATED.iter().any(|it| name == *it) {
+                inner.insert(name);
+            }
+        }
+        // A store of runs has the files that nodes have written.
+        queue.extend(
+            inner.into_iter().map(|name| folder.join(name)).filter(|it| !it.join("latest").is_symlink()),
+        );
     }
-    all.extend(dir.parent().map(list).unwrap_or_default());
-    all
+    files
 }
 
 /// The values in a project's files of variables, such as `api/.env.local`, which programs may read themselves.
 pub fn in_folder(dir: &Path) -> Vec<Secret> {
     let mut files = near(dir);
-    files.retain(|file| has_variables(file) && !EXAMPLES.contains(&&*name_and_extension(file)[1]));
+    files.retain(|file| !EXAMPLES.contains(&&*name_and_extension(file)[1]));
     // Only `.env` is surely in use, so the ordinary words of the others stay.
     let values = |file: &PathBuf| {
         let mut all = variables(&small_file(file));

@@ -9,7 +9,7 @@ use aho_corasick::{AhoCorasick, Input, MatchKind};
 use crate::Secret;
 use crate::encodings::spellings;
 use crate::find::passwords;
-use crate::secret::{BYTES_MIN, Scope};
+use crate::secret::{BYTES_MIN, Scope, UNNAMED_BYTES_MIN};
 
 /// Long lines are cut in quotes and wrapped in encodings, so a long secret is also masked in parts of this length.
 const PART_BYTES: usize = 24;
@@ -44,6 +44,15 @@ impl Mask {
                 } else if scope == Scope::Signatures {
                     mask.settings.insert(line.to_owned());
                     continue;
+                }
+                // Signatures have the words of a line in lower case.
+                let slug = line.to_lowercase().replace(|c: char| !c.is_alphanumeric(), "-");
+                if secret.is_sensitive()
+                    && scope == Scope::Everywhere
+                    && (UNNAMED_BYTES_MIN..ENCODED_BYTES_MAX).contains(&line.len())
+                    && !public.iter().any(|name| name.contains(&slug))
+                {
+                    mask.insert(slug.as_bytes(), Scope::Output);
                 }
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
                 let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);

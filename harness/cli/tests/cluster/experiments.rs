@@ -110,7 +110,9 @@ const HUNT_KNOWN: &str =
 fn a_known_line_hides_no_other_trouble() {
     let project = Scripted::new("", "");
     project.write("known", "app/crash/fatal-noise");
-    for (later, code) in [("", 0), ("echo FATAL data lost", 1), ("sleep 1; kill -SEGV $$", 1)] {
+    for (later, code) in
+        [("", 0), ("echo FATAL data lost", 1), ("sleep 1; exit 3", 1), ("sleep 0.2; kill -SEGV $$", 1)]
+    {
         project.set_script(&format!("for i in $(seq 12); do echo FATAL noise $i; done; {later}"));
         project.ends_with(code, HUNT_KNOWN);
     }

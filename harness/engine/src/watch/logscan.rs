@@ -12,7 +12,10 @@ use squall_history::Note;
 use crate::protocol::LogPattern;
 
 /// The most lines of one log that become notes.
-const FINDINGS_MAX: usize = 60;
+const FINDINGS_MAX: usize = 300;
+/// Stands for the further ones, which no known finding may cover by accident.
+const OVERFLOW: &str =
+    "more different lines show trouble than squall tells apart; narrow the patterns of `trouble`";
 /// Replaces `.log` in the name of the file that keeps what a node has erased from a log.
 pub const ERASED: &str = ".erased.log";
 /// Longer lines are looked at in pieces.
@@ -66,15 +69,16 @@ fn scan_file(
     // The limit is for each log, so that the excused lines of one cannot hide those of another.
     let mut quota = Quota::default();
     let found = |Place { number, end, pattern }: Place, text: &str| {
-        let exception = text.contains(TRACEBACK).then(|| exception(path, end)).flatten();
+        let (exception, function) = sequel(text, path, end).unzip();
         let panic = Panic {
             file: &name,
             line: Some(LogLine::Number(number)),
             written_nanos: None,
             exception: exception.as_deref(),
+            function: function.as_ref().and_then(Option::as_deref),
             pattern: Some(pattern),
         };
-        if quota.admits(&panic, text) {
+        if let Some(text) = quota.admit(&panic, text) {
             notes.push(trouble(
                 node,
                 text,
@@ -94,24 +98,28 @@ pub struct Quota {
 }
 
 impl Quota {
-    /// Whether this line gets a note.
-    pub fn admits(&mut self, panic: &Panic<'_>, line: &str) -> bool {
-        let is_admitted = self.lines < FINDINGS_MAX
+    /// The text of this line's note, if it gets one.
+    pub fn admit<'a>(&mut self, panic: &Panic<'_>, line: &'a str) -> Option<&'a str> {
+        let is_admitted = self.lines <= FINDINGS_MAX
             && (self.messages.insert(panic.message(line)) || self.lines < Panic::REPEATS_MAX);
         self.lines += usize::from(is_admitted);
-        is_admitted
+        is_admitted.then_some(if self.lines > FINDINGS_MAX { OVERFLOW } else { line })
     }
 }
 
-/// The line that ends the Python traceback whose frames begin at `offset`: the first one that is not indented.
-fn exception(path: &Path, offset: u64) -> Option<String> {
-    let mut file = File::open(path).ok()?;
+/// What follows at `offset` if a `line` only announces its message: that of a Rust panic, or the exception of a Python traceback
+/// with its innermost function.
+fn sequel(line: &str, path: &Path, offset: u64) -> Option<(String, Option<String>)> {
+    let is_rust = line.contains("panicked at ") && line.trim_end().ends_with(':');
+    let mut file = (is_rust || line.contains(TRACEBACK)).then(|| File::open(path).ok())??;
     file.seek(SeekFrom::Start(offset)).ok()?;
     let mut lines = BufReader::new(file.take(LINE_BYTES_MAX)).lines().map_while(Result::ok).peekable();
-    let is_frame = |line: &String| line.starts_with(' ');
+    let frames =
+        Vec::from_iter(std::iter::from_fn(|| lines.next_if(|line| !is_rust && line.starts_with(' '))));
     // A logger that prefixes each line hides where the frames end.
-    lines.next_if(is_frame)?;
-    Some(lines.find(|line| !is_frame(line))?.chars().take(TEXT_CHARS_MAX).collect())
+    let message = lines.next().filter(|_| is_rust || !frames.is_empty())?;
+    let function = frames.iter().rev().find_map(|frame| frame.strip_prefix("  File ")?.rsplit_once(", in "));
+    Some((message.chars().take(TEXT_CHARS_MAX).collect(), function.map(|(_, name)| name.to_owned())))
 }
 
 /// Where a line is in its log.

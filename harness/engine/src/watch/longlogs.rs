@@ -180,7 +180,7 @@ impl Inner {
         let wanted = (length - self.limit / 2).saturating_sub(to);
         to += look_through(&mut reader, &self.patterns, wanted, |place, text| {
             let panic = Panic { pattern: Some(place.pattern), ..Panic::default() };
-            if quota.admits(&panic, text) {
+            if let Some(text) = quota.admit(&panic, text) {
                 found.push(trouble(node, text, 0, panic.fields().collect()));
             }
         })?;

@@ -58,7 +58,7 @@ impl FailureId {
     }
 }
 
-/// Leaves out the signature that all tracebacks have, if their exceptions are known.
+/// Leaves out the signature that several crashes share, as all tracebacks do, if they have cases.
 fn closest(all: Vec<Symptom>) -> Vec<Symptom> {
     let has_cases = |whole: &Symptom| {
         all.iter().filter_map(|it| it.signature.split_once(CASE)).any(|(of, _)| of == whole.signature)

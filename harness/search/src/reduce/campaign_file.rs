@@ -12,6 +12,9 @@ use squall_engine::units::format_duration;
 use super::flow::{flow, pairs};
 use crate::run::stored::{AnomalyType, has_roles};
 
+/// How the file begins.
+pub(crate) const HEADING: &str = "# The smallest campaign that was found to fail";
+
 /// Renders the campaign, without the values that are defaults. It expects the anomalies in `goal`.
 pub(crate) fn campaign(
     plan: &RunPlan,
@@ -67,8 +70,7 @@ fn render(
         ("watchdog", plan.watchdog.map(|delay| format_duration(delay).into())),
         ("liveness", unless(json!(plan.liveness), json!(default.liveness))),
     ];
-    let mut lines =
-        vec![format!("# The smallest campaign that was found to fail: in {found} of {times} tries.")];
+    let mut lines = vec![format!("{HEADING}: in {found} of {times} tries.")];
     lines.extend(keys.into_iter().filter_map(|(key, value)| Some(format!("{key}: {}", flow(&value?)))));
     lines.extend(plan.schedule.first().map(|_| "schedule:".to_owned()));
     lines.extend(plan.schedule.iter().map(|it| format!("  - {}", step(it))));

@@ -26,6 +26,7 @@ const LAST_WORDS: [&str; 6] = ["panic", "fatal", "assert", "exception", "error",
 
 /// Joins a signature and one of the test cases or exceptions that share it.
 pub(crate) const CASE: &str = "@case:";
+const MESSAGE: &[&str] = &["msg", "message"];
 const CYCLE: &str = "cycle";
 const ORDER_CYCLE: &str = "order-cycle";
 
@@ -80,16 +81,40 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
             }
             "panic" => {
                 let folder = dir.join("nodes").join(node(anomaly).unwrap_or_default());
-                crashes.push(symptom(format!("crash/{}", masked(&panic_message(&folder, anomaly)))));
+                let message = panic_message(&folder, anomaly);
+                let Circumstances { exception, function, .. } = details(anomaly);
+                let raised = exception
+                    .filter(|it| !message.ends_with(it))
+                    .map(|it| masked(&format!("{} {it}", function.unwrap_or_default())));
+                crashes.extend(with_cases(
+                    symptom(format!("crash/{}", masked(&message))),
+                    raised.or_else(|| remainder(&message)),
+                ));
             }
             "unexpected-exit"
                 if panicked.contains(&node(anomaly)) && details(anomaly).stands_alone.is_none() => {}
-            "unexpected-exit" => crashes.push(symptom(format!("crash/{}", exit_message(anomaly)))),
+            "unexpected-exit" => {
+                let of_panics =
+                    anomalies.iter().filter(|(_, a)| a.kind == "panic" && node(a) == node(anomaly));
+                let line = exit_line(
+                    anomaly,
+                    &Vec::from_iter(of_panics.filter_map(|(_, a)| details(a).line).map(masked)),
+                );
+                crashes.extend(with_cases(
+                    symptom(format!("crash/{}", exit_message(anomaly, line))),
+                    line.and_then(remainder),
+                ));
+            }
             "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered{}", refusal(anomaly)))),
-            _ => others.push(symptom(format!("{name}/{}", family(anomaly)))),
+            _ => {
+                let cases = details(anomaly)
+                    .cases
+                    .into_iter()
+                    .flatten()
+                    .map(|it| it.replace(|c: char| c.is_whitespace() || c == '#', "-"));
+                others.extend(with_cases(symptom(format!("{name}/{}", family(anomaly))), cases));
+            }
         }
-        let own = if anomaly.kind == "panic" && check != "properties" { &mut crashes } else { &mut others };
-        own.extend(own.last().map(|whole| cases(whole, anomaly)).unwrap_or_default());
     }
     // A cluster whose nodes crash cannot be expected to recover.
     let has_ended =
@@ -113,18 +138,10 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
     all
 }
 
-/// All tracebacks of Python have one signature, and so have all test cases of a command. These tell them apart.
-fn cases(whole: &Symptom, anomaly: &Anomaly) -> Vec<Symptom> {
-    let name = |case: &str| {
-        if whole.is_crash() {
-            masked(case)
-        } else {
-            case.replace(|c: char| c.is_whitespace() || c == '#', "-")
-        }
-    };
-    let symptom =
-        |case| Symptom { signature: format!("{}{CASE}{}", whole.signature, name(case)), ..whole.clone() };
-    details(anomaly).cases.into_iter().flatten().map(symptom).collect()
+/// All tracebacks of Python have one signature, and so have all test cases of a command, and long lines that begin alike. Cases tell them apart.
+fn with_cases(whole: Symptom, cases: impl IntoIterator<Item = String>) -> Vec<Symptom> {
+    let symptom = |case| Symptom { signature: format!("{}{CASE}{case}", whole.signature), ..whole.clone() };
+    [whole.clone()].into_iter().chain(cases.into_iter().map(symptom)).collect()
 }
 
 fn details(anomaly: &Anomaly) -> Circumstances<'_> {
@@ -164,7 +181,11 @@ fn panic_message(node: &Path, anomaly: &Anomaly) -> String {
         return line.to_owned();
     };
     // Rust prints the message on the next line. The folders of the source file depend on where the program was built.
-    let message = lines_after(node, line).into_iter().next().unwrap_or_default();
+    let message = details(anomaly)
+        .exception
+        .map(str::to_owned)
+        .or_else(|| lines_after(node, line).into_iter().next())
+        .unwrap_or_default();
     format!("{} {message}", place.rsplit('/').next().unwrap_or(place))
 }
 
@@ -202,16 +223,17 @@ fn refusal(anomaly: &Anomaly) -> String {
 }
 
 /// How a program ended, and the line of its log that says why, if there is one.
-fn exit_message(anomaly: &Anomaly) -> String {
+fn exit_message(anomaly: &Anomaly, line: Option<&str>) -> String {
     let how = anomaly.signature.rsplit('/').next().unwrap_or_default();
-    exit_line(anomaly)
-        .filter(|_| details(anomaly).stands_alone.is_none())
-        .map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
+    line.map_or(how.to_owned(), |line| format!("{how}-{}", masked(line)))
 }
 
-fn exit_line(anomaly: &Anomaly) -> Option<&str> {
+/// The lines with the messages `taken` have signatures of their own.
+fn exit_line<'a>(anomaly: &'a Anomaly, taken: &[String]) -> Option<&'a str> {
     let log = details(anomaly).log_end.unwrap_or_else(|| older::log_end(&anomaly.explanation));
-    let with = |word: &&str| log.lines().rev().find(|line| line.to_lowercase().contains(*word));
+    let with = |word: &&str| {
+        log.lines().rev().find(|line| line.to_lowercase().contains(*word) && !taken.contains(&masked(line)))
+    };
     // After a signal such as SIGSEGV, ordinary errors in the log are a coincidence.
     let is_signal = anomaly.signature.rsplit('/').next().is_some_and(|how| how.starts_with("signal"));
     (if is_signal { &LAST_WORDS[..3] } else { &LAST_WORDS[..] }).iter().find_map(with)
@@ -223,7 +245,7 @@ pub(crate) fn last_words(dir: &Path, anomaly: &Anomaly) -> Option<String> {
         "panic" if details(anomaly).complaint.is_none() => {
             Some(panic_message(&dir.join("nodes").join(details(anomaly).node?), anomaly))
         }
-        "unexpected-exit" => exit_line(anomaly).map(str::to_owned),
+        "unexpected-exit" => exit_line(anomaly, &[]).map(str::to_owned),
         _ => None,
     }
 }
@@ -231,10 +253,28 @@ pub(crate) fn last_words(dir: &Path, anomaly: &Anomaly) -> Option<String> {
 /// The first words of a message, joined by hyphens, without what varies between runs: words with digits, identifiers
 /// in hexadecimal, dates, absolute paths and quoted values. Of a JSON log line only the message is used.
 pub(crate) fn masked(line: &str) -> String {
+    joined(words(line).into_iter().take(WORDS)).unwrap_or_else(|| "unnamed".to_owned())
+}
+
+/// The words that [`masked`] leaves out: the end of a long message, and the error beside that of a JSON log line.
+fn remainder(line: &str) -> Option<String> {
+    let error = field(line, &["error", "err"]).filter(|_| field(line, MESSAGE).is_some());
+    joined(words(line).into_iter().skip(WORDS).chain(error.into_iter().flat_map(words)))
+}
+
+fn joined(words: impl Iterator<Item = String>) -> Option<String> {
+    Some(String::from_iter(Vec::from_iter(words).join("-").chars().take(160))).filter(|it| !it.is_empty())
+}
+
+/// The text of the first of these fields that a JSON log line has.
+fn field<'a>(line: &'a str, names: &[&str]) -> Option<&'a str> {
+    names.iter().find_map(|name| line.split_once(&format!("\"{name}\":\""))?.1.split('"').next())
+}
+
+fn words(line: &str) -> Vec<String> {
     const DATES: &str = "mon tue wed thu fri sat sun jan feb mar apr may jun jul aug sep oct nov dec";
     let line = &*squall_secrets::known::without_values(line);
-    let field = ["\"msg\":\"", "\"message\":\""].iter().find_map(|key| line.split_once(key));
-    let line = field.map_or(line, |(_, rest)| rest.split('"').next().unwrap_or(rest));
+    let line = field(line, MESSAGE).unwrap_or(line);
     let is_value = |token: &&str| {
         token.trim_start_matches(['(', '\'', '"', '`']).starts_with('/')
             || token.len() > 1 && token.trim_end_matches([',', ':']).ends_with('"') && token.starts_with('"')
@@ -246,6 +286,5 @@ pub(crate) fn masked(line: &str) -> String {
     };
     let tokens = line.split_whitespace().filter(|token| !is_value(token));
     let words = tokens.flat_map(|token| token.split(|c: char| !c.is_alphanumeric())).map(str::to_lowercase);
-    let words: Vec<String> = words.filter(|word| !word.is_empty() && !varies(word)).take(WORDS).collect();
-    if words.is_empty() { "unnamed".to_owned() } else { words.join("-").chars().take(160).collect() }
+    words.filter(|word| !word.is_empty() && !varies(word)).collect()
 }

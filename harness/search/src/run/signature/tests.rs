@@ -167,3 +167,25 @@ fn mixes_and_shapes_of_cycles_do_not_split_a_finding() {
     assert_eq!(of("assertions", "G0#1 panic"), ["kv/assertions/G0-1", "kv/assertions/panic"]);
     assert_ne!(of("watch", "missed"), of("watch", "out-of-order"));
 }
+
+#[test]
+fn each_message_of_a_log_has_a_signature_or_a_case() {
+    let line = |text: &str, exception: Option<&str>, function: Option<&str>| Note {
+        text: text.into(),
+        ..note(
+            "panic",
+            json!({"file": "kv.log", "pattern": 0, "written_nanos": 9_000_000_000u64, "exception": exception, "function": function}),
+        )
+    };
+    let long = "word ".repeat(WORDS);
+    for two in [
+        ["peer gone", "entry lost"].map(|it| line("panicked at src/main.rs:1:1:", Some(it), None)),
+        ["lookup", "commit"].map(|it| line("Traceback", Some("AssertionError"), Some(it))),
+        ["slow", "lost"].map(|it| line(&format!("{long}{it}"), None, None)),
+        ["slow", "lost"].map(|it| line(&format!(r#"{{"msg":"stop","error":"{it}"}}"#), None, None)),
+    ] {
+        assert_eq!(checked(&two, "").len(), checked(&two[..1], "").len() + 1, "{two:?}");
+    }
+    let both = checked(&[line("FATAL noise", None, None), exit("FATAL noise\nerror: no port")], "");
+    assert_eq!(both, ["kv/crash/code-1-error-no-port", "kv/crash/fatal-noise"]);
+}

@@ -133,7 +133,26 @@ impl Case<'_> {
     }
 
     pub fn run(self, by: &By, history: &History) -> Result<Verdict, String> {
-        answers::judge_clears(self, by, history, |history| self.run_as_it_is(by, history))
+        answers::judge_clears(self, by, history, |history| {
+            Ok(self.with_malformed_rows(by, history, self.run_as_it_is(by, history)?))
+        })
+    }
+
+    /// The weakest models say nothing of scans, but none allows rows that are repeated, too many, out of order or out of range.
+    fn with_malformed_rows(self, by: &By, history: &History, verdict: Verdict) -> Verdict {
+        const KINDS: [&str; 2] = ["predicate-mismatch", "duplicate-elements"];
+        let (By::Any(_, initial) | By::Transactions(_, _, initial)) = by else { return verdict };
+        let is_judged = consistency::model(by.consistency()).is_some_and(|model| {
+            model.name == "linearizable" || KINDS.iter().all(|kind| consistency::forbids(model, kind))
+        });
+        let is_open = verdict.valid == Valid::Yes && !is_judged && doubts::has_scans(history);
+        let Some(strict) = By::find(None, Some("read-committed"), initial.clone()).ok().filter(|_| is_open)
+        else {
+            return verdict;
+        };
+        let mut anomalies = strict.judge(history, self.format, self.budget).anomalies;
+        anomalies.retain(|it| KINDS.contains(&&*it.kind));
+        if anomalies.is_empty() { verdict } else { Verdict::from_anomalies(&verdict.check, anomalies) }
     }
 
     /// Runs a search that only judges further answers. It may take hours, so it has limits even if the user has set none.

@@ -11,13 +11,14 @@ use super::{Meaning, ask};
 use crate::check::checker::By;
 use crate::check::choice::Case;
 
-/// The order of a collection whose length is known after any removal, answered or not.
+/// The order of a collection.
 pub(super) fn rule(by: &By) -> Option<Rule> {
     let By::Linear(options) = by else { return None };
     match options.model {
         ModelName::FifoQueue => Some(Rule::Oldest),
         ModelName::Stack => Some(Rule::Newest),
         ModelName::PriorityQueue => Some(Rule::Least),
+        ModelName::UnorderedQueue => Some(Rule::Any),
         _ => None,
     }
 }
@@ -36,7 +37,8 @@ pub(super) fn judge(case: Case<'_>, by: &By, history: &History, rule: Rule) -> R
         ));
     }
     let mut verdict = by_themselves(case, by, history);
-    if verdict.valid == Valid::Yes {
+    // An unanswered removal from a pool may have taken any element, so there only the lengths are compared.
+    if verdict.valid == Valid::Yes && rule != Rule::Any {
         let model = Measured {
             collection: Collection { rule },
             exits: if rule == Rule::Oldest { exits(history) } else { Exits::new() },

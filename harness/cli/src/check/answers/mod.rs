@@ -135,9 +135,22 @@ pub(super) fn judge(
         return Ok(passed);
     }
     let may_guess = case.meanings.iter().all(|it| *it == Meaning::Removed) && history.run.is_none();
+    let changes = Object::of(by).map_or(&["enqueue", "push"][..], Object::changes);
+    let refuse_parts = || match may_guess.then(|| telling::with_unread_parts(history, changes)).flatten() {
+        Some(op) => Err(format!(
+            "the answers of `{}` are structures that squall does not judge, such as {} of operation #{}. Record only the value, sum or length, or \
+             pass --answers nothing",
+            origins.name(&op),
+            op.output,
+            op.index
+        )),
+        None => Ok(()),
+    };
     match (&said[..], lengths::rule(by)) {
         ([Meaning::Length], Some(rule)) => return lengths::judge(case, by, history, rule),
-        ([], Some(rule)) if may_guess => return lengths::guess(case, by, (history, rule), passed),
+        ([], Some(rule)) if may_guess => {
+            return refuse_parts().and_then(|()| lengths::guess(case, by, (history, rule), passed));
+        }
         ([said @ (Meaning::New | Meaning::Replaced)], _) => {
             let strict = presence::judge(case, by, (history, origins), **said)?;
             return if strict.valid == Valid::Yes {
@@ -195,6 +208,7 @@ pub(super) fn judge(
         silent.iter().map(|f| format!("`{f}` answers nothing of its own, so only its effect is judged")),
     );
     if may_guess && all.is_empty() && object != Object::Set {
+        refuse_parts()?;
         let counts = |op: &Op<'_>| {
             object.changes().contains(&op.f)
                 && op.output != op.input

@@ -7,7 +7,7 @@ use squall_history::internal::{Rewritten, answer_values, rewritten};
 use squall_history::{History, Op, Outcome, Value};
 
 use super::reading::as_wrong_answers;
-use super::telling::Origins;
+use super::telling::{Origins, only_cell};
 use super::{Meaning, ask};
 use crate::check::checker::By;
 use crate::check::choice::Case;
@@ -25,7 +25,7 @@ pub(in crate::check) enum Flag {
 /// A flag, alone or as the only one in a structure beside its success.
 pub(in crate::check) fn flag(answer: &Value) -> Option<Flag> {
     match (answer, answer.as_map()) {
-        (_, Some([(_, part)])) => flag(part),
+        _ if only_cell(answer) != answer => flag(only_cell(answer)),
         (_, Some(parts)) => {
             let is_success = |name: &Value| {
                 ["ok", "success", "acknowledged"]

@@ -2,10 +2,17 @@
 
 use std::collections::{HashMap, HashSet};
 
+use squall_history::internal::{Rewritten, rewritten};
 use squall_history::{History, NEVER, Op, Outcome, Value};
 
+use super::ranges::{Bounds, CLOSED, with_bounds};
 use super::reads::without;
 use super::{Doubt, SYSTEMATIC, with_upper_bounds};
+
+/// Whether a scan has answered, alone or in a transaction.
+pub(in crate::check) fn has_scans(history: &History) -> bool {
+    scans(history).next().is_some()
+}
 
 /// A scan that has answered, alone or in a transaction.
 struct Scan<'a> {
@@ -78,6 +85,69 @@ pub(super) fn inclusive_bounds(history: &History) -> Option<Doubt> {
             "the history is invalid only if ranges such as that of operation #{} exclude their upper bounds. If they should, pass \
              --literal; if not, record them as {{\"from\": A, \"through\": B}}",
             example.index
+        ),
+    })
+}
+
+/// A cursor excludes its start, and deletes or reverse scans may have other bounds than scans. `fits` judges a history.
+pub(super) fn other_bounds(history: &History, fits: impl Fn(&History) -> bool) -> Option<Doubt> {
+    // With few ranges, some reading fits by chance.
+    const RANGES_MIN: usize = 10;
+    const OPEN: (&str, &str) = ("from", "after");
+    const ALL: [(&str, Bounds); 7] = [
+        ("ranges include their upper bounds", Bounds { applies: |_, _| true, renamed: &[CLOSED] }),
+        ("deletes include their upper bounds", Bounds { applies: |f, _| f != "scan", renamed: &[CLOSED] }),
+        ("scans include their upper bounds", Bounds { applies: |f, _| f == "scan", renamed: &[CLOSED] }),
+        ("scans exclude their lower bounds", Bounds { applies: |f, _| f == "scan", renamed: &[OPEN] }),
+        ("ranges exclude their lower bounds", Bounds { applies: |_, _| true, renamed: &[OPEN] }),
+        (
+            "reverse scans include their upper bounds",
+            Bounds { applies: |_, is_reverse| is_reverse, renamed: &[CLOSED] },
+        ),
+        (
+            "reverse scans include only their upper bounds",
+            Bounds { applies: |_, is_reverse| is_reverse, renamed: &[OPEN, CLOSED] },
+        ),
+    ];
+    history
+        .ops()
+        .flat_map(|op| steps(&op))
+        .filter(|step| matches!(step.0, "scan" | "delete-range"))
+        .nth(RANGES_MIN - 1)?;
+    let (what, other) = ALL
+        .into_iter()
+        .find_map(|(what, bounds)| Some((what, with_bounds(history, bounds).filter(&fits)?)))?;
+    Some(Doubt {
+        other,
+        advice: format!(
+            "the history is valid only if {what}. If they should, record such bounds as `through` or `after`; if not, pass --literal"
+        ),
+    })
+}
+
+/// Redis answers scores as texts, whose order is not that of their numbers.
+pub(super) fn numeric_priorities(history: &History) -> Option<Doubt> {
+    fn as_number(element: &Value) -> Option<Value> {
+        match element.as_list() {
+            Some([priority, rest @ ..]) => Some(Value::list([&[as_number(priority)?], rest].concat())),
+            _ => element.as_str()?.parse::<f64>().ok().map(|it| Value::Int((it * 1e6) as i64)),
+        }
+    }
+    let example = history.ops().find(|op| as_number(op.input).is_some())?;
+    let rewrite = |op: &Op<'_>| {
+        let [input, output] = [op.input, op.output].map(|it| as_number(it).unwrap_or_else(|| it.clone()));
+        Some(Rewritten {
+            f: ["enqueue", "dequeue"].into_iter().find(|f| *f == op.f)?,
+            key: op.key.clone(),
+            input,
+            output,
+        })
+    };
+    Some(Doubt {
+        other: rewritten(history, rewrite),
+        advice: format!(
+            "the history is invalid only if elements such as {} are ordered as texts. Record priorities as numbers, or pass --literal",
+            example.input
         ),
     })
 }

@@ -24,6 +24,7 @@ use super::answers::{Meaning, Origins, write_flag};
 use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
+pub(super) use conventions::has_scans;
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{foreign_values, is_default};
 
@@ -56,6 +57,9 @@ pub(super) fn settle(
 
     let of_violation: [(bool, Finder<'_>); _] = [
         (true, &|history| strange_answers(history, origins, is_counter, case.meanings)),
+        (!history.nil_reads_may_be_unknown, &conventions::batches),
+        (true, &silent_transactions),
+        (by.model() == "priority-queue", &conventions::numeric_priorities),
         (case.args.initial.is_none(), &reads::flags_as_values),
         (is_of_values, &|history| reads::foreign_answers(history, &initial)),
         (is_of_values, &|history| reads::defaults(history, origins, &initial)),
@@ -69,9 +73,13 @@ pub(super) fn settle(
         (is_versioned, &|history| revisions::idle_deletes(history, origins)),
         (is_versioned, &revisions::of_the_store),
         (true, &conventions::inclusive_bounds),
+        (true, &|history| {
+            conventions::other_bounds(history, |other| {
+                case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes)
+            })
+        }),
         (true, &conventions::other_order),
         (true, &conventions::other_keys),
-        (!history.nil_reads_may_be_unknown, &conventions::batches),
         (
             is_of_objects && case.args.initial.is_none() && !history.nil_reads_may_be_unknown,
             &conventions::earlier_rows,
@@ -129,6 +137,8 @@ fn strange_answers(
         first.output.as_str().map_or_else(|| first.output.to_string(), str::to_owned).replace('\'', r"'\''");
     let of_cache = if first.f == "add" {
         ". If `add` only fills a missing row, pass --function add=put-if-absent"
+    } else if first.f == "write" && *first.output == Value::Int(0) {
+        ". If it means that the row was missing, record a read of null instead: a failure says nothing of the row"
     } else {
         ""
     };
@@ -137,6 +147,28 @@ fn strange_answers(
         advice: format!(
             "the history is invalid only if changes took effect that answer as operation #{} does: {}. Pass --status '{word}=fail' if they had \
              no effect, --status '{word}=info' if that is unknown, or --status '{word}=ok'{of_cache}",
+            first.index, first.output
+        ),
+    })
+}
+
+/// `EXEC` of Redis answers null for a transaction that it has not run.
+fn silent_transactions(history: &History) -> Option<Doubt> {
+    history.function("txn")?;
+    let silent = || {
+        history.ops().filter(|op| {
+            op.f == "txn"
+                && op.outcome == Outcome::Ok
+                && op.output.as_list().is_none_or(<[Value]>::is_empty)
+                && op.output != op.input
+        })
+    };
+    let first = silent().next()?;
+    Some(Doubt {
+        other: reads::without(history, silent()),
+        advice: format!(
+            "the transaction #{} answers {} instead of its steps. If it was aborted, give it the type fail or pass --status null=fail; if not, \
+             record its steps with what they read",
             first.index, first.output
         ),
     })

@@ -81,8 +81,19 @@ pub(super) fn keys_as_texts(history: &History) -> Option<Doubt> {
     })
 }
 
-/// A range that includes its upper bound, if it has one. `key` is that of its operation.
-fn closed(key: &Value, range: &Value) -> Option<Parts> {
+/// Another meaning of bounds.
+#[derive(Clone, Copy)]
+pub(super) struct Bounds {
+    /// Whether it applies to a range of this function, by whether that is reverse.
+    pub applies: fn(&str, bool) -> bool,
+    /// The bounds to read as others.
+    pub renamed: &'static [(&'static str, &'static str)],
+}
+
+pub(super) const CLOSED: (&str, &str) = ("to", "through");
+
+/// A range with that meaning, if it differs. `key` is that of its operation.
+fn reread(bounds: Bounds, f: &str, key: &Value, range: &Value) -> Option<Parts> {
     let mut parts: Parts = match (range.as_map(), range.as_list()) {
         (Some(parts), _) => parts.to_vec(),
         (_, Some(list)) => {
@@ -91,17 +102,27 @@ fn closed(key: &Value, range: &Value) -> Option<Parts> {
         _ => vec![("to".into(), range.clone())],
     };
     parts.extend((!key.is_nil()).then(|| ("from".into(), key.clone())));
-    parts.iter_mut().find(|(name, bound)| name.as_str() == Some("to") && !bound.is_nil())?.0 =
-        "through".into();
-    Some(parts)
+    let before = parts.clone();
+    for (from, to) in bounds.renamed {
+        parts
+            .iter_mut()
+            .filter(|(name, bound)| name.as_str() == Some(from) && !bound.is_nil())
+            .for_each(|part| part.0 = (*to).into());
+    }
+    (parts != before && (bounds.applies)(f, parts.contains(&("reverse".into(), true.into()))))
+        .then_some(parts)
 }
 
 /// The history in which ranges include their upper bounds, if one has such a bound.
 pub(in crate::check) fn with_upper_bounds(history: &History) -> Option<History> {
+    with_bounds(history, Bounds { applies: |_, _| true, renamed: &[CLOSED] })
+}
+
+pub(super) fn with_bounds(history: &History, bounds: Bounds) -> Option<History> {
     let step = |step: &Value| match step.as_list()? {
-        [f, range, rest @ ..] if RANGED.contains(&f.as_str()?) => {
-            Some(Value::list([&[f.clone(), Value::map(closed(&Value::Nil, range)?)], rest].concat()))
-        }
+        [f, range, rest @ ..] if RANGED.contains(&f.as_str()?) => Some(Value::list(
+            [&[f.clone(), Value::map(reread(bounds, f.as_str()?, &Value::Nil, range)?)], rest].concat(),
+        )),
         _ => None,
     };
     let steps = |all: &Value| {
@@ -120,7 +141,7 @@ pub(in crate::check) fn with_upper_bounds(history: &History) -> Option<History> 
             output: steps(op.output),
         })
     };
-    let alone = with_ranges(history, |op| closed(op.key, op.input)).map(|(_, other)| other);
+    let alone = with_ranges(history, |op| reread(bounds, op.f, op.key, op.input)).map(|(_, other)| other);
     history
         .ops()
         .any(|op| has_bound(&op))

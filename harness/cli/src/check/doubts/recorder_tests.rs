@@ -139,3 +139,47 @@ fn one_impossible_answer_does_not_excuse_the_others() {
     });
     expect(&crossed, "", Err("--answers previous"));
 }
+
+#[test]
+fn null_may_mean_that_nothing_was_done() {
+    let aborted = json!([
+        ["txn", null, [["w", 1, 1]], [["w", 1, 1]]],
+        ["txn", null, [["w", 1, 2]], null],
+        ["txn", null, [["r", 1, null]], [["r", 1, 1]]]
+    ]);
+    let declined = json!([
+        ["incr", "a", null, 1],
+        ["decr", "a", null, 0],
+        ["decr", "a", null, null],
+        ["get", "a", null, 0]
+    ]);
+    for (ops, model) in [(aborted, "ordered-map"), (declined, "counter")] {
+        expect(&ops, &format!("--model {model}"), Err("null=fail"));
+        expect(&ops, &format!("--model {model} --status null=fail"), YES);
+    }
+}
+
+#[test]
+fn cursors_and_scores_have_their_own_order() {
+    let page = json!(["scan", null, [1, 9], [2]]);
+    let pages =
+        thrice(|n| json!([["put", 1, n + 10, null], ["put", 2, n + 10, null], page, page, page, page]));
+    expect(&pages, "", Err("scans exclude their lower bounds"));
+    let scores = json!([["push", "q", "100", null], ["push", "q", "88", null], ["pop", "q", null, "88"]]);
+    expect(&scores, "--model priority-queue", Err("ordered as texts"));
+}
+
+#[test]
+fn weak_models_and_wrapped_answers_hide_nothing() {
+    for rows in [json!([[1, "a"], [2, "b"]]), json!([[1, "a"], [1, "a"]])] {
+        let ops = json!([["put", 1, "a", null], ["put", 2, "b", null], ["scan", null, {"limit": 1}, rows]]);
+        for model in ["read-uncommitted", "pram", "strongest"] {
+            expect(&ops, &format!("--consistency {model}"), NO);
+        }
+    }
+    let sums = Json::from_iter([1, 2, 2, 3, 4, 5].map(|sum| json!(["incr", "a", null, [sum]])));
+    expect(&sums, "--model counter", Err("structures"));
+    let lengths =
+        json!([["push", "q", "a", 1], ["push", "q", "b", 2], ["push", "q", "c", 2], ["pop", "q", null, "b"]]);
+    expect(&lengths, "--model unordered-queue", Err("--answers length"));
+}

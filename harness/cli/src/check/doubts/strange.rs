@@ -54,8 +54,11 @@ fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a
     let (says_done, are_values) =
         (!is_of_set && ops.iter().any(|op| is_done(op.output)), answer_values(history, ops));
     let arguments: BTreeSet<&Value> = history.ops().map(|op| op.input).collect();
+    // A change that answers a sum or a length has nothing to answer if it is declined.
+    let are_numbers = !matches!(f, "write" | "put" | "insert")
+        && ops.iter().any(|op| op.output != op.input && matches!(op.output, Value::Int(0..200)));
     let is_own = |op: &&Op<'a>| match op.output {
-        Value::Nil => says_done,
+        Value::Nil => says_done || are_numbers,
         answer
             if answer == op.input
                 || is_done(answer)

@@ -157,6 +157,9 @@ fn of_function(
     let is_void = all.clone().all(|op| op.output.is_nil());
     let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
     let status = |op: &Op<'_>| match op.output {
+        Value::Nil | Value::Bool(_) if f == "txn" => {
+            status_in(op.output, notation).filter(|it| *it != NOT_FOUND)
+        }
         Value::Nil if is_void && is_change || is_swap(op.f) || !is_change && f != "cas" => None,
         Value::Nil => notation
             .status_of("null")

@@ -43,7 +43,11 @@ impl Check for LogScan {
                 n => format!(" (and {n} more in the same file)"),
             };
             let from = if file.is_empty() { String::new() } else { format!(" ({file})") };
-            let exception = first.exception.map(|line| format!(" … {line}")).unwrap_or_default();
+            let exception = first
+                .exception
+                .filter(|it| !line.contains(it))
+                .map(|line| format!(" … {line}"))
+                .unwrap_or_default();
             let complaint = line.split_once(COMPLAINT).map(|(_, what)| what);
             let explanation = match complaint {
                 Some(what) => format!("Against the protocol: {node} {what}{more}"),
@@ -161,6 +165,7 @@ impl Check for Exits {
                 Circumstances {
                     ended: Some(&ended),
                     log_end: Some(said),
+                    program: Some(*program).filter(|it| !it.is_empty()),
                     stands_alone: is_beside_panics(history, note).then_some(true),
                     ..Circumstances::default()
                 }

@@ -23,8 +23,9 @@ records! {
         function: Option<&'a str>,
         /// The test cases of a command that got wrong answers.
         cases: Option<Vec<&'a str>>,
-        /// The sentence that a program has ended, and the last lines of its log.
+        /// The sentence that a program has ended, its name, and the last lines of its log.
         ended: Option<&'a str>,
+        program: Option<&'a str>,
         log_end: Option<&'a str>,
         /// As in [`crate::notes::Recovered`].
         unready: Option<Vec<Unready<'a>>>,

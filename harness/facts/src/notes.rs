@@ -72,7 +72,7 @@ notes! {
         line: Option<LogLine<'a>>,
         /// When the line was written. Logs are searched when the run ends.
         written_nanos: Option<u64>,
-        /// The line that ends a Python traceback, or the message of a Rust panic.
+        /// The message, if it is not the beginning of the line: the end of a Python traceback, the next line in Rust, or fields in JSON.
         exception: Option<&'a str>,
         /// The innermost function of a traceback.
         function: Option<&'a str>,

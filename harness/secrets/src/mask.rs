@@ -18,6 +18,9 @@ const ENCODED_BYTES_MAX: usize = 16 << 10;
 /// What follows a buffer that a trace of system calls has cut, perhaps within a secret, and the longest such buffer.
 const CUT_BUFFER: (&str, usize) = ("\"...", 256);
 
+/// A text of this length may have been cut within a secret before it is masked.
+const CUT_TEXT_BYTES: usize = 200;
+
 /// The values to overwrite, in all their spellings.
 #[derive(Clone, Debug, Default)]
 pub struct Mask {
@@ -113,15 +116,21 @@ impl Mask {
         {
             found.push(next.range());
         }
+        found.extend(
+            memchr::memmem::find_iter(bytes, CUT_BUFFER.0).filter_map(|cut| self.cut_secret(&bytes[..cut])),
+        );
+        found
+    }
+
+    /// The place of the beginning of a secret at the end of `bytes`.
+    fn cut_secret(&self, bytes: &[u8]) -> Option<Range<usize>> {
         let begins_secret = |part: &[u8]| {
             let mut from = self.patterns.range::<[u8], _>((Bound::Included(part), Bound::Unbounded));
             from.next().is_some_and(|(pattern, _)| pattern.starts_with(part))
         };
-        for cut in memchr::memmem::find_iter(bytes, CUT_BUFFER.0) {
-            let mut starts = cut.saturating_sub(CUT_BUFFER.1)..(cut + 1).saturating_sub(BYTES_MIN);
-            found.extend(starts.find(|start| begins_secret(&bytes[*start..cut])).map(|start| start..cut));
-        }
-        found
+        let mut starts =
+            bytes.len().saturating_sub(CUT_BUFFER.1)..(bytes.len() + 1).saturating_sub(BYTES_MIN);
+        starts.find(|start| begins_secret(&bytes[*start..])).map(|start| start..bytes.len())
     }
 
     pub fn matches(&self, bytes: &[u8]) -> bool {
@@ -157,6 +166,11 @@ impl Mask {
     pub fn text(&self, text: &str) -> String {
         let mut bytes = text.as_bytes().to_owned();
         self.bytes(&mut bytes);
+        if text.len() >= CUT_TEXT_BYTES
+            && let Some(place) = self.cut_secret(text.trim_end_matches('…').as_bytes())
+        {
+            bytes[place].fill(b'*');
+        }
         String::from_utf8_lossy(&bytes).into_owned()
     }
 }

@@ -7,6 +7,7 @@ use crate::scripted::{RUN, Scripted};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("an_accepted_crash_covers_only_itself", an_accepted_crash_covers_only_itself),
         Test::new("a_known_line_hides_no_other_trouble", a_known_line_hides_no_other_trouble),
         Test::new("a_known_case_hides_no_other", a_known_case_hides_no_other),
         Test::new("a_shrunk_run_expects_its_own_panic", a_shrunk_run_expects_its_own_panic),
@@ -116,6 +117,9 @@ fn a_known_line_hides_no_other_trouble() {
         project.set_script(&format!("for i in $(seq 12); do echo FATAL noise $i; done; {later}"));
         project.ends_with(code, HUNT_KNOWN);
     }
+    let untested = Scripted::new("echo FATAL noise", "test: {violations: [77], workload: 'sleep 1; exit 5'}");
+    untested.write("known", "app/crash/fatal-noise");
+    untested.ends_with(2, HUNT_KNOWN);
 }
 
 fn a_known_case_hides_no_other() {
@@ -144,4 +148,19 @@ fn a_shrunk_run_expects_its_own_panic() {
     project.ends_with(0, &replay);
     project.set_script(&raises("OSError"));
     assert_eq!(project.ends_with(1, &replay).json["conclusion"], "fails-differently");
+}
+
+fn an_accepted_crash_covers_only_itself() {
+    for (script, other) in [
+        ("sleep 1; echo noise; exit 3", "corrupt"),
+        ("sleep 1; echo FATAL stale lock; : noise", "; exit 3"),
+        (r#"echo '{"level": "FATAL", "event": "noise"}'"#, "lost"),
+        (r"printf '  | Traceback (most recent call last): FATAL\n  |   File a\n  | noise\n'", "KeyError"),
+    ] {
+        let project = Scripted::new(script, "");
+        project.ends_with(1, &format!("{HUNT_KNOWN} --update-known"));
+        project.ends_with(0, HUNT_KNOWN);
+        project.set_script(&script.replace("noise", other));
+        project.ends_with(1, HUNT_KNOWN);
+    }
 }

@@ -69,7 +69,8 @@ fn scan_file(
     // The limit is for each log, so that the excused lines of one cannot hide those of another.
     let mut quota = Quota::default();
     let found = |Place { number, end, pattern }: Place, text: &str| {
-        let (exception, function) = sequel(text, path, end).unzip();
+        let (exception, function) =
+            within(text).map(|it| (it, None)).or_else(|| sequel(text, path, end)).unzip();
         let panic = Panic {
             file: &name,
             line: Some(LogLine::Number(number)),
@@ -107,13 +108,53 @@ impl Quota {
     }
 }
 
+/// What a line says in places that its note or signature would lose: the fields of a JSON logger, or the end of a long line.
+fn within(line: &str) -> Option<String> {
+    const FIELDS: [&str; 11] = [
+        "exc_info",
+        "exception",
+        "error",
+        "err",
+        "reason",
+        "cause",
+        "event",
+        "msg",
+        "message",
+        "@message",
+        "fields",
+    ];
+    const LAST_WORDS: usize = 12;
+    let said = match serde_json::from_str::<Json>(line) {
+        Ok(json) => {
+            // A traceback of Python ends with its exception, and those of other languages begin with it.
+            let gist = |name: &str| {
+                let text = json[name].as_str().or(json[name]["message"].as_str())?;
+                if text.contains(TRACEBACK) { text.lines().next_back() } else { text.lines().next() }
+            };
+            Vec::from_iter(FIELDS.into_iter().filter_map(gist)).join(": ")
+        }
+        Err(_) if line.chars().count() > TEXT_CHARS_MAX => {
+            Vec::from_iter(line.split_whitespace()).rchunks(LAST_WORDS).next()?.join(" ")
+        }
+        Err(_) => return None,
+    };
+    (!said.is_empty()).then(|| said.chars().take(TEXT_CHARS_MAX).collect())
+}
+
 /// What follows at `offset` if a `line` only announces its message: that of a Rust panic, or the exception of a Python traceback
 /// with its innermost function.
 fn sequel(line: &str, path: &Path, offset: u64) -> Option<(String, Option<String>)> {
     let is_rust = line.contains("panicked at ") && line.trim_end().ends_with(':');
-    let mut file = (is_rust || line.contains(TRACEBACK)).then(|| File::open(path).ok())??;
+    // The exceptions of a group follow as tracebacks of their own, behind a margin.
+    let lead = line.split_once(TRACEBACK).map(|(lead, _)| lead).filter(|lead| !lead.ends_with("Group "));
+    let margin = lead.filter(|lead| lead.trim() == "|").unwrap_or_default();
+    let mut file = (is_rust || lead.is_some()).then(|| File::open(path).ok())??;
     file.seek(SeekFrom::Start(offset)).ok()?;
-    let mut lines = BufReader::new(file.take(LINE_BYTES_MAX)).lines().map_while(Result::ok).peekable();
+    let mut lines = BufReader::new(file.take(LINE_BYTES_MAX))
+        .lines()
+        .map_while(Result::ok)
+        .map(|line| line.strip_prefix(margin).unwrap_or(&line).to_owned())
+        .peekable();
     let frames =
         Vec::from_iter(std::iter::from_fn(|| lines.next_if(|line| !is_rust && line.starts_with(' '))));
     // A logger that prefixes each line hides where the frames end.

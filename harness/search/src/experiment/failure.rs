@@ -59,7 +59,8 @@ impl FailureId {
 }
 
 /// Leaves out the signature that several crashes share, as all tracebacks do, if they have cases.
-fn closest(all: Vec<Symptom>) -> Vec<Symptom> {
+fn closest(mut all: Vec<Symptom>) -> Vec<Symptom> {
+    all.retain(|it| !it.is_circumstance());
     let has_cases = |whole: &Symptom| {
         all.iter().filter_map(|it| it.signature.split_once(CASE)).any(|(of, _)| of == whole.signature)
     };

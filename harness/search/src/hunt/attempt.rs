@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use squall_campaign::internal::remove_tree;
 use squall_campaign::{Registry, store};
+use squall_checkers::Valid;
 use squall_cluster::Provider;
 use squall_engine::run::LOG_FILE;
 use squall_engine::{Error, Stop, lack_of_room};
@@ -26,7 +27,7 @@ use super::guide::Pick;
 use super::mishaps::{self, Mishaps};
 use crate::experiment::{Ended, Failure, FailureId, HUNG, Lab, Pace, Place, Runner, Slots};
 use crate::run::logs::mix;
-use crate::run::signature::{Symptom, symptoms};
+use crate::run::signature::{Symptom, has_only_lines, symptoms};
 use crate::run::sometimes::Sometimes;
 use crate::run::stored::history;
 
@@ -146,8 +147,7 @@ impl Shared<'_> {
 
         self.active.borrow_mut().remove(&number);
         observed.mishaps.add_reasons(&reasons);
-        // An error explains whatever the checks lack.
-        observed.reasons = if run.outcome == RunOutcome::Unknown { reasons } else { Vec::new() };
+
         let cut_short =
             halt.is_stopped() && run.hash.is_none() && (deterministic || run.outcome != RunOutcome::Fail);
         let attempt = if !cut_short {
@@ -155,6 +155,9 @@ impl Shared<'_> {
                 run.outcome = RunOutcome::Pass;
             }
             self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
+            self.look_past_known_lines(&mut run, &mut observed);
+            // An error explains whatever the checks lack.
+            observed.reasons = if run.outcome == RunOutcome::Unknown { reasons } else { Vec::new() };
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
             let mut attempt = Attempt {
                 pick,
@@ -226,6 +229,24 @@ impl Shared<'_> {
             assign(&self.causes, &mut lab, (failure, cpu), |it| is_listed(it) && !is_listed("")).await?;
         observed.symptoms.iter_mut().for_each(|symptom| symptom.signature += &suffix);
         Ok(())
+    }
+
+    /// A known line in a log must not give a verdict to a run that would have none without it.
+    fn look_past_known_lines(&self, run: &mut RunResult, observed: &mut Observed) {
+        let are_known =
+            has_only_lines(run) && observed.symptoms.iter().all(|it| self.groups().known.has(&it.signature));
+        // A `sometimes` need only be true in some run of the hunt.
+        let awaits_sometimes = observed.sometimes.results.iter().any(|(_, was_true)| !was_true);
+        let open = run.checks.iter().find(|(name, check)| {
+            check.valid == Valid::Unknown && !(awaits_sometimes && *name == "properties")
+        });
+        if let Some((name, _)) = open.filter(|_| are_known && run.outcome == RunOutcome::Fail) {
+            (run.outcome, run.reason) = (
+                RunOutcome::Unknown,
+                format!("apart from known lines in logs, the check `{name}` has no verdict"),
+            );
+            observed.symptoms.clear();
+        }
     }
 
     /// Keeps the first run that hung as it is, because a repetition would hang again.

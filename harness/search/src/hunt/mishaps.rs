@@ -12,6 +12,7 @@ use squall_reports::text::cut;
 use squall_reports::{RunOutcome, RunResult};
 
 use super::cause::cause;
+use crate::run::signature::has_only_lines;
 
 /// The number of notices of each kind that are told apart. Further ones share one row.
 const NOTICES_MAX: usize = 30;
@@ -31,7 +32,7 @@ pub(super) struct Mishaps {
 impl Mishaps {
     pub fn of(history: &History, run: &RunResult) -> Mishaps {
         // A finding may be the cause of errors in the test. It may be a known one, so it must not hide a crash.
-        let has_failed = run.outcome == RunOutcome::Fail;
+        let has_failed = run.outcome == RunOutcome::Fail && !has_only_lines(run);
         let notice = |kind, text: &str, signature| Notice {
             kind: if has_failed && kind != NoticeKind::Crash { NoticeKind::Warning } else { kind },
             text: cut_middle(text),

@@ -130,3 +130,10 @@ fn files_beside_and_below_a_description_are_searched() {
         "   orders"
     );
 }
+
+#[test]
+fn a_secret_is_masked_where_it_is_cut_or_part_of_a_signature() {
+    let mask = Mask::new(&[Secret::certain("token", "Quince.Hush77")], &[]);
+    assert!(mask.text(&format!("{} Quince.Hu", "a".repeat(290))).ends_with("a *********"));
+    assert_eq!(mask.text("crash/quince-hush77"), "crash/*************");
+}

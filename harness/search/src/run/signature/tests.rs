@@ -9,7 +9,11 @@ use super::*;
 fn signatures(dir: &Path, verdicts: &[Verdict]) -> Vec<String> {
     let run =
         RunResult { target: "kv".into(), ..run_result(&History::default(), verdicts, &Facts::default()) };
-    symptoms(dir, &run).into_iter().map(|symptom| symptom.signature).collect()
+    symptoms(dir, &run)
+        .into_iter()
+        .filter(|it| !it.is_circumstance())
+        .map(|symptom| symptom.signature)
+        .collect()
 }
 
 /// The signatures of what the checks find in these notes. The node n1 has written `log`.

@@ -145,7 +145,7 @@ impl Case<'_> {
         let is_judged = consistency::model(by.consistency()).is_some_and(|model| {
             model.name == "linearizable" || KINDS.iter().all(|kind| consistency::forbids(model, kind))
         });
-        let is_open = verdict.valid == Valid::Yes && !is_judged && doubts::has_scans(history);
+        let is_open = verdict.valid != Valid::No && !is_judged && doubts::has_scans(history);
         let Some(strict) = By::find(None, Some("read-committed"), initial.clone()).ok().filter(|_| is_open)
         else {
             return verdict;

@@ -77,7 +77,7 @@ fn settle_integers(history: &mut History, asked: &Types, answered: &Types) -> Op
             format!("{n} answers have a number as text, such as {first}, where numbers were written: they are compared as numbers")
         });
     }
-    if answered.numbers == 0 || asked.texts == 0 {
+    if answered.numbers == 0 || asked.texts == 0 || reads_keep_texts(history) {
         return None;
     }
     let (mut written, has_scans) = (FxHashSet::default(), has_scans(history));
@@ -93,6 +93,30 @@ fn settle_integers(history: &mut History, asked: &Types, answered: &Types) -> Op
     convert(history, Keys::Kept, text).map(|(first, n)| {
         format!("{n} answers are numbers, such as {first}, where the same was written as a text: they are compared as texts")
     })
+}
+
+/// Whether reads return numbers only as texts. The numbers that changes answer are then counts or lengths.
+fn reads_keep_texts(history: &History) -> bool {
+    let is_read =
+        |f: &str| f == "r" || matches!(meant(f), Some("read" | "dequeue" | "scan" | "reverse-scan"));
+    let (of_function, mut read) =
+        (Vec::from_iter(history.functions().iter().map(|f| is_read(f))), Types::default());
+    for op in history.ops() {
+        let steps = op
+            .output
+            .as_list()
+            .filter(|_| is_transaction(op.input))
+            .unwrap_or_default()
+            .iter()
+            .filter_map(Value::as_list);
+        let of_steps = steps
+            .filter(|step| step.first().and_then(Value::as_str).is_some_and(is_read))
+            .filter_map(|step| step.get(2));
+        of_steps
+            .chain(of_function[usize::from(op.f_id)].then_some(op.output))
+            .for_each(|answer| each(answer, &mut |scalar| read.note(scalar)));
+    }
+    read.texts > 0 && read.numbers == 0
 }
 
 #[derive(Default)]

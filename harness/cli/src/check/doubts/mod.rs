@@ -55,7 +55,9 @@ pub(super) fn settle(
     // In Jepsen's histories, a failure is never an answer.
     let has_failures = is_of_objects && !history.nil_reads_may_be_unknown && has_errors(history);
 
+    let is_valid = |other: &History| case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes);
     let of_violation: [(bool, Finder<'_>); _] = [
+        (true, &|history| blank_answers(history, origins, case.meanings)),
         (true, &|history| strange_answers(history, origins, is_counter, case.meanings)),
         (!history.nil_reads_may_be_unknown, &conventions::batches),
         (true, &silent_transactions),
@@ -72,12 +74,8 @@ pub(super) fn settle(
         (is_versioned, &revisions::unversioned_misses),
         (is_versioned, &|history| revisions::idle_deletes(history, origins)),
         (is_versioned, &revisions::of_the_store),
-        (true, &conventions::inclusive_bounds),
-        (true, &|history| {
-            conventions::other_bounds(history, |other| {
-                case.run(by, other).is_ok_and(|it| it.valid == Valid::Yes)
-            })
-        }),
+        (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
+        (true, &|history| conventions::other_bounds(history, is_valid)),
         (true, &conventions::other_order),
         (true, &conventions::other_keys),
         (
@@ -132,10 +130,21 @@ fn strange_answers(
             _ => false,
         })
     });
+    without_effect(history, &strange)
+}
+
+/// SQL's `RETURNING` answers no row for a change without effect.
+fn blank_answers(history: &History, origins: &Origins, meanings: &[Meaning]) -> Option<Doubt> {
+    meanings.is_empty().then(|| without_effect(history, &strange::blank_changes(history, origins)))?
+}
+
+fn without_effect(history: &History, strange: &[Op<'_>]) -> Option<Doubt> {
     let first = strange.first()?;
     let word =
         first.output.as_str().map_or_else(|| first.output.to_string(), str::to_owned).replace('\'', r"'\''");
-    let of_cache = if first.f == "add" {
+    let of_cache = if first.f == "insert" {
+        ". If `insert` only fills a missing row, pass --function insert=put-if-absent and =mismatch"
+    } else if first.f == "add" {
         ". If `add` only fills a missing row, pass --function add=put-if-absent"
     } else if first.f == "write" && *first.output == Value::Int(0) {
         ". If it means that the row was missing, record a read of null instead: a failure says nothing of the row"

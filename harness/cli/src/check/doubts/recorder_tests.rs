@@ -183,3 +183,38 @@ fn weak_models_and_wrapped_answers_hide_nothing() {
         json!([["push", "q", "a", 1], ["push", "q", "b", 2], ["push", "q", "c", 2], ["pop", "q", null, "b"]]);
     expect(&lengths, "--model unordered-queue", Err("--answers length"));
 }
+
+#[test]
+fn counts_stay_numbers_beside_values_that_are_digits() {
+    let ops = |last: i64| {
+        json!([
+            ["set", "a", "0", true],
+            ["set", "a", "1", true],
+            ["set", "a", "7", true],
+            ["get", "a", null, "7"],
+            ["del", "a", null, 1],
+            ["del", "b", null, 0],
+            ["del", "a", null, last]
+        ])
+    };
+    expect(&ops(0), "", YES);
+    expect(&ops(1), "", NO);
+}
+
+#[test]
+fn a_change_that_returns_no_row_may_have_had_no_effect() {
+    for none in [json!(null), json!([])] {
+        let ops = |last: &Json, read: &str| {
+            json!([
+                ["insert", "a", "x", ["x"]],
+                ["insert", "a", "y", none],
+                ["insert", "a", "z", last],
+                ["get", "a", null, read]
+            ])
+        };
+        expect(&ops(&none, "x"), "--model ordered-map", Err("no effect"));
+        let flags = format!("--model ordered-map --status {none}=fail");
+        expect(&ops(&none, "x"), &flags, YES);
+        expect(&ops(&json!(["z"]), "z"), &flags, Err("put-if-absent"));
+    }
+}

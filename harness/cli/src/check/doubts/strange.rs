@@ -48,6 +48,28 @@ pub(super) fn changes<'a>(history: &'a History, origins: &Origins, is_counter: b
     all
 }
 
+/// The changes that answer null or no rows, where others of their function answer their own argument or key, or a row.
+pub(super) fn blank_changes<'a>(history: &'a History, origins: &Origins) -> Vec<Op<'a>> {
+    let changes = || {
+        history.ops().filter(|op| {
+            op.outcome == Outcome::Ok && op.f != "cas" && CHANGES.contains(&op.f) && !op.input.is_nil()
+        })
+    };
+    let is_blank = |op: &Op<'_>| op.output.is_nil() || op.output.as_list() == Some(&[]);
+    let is_row = |op: &Op<'_>| {
+        op.output == op.input
+            || op.output == op.key
+            || matches!(op.output, Value::List(_) | Value::Map(_)) && !is_error(&op.output.to_string())
+    };
+    let mut answer_rows: BTreeMap<&str, bool> = BTreeMap::new();
+    changes()
+        .filter(|op| !is_blank(op))
+        .for_each(|op| *answer_rows.entry(origins.name(&op)).or_insert(true) &= is_row(&op));
+    changes()
+        .filter(|op| is_blank(op) && answer_rows.get(origins.name(op)) == Some(&true) && !origins.is_swap(op))
+        .collect()
+}
+
 fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a>> {
     let f = ops[0].f;
     let is_of_set = !is_counter && matches!(f, "add" | "remove");

@@ -89,7 +89,7 @@ fn name_steps(history: &mut History) {
         let name = match name {
             "get" => "r",
             "put" | "set" => "w",
-            "del" => "delete",
+            "del" | "getdel" => "delete",
             _ => return Ok(None),
         };
         Ok(Some(Value::list([&[name.into()], rest].concat())))

@@ -46,7 +46,11 @@ pub(super) fn settle(history: &mut History, known: &Functions, notation: &Notati
             (NOT_FOUND, _, Some(none)) => history.set_output(index, none),
             ("fail" | NOT_FOUND | MISMATCH | NOT_STORED, ..) => {
                 refused += u64::from(status == NOT_STORED);
-                if known.name(&op) == "insert" && took_effect(op.output) == Some(false) {
+                if known.name(&op) == "insert"
+                    && (took_effect(op.output) == Some(false)
+                        || op.output.is_nil()
+                        || op.output.as_list() == Some(&[]))
+                {
                     history.set_error(index, DECLINED);
                 }
                 if matches!(status, NOT_FOUND | MISMATCH) {

@@ -227,6 +227,23 @@ pub fn in_outside_file(path: &Path) -> Vec<Secret> {
     all
 }
 
+/// The passwords of URLs that are compiled into a program. Those in the messages of libraries are ordinary words.
+pub fn in_binary(bytes: &[u8]) -> Vec<Secret> {
+    const URL_BYTES_MAX: usize = 200;
+    let url = |at: usize| {
+        str::from_utf8(
+            bytes[at..bytes.len().min(at + URL_BYTES_MAX)].split(|byte| !byte.is_ascii_graphic()).next()?,
+        )
+        .ok()
+    };
+    let all = memchr::memmem::find_iter(bytes, "://").filter_map(url).flat_map(in_urls);
+    all.filter(|it| {
+        it.len() >= UNNAMED_BYTES_MIN && is_like_password(it) && !it.contains(['%', '{', '<', '[', ':'])
+    })
+    .map(|it| Secret::certain("password", it))
+    .collect()
+}
+
 /// The cells of a table's columns whose headings name a secret.
 fn in_columns(text: &str) -> Vec<Secret> {
     fn cells(line: &str) -> impl Iterator<Item = &str> {

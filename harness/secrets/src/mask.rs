@@ -9,10 +9,12 @@ use aho_corasick::{AhoCorasick, Input, MatchKind};
 use crate::Secret;
 use crate::encodings::spellings;
 use crate::find::passwords;
-use crate::secret::{BYTES_MIN, Scope, UNNAMED_BYTES_MIN};
+use crate::secret::{BYTES_MIN, Scope, UNNAMED_BYTES_MIN, is_ordinary};
 
 /// Long lines are cut in quotes and wrapped in encodings, so a long secret is also masked in parts of this length.
 const PART_BYTES: usize = 24;
+/// Of a shorter one, each piece of this length is masked in output.
+const PIECE_BYTES: usize = 12;
 /// A larger secret is masked only as it is, because its spellings would take too much memory.
 const ENCODED_BYTES_MAX: usize = 16 << 10;
 /// What follows a buffer that a trace of system calls has cut, perhaps within a secret, and the longest such buffer.
@@ -57,6 +59,13 @@ impl Mask {
                 {
                     mask.insert(slug.as_bytes(), Scope::Output);
                 }
+                // Programs cut the lines that they log.
+                let is_token = secret.is_sensitive() && line.len() <= 2 * PART_BYTES && !line.contains("://");
+                let pieces = line
+                    .as_bytes()
+                    .windows(PIECE_BYTES)
+                    .filter(|it| is_token && str::from_utf8(it).is_ok_and(|it| !is_ordinary(it)));
+                pieces.for_each(|piece| mask.insert(piece, scope.min(Scope::Output)));
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
                 let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);
                 for text in parts.filter_map(|part| str::from_utf8(part).ok()).chain([line]) {

@@ -70,6 +70,10 @@ fn by_position(line: &str) -> Vec<&str> {
         ["auth-pass", _, password, ..] => Some(password),
         ["Basic", login, ..] if !is_ordinary(login) && runs(&["uthorization"]) => Some(login),
         ["-u" | "--user", login, ..] if runs(&["curl", "etcdctl"]) => Some(login.split_once(':')?.1),
+        ["AUTH", password, ..] => password.split('\\').next().filter(|it| is_like_password(it)),
+        [url, ..] if url.starts_with("http") && url.contains("hook") => {
+            url.rsplit('/').next().filter(|it| is_random(it))
+        }
         ["-a", password, ..] if runs(&["redis-cli", "valkey-cli"]) => Some(password),
         [flag, ..] => {
             flag.strip_prefix("-p").filter(|it| is_like_password(it) && runs(&["mysql", "mariadb"]))
@@ -149,10 +153,18 @@ fn literals(after: &str, is_login: bool) -> impl Iterator<Item = &str> {
     let is_password = move |it: &&str| {
         it.starts_with(char::is_alphanumeric)
             && it.contains(char::is_alphabetic)
-            && (has_all_classes(it) || is_login && is_like_password(it))
+            && (has_all_classes(it) || is_random(it) || is_login && is_like_password(it))
             && !it.contains([' ', ',', ':', '(', ')', '[', '{', '%', '\\'])
     };
     pieces.into_iter().skip(1).take(inner).filter(is_password).filter(|it| it.len() >= UNNAMED_BYTES_MIN)
+}
+
+/// Whether a value has a long run of letters and digits that is no word.
+fn is_random(value: &str) -> bool {
+    let is_mixed = |part: &str| {
+        part.contains(char::is_numeric) && part.contains(char::is_alphabetic) && !is_ordinary(part)
+    };
+    value.split(|c: char| !c.is_alphanumeric()).any(|part| part.len() >= UNNAMED_BYTES_MIN && is_mixed(part))
 }
 
 /// Whether a value is a path, or stands for a variable.

@@ -137,3 +137,16 @@ fn a_secret_is_masked_where_it_is_cut_or_part_of_a_signature() {
     assert!(mask.text(&format!("{} Quince.Hu", "a".repeat(290))).ends_with("a *********"));
     assert_eq!(mask.text("crash/quince-hush77"), "crash/*************");
 }
+
+#[test]
+fn tokens_are_found_in_defaults_in_programs_and_in_cut_lines() {
+    let token = "k3j9x0q7m2v8b4n6";
+    assert!(
+        !blanked("a.py", format!("add_argument('--password', default='{token}')").as_bytes()).contains(token)
+    );
+    let found = in_binary(format!("\0http://user:password@host\0postgres://app:{token}@db\0").as_bytes());
+    assert_eq!(
+        Mask::new(&found, &[]).text(&format!("password {} ok", &token[..13])),
+        "password ************* ok"
+    );
+}

@@ -78,6 +78,13 @@ impl Files {
                 with_target(&campaign, &smallest.plan.target, &format!("./{SYSTEM}/{}", name.display()));
         }
         secrets.extend(needed.iter().filter_map(|it| Some(find::in_file(&it.name, &it.text()?))).flatten());
+        secrets.extend(
+            needed
+                .iter()
+                .filter(|it| it.text().is_none())
+                .flat_map(|it| &it.bytes)
+                .flat_map(|it| find::in_binary(it)),
+        );
         let mut mask = known::mask();
         mask.extend(&Mask::new(&secrets, &loaded.map(Loaded::public_names).unwrap_or_default()));
         let source_mask = mask.for_sources();

@@ -8,9 +8,7 @@ use squall_facts::details::Circumstances;
 use squall_facts::notes::Property;
 use squall_history::{History, Note};
 
-use super::test_cases::{
-    CASES_FIGURE, CaseState, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions,
-};
+use super::test_cases::{CASES_FIGURE, TIMES_FIGURE, UNCLEAR, case_counts, eventually_seconds, executions};
 use crate::{Anomaly, Budget, Check, Verdict};
 
 const NAME: &str = "properties";
@@ -34,6 +32,8 @@ struct Seen<'a> {
     failures: u64,
     /// The details of later failures, as far as they differ.
     more: Vec<&'a str>,
+    /// The failed cases of a command.
+    cases: Vec<&'a str>,
     /// The error that kept it from being evaluated.
     error: Option<&'a str>,
 }
@@ -79,7 +79,7 @@ fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
             Properties::declared(history, kind).into_iter().map(|name| ((kind, name), Seen::default())),
         );
     }
-    for (note, Property { kind, name, holds, details, .. }) in Property::all(history) {
+    for (note, Property { kind, name, holds, details, cases, .. }) in Property::all(history) {
         let seen = all.entry((kind, name)).or_default();
         match holds {
             Some(true) => seen.held = true,
@@ -89,6 +89,9 @@ fn collect(history: &History) -> BTreeMap<(&str, &str), Seen<'_>> {
                 if is_new && seen.more.len() < MORE_MAX {
                     seen.more.push(details);
                 }
+                seen.cases.extend(Vec::from_iter(
+                    cases.into_iter().flatten().filter(|it| !seen.cases.contains(it)),
+                ));
                 seen.failures += 1;
             }
             None => seen.error = Some(details),
@@ -131,13 +134,8 @@ fn anomaly(history: &History, name: &str, first: &Note, seen: &Seen<'_>) -> Anom
     let details = Map::from_iter([("time".to_owned(), first.time.into()), ("name".to_owned(), name.into())]);
     let signature = format!("{NAME}/{name}");
     let mut anomaly = Anomaly { kind: name.to_owned(), signature, explanation, operations, details };
-    if is_command(property.kind) {
-        let all = case_counts(&executions(history));
-        let wrong =
-            all.iter().filter(|it| it.command == name && it.results.contains_key(&CaseState::WrongAnswer));
-        let cases = Some(Vec::from_iter(wrong.map(|it| &*it.case))).filter(|cases| !cases.is_empty());
-        anomaly.details.extend(Circumstances { cases, ..Circumstances::default() }.fields());
-    }
+    let cases = Some(seen.cases.clone()).filter(|cases| !cases.is_empty());
+    anomaly.details.extend(Circumstances { cases, ..Circumstances::default() }.fields());
     anomaly.omit(seen.failures - 1);
     anomaly
 }

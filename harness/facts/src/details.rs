@@ -21,7 +21,7 @@ records! {
         /// As in [`crate::notes::Panic`].
         exception: Option<&'a str>,
         function: Option<&'a str>,
-        /// The test cases of a command that got wrong answers.
+        /// As in [`crate::notes::Property`].
         cases: Option<Vec<&'a str>>,
         /// The sentence that a program has ended, its name, and the last lines of its log.
         ended: Option<&'a str>,

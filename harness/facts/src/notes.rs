@@ -144,6 +144,8 @@ notes! {
         details: &'a str,
         /// The end of a failed command's output.
         output: Option<&'a str>,
+        /// What has failed in it: the name of each test case, and on a second line its message.
+        cases: Option<Vec<&'a str>>,
         /// Each by its process and its start, because the engine does not know their numbers yet.
         operations: Vec<(u32, u64)>,
     }

@@ -244,9 +244,10 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
         plan.set_simulation(&simulation);
     }
     if options.nearby.is_some() && !is_simulated_failure(stored) {
-        return Err(
-            Refused::new("--nearby needs a simulated run that failed with an anomaly; use --times").into()
-        );
+        return Err(Refused::new(
+            "--nearby needs a simulated run that failed with an anomaly that no `expect` names; use --times",
+        )
+        .into());
     }
     if options.inspects() {
         if plan.provider.name() != squall_simulated::PROVIDER {

@@ -107,7 +107,8 @@ impl Properties {
         let details: String = details.chars().take(DETAILS_CHARS_MAX).collect();
         let state =
             holds.map_or("could not be evaluated", |holds| if holds { "is true" } else { "is false" });
-        let property = Property { kind, name, holds, details: &details, output: None, operations };
+        let property =
+            Property { kind, name, holds, details: &details, output: None, cases: None, operations };
         self.tell(property.note(None, format!("{kind} `{name}` {state}")));
     }
 
@@ -120,8 +121,16 @@ impl Properties {
         output: &str,
         invoked: Option<&Event>,
     ) {
+        self.record_failure(
+            Property { kind, name, details, output: Some(output), ..Property::default() },
+            invoked,
+        );
+    }
+
+    /// The same for a result that the caller has filled in.
+    pub fn record_failure(&self, failure: Property<'_>, invoked: Option<&Event>) {
         let operations = invoked.iter().map(|invoked| (invoked.process, invoked.time)).collect();
-        let property = Property { kind, name, holds: Some(false), details, output: Some(output), operations };
+        let property @ Property { kind, name, .. } = Property { holds: Some(false), operations, ..failure };
         self.tell(property.note(None, format!("{kind} `{name}` failed")));
     }
 

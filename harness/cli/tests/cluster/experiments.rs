@@ -7,6 +7,7 @@ use crate::scripted::{RUN, Scripted};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("shrinking_keeps_the_assertion_that_failed", shrinking_keeps_the_assertion_that_failed),
         Test::new("an_accepted_crash_covers_only_itself", an_accepted_crash_covers_only_itself),
         Test::new("a_known_line_hides_no_other_trouble", a_known_line_hides_no_other_trouble),
         Test::new("a_known_case_hides_no_other", a_known_case_hides_no_other),
@@ -163,4 +164,15 @@ fn an_accepted_crash_covers_only_itself() {
         project.set_script(&script.replace("noise", other));
         project.ends_with(1, HUNT_KNOWN);
     }
+}
+
+fn shrinking_keeps_the_assertion_that_failed() {
+    let audit =
+        "if [ -e late ]; then echo AssertionError: corrupt; else echo AssertionError: too few; fi; exit 1";
+    let project =
+        Scripted::new("sleep 20; : > late", &format!("test: {{on: first, finally: {{audit: '{audit}'}}}}"));
+    project.ends_with(1, &RUN.replace("1s", "30s"));
+    project.ends_with(0, "shrink -o small.yaml --time-limit 2s");
+    let again = project.ends_with(0, "run small.yaml");
+    assert!(again.stderr.contains("AssertionError: corrupt"), "{}", again.stderr);
 }

@@ -32,9 +32,32 @@ impl FailureId {
         FailureId { signatures, needs_all: false, target: None, waits: BTreeSet::new() }
     }
 
-    /// For judging a fix, or a run that never repeats exactly: any symptom of a stored run.
+    /// For a run that never repeats exactly, or one that is to show a known failure: any symptom of a stored run.
     pub fn any_symptom(stored: &Stored) -> FailureId {
-        let all = closest(shown(&stored.dir, &stored.result)).into_iter().map(|it| it.signature).collect();
+        FailureId::any_where(stored, |_| true)
+    }
+
+    /// For judging a fix: the same, but with any case of a test command, because one bug fails different ones in nearby runs.
+    pub fn any_effect(stored: &Stored) -> FailureId {
+        let mut id = FailureId::any_symptom(stored);
+        id.signatures.extend(
+            shown(&stored.dir, &stored.result).into_iter().filter(|it| !it.is_crash()).map(|it| it.signature),
+        );
+        id
+    }
+
+    /// For a finding of a hunt: the symptom with this signature, in one of the cases that the stored run has.
+    pub fn of_finding(stored: &Stored, signature: &str) -> FailureId {
+        let own = FailureId::any_where(stored, |it| it.split(CASE).next() == Some(signature));
+        if own.signatures.is_empty() { FailureId::any_of(vec![signature.to_owned()]) } else { own }
+    }
+
+    fn any_where(stored: &Stored, is_wanted: impl Fn(&str) -> bool) -> FailureId {
+        let all = closest(shown(&stored.dir, &stored.result))
+            .into_iter()
+            .map(|it| it.signature)
+            .filter(|it| is_wanted(it))
+            .collect();
         FailureId { target: Some(stored.result.target.clone()), ..FailureId::any_of(all) }
     }
 
@@ -58,13 +81,13 @@ impl FailureId {
     }
 }
 
-/// Leaves out the signature that several crashes share, as all tracebacks do, if they have cases.
+/// Leaves out the signature that several failures share, as all tracebacks do, if they have cases.
 fn closest(mut all: Vec<Symptom>) -> Vec<Symptom> {
     all.retain(|it| !it.is_circumstance());
     let has_cases = |whole: &Symptom| {
         all.iter().filter_map(|it| it.signature.split_once(CASE)).any(|(of, _)| of == whole.signature)
     };
-    all.iter().filter(|it| !it.is_crash() || !has_cases(it)).cloned().collect()
+    all.iter().filter(|it| !has_cases(it)).cloned().collect()
 }
 
 /// The symptoms of the run in `dir`, whether or not its campaign expects them.

@@ -103,7 +103,7 @@ async fn shrink(
     let (file, path) = (stored.dir.join(&name), format!("{run}/{name}"));
     let runner = Runner::new(shared.registry, shared.provider.clone(), &stop);
     // In a hunt that keeps going, the run's other symptoms are findings of their own.
-    let only = shared.keep_going.then(|| FailureId::any_of(vec![signature.to_owned()]));
+    let only = shared.keep_going.then(|| FailureId::of_finding(&stored, signature));
     if shared.provider.is_deterministic() {
         let mut lab = Lab::new(runner, only.unwrap_or_else(|| FailureId::main_symptoms(&stored)), &scratch)?;
         (lab.pace, lab.parallel) = (pace, parallel);

@@ -102,7 +102,7 @@ impl<'a> Brancher<'a> {
         stop: &Stop,
     ) -> Result<Self, Refused> {
         let mut lab =
-            Lab::new(Runner::of(registry, &stored.plan, stop)?, FailureId::any_symptom(stored), scratch)?;
+            Lab::new(Runner::of(registry, &stored.plan, stop)?, FailureId::any_effect(stored), scratch)?;
         // A fault may have had no proven effect in the failed run, such as a wrong clock that the program never reads. If branches
         // had to prove it, none of a fixed program would have a verdict.
         lab.runner.required_faults = RequiredFaults::AllBut(stored.unproven_faults());

@@ -94,7 +94,7 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
             "not-recovered" if all_crashes.explain_an_outage() => {}
             "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered{}", refusal(anomaly)))),
             _ => {
-                let cases = details(anomaly).cases.into_iter().flatten().map(str::to_owned);
+                let cases = details(anomaly).cases.into_iter().flatten().map(test_case);
                 others.extend(with_cases(symptom(format!("{name}/{}", family(anomaly))), cases));
             }
         }
@@ -129,6 +129,20 @@ fn with_cases(whole: Symptom, cases: impl IntoIterator<Item = String>) -> Vec<Sy
         ..whole.clone()
     };
     [whole.clone()].into_iter().chain(cases.into_iter().map(symptom)).collect()
+}
+
+/// The name of a failed test case, and how its message begins, without the values in quotes and brackets.
+fn test_case(case: &str) -> String {
+    const KEPT: usize = 8;
+    let (name, message) = case.split_once('\n').unwrap_or((case, ""));
+    let plain = String::from_iter(message.split(['\'', '"']).step_by(2));
+    let start = plain.split(['[', '{']).next().unwrap_or_default();
+    let said = words(start)
+        .into_iter()
+        .filter(|word| !["none", "null", "nil", "true", "false"].contains(&&**word) && word.len() > 1)
+        .take(KEPT);
+    joined([name.to_owned()].into_iter().filter(|it| !it.is_empty()).chain(said))
+        .unwrap_or_else(|| "unnamed".to_owned())
 }
 
 fn details(anomaly: &Anomaly) -> Circumstances<'_> {

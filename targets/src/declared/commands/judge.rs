@@ -10,8 +10,9 @@ use squall_engine::recorder::Recorder;
 use squall_facts::notes::Property;
 
 use super::execute::{Ended, Execution};
+use super::outcome::first_words;
 use super::settings::TestOf;
-use super::suite::{Cause, State};
+use super::suite::{Case, Cause, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
@@ -20,6 +21,29 @@ const UNDER_FAULTS: &str = Property::UNDER_FAULTS;
 pub(super) const AGAIN: &str = Property::REPEATED;
 pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
 pub(super) const FINALLY: &str = Property::FINAL;
+
+/// The number of different failures of one command that are told apart.
+const CASES_MAX: usize = 100;
+
+/// The worst failures of an execution, as [`Property::cases`] has them. Which cases an outage hits is chance.
+fn failed_cases(execution: &Execution) -> Vec<String> {
+    if matches!(execution.cause(), None | Some(Cause::Outage)) {
+        return vec!["no answer".to_owned()];
+    }
+    let tell = |case: &Case| {
+        // Python's `assert` without a message is followed by its source.
+        let mut lines = case.messages.last().into_iter().flat_map(|it| it.trim().lines());
+        let message = lines.find(|line| *line != "AssertionError").unwrap_or(&execution.how);
+        format!("{}\n{}", if execution.has_failed_cases { &*case.name } else { "" }, first_words(message))
+    };
+    execution
+        .failures()
+        .into_iter()
+        .filter(|case| case.state.cause() == execution.cause())
+        .take(CASES_MAX)
+        .map(tell)
+        .collect()
+}
 
 /// The executions of a command that runs during faults.
 #[derive(Debug, Default)]
@@ -37,6 +61,8 @@ struct Tally {
     has_tried_in_vain: bool,
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
+    /// The failed cases that were recorded, without their digits.
+    cases: BTreeSet<String>,
 }
 
 pub(super) struct Judge {
@@ -131,7 +157,15 @@ impl Judge {
                     (_, true) => " before any fault",
                     _ => "",
                 };
-                if tally.violations <= FAILURES_MAX {
+                // A frequent failure must not hide a later one of another kind.
+                let before = tally.cases.len();
+                tally.cases.extend(
+                    failed_cases(execution)
+                        .iter()
+                        .filter(|_| before < CASES_MAX)
+                        .map(|it| it.replace(char::is_numeric, "")),
+                );
+                if tally.violations <= FAILURES_MAX || tally.cases.len() > before {
                     self.violated(DRIVER, name, execution, when);
                 }
             }
@@ -213,11 +247,10 @@ impl Judge {
                 if worst.state.cause() == Some(Cause::WrongAnswer) { "a wrong answer" } else { "a failure" };
             details += &format!(", with {what} in “{}”", worst.name);
         }
-        self.properties.record_failed_command(
-            kind,
-            name,
-            &details,
-            &execution.output,
+        let cases = failed_cases(execution);
+        let (output, cases) = (Some(&*execution.output), Some(cases.iter().map(String::as_str).collect()));
+        self.properties.record_failure(
+            Property { kind, name, details: &details, output, cases, ..Property::default() },
             execution.invoked.as_ref(),
         );
     }

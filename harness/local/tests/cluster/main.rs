@@ -10,7 +10,6 @@ mod limits;
 mod network;
 mod programs;
 mod roles;
-mod stop;
 mod support;
 
 use std::process::ExitCode;
@@ -20,14 +19,7 @@ fn main() -> ExitCode {
     if let Some(code) = roles::run_if_asked() {
         return code;
     }
-    let tests = [
-        ends::tests(),
-        stop::tests(),
-        programs::tests(),
-        files::tests(),
-        network::tests(),
-        harm::tests(),
-        limits::tests(),
-    ];
-    squall_testing::main(6, tests.into_iter().flatten().map(Into::into))
+    let tests =
+        [ends::tests(), programs::tests(), files::tests(), network::tests(), harm::tests(), limits::tests()];
+    squall_testing::main(4, tests.into_iter().flatten().map(Into::into))
 }

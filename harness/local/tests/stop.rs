@@ -1,5 +1,8 @@
 //! `Node::stop` returns even if the program never exits, or if its start was cancelled.
 
+#![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
+
+use std::process::ExitCode;
 use std::task::{Context, Waker};
 use std::time::Duration;
 
@@ -14,15 +17,15 @@ use tokio::time::timeout;
 
 const DEADLINE: Duration = Duration::from_secs(40);
 
-pub fn tests() -> Vec<Test> {
-    vec![
+fn main() -> ExitCode {
+    squall_local::testing::main(vec![
         Test::asynchronous("stop times out if SIGKILL has no effect", times_out)
             .needs(Need::Nodes)
             // The clock's probe checks that ptrace is allowed.
             .needs(Need::Can(Capability::Clock)),
         Test::asynchronous("stop reaches a program whose start was cancelled", cancelled_start)
             .needs(Need::Nodes),
-    ]
+    ])
 }
 
 async fn one_node() -> (TempDir, Cluster) {

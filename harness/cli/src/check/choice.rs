@@ -104,6 +104,7 @@ impl Case<'_> {
             }
             None => self.guess(&mut history, warnings)?,
         };
+        hints::stepless_function(&history, &by).map_or(Ok(()), Err)?;
         if verdict.valid == Valid::No && self.args.initial.is_none() {
             warnings.extend(hints::initial_value(&history, &by));
         }

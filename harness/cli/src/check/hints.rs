@@ -145,6 +145,29 @@ pub(super) fn other_functions(history: &History, by: &By) -> Option<String> {
     ))
 }
 
+/// Any function may name a transaction, so one that only answers `[]` would pass for one without steps.
+pub(super) fn stepless_function(history: &History, by: &By) -> Option<String> {
+    let is_foreign = |f: &str| {
+        !by.functions().contains(&f)
+            && !["txn", "insert", "init"].contains(&f)
+            && usual_name(&plain_name(f)).is_none()
+    };
+    history.functions().iter().find(|f| {
+        matches!(by, By::Any(..) | By::Transactions(..)) && history.run.is_none() && is_foreign(f)
+    })?;
+    let op = history.ops().find(|op| {
+        op.output.as_list() == Some(&[])
+            && op.input != op.output
+            && is_foreign(op.f)
+            && super::infer::micro_names(op).next().is_none()
+    })?;
+    Some(format!(
+        "`{f}` is no function of a map, and operation #{} has no steps; pass --function {f}=NAME, such as write or scan",
+        op.index,
+        f = op.f
+    ))
+}
+
 /// Says what a model that the user has not chosen allows.
 pub(super) fn weak_default(by: &By) -> Option<String> {
     let text = match (by.model(), by.consistency()) {

@@ -7,7 +7,7 @@ use squall_checkers::models::{BadOp, Collection, CollectionOp, Effect, Model, Mo
 use squall_checkers::{Valid, Verdict};
 use squall_history::{History, Op, Outcome, Value};
 
-use super::{Meaning, ask};
+use super::{Meaning, Origins, ask, unread};
 use crate::check::checker::By;
 use crate::check::choice::Case;
 
@@ -55,12 +55,15 @@ pub(super) fn judge(case: Case<'_>, by: &By, history: &History, rule: Rule) -> R
 pub(super) fn guess(
     case: Case<'_>,
     by: &By,
-    (history, rule): (&History, Rule),
+    (history, origins): (&History, &Origins),
+    rule: Rule,
     passed: Verdict,
 ) -> Result<Verdict, String> {
+    let unjudged =
+        |passed| unread::refuse(history, origins, |op| matches!(op.f, "enqueue" | "push")).map(|()| passed);
     let Some(first) = additions(history).find(|op| op.output != op.input && op.output.as_int().is_some())
     else {
-        return Ok(passed);
+        return unjudged(passed);
     };
     let mut seen = HashSet::new();
     let lengths = || {
@@ -82,7 +85,8 @@ pub(super) fn guess(
                 first.f
             ),
         )),
-        _ => Ok(passed),
+        Some(Valid::Yes) => Ok(passed),
+        None => unjudged(passed),
     }
 }
 

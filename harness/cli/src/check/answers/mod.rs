@@ -10,6 +10,7 @@ mod reading;
 mod telling;
 #[cfg(test)]
 mod tests;
+mod unread;
 
 use clap::ValueEnum;
 use squall_checkers::models::ModelName;
@@ -135,34 +136,29 @@ pub(super) fn judge(
         return Ok(passed);
     }
     let may_guess = case.meanings.iter().all(|it| *it == Meaning::Removed) && history.run.is_none();
-    let changes = Object::of(by).map_or(&["enqueue", "push"][..], Object::changes);
-    let refuse_parts = || match may_guess.then(|| telling::with_unread_parts(history, changes)).flatten() {
-        Some(op) => Err(format!(
-            "the answers of `{}` are structures that squall does not judge, such as {} of operation #{}. Record only the value, sum or length, or \
-             pass --answers nothing",
-            origins.name(&op),
-            op.output,
-            op.index
-        )),
-        None => Ok(()),
+    // The other functions may answer something else than flags.
+    let rest = |verdict| {
+        let meanings = Vec::from_iter(case.meanings.iter().copied().filter(|it| *it == Meaning::Nothing));
+        judge(
+            Case { meanings: &meanings, ..case },
+            by,
+            (&presence::without_flags(history, origins), origins),
+            verdict,
+        )
     };
     match (&said[..], lengths::rule(by)) {
         ([Meaning::Length], Some(rule)) => return lengths::judge(case, by, history, rule),
         ([], Some(rule)) if may_guess => {
-            return refuse_parts().and_then(|()| lengths::guess(case, by, (history, rule), passed));
+            return lengths::guess(case, by, (history, origins), rule, passed);
         }
         ([said @ (Meaning::New | Meaning::Replaced)], _) => {
             let strict = presence::judge(case, by, (history, origins), **said)?;
-            return if strict.valid == Valid::Yes {
-                judge(Case { meanings: &[Meaning::Nothing], ..case }, by, (history, origins), strict)
-            } else {
-                Ok(strict)
-            };
+            return if strict.valid == Valid::Yes { rest(strict) } else { Ok(strict) };
         }
         ([], _) if may_guess && Object::of(by) == Some(Object::Value) => {
             if let Some(warning) = presence::guess(case, by, (history, origins))? {
                 passed.warnings.push(warning);
-                return judge(Case { meanings: &[Meaning::Nothing], ..case }, by, (history, origins), passed);
+                return rest(passed);
             }
         }
         _ => {}
@@ -207,8 +203,14 @@ pub(super) fn judge(
     verdict.warnings.extend(
         silent.iter().map(|f| format!("`{f}` answers nothing of its own, so only its effect is judged")),
     );
+    if history.run.is_none() && !case.meanings.contains(&Meaning::Nothing) {
+        unread::refuse(history, origins, |op| {
+            object.changes().contains(&op.f)
+                && !(op.f == "write" && op.input.is_nil())
+                && all.iter().all(|it| it.origin != origins.of(op))
+        })?;
+    }
     if may_guess && all.is_empty() && object != Object::Set {
-        refuse_parts()?;
         let counts = |op: &Op<'_>| {
             object.changes().contains(&op.f)
                 && op.output != op.input

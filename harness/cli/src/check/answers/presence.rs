@@ -70,6 +70,19 @@ fn flags(history: &History, origins: &Origins, takes_constant: bool) -> BTreeMap
         .collect()
 }
 
+/// The history in which the writes that answer flags answer nothing.
+pub(super) fn without_flags(history: &History, origins: &Origins) -> History {
+    let flags = flags(history, origins, true);
+    rewritten(history, |op| {
+        flags.contains_key(&op.index).then(|| Rewritten {
+            f: "write",
+            key: op.key.clone(),
+            input: op.input.clone(),
+            output: op.input.clone(),
+        })
+    })
+}
+
 /// The verdict with this meaning. With [`Meaning::Changed`], a write that answers false has no effect.
 fn with_flags(
     case: Case<'_>,

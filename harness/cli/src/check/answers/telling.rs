@@ -295,21 +295,3 @@ fn is_about_the_request(ops: &[Op<'_>], object: Object, written: &Written<'_>) -
         && neighbours().all(|two| number(two[0].output).map(|it| it + 1) == number(two[1].output));
     are_rows || grow && (2 * unwritten > ops.len() || count_up && unwritten > 1)
 }
-
-/// A change whose answer is a structure with more than a status or a version: its function has many answers, and repeats one for a key.
-pub(super) fn with_unread_parts<'a>(history: &'a History, changes: &[&str]) -> Option<Op<'a>> {
-    const STATUSES_MAX: usize = 4;
-    let has_parts = |op: &Op<'_>| {
-        changes.contains(&op.f)
-            && op.output != op.input
-            && matches!(op.output, Value::List(_) | Value::Map(_))
-    };
-    // Some stores answer the row that they have written.
-    let has_argument = |op: Op<'_>| op.output.to_string().contains(&op.input.to_string());
-    history.ops().filter(has_parts).find(|op| !has_argument(*op))?;
-    let mut seen = HashSet::new();
-    let repeated = history.ops().filter(has_parts).find(|op| !seen.insert((op.key, op.output)))?;
-
-    let alike = history.ops().filter(|op| has_parts(op) && (op.f, op.key) == (repeated.f, repeated.key));
-    (HashSet::<&Value>::from_iter(alike.map(|op| op.output)).len() > STATUSES_MAX).then_some(repeated)
-}

@@ -250,3 +250,22 @@ pub(super) fn batches(history: &History) -> Option<Doubt> {
         ),
     })
 }
+
+/// SQL's `INSERT OR IGNORE` succeeds without effect if the row exists.
+pub(super) fn ignored_inserts(history: &History) -> Option<Doubt> {
+    history.function("insert")?;
+    let mut used = HashSet::new();
+    let writes = history
+        .ops()
+        .filter(|op| op.outcome == Outcome::Ok && matches!(op.f, "insert" | "write") && !op.key.is_nil());
+    let again =
+        Vec::from_iter(writes.filter(|op| {
+            !used.insert(op.key) && op.f == "insert" && !matches!(op.output, Value::Bool(true))
+        }));
+    let advice = format!(
+        "the history is invalid only if inserts such as #{} overwrite a row. If they should, pass --literal; if not, record whether \
+         they wrote, and pass --function insert=put-if-absent",
+        again.get(SYSTEMATIC - 1)?.index
+    );
+    Some(Doubt { other: without(history, again.into_iter()), advice })
+}

@@ -27,6 +27,7 @@ use super::command::initial;
 pub(super) use conventions::has_scans;
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{foreign_values, is_default};
+pub(super) use strange::is_error;
 
 /// From so many operations on, an oddity is more likely a habit of the recorder than an accident.
 const SYSTEMATIC: usize = 3;
@@ -61,6 +62,7 @@ pub(super) fn settle(
         (true, &|history| strange_answers(history, origins, is_counter, case.meanings)),
         (!history.nil_reads_may_be_unknown, &conventions::batches),
         (true, &silent_transactions),
+        (true, &conventions::ignored_inserts),
         (by.model() == "priority-queue", &conventions::numeric_priorities),
         (case.args.initial.is_none(), &reads::flags_as_values),
         (is_of_values, &|history| reads::foreign_answers(history, &initial)),

@@ -177,8 +177,8 @@ fn weak_models_and_wrapped_answers_hide_nothing() {
             expect(&ops, &format!("--consistency {model}"), NO);
         }
     }
-    let sums = Json::from_iter([1, 2, 2, 3, 4, 5].map(|sum| json!(["incr", "a", null, [sum]])));
-    expect(&sums, "--model counter", Err("structures"));
+    let sums = Json::from_iter([1, 2, 2, 3, 4, 5, 6, 7, 8, 9].map(|sum| json!(["incr", "a", null, [sum]])));
+    expect(&sums, "--model counter", Err("cannot judge"));
     let lengths =
         json!([["push", "q", "a", 1], ["push", "q", "b", 2], ["push", "q", "c", 2], ["pop", "q", null, "b"]]);
     expect(&lengths, "--model unordered-queue", Err("--answers length"));
@@ -216,5 +216,39 @@ fn a_change_that_returns_no_row_may_have_had_no_effect() {
         let flags = format!("--model ordered-map --status {none}=fail");
         expect(&ops(&none, "x"), &flags, YES);
         expect(&ops(&json!(["z"]), "z"), &flags, Err("put-if-absent"));
+    }
+}
+
+#[test]
+fn answers_that_vary_and_repeat_are_judged_or_refused() {
+    let puts = |answer: fn(i64) -> Json| {
+        let all = (0..12).map(|n| json!(["put", "a", format!("v{n}"), answer(n)]));
+        Json::from_iter(all.chain([
+            json!(["set", "b", "x", 1]),
+            json!(["set", "b", "y", 0]),
+            json!(["get", "a", null, "v11"]),
+        ]))
+    };
+    for raw in [puts(|n| json!(format!("b'v{}'", n / 2))), puts(|n| json!((n % 2).to_string()))] {
+        expect(&raw, "", Err("cannot judge"));
+        expect(&raw, "--answers nothing", YES);
+    }
+    expect(&puts(|n| json!({"revision": n + 50})), "", YES);
+    expect(&puts(|_| json!({"key": "a"})), "", YES);
+}
+
+#[test]
+fn rows_of_sql_and_redis_are_not_misread() {
+    for (last, advice) in [
+        (json!(["select", null, {"from": 0}, []]), "--function select="),
+        (json!(["delete-range", null, [5, 6], [0]]), "a key or a count"),
+        (json!(["scan", null, null, [1, 11]]), "in turns"),
+        (json!(["insert", 1, 12, 7]), "put-if-absent"),
+    ] {
+        expect(
+            &thrice(|_| json!([["put", 1, 11, null], last, ["get", 1, null, 11]])),
+            "--model ordered-map",
+            Err(advice),
+        );
     }
 }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use squall_history::internal::answer_values;
 use squall_history::{History, Op, Outcome, Value};
 
+use super::SYSTEMATIC;
 use crate::check::answers::{Origins, is_done};
 
 const CHANGES: [&str; 14] = [
@@ -65,9 +66,12 @@ pub(super) fn blank_changes<'a>(history: &'a History, origins: &Origins) -> Vec<
     changes()
         .filter(|op| !is_blank(op))
         .for_each(|op| *answer_rows.entry(origins.name(&op)).or_insert(true) &= is_row(&op));
-    changes()
-        .filter(|op| is_blank(op) && answer_rows.get(origins.name(op)) == Some(&true) && !origins.is_swap(op))
-        .collect()
+    let blank = Vec::from_iter(changes().filter(|op| {
+        is_blank(op) && answer_rows.get(origins.name(op)) == Some(&true) && !origins.is_swap(op)
+    }));
+    // A record without an answer repeats its argument, so beside those a single null says little.
+    let has_rows = changes().any(|op| !is_blank(&op) && op.output != op.input);
+    if has_rows || blank.len() >= SYSTEMATIC { blank } else { Vec::new() }
 }
 
 fn strange<'a>(history: &History, ops: &[Op<'a>], is_counter: bool) -> Vec<Op<'a>> {
@@ -170,7 +174,7 @@ fn says_ok(answer: &Value) -> bool {
         && parts.iter().all(|(_, part)| !matches!(part, Value::Bool(false) | Value::Int(0)))
 }
 
-pub(super) fn is_error(text: &str) -> bool {
+pub(in crate::check) fn is_error(text: &str) -> bool {
     let lower = text.to_ascii_lowercase();
     ["err", "timeout", "timed out", "fail", "exception", "unavailable"]
         .iter()

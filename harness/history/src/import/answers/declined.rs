@@ -73,7 +73,9 @@ fn of_function(
     if all().any(|op| op.output.is_nil()) && said().all(|op| written.contains(&(op.key, op.output))) {
         return Ok(Vec::new());
     }
-    let is_zero = |op: &Op<'_>| matches!(op.output, Value::Int(0));
+    let are_positions = said().any(|op| op.output.as_str() == Some("2"));
+    let is_zero =
+        |op: &Op<'_>| matches!(op.output, Value::Int(0)) || are_positions && op.output.as_str() == Some("0");
     let numbers_are_rows = match said().find(is_zero) {
         Some(zero) if said().all(|op| took_effect(op.output).is_some()) => {
             are_rows(history, known, f).ok_or_else(|| {

@@ -45,6 +45,7 @@ pub(super) fn settle(
     }
     require_values(history, known)?;
     require_removed_rows(history, known)?;
+    refuse_wrapped_counts(history, known)?;
     let stored = Stored::of(history, known, notation);
     let has_counts =
         known.ops(history, "delete-range").any(|op| op.output.as_int().is_some() && op.output != op.input);
@@ -104,6 +105,19 @@ fn require_values(history: &History, known: &Functions) -> Result<(), ImportErro
         Err(unclear(
             &op,
             "other scans answer values too; if this one has not asked for them, give its range `keys-only`",
+        ))
+    })
+}
+
+/// Refuses deletes of ranges that all answer a list of one number. It is more likely SQL's row with their count than a key.
+fn refuse_wrapped_counts(history: &History, known: &Functions) -> Result<(), ImportError> {
+    let all = Vec::from_iter(known.ops(history, "delete-range").filter(|op| !op.output.is_nil()));
+    let example =
+        all.get(2).filter(|_| all.iter().all(|op| matches!(op.output.as_list(), Some([Value::Int(_)]))));
+    example.map_or(Ok(()), |op| {
+        Err(unclear(
+            op,
+            "this may be a key or a count; record a count as a number, and a row as [key, value]",
         ))
     })
 }

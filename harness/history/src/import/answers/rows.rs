@@ -115,6 +115,10 @@ impl Stored {
         {
             return Err("these are values without their keys; record each row as [key, value]".into());
         }
+        let is_flat = |two: &[Value]| matches!(two, [key, value] if self.keys.contains(key) && self.values.contains(value) && !self.keys.contains(value));
+        if all.chunks(2).all(is_flat) {
+            return Err("these are keys and values in turns; record each row as [key, value]".into());
+        }
         if all.iter().all(|row| row.as_map().is_none()) {
             return Ok(answer.clone());
         }

@@ -57,7 +57,7 @@ impl Mask {
                     && (UNNAMED_BYTES_MIN..ENCODED_BYTES_MAX).contains(&line.len())
                     && !public.iter().any(|name| name.contains(&slug))
                 {
-                    mask.insert(slug.as_bytes(), Scope::Output);
+                    mask.insert(slug.as_bytes(), Scope::Reports);
                 }
                 // Programs cut the lines that they log.
                 let is_token = secret.is_sensitive() && line.len() <= 2 * PART_BYTES && !line.contains("://");
@@ -65,7 +65,7 @@ impl Mask {
                     .as_bytes()
                     .windows(PIECE_BYTES)
                     .filter(|it| is_token && str::from_utf8(it).is_ok_and(|it| !is_ordinary(it)));
-                pieces.for_each(|piece| mask.insert(piece, scope.min(Scope::Output)));
+                pieces.for_each(|piece| mask.insert(piece, scope.min(Scope::Reports)));
                 let has_parts = secret.is_sensitive() && line.len() > 2 * PART_BYTES;
                 let parts = line.as_bytes().chunks_exact(PART_BYTES).filter(|_| has_parts);
                 for text in parts.filter_map(|part| str::from_utf8(part).ok()).chain([line]) {
@@ -104,8 +104,17 @@ impl Mask {
 
     /// The mask for a program's own files. It spares values that read like ordinary words and are not named as secrets.
     pub fn for_sources(&self) -> Mask {
+        self.narrowed(Scope::Everywhere)
+    }
+
+    /// The mask for squall's own pages and documents, whose keys and markup are ordinary words.
+    pub fn for_reports(&self) -> Mask {
+        self.narrowed(Scope::Reports)
+    }
+
+    fn narrowed(&self, least: Scope) -> Mask {
         let mut patterns = BTreeMap::clone(&self.patterns);
-        patterns.retain(|_, scope| *scope == Scope::Everywhere);
+        patterns.retain(|_, scope| *scope >= least);
         Mask { patterns: Arc::new(patterns), ..Mask::default() }
     }
 

@@ -35,6 +35,8 @@ pub(crate) enum Scope {
     Signatures,
     /// In what programs print. It reads like ordinary words, so a program's source may have it for another reason.
     Output,
+    /// Also in squall's reports, as for a piece of a secret.
+    Reports,
     Everywhere,
 }
 

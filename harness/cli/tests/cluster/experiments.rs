@@ -121,6 +121,12 @@ fn a_known_line_hides_no_other_trouble() {
     let untested = Scripted::new("echo FATAL noise", "test: {violations: [77], workload: 'sleep 1; exit 5'}");
     untested.write("known", "app/crash/fatal-noise");
     untested.ends_with(2, HUNT_KNOWN);
+    let both = Scripted::new(
+        "",
+        "test: {workload: {wrong: 'sleep 1; echo AssertionError; exit 1', odd: 'sleep 1; echo ValueError; exit 1'}}",
+    );
+    both.write("known", "app/properties/wrong");
+    both.ends_with(2, HUNT_KNOWN);
 }
 
 fn a_known_case_hides_no_other() {

@@ -119,16 +119,17 @@ async fn try_out(lab: &mut Lab<'_>, files: &Files, is_blanked: bool) -> anyhow::
 
 fn fill(smallest: &Stored, files: &Files, readme: &str, to: &Path) -> std::io::Result<()> {
     files.write_public(to)?;
+    let of_reports = files.mask.for_reports();
     for name in ["report.html", "story.json", "inputs.json"]
         .into_iter()
         .filter(|name| smallest.dir.join(name).exists())
     {
-        write(&to.join(name), &fs::read(smallest.dir.join(name))?, &files.source_mask)?;
+        write(&to.join(name), &fs::read(smallest.dir.join(name))?, &of_reports)?;
     }
     for log in logs::files(&smallest.dir) {
         write(&to.join("logs").join(&log.node).join(&log.name), &log.read(), &files.mask)?;
     }
-    write(&to.join("README.md"), readme.as_bytes(), &files.source_mask)
+    write(&to.join("README.md"), readme.as_bytes(), &of_reports)
 }
 
 fn report(story: &Story, files: &Files, outcome: &str) -> String {

@@ -155,7 +155,7 @@ impl Shared<'_> {
                 run.outcome = RunOutcome::Pass;
             }
             self.add_cause(&pick, &run, &mut observed, (took, cpu)).await?;
-            self.look_past_known_lines(&mut run, &mut observed);
+            self.look_past_known(&mut run, &mut observed, &reasons);
             // An error explains whatever the checks lack.
             observed.reasons = if run.outcome == RunOutcome::Unknown { reasons } else { Vec::new() };
             let (naming, example_of) = (self.groups().assign(&observed.symptoms), Vec::new());
@@ -231,20 +231,20 @@ impl Shared<'_> {
         Ok(())
     }
 
-    /// A known line in a log must not give a verdict to a run that would have none without it.
-    fn look_past_known_lines(&self, run: &mut RunResult, observed: &mut Observed) {
-        let are_known =
-            has_only_lines(run) && observed.symptoms.iter().all(|it| self.groups().known.has(&it.signature));
+    /// A known finding must not hide an unclear failure, nor a known line in a log give a verdict to a run that would have none.
+    fn look_past_known(&self, run: &mut RunResult, observed: &mut Observed, reasons: &[Reason]) {
+        let are_known = observed.symptoms.iter().all(|it| self.groups().known.has(&it.signature));
         // A `sometimes` need only be true in some run of the hunt.
         let awaits_sometimes = observed.sometimes.results.iter().any(|(_, was_true)| !was_true);
         let open = run.checks.iter().find(|(name, check)| {
             check.valid == Valid::Unknown && !(awaits_sometimes && *name == "properties")
         });
-        if let Some((name, _)) = open.filter(|_| are_known && run.outcome == RunOutcome::Fail) {
-            (run.outcome, run.reason) = (
-                RunOutcome::Unknown,
-                format!("apart from known lines in logs, the check `{name}` has no verdict"),
-            );
+        let open = open
+            .filter(|_| has_only_lines(run))
+            .map(|(name, _)| format!("the check `{name}` has no verdict"));
+        let unclear = reasons.iter().find(|it| it.may_be_violation()).map(Reason::to_string);
+        if let Some(why) = unclear.or(open).filter(|_| are_known && run.outcome == RunOutcome::Fail) {
+            (run.outcome, run.reason) = (RunOutcome::Unknown, format!("apart from known findings, {why}"));
             observed.symptoms.clear();
         }
     }

@@ -131,18 +131,40 @@ fn with_cases(whole: Symptom, cases: impl IntoIterator<Item = String>) -> Vec<Sy
     [whole.clone()].into_iter().chain(cases.into_iter().map(symptom)).collect()
 }
 
-/// The name of a failed test case, and how its message begins, without the values in quotes and brackets.
+/// The name of a failed test case, and how its message begins, without its values.
 fn test_case(case: &str) -> String {
     const KEPT: usize = 8;
+    const OPERATORS: [(&str, &str); 6] =
+        [("==", "eq"), ("!=", "ne"), ("<=", "le"), (">=", "ge"), ("<", "lt"), (">", "gt")];
     let (name, message) = case.split_once('\n').unwrap_or((case, ""));
-    let plain = String::from_iter(message.split(['\'', '"']).step_by(2));
-    let start = plain.split(['[', '{']).next().unwrap_or_default();
-    let said = words(start)
-        .into_iter()
-        .filter(|word| !["none", "null", "nil", "true", "false"].contains(&&**word) && word.len() > 1)
-        .take(KEPT);
-    joined([name.to_owned()].into_iter().filter(|it| !it.is_empty()).chain(said))
+    let plain = match message.starts_with("assert ") && name.is_empty() {
+        true => OPERATORS
+            .iter()
+            .fold(message.to_owned(), |text, (sign, word)| text.replace(sign, &format!(" {word} "))),
+        false => outside_literals(message),
+    };
+    let said = plain.split_whitespace().filter(|token| !token.contains("://")).flat_map(words);
+    let said =
+        said.filter(|word| !["none", "null", "nil", "true", "false"].contains(&&**word) && word.len() > 1);
+    joined([name.to_owned()].into_iter().filter(|it| !it.is_empty()).chain(said.take(KEPT)))
         .unwrap_or_else(|| "unnamed".to_owned())
+}
+
+/// A message without what it has in quotes, brackets and braces. An apostrophe follows a word, and a quote at most Python's `b`.
+fn outside_literals(message: &str) -> String {
+    let (mut plain, mut open) = (String::new(), Vec::new());
+    for c in message.chars() {
+        let is_apostrophe = plain.ends_with(char::is_alphabetic) && !plain.ends_with(" b");
+        match c {
+            _ if open.last() == Some(&c) => _ = open.pop(),
+            '[' => open.push(']'),
+            '{' => open.push('}'),
+            _ if !open.is_empty() => {}
+            '"' | '\'' if !is_apostrophe => open.push(c),
+            _ => plain.push(c),
+        }
+    }
+    plain
 }
 
 fn details(anomaly: &Anomaly) -> Circumstances<'_> {

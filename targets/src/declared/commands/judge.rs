@@ -25,24 +25,22 @@ pub(super) const FINALLY: &str = Property::FINAL;
 /// The number of different failures of one command that are told apart.
 const CASES_MAX: usize = 100;
 
-/// The worst failures of an execution, as [`Property::cases`] has them. Which cases an outage hits is chance.
-fn failed_cases(execution: &Execution) -> Vec<String> {
-    if matches!(execution.cause(), None | Some(Cause::Outage)) {
-        return vec!["no answer".to_owned()];
-    }
+/// The worst failures of an execution, as [`Property::cases`] has them. Which cases an outage hits is chance, and beside a wrong answer
+/// it counts only if the faults are over.
+fn failed_cases(execution: &Execution, are_over: bool) -> Vec<String> {
     let tell = |case: &Case| {
-        // Python's `assert` without a message is followed by its source.
+        // The source of Python's `assert` follows its message, and has no values that vary.
         let mut lines = case.messages.last().into_iter().flat_map(|it| it.trim().lines());
-        let message = lines.find(|line| *line != "AssertionError").unwrap_or(&execution.how);
+        let source = lines.clone().find(|line| line.starts_with("assert "));
+        let message = source.or_else(|| lines.next()).unwrap_or(&execution.how);
         format!("{}\n{}", if execution.has_failed_cases { &*case.name } else { "" }, first_words(message))
     };
-    execution
-        .failures()
-        .into_iter()
-        .filter(|case| case.state.cause() == execution.cause())
-        .take(CASES_MAX)
-        .map(tell)
-        .collect()
+    let counted =
+        execution.failures().into_iter().filter(|case| are_over || case.state.cause() == execution.cause());
+    let (outages, others): (Vec<_>, Vec<_>) =
+        counted.partition(|case| case.state.cause() == Some(Cause::Outage));
+    let outage = (!outages.is_empty() || others.is_empty()).then(|| "no answer".to_owned());
+    others.into_iter().take(CASES_MAX).map(tell).chain(outage).collect()
 }
 
 /// The executions of a command that runs during faults.
@@ -160,7 +158,7 @@ impl Judge {
                 // A frequent failure must not hide a later one of another kind.
                 let before = tally.cases.len();
                 tally.cases.extend(
-                    failed_cases(execution)
+                    failed_cases(execution, false)
                         .iter()
                         .filter(|_| before < CASES_MAX)
                         .map(|it| it.replace(char::is_numeric, "")),
@@ -247,7 +245,7 @@ impl Judge {
                 if worst.state.cause() == Some(Cause::WrongAnswer) { "a wrong answer" } else { "a failure" };
             details += &format!(", with {what} in “{}”", worst.name);
         }
-        let cases = failed_cases(execution);
+        let cases = failed_cases(execution, kind != DRIVER);
         let (output, cases) = (Some(&*execution.output), Some(cases.iter().map(String::as_str).collect()));
         self.properties.record_failure(
             Property { kind, name, details: &details, output, cases, ..Property::default() },

@@ -193,3 +193,14 @@ fn each_message_of_a_log_has_a_signature_or_a_case() {
     let both = checked(&[line("FATAL noise", None, None), exit("FATAL noise\nerror: no port")], "");
     assert_eq!(both, ["kv/crash/code-1-error-no-port", "kv/crash/fatal-noise"]);
 }
+
+#[test]
+fn a_test_case_keeps_its_words_and_loses_its_values() {
+    for (case, name) in [
+        ("\n[n1] id isn't unique: 'abc' at db://app:word@db", "id-isn-unique-at"),
+        ("\nassert n>last, (n, 7)", "assert-gt-last"),
+        ("test_a\nassert ['x'] == None", "test_a-assert"),
+    ] {
+        assert_eq!(test_case(case), name);
+    }
+}

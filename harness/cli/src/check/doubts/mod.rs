@@ -52,7 +52,8 @@ pub(super) fn settle(
     let (is_versioned, initial) =
         (by.model() == "versioned-register", initial(case.args).unwrap_or_default());
     let is_of_objects = !matches!(by, By::Workload(..)) || ["queue", "total-queue"].contains(&by.model());
-    let is_of_values = is_of_objects || by.model() == "set-full" && !history.nil_reads_may_be_unknown;
+    let is_of_values = is_of_objects
+        || matches!(by.model(), "set-full" | "set" | "g-set") && !history.nil_reads_may_be_unknown;
     // In Jepsen's histories, a failure is never an answer.
     let has_failures = is_of_objects && !history.nil_reads_may_be_unknown && has_errors(history);
 

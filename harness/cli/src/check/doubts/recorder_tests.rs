@@ -229,7 +229,11 @@ fn answers_that_vary_and_repeat_are_judged_or_refused() {
             json!(["get", "a", null, "v11"]),
         ]))
     };
-    for raw in [puts(|n| json!(format!("b'v{}'", n / 2))), puts(|n| json!((n % 2).to_string()))] {
+    for raw in [
+        puts(|n| json!({"revision": n + 50, "before": {"sum": n / 2}})),
+        puts(|n| json!(format!("b'v{}'", n / 2))),
+        puts(|n| json!((n % 2).to_string())),
+    ] {
         expect(&raw, "", Err("cannot judge"));
         expect(&raw, "--answers nothing", YES);
     }
@@ -251,4 +255,10 @@ fn rows_of_sql_and_redis_are_not_misread() {
             Err(advice),
         );
     }
+}
+
+#[test]
+fn the_checks_of_sets_ask_about_wrapped_elements() {
+    let ops = json!([["add", null, 5, null], ["read", null, null, [[5]]]]);
+    expect(&ops, "--check set", Err("unlike"));
 }

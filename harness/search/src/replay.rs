@@ -240,6 +240,8 @@ fn plan(registry: &Registry, stored: &Stored, options: &ReplayOptions) -> anyhow
         plan.schedule = stored.steps(true)?;
         plan.faults = Vec::new();
         let mut simulation = plan.simulation();
+        // The log has only the injections that took place, and they get other ids.
+        simulation.only_faults = None;
         plan.time_limit = simulation.amendment.take().and_then(|it| it.end).unwrap_or(plan.time_limit);
         plan.set_simulation(&simulation);
     }

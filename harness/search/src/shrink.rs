@@ -91,6 +91,8 @@ pub async fn shrink(
             }
             (tried, lab.runs)
         } else {
+            // A refusal must come before the store gets a new latest folder.
+            stored.plan.spec(registry, PathBuf::new())?;
             let runs =
                 Reruns::new(Runner::of(registry, &stored.plan, stop)?, &options.store, "shrink", observer)?;
             let mut shrinking = Shrinking::new(registry, runs, &stored, times, limit);

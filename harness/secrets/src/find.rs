@@ -84,6 +84,11 @@ fn collect(json: &Json, name: &str, secrets: &mut Vec<Secret>) {
             secrets.extend(is_named.then(|| Secret::variable(name, text)));
             secrets.extend(passwords(text).map(|it| it.stored_as("password")));
         }
+        Json::Number(digits)
+            if Hint::of(name) == Hint::Certain && digits.to_string().len() >= UNNAMED_BYTES_MIN =>
+        {
+            secrets.push(Secret::variable(name, &digits.to_string()))
+        }
         Json::Array(items) => items.iter().for_each(|item| collect(item, name, secrets)),
         Json::Object(entries) => {
             for (key, value) in entries {

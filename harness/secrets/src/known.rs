@@ -64,6 +64,11 @@ pub fn remember_blanked(mask: &Mask) {
     known.all.extend(&Mask::new(&[Secret::certain("", &"x".repeat(BYTES_MIN))], &[]));
 }
 
+/// A line of YAML for an error, which may come before any system is read.
+pub fn masked_line(line: &str) -> String {
+    Mask::new(&crate::find::settings(line, "yaml"), &[]).text(line)
+}
+
 /// Whether a text with options names a secret or has a password.
 pub fn may_hold_secret(text: &str) -> bool {
     text.split([' ', ':', '=']).any(|word| Hint::of(word) >= Hint::Ambiguous)
@@ -73,7 +78,11 @@ pub fn may_hold_secret(text: &str) -> bool {
 /// Takes the secrets out of the options of a target.
 pub fn withhold(options: &mut Json) {
     for (option, value) in options.as_object_mut().into_iter().flatten() {
-        let Some(text) = value.as_str().filter(|text| !text.starts_with(OPEN)) else { continue };
+        // YAML makes a number of a password that has only digits.
+        let digits = value.as_number().filter(|_| Hint::of(option) == Hint::Certain).map(ToString::to_string);
+        let Some(text) = value.as_str().or(digits.as_deref()).filter(|text| !text.starts_with(OPEN)) else {
+            continue;
+        };
         // Stores have options about keys and authentication, such as `keyspace: orders`, which a replay must find in its plan.
         let hint = Hint::of(option);
         let is_named = hint == Hint::Certain

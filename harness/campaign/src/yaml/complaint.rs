@@ -79,6 +79,7 @@ impl fmt::Display for Complaint {
         let margin = " ".repeat(number.len());
         let before = " ".repeat(column - 1);
         let carets = "^".repeat(token(&line, column));
+        let line = squall_secrets::known::masked_line(&line);
         write!(f, "\n{margin} |\n{number} | {line}\n{margin} | {before}{carets}")
     }
 }

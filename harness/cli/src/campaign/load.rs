@@ -115,6 +115,15 @@ pub(super) fn apply_flags(campaign: &mut Campaign, args: &RunArgs) -> Result<(),
             && serde_json::json!(it).is_string()
     });
     if let Some(provider) = args.provider.as_ref().filter(|_| !is_the_same) {
+        if !serde_json::json!(campaign.provider)[squall_simulated::PROVIDER]["amendment"].is_null()
+            && provider.name() != squall_simulated::PROVIDER
+        {
+            let why = format!(
+                "`{}` would drop the campaign's `amendment`; write its faults as a `schedule`",
+                provider.name()
+            );
+            return Err(flag("--provider", why));
+        }
         campaign.provider.clone_from(provider);
     }
     campaign.concurrency = args.concurrency.unwrap_or(campaign.concurrency);

@@ -74,6 +74,7 @@ fn an_amended_run_is_repeated_by_snapshots() {
     let project = Scripted::new("[ -e started ] && echo FATAL restarted; : > started", "");
     let amendment = "{add: [{at: 2s, for: 100ms, fault: kill}], end: 3s}";
     project.write("c.yaml", format!("provider: {{simulated: {{start_seed: 1, amendment: {amendment}}}}}\ntargets: [./target.yaml]\nnodes: 1\nseed: 1\nfaults: [none]\ntime_limit: 9s\n"));
+    assert!(project.ends_with(254, "run c.yaml --provider local").stderr.contains("would drop"));
     project.ends_with(1, "run c.yaml --provider simulated");
     let story = project.ends_with(0, "explain --time-limit 2s").json;
     assert!(story["restored"].as_u64() > Some(0) && story["experiments"][0]["kind"] == "kill", "{story}");

@@ -13,6 +13,7 @@ use crate::support::{finish, squall, wait_until};
 
 pub fn tests() -> Vec<Test> {
     vec![
+        Test::new("a_campaign_shows_no_password", a_campaign_shows_no_password),
         Test::new("an_export_has_no_secret_and_still_fails", an_export_has_no_secret_and_still_fails),
         Test::new("an_export_that_blanking_breaks_is_refused", an_export_that_blanking_breaks_is_refused),
         Test::new("killed_commands_leave_no_secret_for_long", killed_commands_leave_no_secret_for_long),
@@ -100,4 +101,14 @@ fn a_version_command_changes_no_file() {
             .contains("Permission denied")
     );
     assert_eq!(fs::read_to_string(project.path("notes")).expect("a file"), "mine");
+}
+
+fn a_campaign_shows_no_password() {
+    let project = Scripted::new("", "options: {password: none}");
+    for (target, code) in [("target", 0), ("misspelt", 254)] {
+        let keys = "provider: simulated\nnodes: 1\nfaults: [none]\ntime_limit: 1s";
+        project.write("c.yaml", format!("targets: [{{./{target}.yaml: {{password: 8461927355}}}}]\n{keys}"));
+        let done = project.ends_with(code, "run c.yaml");
+        assert!(!format!("{}{}", done.stderr, done.json).contains("8461927355"), "{}", done.stderr);
+    }
 }

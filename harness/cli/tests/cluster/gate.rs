@@ -58,7 +58,8 @@ fn simulated_time() -> Vec<Test> {
         .nightly(),
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid)
             .nightly(),
-        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
+        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it)
+            .nightly(),
         Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
         Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
         Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),
@@ -71,7 +72,7 @@ fn simulated_time() -> Vec<Test> {
             "hunts_of_the_first_format_resume",
             hunts::a_hunt_of_the_first_format_is_resumed_with_its_finding,
         ),
-        Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared),
+        Test::new("a_simulated_replay_is_compared", simulated::a_replay_is_compared).nightly(),
         Test::new("a_seed_gives_one_simulated_run", simulated::a_seed_gives_one_run),
         Test::new("an_unsupported_call_is_named", simulated::an_unsupported_call_is_named),
         Test::new("a_seed_gives_one_simulated_run_of_etcd", simulated::etcd_gives_one_run).needs(etcd),

@@ -10,7 +10,7 @@ use crate::support::{finish, only_run, run};
 pub fn tests() -> Vec<Test> {
     vec![
         Test::new("a_rotation_keeps_a_minority_out_and_harms_no_sound_store", keeps_a_minority_out),
-        Test::new("a_rotation_crashes_nodes_that_catch_up", crashes_nodes_that_catch_up),
+        Test::new("a_rotation_crashes_nodes_that_catch_up", crashes_nodes_that_catch_up).nightly(),
         Test::new("a_step_as_long_as_its_period_skips_no_repetition", skips_no_repetition),
     ]
 }

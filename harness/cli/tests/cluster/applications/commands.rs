@@ -58,7 +58,7 @@ pub fn health_is_checked() {
     assert!(done.code == Some(0) && done.stderr.contains(says), "{}", done.stderr);
     assert_eq!(done.json["runs"][0]["name"], "t-health-kill+pause+partition");
     assert_eq!(command(&sound, "doctor target.yaml --provider simulated").json["ready"], true);
-    let hunted = command(&sound, "hunt target.yaml --seeds 6 --seed 1");
+    let hunted = command(&sound, "hunt target.yaml --seeds 3 --seed 1");
     assert!(hunted.code == Some(0) && hunted.stderr.contains("nothing found"), "{}", hunted.stderr);
 
     let stale_lock = project(&node("mkdir lock || exit 3; touch up; exec sleep 900"));

@@ -25,7 +25,7 @@ pub fn tests() -> Vec<Test> {
         }),
         on_local("services_behave_as_under_docker_for_an_ordinary_user", behave_for_an_ordinary_user)
             .needs(root),
-        Test::new("services_get_the_time_that_their_checks_and_ports_need", get_their_time),
+        Test::new("services_get_the_time_that_their_checks_and_ports_need", get_their_time).nightly(),
         Test::new("services_do_not_start_with_the_temporary_server_of_a_dependency", await_the_real_server),
         Test::new("services_that_end_are_judged_by_their_keys", are_judged_when_they_end),
         Test::new("services_publish_ports_in_a_simulation", || publish_ports("simulated")),

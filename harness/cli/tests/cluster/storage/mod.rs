@@ -22,7 +22,7 @@ pub fn tests() -> Vec<Test> {
     vec![
         with_cc("crash_states_show_each_mistake", each_mistake_has_its_crash),
         with_cc("crash_states_that_prove_nothing_give_no_verdict", weak_tests_have_no_verdict),
-        with_cc("crash_states_follow_a_disk_error", blind_spots::disk_errors_are_followed_up),
+        with_cc("crash_states_follow_a_disk_error", blind_spots::disk_errors_are_followed_up).nightly(),
         with_cc("crash_states_notice_buffered_lines", blind_spots::buffered_lines_are_noticed),
         with_cc("crash_states_need_a_verifier_that_can_fail", blind_spots::a_verifier_must_be_able_to_fail),
         with_cc("crash_states_name_outside_files", blind_spots::outside_files_are_named),

@@ -1,7 +1,9 @@
 //! What other crates of squall need from this one. It is not part of the public API and can change in any release.
 
 pub use crate::float::refuse_rounded_integers;
-pub use crate::import::answers::{answer_values, is_empty_text_unclear, may_be_answer, may_mean_absent};
+pub use crate::import::answers::{
+    answer_values, is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent,
+};
 pub use crate::names::is_swap;
 pub use crate::notation::Notation;
 pub use crate::reply::{DECLINED, MISSED, UNMATCHED};
@@ -31,6 +33,15 @@ pub fn answered(history: &crate::History, indices: &[usize], answer: &crate::Val
     // An operation with an unknown outcome has no rank for its end.
     if indices.iter().any(|&index| history.op(index).outcome == crate::Outcome::Info) {
         copy.order_by_time();
+    }
+    copy
+}
+
+/// A copy in which the `wanted` changes answer nothing of their own.
+pub fn without_answers(history: &crate::History, wanted: impl Fn(&crate::Op<'_>) -> bool) -> crate::History {
+    let mut copy = history.clone();
+    for op in history.ops().filter(|op| op.outcome == crate::Outcome::Ok && wanted(op)) {
+        copy.set_output(op.index as usize, op.input.clone());
     }
     copy
 }

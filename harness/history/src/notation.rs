@@ -70,6 +70,18 @@ impl Notation {
         self
     }
 
+    /// The same with one more name for a field, unless the user has said what that name holds.
+    pub fn with_field(&self, written: &str, field: &str) -> Option<Notation> {
+        let fields = || [&self.fields[..], &[(written.to_owned(), field.to_owned())]].concat();
+        (self.name(written) == written).then(|| Notation { fields: fields(), ..self.clone() })
+    }
+
+    /// The same with one more status, unless the user has said what that word means.
+    pub fn with_status(&self, word: &str, status: &str) -> Option<Notation> {
+        let statuses = || [&self.statuses[..], &[(word.to_owned(), status.to_owned())]].concat();
+        self.status_of(word).is_none().then(|| Notation { statuses: statuses(), ..self.clone() })
+    }
+
     /// The same, but it infers no value for a missing row, so that an export has the verdicts of its source.
     #[must_use]
     pub fn or_literal(self) -> Notation {
@@ -121,8 +133,10 @@ impl Notation {
                 .iter()
                 .any(|it| crate::plain_name(&name.as_map_key()).ends_with(it))
         };
-        let codes =
-            whole.as_map().unwrap_or_default().iter().filter(|(name, _)| is_code(name)).map(|(_, part)| part);
+        let is_result =
+            |name: &Value, part: &Value| name.as_str() == Some("result") && part.as_str().is_some();
+        let parts = whole.as_map().unwrap_or_default().iter();
+        let codes = parts.filter(|(name, part)| is_code(name) || is_result(name, part)).map(|(_, part)| part);
         let tag = whole.as_list().and_then(<[Value]>::first).filter(|tag| tag.as_str().is_some());
         let named = |part: &'a Value| {
             self.status_of(&part.as_map_key()).map(|_| part).or_else(|| self.named_part(part))

@@ -420,6 +420,11 @@ impl Replies {
         })
     }
 
+    /// The error in what `f` has returned, or nil.
+    pub fn error_in(&self, f: &str, returned: &Value) -> Value {
+        self.parts(f, returned.as_map().unwrap_or_default()).error.cloned().unwrap_or_default()
+    }
+
     /// Whether the user has said that what `f` has returned, an error or `ok: false`, means that it had no effect.
     pub fn says_failed(&self, f: &str, returned: &Value) -> bool {
         let parts = self.parts(f, returned.as_map().unwrap_or_default());

@@ -1,4 +1,4 @@
-//! The flags `--function`, `--field`, `--status` and `--absent` of `check`, `verify` and `export`, and `--answers` of `check`.
+//! The flags `--function`, `--field`, `--status` and `--absent` of `check`, `verify` and `export`, and those of `check` about answers.
 //!
 //! The structs with the other flags of these commands are released with public fields, so they cannot gain one. These
 //! are added to the command line separately, and travel beside them.
@@ -12,6 +12,7 @@ use crate::check::Meaning;
 const ABSENT: &str = "absent";
 const LITERAL: &str = "literal";
 const ANSWERS: &str = "answers";
+const IGNORE_ANSWERS: &str = "ignore-answers";
 /// The flags that take pairs, each with its help.
 const PAIRS: [(&str, &str); 3] = [
     (
@@ -31,6 +32,8 @@ pub(crate) struct Renames {
     functions: Vec<(String, String)>,
     pub notation: Notation,
     pub meanings: Vec<Meaning>,
+    /// The functions whose answers mean nothing.
+    pub ignored: Vec<String>,
     pub is_literal: bool,
 }
 
@@ -64,14 +67,17 @@ impl Renames {
     }
 
     /// The flags that only `check` has.
-    pub fn of_check() -> [Arg; 2] {
-        let answers =
-            Arg::new(ANSWERS).long(ANSWERS).value_name("MEANING").value_parser(clap::value_parser!(Meaning));
+    pub fn of_check() -> [Arg; 3] {
+        let list = |id: &'static str, name: &'static str| {
+            Arg::new(id).long(id).value_name(name).action(ArgAction::Append)
+        };
+        let answers = list(ANSWERS, "MEANING").value_parser(clap::value_parser!(Meaning));
         let literal = Arg::new(LITERAL).long(LITERAL).action(ArgAction::SetTrue);
         [
-answers.action(ArgAction::Append).help("What a write, an append, an add or a delete of a range answers, so that a wrong answer is a violation"),
-literal.help("Report a violation even if another notation, such as inclusive bounds, would explain it"),
-]
+            answers.help("What a write, an append, an add or a delete of a range answers, so that a wrong answer is a violation"),
+            list(IGNORE_ANSWERS, "FUNCTION").help("Like --answers nothing, but only for this function. Repeat for several"),
+            literal.help("Report a violation even if another notation, such as inclusive bounds, would explain it"),
+        ]
     }
 
     /// Their values in a parsed command line.
@@ -98,8 +104,21 @@ literal.help("Report a violation even if another notation, such as inclusive bou
             functions: functions?,
             notation: notation.with_initial(initial.unwrap_or_default()),
             meanings,
+            ignored: given
+                .try_get_many(IGNORE_ANSWERS)
+                .ok()
+                .flatten()
+                .into_iter()
+                .flatten()
+                .cloned()
+                .collect(),
             is_literal: given.try_get_one(LITERAL).ok().flatten() == Some(&true),
         })
+    }
+
+    /// The same with another notation.
+    pub fn with_notation(&self, notation: Notation) -> Self {
+        Renames { notation, ..self.clone() }
     }
 
     /// The name of each function in the history, with the one that the model has for it.

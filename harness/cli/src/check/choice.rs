@@ -13,8 +13,9 @@ use std::time::Duration;
 use squall_checkers::internal::{hardest_advice, is_of_rows};
 use squall_checkers::workload::Refusal;
 use squall_checkers::{Budget, Valid, Verdict, consistency};
-use squall_history::History;
 use squall_history::import::{Format, Held};
+use squall_history::internal::without_answers;
+use squall_history::{History, plain_name, usual_name};
 
 use super::answers::{self, Meaning, Origins};
 use super::checker::By;
@@ -42,11 +43,24 @@ pub(super) struct Case<'a> {
     pub budget: &'a Budget,
     /// What `--answers` says.
     pub meanings: &'a [Meaning],
+    /// The functions that `--ignore-answers` names.
+    pub ignored: &'a [String],
     /// Whether `--literal` rules out other readings of a violation.
     pub is_literal: bool,
 }
 
+/// Whether two names are those of one function of the models.
+fn is_same_function(one: &str, other: &str) -> bool {
+    let [one, other] = [one, other].map(plain_name);
+    usual_name(&one).unwrap_or(&one) == usual_name(&other).unwrap_or(&other)
+}
+
 impl Case<'_> {
+    /// Whether the user has said that what this function of a model answers means nothing.
+    pub fn ignores(self, f: &str) -> bool {
+        self.meanings.contains(&Meaning::Nothing) || self.ignored.iter().any(|it| is_same_function(it, f))
+    }
+
     /// The checker and its verdict. `by` is what the flags select. An error says why there is no verdict.
     pub fn judge(
         self,
@@ -87,8 +101,14 @@ impl Case<'_> {
         };
         hints::several_keys(&history).or_else(|| hints::rows_without_values(&history)).map_or(Ok(()), Err)?;
         let origins = Origins::new(&history);
+        if let Some(f) = self.ignored.iter().find(|it| !origins.has(|f| is_same_function(it, f))) {
+            return Err(format!(
+                "--ignore-answers {f}: the history has no such function; use the name that a hint gives"
+            ));
+        }
         let may_be_absent =
             initial(self.args).ok().and_then(|initial| hints::initial_may_be_absent(&history, &initial));
+        let is_inferred = by.is_none() && !self.is_literal;
         let (by, verdict) = match self.as_recorded(by, &history, warnings).or_else(|| by.cloned()) {
             Some(by) => {
                 warnings.extend(functions::settle(&mut history, by.functions()));
@@ -104,6 +124,11 @@ impl Case<'_> {
             }
             None => self.guess(&mut history, warnings)?,
         };
+        if is_inferred && verdict.valid == Valid::No && doubts::may_be_queue(&history, &origins) {
+            return Err("the history is invalid for a register, but no value is got twice; pass --model register, or for a queue \
+                        --model fifo-queue --function put=enqueue --function get=dequeue"
+                .to_owned());
+        }
         hints::stepless_function(&history, &by).map_or(Ok(()), Err)?;
         if verdict.valid == Valid::No && self.args.initial.is_none() {
             warnings.extend(hints::initial_value(&history, &by));
@@ -129,6 +154,11 @@ impl Case<'_> {
         warnings.extend(hints::free_lock(&history, &by));
         hints::unjudged_order(&history).filter(|_| history.run.is_none()).map_or(Ok(()), Err)?;
         warnings.extend(hints::own_older_write(&by, |other| other.judge(&history, self.format, self.budget)));
+        if !self.ignored.is_empty() {
+            // `put` and `getset` are one function of the model, so the file's names decide.
+            let is_ignored = origins.those(|f| self.ignored.iter().any(|it| plain_name(it) == plain_name(f)));
+            history = without_answers(&history, |op| is_ignored(op) && answers::is_change(op));
+        }
         let verdict = answers::judge(self, &by, (&history, &origins), verdict)?;
         Ok((by, verdict))
     }

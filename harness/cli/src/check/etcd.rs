@@ -34,6 +34,7 @@ pub(super) fn unsupported_flag(args: &CheckArgs, renames: &Renames) -> Option<St
         ("--ignore-field", !args.ignore_field.is_empty()),
         ("--keyed", Keyed::from(args.keyed) != Keyed::Auto),
         ("--clock-error", !args.clock_error.is_zero()),
+        ("--ignore-answers", !renames.ignored.is_empty()),
         ("--function", !renames.pairs().is_empty()),
         ("--field, --status or --absent", !renames.notation.is_usual()),
     ];

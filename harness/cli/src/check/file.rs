@@ -13,6 +13,7 @@ use super::answers::Meaning;
 use super::checker::By;
 use super::choice::Case;
 use super::command::{self, initial};
+use super::doubts::rereading;
 use super::limits::{Limits, PROCESS_LIMIT};
 use super::{etcd, folder, hints, read};
 use crate::args::{CheckArgs, Renames};
@@ -184,11 +185,23 @@ fn judge(
         args,
         budget: &limits.remaining(),
         meanings: &renames.meanings,
+        ignored: &renames.ignored,
         is_literal: renames.is_literal,
     };
     let has_judged_answers = renames.meanings.iter().any(|it| *it != Meaning::Nothing);
     let untested = read::untested(&history).filter(|_| !has_judged_answers);
+    let (chosen, has_silent_deletes) = (by, rereading::has_silent_deletes(&history));
     let (by, mut verdict) = case.judge(by, history, &mut warnings).map_err(Problem::Refused)?;
+    let again = |renames: &Renames| {
+        let read = read::read(path, &Options { keyed, clock_error }, renames, false, &limits);
+        read.ok().map(|it| it.imported.history)
+    };
+    match verdict.valid {
+        Valid::No => rereading::ignored_fields(case, &by, renames, again),
+        Valid::Yes if has_silent_deletes => rereading::omitted_flags(case, chosen, renames, again),
+        _ => Ok(()),
+    }
+    .map_err(Problem::Refused)?;
     let mut said = std::collections::HashSet::new();
     warnings.retain(|warning| said.insert(warning.clone()));
     if let Some(why) = untested.filter(|_| verdict.valid == Valid::Yes) {

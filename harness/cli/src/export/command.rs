@@ -52,8 +52,14 @@ pub(crate) fn export_renaming(args: &ExportArgs, renames: &Renames) -> anyhow::R
     let (options, notation) = (import::Options::default(), renames.notation.clone().or_literal());
     let reader = import::Reader::new(&options).renaming(renames.pairs()).with_notation(&notation);
     let read = File::open(path).map_err(import::ImportError::Io).and_then(|file| reader.read(file));
-    let import::Imported { history, format, warnings, .. } =
+    let import::Imported { history, format, warnings, unknown_fields, .. } =
         read.map_err(|e| Refused(format!("{}: {e}", path.display())))?.imported;
+    if let Some(field) = unknown_fields.iter().find(|it| it.matters && args.to != To::Perfetto) {
+        let (line, name) = (field.line, &field.name);
+        say(&format!(
+            "warning: line {line}: the unknown field `{name}` is left out, so a verdict on the export may be wrong; name what it holds with --field {name}=FIELD"
+        ));
+    }
     let history = history.general();
     if format != Format::RunLog
         && args.to != To::Perfetto

@@ -10,6 +10,7 @@ use std::io::{self, Write};
 
 use super::steps::{EventStep, Step, steps};
 use crate::names::{is_ranged, meant};
+use crate::reply::UNMATCHED;
 use crate::value::{write_int, write_json_str};
 use crate::{EventKind, Fault, FaultPhase, History, Op, Outcome, Value};
 
@@ -82,11 +83,14 @@ fn write_event(history: &History, index: usize, step: EventStep, as_tuples: bool
         line.extend_from_slice(b", :commit-ts ");
         write_int(revision, line);
     }
-    if mismatch {
-        line.extend_from_slice(b", :error :mismatch, :squall/mismatch true");
-    } else if let Some(error) = meta.and_then(|m| m.error.as_deref()) {
+    if let Some(error) = meta.and_then(|m| m.error.as_deref()).filter(|it| !mismatch || *it == UNMATCHED) {
         line.extend_from_slice(b", :error ");
         write_json_str(error, line);
+    } else if mismatch {
+        line.extend_from_slice(b", :error :mismatch");
+    }
+    if mismatch {
+        line.extend_from_slice(b", :squall/mismatch true");
     }
 }
 

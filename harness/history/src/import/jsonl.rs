@@ -158,10 +158,13 @@ fn event(mut o: Object<'_>, sink: &mut Sink) -> Result<Option<Found>, Stop> {
     } else if kind == EventKind::Ok && (value.as_map().is_some() || o.found.is_some()) {
         let asked = called.as_ref().and_then(|call| sink.builder.open_input(call.process));
         let is_returned = called.is_some() && name.is_none();
-        (kind, value) = match o.reply((sink.functions.meant(f), asked), value, is_returned, &sink.replies)? {
-            (Outcome::Ok, answer) => (kind, answer),
-            (Outcome::Fail, answer) => (EventKind::Fail, answer),
-            (Outcome::Info, answer) => (EventKind::Info, answer),
+        let (outcome, said) = o.reply((sink.functions.meant(f), asked), value, is_returned, &sink.replies)?;
+        (kind, value) = match outcome {
+            Outcome::Ok => (kind, said),
+            _ => {
+                keep_error(&mut o.meta, Some(&said));
+                (if outcome == Outcome::Fail { EventKind::Fail } else { EventKind::Info }, Value::Nil)
+            }
         };
     } else if is_omitted {
         sink.replies.note_omission(sink.functions.meant(f));

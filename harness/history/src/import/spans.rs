@@ -17,6 +17,7 @@ use super::window::Window;
 use super::{ImportError, Reader, jsonl};
 use crate::fields::Unknowns;
 use crate::json::Json;
+use crate::names::meant;
 use crate::object::errors::is_error;
 use crate::object::{Actor, Object};
 use crate::pool::Pool;
@@ -219,9 +220,13 @@ impl Spans {
         {
             self.replies.note_omission(self.functions.meant(f));
         }
+        let is_scan =
+            o.output.is_none() && matches!(meant(self.functions.meant(f)), Some("scan" | "reverse-scan"));
         let answer = match (absence, o.output.take()) {
             (Some(absence), _) => absence,
             _ if outcome != Outcome::Ok => Value::Nil,
+            // Go leaves out an empty list, and the range must not stand for it.
+            (None, None) if is_scan && !has_value && o.input.is_some() => Value::Nil,
             // An argument that is a map is no structure of an answer.
             (None, None) if o.has_parts && o.found.is_none() => value.clone(),
             (None, output) => {
@@ -229,7 +234,10 @@ impl Spans {
                 match answer.as_map().is_some() || o.found.is_some() {
                     true => {
                         let call = (self.functions.meant(f), o.input.as_ref());
-                        let (ended, answer) = o.reply(call, answer, false, &self.replies)?;
+                        let (ended, mut answer) = o.reply(call, answer, false, &self.replies)?;
+                        if ended != Outcome::Ok {
+                            keep_error(&mut o.meta, Some(&std::mem::take(&mut answer)));
+                        }
                         outcome = ended;
                         self.failed_somehow += u64::from(ended == Outcome::Info);
                         answer

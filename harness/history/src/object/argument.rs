@@ -80,7 +80,7 @@ impl Object<'_> {
         }
     }
 
-    /// The outcome and answer of a completed `f`, with what a structure or the flag `found` say.
+    /// The outcome of a completed `f`, by what a structure or the flag `found` say, and its answer or else its error.
     pub fn reply(
         &self,
         (f, asked): (&str, Option<&Value>),
@@ -91,8 +91,8 @@ impl Object<'_> {
         replies.check_swap(f, asked, &answer, self.from)?;
         Ok(match self.answer_in(f, answer.clone(), is_returned, replies)? {
             Some(answer) => (Outcome::Ok, answer),
-            None if replies.says_failed(f, &answer) => (Outcome::Fail, Value::Nil),
-            None => (Outcome::Info, Value::Nil),
+            None if replies.says_failed(f, &answer) => (Outcome::Fail, replies.error_in(f, &answer)),
+            None => (Outcome::Info, replies.error_in(f, &answer)),
         })
     }
 
@@ -136,6 +136,7 @@ fn is_unjudged(f: &str, answer: &Value, found: bool) -> bool {
     match meant(f).unwrap_or(f) {
         "cas" => answer.as_bool().is_none(),
         "write" | "insert" | "add" => found && !is_swap(f),
+        "delete-range" => found,
         _ => false,
     }
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::Object;
 use crate::fields;
-use crate::names::{is_ranged, is_take, meant};
+use crate::names::{is_ranged, is_swap, is_take, meant};
 use crate::notation::{FOUND, MISMATCH, NOT_FOUND, Notation};
 use crate::reply::{CHANGES, of_absence};
 use crate::scan::Stop;
@@ -15,6 +15,7 @@ const STATUSES: &str = "=ok, =not-found, =mismatch, =fail or =info";
 impl Object<'_> {
     /// Gives the operation the status that the user has given to its error or code.
     pub(super) fn settle_error(&mut self, codes: &[Value], notation: &Notation) -> Result<(), Stop> {
+        self.keep_refusal();
         let noted = self
             .meta
             .as_ref()
@@ -30,6 +31,7 @@ impl Object<'_> {
         }
         let named = self.error.iter().chain(codes).chain(&noted).find_map(|it| notation.named_error(it));
         let Some((word, status)) = named.map(|(word, status)| (word.clone(), status)) else {
+            self.answer_with_code(codes);
             return self.refuse_guess(codes, notation);
         };
         if self.kind.as_deref().is_some_and(|kind| fields::kind(kind).is_none_or(|it| it == "invoke")) {
@@ -48,8 +50,40 @@ impl Object<'_> {
         Ok(())
     }
 
+    fn has_kind(&self, wanted: &str) -> bool {
+        self.kind.as_deref().and_then(fields::status) == Some(wanted)
+    }
+
+    /// Makes the `false` of a failed `cas` or delete its error, because it may be the store's answer.
+    fn keep_refusal(&mut self) {
+        let is_false =
+            self.error.is_none() && self.output.as_ref().or(self.value.as_ref()) == Some(&Value::Bool(false));
+        if is_false
+            && self.has_kind("fail")
+            && matches!(self.f.as_deref().and_then(meant), Some("cas" | "delete"))
+        {
+            self.error = Some("false".into());
+        }
+    }
+
+    /// Makes the code of a successful write its answer, if it has no other: 201 says that there was no row.
+    fn answer_with_code(&mut self, codes: &[Value]) {
+        let Some(code) = codes.iter().find(|code| matches!(code, Value::Int(200..=204))) else { return };
+        let is_write = self.f.as_deref().is_some_and(|f| meant(f) == Some("write") && !is_swap(f));
+        if is_write
+            && self.start.is_some()
+            && self.output.as_ref().is_none_or(|it| it.is_nil() || it.as_str() == Some(""))
+        {
+            self.output = Some(code.clone());
+        }
+    }
+
     fn refuse_guess(&self, codes: &[Value], notation: &Notation) -> Result<(), Stop> {
-        if self.kind.is_some() && !self.has_returned || self.start.is_some() && self.end.is_none() {
+        let is_typed = self.kind.is_some() && !self.has_returned;
+        // Clients of HTTP raise nothing for an error's code, so their recorders call every reply `ok`.
+        let is_contradicted =
+            || codes.iter().any(|it| matches!(it, Value::Int(400..600))) && self.has_kind("ok");
+        if is_typed && !is_contradicted() || self.start.is_some() && self.end.is_none() {
             return Ok(());
         }
         let error = self.error.as_ref().filter(|it| is_error(it));
@@ -74,7 +108,9 @@ impl Object<'_> {
             let advice = format!("pass --status {}{STATUSES}; or --ignore-field", code.as_map_key());
             return Stop::bad(self.from, format!("an outcome for the code {code} ({advice})"));
         }
-        error.map_or(Ok(()), |error| refuse_unclear(self.f.as_deref(), error, notation, self.from))
+        error
+            .filter(|_| !is_typed)
+            .map_or(Ok(()), |error| refuse_unclear(self.f.as_deref(), error, notation, self.from))
     }
 }
 

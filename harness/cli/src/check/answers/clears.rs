@@ -26,7 +26,7 @@ pub(in crate::check) fn judge_clears(
 ) -> Result<Verdict, String> {
     let verdict = judge_answered(case, by, history, &judge)?;
     let is_declared = case.meanings.contains(&Meaning::Removed);
-    let is_ignored = history.run.is_some() || case.meanings.contains(&Meaning::Nothing) && !is_declared;
+    let is_ignored = history.run.is_some() || case.ignores(CLEAR) && !is_declared;
     let (silent, other) =
         (completed(history).find(|op| op.output.is_nil()), completed(history).find(|op| !op.output.is_nil()));
     let (Some(silent), Some(other), Valid::Yes, false) = (silent, other, verdict.valid, is_ignored) else {
@@ -79,7 +79,7 @@ fn judge_answered(
         })
     };
     let without = judge(&rewritten(history, blind))?;
-    if without.valid == Valid::No || case.meanings.contains(&Meaning::Nothing) && !is_declared {
+    if without.valid == Valid::No || case.ignores(CLEAR) && !is_declared {
         return Ok(Verdict { certificate: without.certificate.clone().filter(|_| has_counts), ..without });
     }
     let with = match has_counts {
@@ -96,13 +96,13 @@ fn judge_answered(
         Valid::No if !is_exact => Ok(Verdict::unknown(
             &without.check,
             "the numbers that deletes of ranges answer are not linearizable, and are not judged for weaker models; let them answer the removed \
-             rows, or pass --answers nothing",
+             rows, or pass --ignore-answers delete-range",
         )),
         Valid::Unknown if has_counts => Ok(Verdict::unknown(
             &without.check,
             format!(
-                "the history is valid without the numbers that deletes of ranges answer; let them answer the removed rows, or pass --answers nothing. \
-  With the numbers, {}",
+                "the history is valid without the numbers that deletes of ranges answer; let them answer the removed rows, or pass --ignore-answers delete-range. \
+                 With the numbers, {}",
                 with.reason.unwrap_or_default()
             ),
         )),

@@ -77,12 +77,12 @@ pub(super) fn guess(
         && !are_codes
         && additions(history).any(|op| !seen.insert((op.key, op.output)));
     match look_so.then(|| judge(case, by, history, rule).map_or(Valid::No, |it| it.valid)) {
-        Some(Valid::No) => Err(ask(first.f, &first, &[Meaning::Length])),
+        Some(Valid::No) => Err(ask(origins.name(&first), &first, &[Meaning::Length])),
         Some(Valid::Unknown) => Ok(Verdict::unknown(
             &passed.check,
             format!(
-                "the history is valid without the lengths that `{}` answers, and undecided with them; pass --answers nothing",
-                first.f
+                "the history is valid without the lengths that `{f}` answers, and undecided with them; pass --ignore-answers {f}",
+                f = origins.name(&first)
             ),
         )),
         Some(Valid::Yes) => Ok(passed),

@@ -66,9 +66,16 @@ fn ask(f: &str, example: &Op<'_>, meanings: &[Meaning]) -> String {
     let offers = Vec::from_iter(meanings.iter().map(|meaning| meaning.offer())).join("; ");
     format!(
         "the history is valid only without the answers of `{f}`, such as {} of operation #{}. Say what they are: pass {offers}; or pass \
-         --answers nothing for anything else, such as versions or defaults",
+         --ignore-answers {f} for anything else, such as versions or defaults",
         example.output, example.index
     )
+}
+
+/// Whether an operation's model only judges that it has happened.
+pub(super) fn is_change(op: &Op<'_>) -> bool {
+    let mut of_objects =
+        [Object::Value, Object::Text, Object::Sum, Object::Set].into_iter().flat_map(Object::changes);
+    of_objects.any(|f| *f == op.f) || matches!(op.f, "enqueue" | "push")
 }
 
 /// What a history changes.

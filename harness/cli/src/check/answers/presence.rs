@@ -94,7 +94,7 @@ fn with_flags(
     if let Some(value) = initial(case.args).ok().filter(|it| !it.is_nil() && it.as_map().is_none()) {
         return Err(format!(
             "with --initial {value} every row exists, so the flags that writes answer cannot be judged. Pass --absent \
-             {value} if it stands for a missing row, or else --answers nothing"
+             {value} if it stands for a missing row, or else --ignore-answers with their function"
         ));
     }
     let rows = initial(case.args)
@@ -124,12 +124,25 @@ pub(super) fn judge(
     (history, origins): (&History, &Origins),
     meaning: Meaning,
 ) -> Result<Verdict, String> {
+    // With fewer flags, the opposite meaning may fit by chance.
+    const FLAGS_MIN: usize = 10;
     let varying = flags(history, origins, false);
     let flags = if varying.is_empty() { flags(history, origins, true) } else { varying };
     if flags.is_empty() {
         return Err(format!("--answers {}: no function that writes answers only flags", meaning.name()));
     }
     let mut verdict = with_flags(case, by, history, &flags, meaning)?;
+    let opposite = if meaning == Meaning::New { Meaning::Replaced } else { Meaning::New };
+    let are_bare = flags.values().all(|flag| matches!(flag, Flag::Bare(_)));
+    let may_be_opposite =
+        verdict.valid == Valid::No && !case.is_literal && are_bare && flags.len() >= FLAGS_MIN;
+    if may_be_opposite && with_flags(case, by, history, &flags, opposite)?.valid == Valid::Yes {
+        return Err(format!(
+            "--answers {}: every flag fits the opposite meaning; pass {}, or --literal if they are all wrong",
+            meaning.name(),
+            opposite.offer()
+        ));
+    }
     as_wrong_answers(&mut verdict, by, (history, origins), meaning);
     Ok(Verdict { certificate: None, ..verdict })
 }

@@ -123,10 +123,7 @@ fn a_wrong_answer_of_a_change_never_passes() {
         let text = lines(&ops);
         assert_eq!(valid(&text, &declared), Ok(Valid::No), "{declared}\n{text}");
         let refusal = valid(&text, model);
-        assert!(
-            refusal.as_ref().is_err_and(|why| why.contains("pass --answers nothing")),
-            "{model}: {refusal:?}\n{text}"
-        );
+        assert!(refusal.is_err_and(|why| why.contains("pass --ignore-answers ")), "{model}\n{text}");
         assert_eq!(valid(&text, &format!("{model} --answers nothing")), Ok(Valid::Yes), "{model}\n{text}");
     }
 }

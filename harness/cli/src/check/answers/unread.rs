@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashSet};
 
 use squall_history::{History, Op, Outcome, Value};
 
-use super::telling::Origins;
+use super::telling::{Origins, number};
 use crate::check::doubts::is_error;
 
 /// With fewer calls, answers do not show whether they are a status.
@@ -24,9 +24,12 @@ pub(super) fn refuse(
             && unjudged(op)
     });
     answering.for_each(|op| functions.entry(origins.of(&op)).or_default().push(op));
-    functions.into_values().find_map(|calls| telling(&calls)).map_or(Ok(()), |op| Err(format!(
-"the answers of `{}` vary, but squall cannot judge one such as {} of operation #{}. Record only the value, sum, length or flag, as \
-             JSON, and say with --answers which it is; or pass --answers nothing", origins.name(&op), op.output, op.index)))
+    let Some(op) = functions.into_values().find_map(|calls| telling(&calls)) else { return Ok(()) };
+    let (f, answer, index) = (origins.name(&op), op.output, op.index);
+    Err(format!(
+        "the answers of `{f}` vary, but squall cannot judge one such as {answer} of operation #{index}. Record only the value, sum, \
+         length or flag, as JSON, and say with --answers which it is; or pass --ignore-answers {f}"
+    ))
 }
 
 /// The scalars of an answer, by their paths. Null has none.
@@ -76,10 +79,24 @@ fn tells(column: &[(Op<'_>, &Value)], written: &HashSet<(&Value, String)>) -> bo
     let distinct = HashSet::<_>::from_iter(column.iter().map(|(op, part)| (op.key, *part))).len();
     let vary = distinct > HashSet::<_>::from_iter(column.iter().map(|(op, _)| op.key)).len();
     // Bare numbers that are values by chance have been told from versions already.
-    let are_values = all(&|op, part| {
-        op.output.as_int().is_none()
-            && (written.contains(&(op.key, text(part)))
-                || op.f == "append" && text(part).contains(&text(op.input)))
-    });
+    // Wrong answers are among them if the store is broken, so most of them decide.
+    let most = |holds: &dyn Fn(&Op<'_>, &Value) -> bool| {
+        2 * column.iter().filter(|(op, part)| op.output.as_int().is_none() && holds(op, part)).count()
+            > column.len()
+    };
+    let of_any_key = HashSet::<&str>::from_iter(written.iter().map(|(_, value)| &**value));
+    let are_values = most(&|op, part| {
+        written.contains(&(op.key, text(part))) || op.f == "append" && text(part).contains(&text(op.input))
+    }) || !grows(column) && most(&|_, part| of_any_key.contains(&*text(part)));
     vary && (distinct < column.len() || are_values) && !are_echoes && !are_statuses
+}
+
+/// Whether numbers rise from call to call of a key, as versions do. Concurrent calls may be out of order.
+fn grows(column: &[(Op<'_>, &Value)]) -> bool {
+    let mut latest = BTreeMap::new();
+    column.iter().all(|(op, part)| {
+        let Some(number) = number(part) else { return false };
+        let before = latest.insert(op.key, (number, op.completed));
+        before.is_none_or(|(earlier, completed)| earlier < number || completed > op.invoked)
+    })
 }

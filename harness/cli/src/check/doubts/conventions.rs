@@ -8,6 +8,7 @@ use squall_history::{History, NEVER, Op, Outcome, Value};
 use super::ranges::{Bounds, CLOSED, with_bounds};
 use super::reads::without;
 use super::{Doubt, SYSTEMATIC, with_upper_bounds};
+use crate::check::answers::Origins;
 
 /// Whether a scan has answered, alone or in a transaction.
 pub(in crate::check) fn has_scans(history: &History) -> bool {
@@ -159,8 +160,42 @@ pub(super) fn other_order(history: &History) -> Option<Doubt> {
         other: without(history, scans(history).map(|it| it.op)),
         advice: format!(
             "scans such as #{} do not return their keys in the order of their bytes or numbers. If they should, pass --literal; if the \
-             store promises no order, write the rows as a map; if another, record keys that sort as it does",
+             store promises no order, write the rows as a map and leave out scans with a limit; if another, record keys that sort as it does",
             example.op.index
+        ),
+    })
+}
+
+/// The collations of SQL compare keys without case, which shows in bounds and limits too.
+pub(super) fn without_case(history: &History) -> Option<Doubt> {
+    fn lower(value: &Value) -> Value {
+        match value {
+            Value::Str(text) => Value::str(text.to_lowercase()),
+            Value::List(items) => Value::list(Vec::from_iter(items.iter().map(lower))),
+            Value::Map(parts) => {
+                Value::map(parts.iter().map(|(name, part)| (lower(name), lower(part))).collect())
+            }
+            other => other.clone(),
+        }
+    }
+    let ranges =
+        history.ops().flat_map(|op| steps(&op)).filter(|step| matches!(step.0, "scan" | "delete-range"));
+    let mut keys = ranges
+        .skip(SYSTEMATIC - 1)
+        .take(1)
+        .flat_map(|_| history.ops().flat_map(|op| steps(&op)).map(|step| step.1));
+    let example = keys.find(|key| key.as_str().is_some() && lower(key) != **key)?;
+    let rewrite = |op: &Op<'_>| {
+        let f = ["read", "write", "insert", "cas", "delete", "scan", "delete-range", "txn"]
+            .into_iter()
+            .find(|f| *f == op.f)?;
+        Some(Rewritten { f, key: lower(op.key), input: lower(op.input), output: lower(op.output) })
+    };
+    Some(Doubt {
+        other: rewritten(history, rewrite),
+        advice: format!(
+            "the history is valid only if keys such as {example} are compared without case. If they should be, record them in lower case; \
+             if not, pass --literal"
         ),
     })
 }
@@ -268,4 +303,16 @@ pub(super) fn ignored_inserts(history: &History) -> Option<Doubt> {
         again.get(SYSTEMATIC - 1)?.index
     );
     Some(Doubt { other: without(history, again.into_iter()), advice })
+}
+
+/// Whether a history of `put` and `get` without keys looks like one of Python's queues, which have these names: no value is got twice.
+pub(in crate::check) fn may_be_queue(history: &History, origins: &Origins) -> bool {
+    // A few reads of a register may all differ by chance.
+    const TAKEN_MIN: usize = 20;
+    if history.is_keyed() || origins.has(|f| !matches!(f, "put" | "get")) {
+        return false;
+    }
+    let taken =
+        Vec::from_iter(history.ops().filter(|op| op.f == "read" && !op.output.is_nil()).map(|op| op.output));
+    taken.len() >= TAKEN_MIN && HashSet::<_>::from_iter(&taken).len() == taken.len()
 }

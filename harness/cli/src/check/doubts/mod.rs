@@ -8,6 +8,9 @@ mod ranges;
 mod reads;
 #[cfg(test)]
 mod recorder_tests;
+#[cfg(test)]
+mod reply_tests;
+pub(super) mod rereading;
 mod revisions;
 mod strange;
 #[cfg(test)]
@@ -24,7 +27,7 @@ use super::answers::{Meaning, Origins, write_flag};
 use super::checker::By;
 use super::choice::Case;
 use super::command::initial;
-pub(super) use conventions::has_scans;
+pub(super) use conventions::{has_scans, may_be_queue};
 pub(super) use ranges::with_upper_bounds;
 pub(super) use reads::{foreign_values, is_default};
 pub(super) use strange::is_error;
@@ -80,21 +83,22 @@ pub(super) fn settle(
         (true, &|history| conventions::inclusive_bounds(history).filter(|it| is_valid(&it.other))),
         (true, &|history| conventions::other_bounds(history, is_valid)),
         (true, &conventions::other_order),
+        (true, &|history| conventions::without_case(history).filter(|it| is_valid(&it.other))),
         (true, &conventions::other_keys),
         (
             is_of_objects && case.args.initial.is_none() && !history.nil_reads_may_be_unknown,
             &conventions::earlier_rows,
         ),
     ];
-    let judges_answers = !case.meanings.contains(&Meaning::Nothing);
     let of_success: [(bool, Finder<'_>); _] = [
         (has_failures, &|history| errors::failed_misses(history, origins, by.model())),
         (has_failures, &errors::failed_mismatches),
-        (judges_answers, &|history| silent_deletes(history, origins)),
-        (judges_answers, &errors::conditional_inserts),
-        (judges_answers && has_errors(history), &reads::unmatched),
-        (judges_answers, &|history| declined_amounts(history, is_counter)),
-        (judges_answers, &|history| vanished_object(history, is_counter)),
+        (has_errors(history), &|history| errors::missed_updates(history, origins, |f| case.ignores(f))),
+        (!case.ignores("delete"), &|history| silent_deletes(history, origins)),
+        (!case.ignores("insert"), &errors::conditional_inserts),
+        (!case.ignores("cas") && has_errors(history), &reads::unmatched),
+        (!case.ignores("add"), &|history| declined_amounts(history, is_counter)),
+        (!case.ignores("read"), &|history| vanished_object(history, is_counter)),
     ];
     let finders = match valid {
         _ if history.run.is_some() => &[][..],
@@ -240,7 +244,7 @@ fn silent_deletes(history: &History, origins: &Origins) -> Option<Doubt> {
         other: rewritten(history, read),
         advice: format!(
             "operation #{}, `{}`, answers nothing where others answer, and the history is valid only if it may have found a row. Pass --status \
-             null=not-found if no answer means no row, or else --answers nothing",
+             null=not-found if no answer means no row, or else --ignore-answers delete",
             first.index,
             origins.name(&first)
         ),
@@ -257,7 +261,7 @@ fn vanished_object(history: &History, is_counter: bool) -> Option<Doubt> {
         other: answered(history, &missed, &empty),
         advice: format!(
             "the history is valid only without the reads that do not find their key, such as operation #{first}. Pass --absent '{empty}' if the \
-             key was missing, or --answers nothing if they have failed"
+             key was missing, or --ignore-answers read if they have failed"
         ),
     })
 }

@@ -251,7 +251,7 @@ pub(super) fn unmatched(history: &History) -> Option<Doubt> {
         other: rewritten(history, |op| is_miss(op).then(|| read_of_nothing(op))),
         advice: format!(
             "the history is valid only if a `cas` that finds no row, such as #{}, may have found another value. If so, \
-             pass --answers nothing; if its key was missing, record it as a read of null",
+             pass --ignore-answers cas; if its key was missing, record it as a read of null",
             first.index
         ),
     })

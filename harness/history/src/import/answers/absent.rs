@@ -26,9 +26,12 @@ pub fn may_be_answer(error: &str) -> bool {
     const OUTAGES: &str = "timeout timed deadline connect econn unavailable unreachable leader quorum eof pipe reset closed refused cancel abort \
 locked deadlock busy serializ socket network shut loading retry again indeterminate";
     let lower = error.to_ascii_lowercase();
-    !OUTAGES.split(' ').any(|word| lower.contains(word))
-        && !error.ends_with(OVERRULED)
-        && ![MISSED, UNMATCHED].contains(&error)
+    !OUTAGES.split(' ').any(|word| lower.contains(word)) && is_unexplained(error)
+}
+
+/// Whether nobody has said what an error means.
+pub fn is_unexplained(error: &str) -> bool {
+    !error.ends_with(OVERRULED) && ![MISSED, UNMATCHED].contains(&error)
 }
 
 fn has_rows(known: &Functions) -> bool {
@@ -67,14 +70,16 @@ pub(super) fn of_errors(history: &mut History, known: &Functions, notation: &Not
 }
 
 /// Marks the errors that the user has said are no answers, so that they are none after an export either.
-pub(super) fn mark_unanswered(history: &mut History, notation: &Notation) {
+pub(super) fn mark_unanswered(history: &mut History, known: &Functions, notation: &Notation) {
+    let is_conditional = |op: &Op<'_>| matches!(known.name(op), "cas" | "insert" | "delete");
     let is_overruled = |op: &Op<'_>| {
         let error = history.meta(op.index as usize).and_then(|meta| meta.error.as_deref());
         op.outcome != Outcome::Ok
             && error.is_some_and(|error| {
                 (USUAL.says_absent(error)
                     || may_mean_absent(error) && notation.status_of(error).is_some()
-                    || may_be_answer(error) && matches!(notation.status_of(error), Some("fail" | "info")))
+                    || (may_be_answer(error) || is_conditional(op) && is_unexplained(error))
+                        && matches!(notation.status_of(error), Some("fail" | "info")))
                     && !notation.says_absent(error)
             })
     };

@@ -3,7 +3,8 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::evidence::{contradicts, shows_other_values};
-use super::{Functions, may_mean_absent, took_effect, unclear};
+use super::forms::are_alike;
+use super::{Functions, may_be_answer, may_mean_absent, took_effect, unclear};
 use crate::import::ImportError;
 use crate::names::is_conditional_put;
 use crate::notation::{MISMATCH, NOT_FOUND, Notation};
@@ -174,10 +175,17 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
         let strange = said.iter().find(|op| took_effect(op.output).is_none()).unwrap_or(first);
         return Err(unclear(strange, what));
     };
+    let is_exchange = |op: &Op<'_>| EXCHANGES.contains(&plain_name(op.f).as_str());
+    if let Some(op) =
+        resulting(history, known, &said).filter(|_| possible == [Reading::Found] && !is_exchange(first))
+    {
+        let what = "this could be the value after the operation, which does not say whether it has written. Write true or false as \
+             results; or, if they are the values found, call the function `compare-exchange`";
+        return Err(unclear(&op, what));
+    }
     if possible.len() == 1 {
         return Ok(Some(usual));
     }
-    let is_exchange = |op: &Op<'_>| EXCHANGES.contains(&plain_name(op.f).as_str());
     if possible.contains(&Reading::Found) && is_exchange(first) {
         return Ok(Some(Reading::Found));
     }
@@ -195,6 +203,16 @@ fn reading(history: &History, known: &Functions) -> Result<Option<Reading>, Impo
     Err(unclear(&differing, what))
 }
 
+/// A call that answers its new value, if the answers look like the values that the calls have left: none is the expected one.
+fn resulting<'a>(history: &History, known: &Functions, said: &[Op<'a>]) -> Option<Op<'a>> {
+    const SYSTEMATIC: usize = 3;
+    let changes =
+        || said.iter().filter_map(|op| Some((op, op.input.as_pair().filter(|(old, new)| old != new)?)));
+    let left = Vec::from_iter(changes().filter(|(op, (_, new))| op.output == *new).map(|(op, _)| *op));
+    let first = *left.first().filter(|_| changes().all(|(op, (old, _))| op.output != old))?;
+    (left.len() >= SYSTEMATIC || contradicts(history, known, Reading::Found)).then_some(first)
+}
+
 /// The interpretations that fit the form of the results. The operations in `said` have non-nil results.
 fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec<Reading>, ImportError> {
     let mut possible = Vec::new();
@@ -203,7 +221,16 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
     let nothing = answered(history, known).find(|op| op.output.is_nil());
     let values = values(history, known);
     let is_value = |value: &Value| value.is_nil() || values.contains(value);
-    if says_so(said, &is_value) {
+    let may_hide_refusals = || {
+        let is_guessed = !no && nothing.is_none() && said.iter().any(|op| took_effect(op.output).is_none());
+        let error = |op: Op<'_>| history.meta(op.index as usize)?.error.as_deref();
+        let has_refusals = || {
+            known.ops(history, "cas").any(|op| error(op).map_or(op.outcome == Outcome::Fail, may_be_answer))
+        };
+        let is_contradicted = || contradicts(history, known, Reading::Said { nothing_is_no: false });
+        is_guessed && !are_alike(said) && (!has_refusals() || is_contradicted())
+    };
+    if says_so(said, &is_value) && !may_hide_refusals() {
         match nothing {
             Some(_) if yes && no => {}
             _ => possible.push(Reading::Said { nothing_is_no: yes }),
@@ -218,7 +245,8 @@ fn possible(history: &History, known: &Functions, said: &[Op<'_>]) -> Result<Vec
     match nothing.filter(|_| possible.is_empty() && yes && no) {
         Some(op) => Err(unclear(
             &op,
-            "other results say whether they took effect. Write true or false, or pass --status null=fail",
+            "other results say whether they took effect. Write true or false; or pass --status null=not-found if it means that there \
+             was no row, or null=fail if it says nothing of the row",
         )),
         None => Ok(possible),
     }

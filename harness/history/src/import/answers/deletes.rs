@@ -82,8 +82,13 @@ pub(super) fn settle(
             || notation.status_of("null") == Some(NOT_FOUND)
     };
     let (tells, mut changed, mut silent) = ([tells(false), tells(true)], Vec::new(), 0);
+    // That a delete without an error has found a row holds only for a function that has such errors.
+    let answering = FxHashSet::from_iter(
+        answers.iter().filter(|(_, (_, answer))| !answer.is_nil()).map(|(op, _)| op.f_id),
+    );
     for (op, (key, answer)) in &answers {
-        let is_told = tells[usize::from(known.name(op) == "txn")];
+        let is_told = tells[usize::from(known.name(op) == "txn")]
+            && (reading.silence != Some(true) || answering.contains(&op.f_id));
         silent += usize::from(answer.is_nil() && !(is_told && reading.silence.is_some()));
         if !is_told {
             continue;

@@ -3,7 +3,7 @@
 use rustc_hash::{FxHashMap, FxHashSet};
 
 use super::cas::{Became, Reading, answered};
-use super::{Functions, took_effect};
+use super::{Functions, TAKE, took_effect};
 use crate::{History, Op, Outcome, Value};
 
 /// Whether a register would have held a value that nobody wrote if answers meant this.
@@ -38,9 +38,13 @@ pub(super) fn contradicts(history: &History, known: &Functions, reading: Reading
     }
     // All registers begin with one value.
     let mut initial = None;
-    seen.iter().filter(|(op, value)| !written.contains(&(op.key, *value))).any(|(op, value)| {
-        replaced.get(op.key).is_some_and(|&at| at < op.invoked) || *initial.get_or_insert(*value) != *value
-    })
+    let has_deletes = ["delete", "delete-range", TAKE].iter().any(|f| known.has(f));
+    seen.iter()
+        .filter(|(op, value)| !(written.contains(&(op.key, *value)) || has_deletes && value.is_nil()))
+        .any(|(op, value)| {
+            replaced.get(op.key).is_some_and(|&at| at < op.invoked)
+                || *initial.get_or_insert(*value) != *value
+        })
 }
 
 /// Whether values that were found would hardly look like these answers: reads of the same registers often found

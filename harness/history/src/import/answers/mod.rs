@@ -9,6 +9,7 @@ mod cas;
 mod declined;
 mod deletes;
 mod evidence;
+mod forms;
 mod probes;
 mod ranges;
 mod rows;
@@ -19,7 +20,7 @@ mod wrappers;
 
 use rustc_hash::FxHashSet;
 
-pub use absent::{is_empty_text_unclear, may_be_answer, may_mean_absent};
+pub use absent::{is_empty_text_unclear, is_unexplained, may_be_answer, may_mean_absent};
 pub(super) use rows::row;
 pub use statuses::answer_values;
 
@@ -50,7 +51,7 @@ pub(super) fn settle(
     let found = cas::settle(history, &Functions::of(history), notation)?;
     let known = Functions::of(history);
     let mut warnings = Vec::from_iter(absent::of_errors(history, &known, notation));
-    absent::mark_unanswered(history, notation);
+    absent::mark_unanswered(history, &known, notation);
     if may_have_empty_text || notation.absent.is_some() {
         warnings.extend(absent::settle(history, &known, notation)?);
     }

@@ -159,15 +159,18 @@ fn of_function(
     let is_alone = has_flags && all.clone().all(|op| *op.output == yes || *op.output == no);
     let is_unset = has_flags && all.clone().all(|op| *op.output == no);
     let is_void = all.clone().all(|op| op.output.is_nil());
+    // Where a `cas` says yes and no in other ways, its null is not just a missing answer.
+    let is_third_answer = f == "cas"
+        && [true, false].iter().all(|&it| all.clone().any(|op| took_effect(op.output) == Some(it)));
     let finds_values = f == "read" && known.has("write") || matches!(f, "dequeue" | TAKE);
     let status = |op: &Op<'_>| match op.output {
         Value::Nil | Value::Bool(_) if f == "txn" => {
             status_in(op.output, notation).filter(|it| *it != NOT_FOUND)
         }
         Value::Nil if is_void && is_change || is_swap(op.f) || !is_change && f != "cas" => None,
-        Value::Nil => notation
-            .status_of("null")
-            .filter(|status| *status != NOT_FOUND && (*status != MISMATCH || f != "write")),
+        Value::Nil => notation.status_of("null").filter(|status| {
+            (*status != NOT_FOUND || is_third_answer) && (*status != MISMATCH || f != "write")
+        }),
         Value::Int(..0 | 2..) if finds_values && notation.absent.as_ref() != Some(op.output) => {
             status_in(op.output, notation)
         }

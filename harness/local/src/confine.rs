@@ -10,7 +10,10 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
-use landlock::{ABI, AccessFs, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _, path_beneath_rules};
+use landlock::{
+    ABI, AccessFs, CompatLevel, Compatible as _, Ruleset, RulesetAttr as _, RulesetCreatedAttr as _,
+    path_beneath_rules,
+};
 use nix::sched::{CloneFlags, unshare};
 use nix::unistd::{getgid, getuid};
 
@@ -28,9 +31,21 @@ pub(crate) fn launcher() -> Vec<OsString> {
     static HAS_OVERLAYS: LazyLock<bool> = LazyLock::new(|| {
         let mut probe = Command::new(EXECUTABLE);
         probe.args([WORD, OVERLAYS, EXECUTABLE, NOTHING]).current_dir("/").stdin(Stdio::null());
-        probe.output().is_ok_and(|it| it.status.success())
+        let has_overlays = probe.output().is_ok_and(|it| it.status.success());
+        if !has_overlays && !has_landlock() {
+            tracing::warn!(
+                "this machine has neither user namespaces nor Landlock, so a model or a `version` command can change your files; \
+                 `squall doctor` says how to allow namespaces"
+            );
+        }
+        has_overlays
     });
     [EXECUTABLE, WORD, if *HAS_OVERLAYS { OVERLAYS } else { LANDLOCK }].map(OsString::from).into()
+}
+
+fn has_landlock() -> bool {
+    let strict = Ruleset::default().set_compatibility(CompatLevel::HardRequirement);
+    strict.handle_access(AccessFs::WriteFile).and_then(Ruleset::create).is_ok()
 }
 
 /// Confines this process, and replaces it with the command. Exits as a shell does if that fails.

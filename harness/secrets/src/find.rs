@@ -34,15 +34,35 @@ const LISTS_OF_USERS: [&str; 5] = ["pw", "user", "account", "login", "auth"];
 /// The extensions of files of variables that are committed as examples.
 const EXAMPLES: [&str; 4] = ["example", "sample", "template", "dist"];
 
-/// The passwords in a value: of URLs, and settings such as `password=…` in a query, a connection string or a flag.
+/// The passwords in a value: of URLs, of a document in JSON, and settings such as `password=…` in a query, a connection string or a flag.
 pub fn passwords(text: &str) -> impl Iterator<Item = Secret> {
+    let in_json = if text.trim_start().starts_with(['{', '[']) && text.contains("\":") {
+        settings(text, "json")
+    } else {
+        Vec::new()
+    };
     let settings =
         text.split(|c: char| c.is_whitespace() || matches!(c, '&' | ';' | '?')).filter_map(|word| {
             let (name, value) = word.split_once('=')?;
             (suggests_secret(name) || Hint::of(name) == Hint::Certain)
                 .then(|| Secret::variable(name, value.trim_matches(['"', '\''])))
         });
-    in_urls(text).map(|password| Secret::certain("password", password)).chain(settings)
+    in_urls(text)
+        .map(|password| Secret::certain("password", password))
+        .chain(settings)
+        .chain(with_spaces(text))
+        .chain(in_json)
+}
+
+/// The passwords of a connection string that have spaces: libpq quotes them, and ADO.NET and ODBC end them with `;`.
+fn with_spaces(text: &str) -> impl Iterator<Item = Secret> {
+    text.match_indices('=').filter_map(|(at, _)| {
+        let (name, rest) = (text[..at].trim_end().rsplit([' ', ';']).next()?, text[at + 1..].trim_start());
+        let is_listed = text[..at].contains(';') && !text.contains("; ");
+        let value =
+            variables::quoted(rest).or_else(|| rest.split([';', '\n']).next().filter(|_| is_listed))?;
+        (Hint::of(name) == Hint::Certain && value.contains(' ')).then(|| Secret::variable(name, value))
+    })
 }
 
 fn in_urls(text: &str) -> impl Iterator<Item = &str> {

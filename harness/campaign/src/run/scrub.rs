@@ -1,45 +1,28 @@
 //! Masks secrets in the folder of a run that has ended, before anything is made from it.
 
+mod entries;
+
 use std::ffi::OsStr;
 use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::ffi::OsStrExt as _;
 use std::os::unix::fs::{FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::Path;
-use std::sync::Arc;
 
-use serde_json::Value as Json;
 use squall_checkers::run::Properties;
 use squall_engine::Error;
 use squall_engine::described::OWN;
 use squall_engine::run::LOG_FILE;
-use squall_history::runlog::{LogReader, LogWriter, read_log_file};
-use squall_history::{Entry, Value};
+use squall_history::runlog::read_log_file;
 use squall_secrets::Mask;
 use squall_secrets::placeholders::for_each_text;
 
+use self::entries::{Texts, masked_log};
 use super::ending::Ending;
 use super::execute::Log;
 use crate::store;
 use squall_simulated::internal::WITNESS_FILE;
 
-/// The fields of notes that checks compare with names. A password may be any word, and must not change a verdict.
-const NAMES: [&str; 14] = [
-    "kind",
-    "name",
-    "node",
-    "program",
-    "cause",
-    "operations",
-    "eventually",
-    "final",
-    "violated",
-    "required_faults",
-    "check",
-    "valid",
-    "type",
-    "signature",
-];
 /// squall has written these without secrets, and compares their paths and digests later.
 const OWN_FILES: [&str; 6] = [
     "engine.json",
@@ -92,80 +75,6 @@ pub(crate) fn folder(dir: &Path, mask: &Mask) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// `None` if the log has no secret.
-fn masked_log(path: &Path, mask: &Mask, has_own_values: bool) -> anyhow::Result<Option<Vec<u8>>> {
-    let (mut reader, mut writer) = (LogReader::new(File::open(path)?), LogWriter::new(Vec::new())?);
-    let mut has_changed = false;
-    while let Some(frame) = reader.next_frame()? {
-        for entry in &frame.entries {
-            let masked = masked_entry(entry.clone(), mask, has_own_values);
-            has_changed |= masked != *entry;
-            writer.push(&masked);
-        }
-        writer.seal(frame.watermark)?;
-    }
-    Ok(has_changed.then(|| writer.into_inner()))
-}
-
-fn masked_entry(mut entry: Entry, mask: &Mask, has_own_values: bool) -> Entry {
-    let mut text = |text: &mut String| *text = mask.text(text);
-    match &mut entry {
-        Entry::Run(header) => {
-            text(&mut header.target_version);
-            header
-                .options
-                .get_mut("target")
-                .into_iter()
-                .for_each(|options| for_each_text(options, &mut text));
-        }
-        Entry::Op(event) => {
-            if has_own_values {
-                (event.key, event.value) = (masked_value(&event.key, mask), masked_value(&event.value, mask));
-            }
-            if let Some(meta) = &mut event.meta {
-                meta.error.iter_mut().for_each(text);
-                fields(&mut meta.more.iter_mut(), mask);
-            }
-        }
-        Entry::Fault(fault) => {
-            text(&mut fault.description);
-            fields(&mut fault.evidence.iter_mut(), mask);
-        }
-        Entry::Note(note) => {
-            text(&mut note.text);
-            fields(&mut note.data.iter_mut(), mask);
-        }
-        Entry::Process(_) | Entry::Phase(_) => {}
-    }
-    entry
-}
-
-fn field(json: &mut Json, mask: &Mask) {
-    match json {
-        Json::String(text) => *text = mask.text(text),
-        Json::Array(items) => items.iter_mut().for_each(|item| field(item, mask)),
-        Json::Object(entries) => fields(&mut entries.iter_mut(), mask),
-        _ => {}
-    }
-}
-
-fn fields(all: &mut dyn Iterator<Item = (&String, &mut Json)>, mask: &Mask) {
-    all.filter(|(key, _)| !NAMES.contains(&key.as_str())).for_each(|(_, json)| field(json, mask));
-}
-
-fn masked_value(value: &Value, mask: &Mask) -> Value {
-    match value {
-        Value::Str(text) => Value::str(mask.text(text)),
-        Value::List(items) => {
-            Value::list(items.iter().map(|item| masked_value(item, mask)).collect::<Vec<_>>())
-        }
-        Value::Map(entries) => Value::Map(Arc::new(
-            entries.iter().map(|(key, item)| (key.clone(), masked_value(item, mask))).collect(),
-        )),
-        other => other.clone(),
-    }
-}
-
 /// Masks what programs have left in the run's folder: logs, data and captures.
 pub(super) fn files(dir: &Path, mask: &Mask) -> Result<(), Error> {
     let has = |path: &Path, extension: &str| path.extension().is_some_and(|it| it == extension);
@@ -197,7 +106,7 @@ fn document(path: &Path, mask: &Mask) -> io::Result<()> {
     if path.ends_with(WITNESS_FILE) {
         for_each_text(&mut json, &mut |text| *text = mask.text(text));
     }
-    field(&mut json, mask);
+    Texts::new(mask).field(&mut json);
     fs::write(path, serde_json::to_vec(&json)?)
 }
 

@@ -66,9 +66,15 @@ pub fn settings(text: &str, extension: &str) -> Vec<Secret> {
 fn by_position(line: &str) -> Vec<&str> {
     let words = Vec::from_iter(line.split([' ', '\t', '"', '\'', ',']).filter(|word| !word.is_empty()));
     let runs = |programs: &[&str]| programs.iter().any(|name| line.contains(name));
+    // Source code may compute the login after the word, as in `"Basic " + encode(…)`.
+    let is_base64 = |text: &str| {
+        text.chars().all(|c| c.is_ascii_alphanumeric() || "+/=-_".contains(c)) && !text.starts_with('+')
+    };
     let password = |at: usize| match words[at..] {
         ["auth-pass", _, password, ..] => Some(password),
-        ["Basic", login, ..] if !is_ordinary(login) && runs(&["uthorization"]) => Some(login),
+        ["Basic", login, ..] if is_base64(login) && !is_ordinary(login) && runs(&["uthorization"]) => {
+            Some(login)
+        }
         ["-u" | "--user", login, ..] if runs(&["curl", "etcdctl"]) => Some(login.split_once(':')?.1),
         ["AUTH", password, ..] => password.split('\\').next().filter(|it| is_like_password(it)),
         [url, ..] if url.starts_with("http") && url.contains("hook") => {

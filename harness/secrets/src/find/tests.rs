@@ -150,3 +150,27 @@ fn tokens_are_found_in_defaults_in_programs_and_in_cut_lines() {
         "password ************* ok"
     );
 }
+
+#[test]
+fn a_password_is_found_before_any_comment_and_within_json() {
+    for line in [
+        "DB_PASSWORD=Moose66xq\t# staging",
+        "DB_PASSWORD=Moose66xq#staging",
+        r#"DB={"user":"app","password":"Moose66xq"}"#,
+    ] {
+        assert_eq!(Mask::new(&variables(line), &[]).text("is Moose66xq."), "is *********.", "{line}");
+    }
+}
+
+#[test]
+fn a_password_with_spaces_is_found_whole_in_a_connection_string() {
+    for line in ["DB=host=db password='ox7 mango9' user=app", "DB=Server=db;Password=ox7 mango9;"] {
+        assert_eq!(Mask::new(&variables(line), &[]).text("is ox7 mango9."), "is **********.", "{line}");
+    }
+}
+
+#[test]
+fn code_that_computes_a_header_stays() {
+    let code = r#"{"Authorization":"Basic "+base64.b64encode(login).decode()}"#;
+    assert_eq!(blanked("client.py", code.as_bytes()), code);
+}

@@ -1,7 +1,7 @@
 //! Reads files such as `.env`. Shells and libraries disagree about quotes and comments, so each reading of a value is kept.
 
 use crate::Secret;
-use crate::secret::BYTES_MIN;
+use crate::secret::{BYTES_MIN, UNNAMED_BYTES_MIN};
 
 /// The values of `NAME=value`, `export NAME="several lines"` and `NAME: value`.
 pub fn variables(text: &str) -> Vec<Secret> {
@@ -11,7 +11,7 @@ pub fn variables(text: &str) -> Vec<Secret> {
         let mut length = line.len();
         if let Some((name, after)) = line.split_once(['=', ':']).filter(|_| !line.starts_with('#')) {
             let start = line.len() - after.trim_start().len();
-            let bare = after.split(" #").next().unwrap_or(after).trim();
+            let bare = after.split(" #").flat_map(|it| it.split("\t#")).next().unwrap_or(after).trim();
             let mut readings = match quoted(&rest[start..]) {
                 Some(value) => {
                     // A quote that is left open by mistake must not hide the variables after it.
@@ -25,7 +25,18 @@ pub fn variables(text: &str) -> Vec<Secret> {
                     };
                     vec![value.to_owned(), unescaped(value), joined]
                 }
-                None => vec![bare.to_owned(), unescaped(bare.trim_start_matches(['"', '\'']))],
+                None => {
+                    // For Node.js a comment needs no space before it.
+                    let before_sign = bare
+                        .split_once('#')
+                        .map(|(value, _)| value)
+                        .filter(|it| it.len() >= UNNAMED_BYTES_MIN);
+                    vec![
+                        bare.to_owned(),
+                        unescaped(bare.trim_start_matches(['"', '\''])),
+                        before_sign.unwrap_or_default().to_owned(),
+                    ]
+                }
             };
             readings.dedup();
             all.extend(

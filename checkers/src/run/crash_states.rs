@@ -1,7 +1,7 @@
 //! How many crash states a run has tried. The check `properties` has their results.
 
-use serde_json::Value as Json;
-use squall_history::{History, Note};
+use squall_facts::notes::CrashSearch;
+use squall_history::History;
 
 use crate::{Budget, Check, Verdict};
 
@@ -13,15 +13,11 @@ pub struct CrashStates;
 
 impl CrashStates {
     /// The name of the check, and the kind of its notes.
-    pub const NAME: &'static str = "crash-states";
-
-    fn last_note(history: &History) -> Option<&Note> {
-        history.notes.iter().rfind(|note| note.kind == CrashStates::NAME)
-    }
+    pub const NAME: &'static str = CrashSearch::KIND;
 
     /// Whether the run has begun to try crash states.
     pub fn fits(history: &History) -> bool {
-        CrashStates::last_note(history).is_some()
+        CrashSearch::all(history).next().is_some()
     }
 }
 
@@ -31,11 +27,12 @@ impl Check for CrashStates {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let Some(note) = CrashStates::last_note(history).filter(|note| note.data.contains_key("states"))
+        let Some((note, search)) =
+            CrashSearch::all(history).next_back().filter(|(_, it)| it.states.is_some())
         else {
             return Verdict::unknown(CrashStates::NAME, "the run ended before it had tried its crash states");
         };
-        let verdict = match note.data.get("gap").and_then(Json::as_str) {
+        let verdict = match search.gap {
             Some(gap) => Verdict::unknown(CrashStates::NAME, gap),
             None => Verdict::valid(CrashStates::NAME),
         };
@@ -48,7 +45,7 @@ impl Check for CrashStates {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value as Json, json};
 
     use super::*;
     use crate::Valid;

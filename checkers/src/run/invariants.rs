@@ -2,16 +2,18 @@
 
 mod digests;
 mod gaps;
+mod reports;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
 use squall_facts::Reason;
 use squall_facts::details::Intent;
 use squall_facts::faults::Trait;
+use squall_facts::notes::{NodeState, StateMissing, StateSource};
 use squall_history::{History, Note};
 
 use self::digests::Kinds;
+use self::reports::{State, known, reports};
 use super::cluster::anomaly;
 use super::terms::takes_data;
 use crate::{Budget, Check, Verdict};
@@ -27,7 +29,7 @@ const NAME: &str = "invariants";
 ///   of two that agree elsewhere.
 ///
 /// Two states with different values of `apart` may be of independent clusters, so a contradiction between them is `unknown`. So
-/// is a fall on a node that `may_give_up`, and a digest of 0 that differs.
+/// is a fall on a node that `may_give_up`, one from the first value after the restart of a described node, and a digest of 0 that differs.
 ///
 /// Once a fault may have destroyed a node's durable state, only what holds within one life is checked. The verdict is
 /// `unknown` if an announced source gave nothing, failed on a node that was `running`, lacked one of its `fields`, gave one that
@@ -38,11 +40,11 @@ pub struct Invariants;
 
 impl Invariants {
     /// The kind of a note with a node's state.
-    pub const STATE: &'static str = "state";
+    pub const STATE: &'static str = NodeState::KIND;
     /// The kind of the note that announces a `source`, with the `fields` that it should give.
-    pub const SOURCE: &'static str = "state-source";
+    pub const SOURCE: &'static str = StateSource::KIND;
     /// The kind of a note that says why a `source` gave nothing.
-    pub const SILENT: &'static str = "state-missing";
+    pub const SILENT: &'static str = StateMissing::KIND;
 
     /// Whether the run has looked at states.
     pub fn fits(history: &History) -> bool {
@@ -50,34 +52,8 @@ impl Invariants {
     }
 }
 
-fn text<'a>(note: &'a Note, key: &str) -> &'a str {
-    note.data.get(key).and_then(Json::as_str).unwrap_or_default()
-}
-
-/// Nodes report 0 until they have loaded their state.
-fn number(note: &Note, key: &str) -> Option<u64> {
-    note.data.get(key).and_then(Json::as_u64).filter(|number| *number > 0)
-}
-
-fn node(note: &Note) -> &str {
-    note.node.as_deref().unwrap_or_default()
-}
-
-/// The states with the same value of this are in the order in which the node had them.
-fn stream(note: &Note) -> (&str, &str, &str) {
-    (node(note), text(note, "source"), text(note, "file"))
-}
-
 fn is_zero(digest: &str) -> bool {
     digest.bytes().all(|digit| digit == b'0')
-}
-
-fn who(note: &Note) -> String {
-    format!("{} (at {:.3} s)", node(note), note.time as f64 / 1e9)
-}
-
-fn term_as_leader(note: &Note) -> Option<u64> {
-    number(note, "term").filter(|_| note.data.get("leads") == Some(&Json::Bool(true)))
 }
 
 /// The first violation of each kind, with the note that completes it.
@@ -89,20 +65,34 @@ struct Found<'a> {
 }
 
 impl<'a> Found<'a> {
-    fn add(&mut self, kind: &'static str, note: &'a Note, text: String) {
-        self.violations.entry(kind).or_insert((text, note));
+    fn add(&mut self, kind: &'static str, state: &State<'a>, text: String) {
+        self.violations.entry(kind).or_insert((text, state.note));
     }
 
-    fn within_lives(&mut self, states: &[&'a Note], is_described: bool) {
-        let mut highest = BTreeMap::new();
-        for (note, life) in states.iter().filter_map(|note| Some((*note, number(note, "life")?))) {
-            for (field, what, kind) in
-                [("term", "term", "term-went-back"), ("commit", "commit index", "commit-went-back")]
+    fn within_lives(&mut self, states: &[&State<'a>], is_described: bool) {
+        let (mut highest, mut lives, mut firsts) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        for (state, life) in states.iter().filter_map(|state| Some((*state, known(state.life)?))) {
+            for (number, what, kind) in
+                [(state.term, "term", "term-went-back"), (state.commit, "commit index", "commit-went-back")]
             {
-                let Some(now) = number(note, field) else { continue };
-                let before = highest.insert((stream(note), life, field), now).unwrap_or(0);
-                let fell = || format!("The {what} of {} fell from {before} to {now}", who(note));
-                if before > now && note.data.contains_key("may_give_up") {
+                let Some(now) = known(number) else { continue };
+                let before = highest.insert((state.stream(), life, kind), now).unwrap_or(0);
+                let fell = || format!("The {what} of {} fell from {before} to {now}", state.who());
+                // A source such as a status file may still show what the node's earlier life has left.
+                let (first_life, first) = (
+                    *lives.entry(state.node).or_insert(life),
+                    *firsts.entry((state.stream(), life, kind)).or_insert(now),
+                );
+                if before > now
+                    && is_described
+                    && state.file.is_none()
+                    && life != first_life
+                    && before == first
+                {
+                    self.doubt.get_or_insert_with(|| {
+                        format!("{} after a restart. That is a bug unless its source still showed the earlier value; remove such a file at each start", fell())
+                    });
+                } else if before > now && state.may_give_up.is_some() {
                     self.doubt.get_or_insert_with(|| {
                         format!(
                             "{} after a fault that may end a program. That is a bug unless a script has started the server \
@@ -116,83 +106,83 @@ impl<'a> Found<'a> {
                     } else {
                         ""
                     };
-                    self.add(kind, note, format!("{}, without a restart.{hint}", fell()));
+                    self.add(kind, state, format!("{}, without a restart.{hint}", fell()));
                 }
             }
         }
     }
 
-    fn across_nodes(&mut self, states: &[&'a Note], kinds: &Kinds<'a>) {
+    fn across_nodes(&mut self, states: &[&State<'a>], kinds: &Kinds<'a>) {
         self.leaders(states);
         self.completeness(states);
         self.digests(states, kinds);
     }
 
-    fn leaders(&mut self, states: &[&'a Note]) {
+    fn leaders(&mut self, states: &[&State<'a>]) {
         let (mut leaders, mut led) = (BTreeMap::new(), BTreeMap::new());
-        for (note, term) in states.iter().filter_map(|note| Some((*note, term_as_leader(note)?))) {
-            let first = *leaders.entry(term).or_insert(note);
-            if node(first) != node(note) {
+        for (state, term) in states.iter().filter_map(|state| Some((*state, state.term_as_leader()?))) {
+            let first = *leaders.entry(term).or_insert(state);
+            if first.node != state.node {
                 self.add(
                     "two-leaders",
-                    note,
-                    format!("{} and {} both led in term {term}.", who(first), who(note)),
+                    state,
+                    format!("{} and {} both led in term {term}.", first.who(), state.who()),
                 );
             }
-            let before = led.insert(stream(note), term).unwrap_or(0);
+            let before = led.insert(state.stream(), term).unwrap_or(0);
             if before > term {
                 self.add(
                     "term-went-back",
-                    note,
-                    format!("{} led in term {term}, after it had led in term {before}.", who(note)),
+                    state,
+                    format!("{} led in term {term}, after it had led in term {before}.", state.who()),
                 );
             }
         }
     }
 
-    fn completeness(&mut self, states: &[&'a Note]) {
-        let mut committed: BTreeMap<u64, (u64, &Note)> = BTreeMap::new();
-        for note in states {
-            if let Some((term, commit)) = number(note, "term").zip(number(note, "commit")) {
-                let highest = committed.entry(term).or_insert((commit, note));
-                *highest = if commit > highest.0 { (commit, note) } else { *highest };
+    fn completeness(&mut self, states: &[&State<'a>]) {
+        let mut committed: BTreeMap<u64, (u64, &State<'a>)> = BTreeMap::new();
+        for state in states {
+            if let Some((term, commit)) = known(state.term).zip(known(state.commit)) {
+                let highest = committed.entry(term).or_insert((commit, state));
+                *highest = if commit > highest.0 { (commit, state) } else { *highest };
             }
         }
-        for note in states {
-            let Some((term, last)) = term_as_leader(note).zip(number(note, "last")) else { continue };
+        for state in states {
+            let Some((term, last)) = state.term_as_leader().zip(known(state.last)) else { continue };
             if let Some((earlier, (commit, by))) = committed.range(..term).find(|(_, it)| it.0 > last) {
                 let text = format!(
                     "{} led in term {term} with a log that ends at {last}, although {} had committed {commit} in term {earlier}.",
-                    who(note),
-                    who(by)
+                    state.who(),
+                    by.who()
                 );
-                self.add("leader-behind", note, text);
+                self.add("leader-behind", state, text);
             }
         }
     }
 
-    fn digests(&mut self, states: &[&'a Note], kinds: &Kinds<'a>) {
+    fn digests(&mut self, states: &[&State<'a>], kinds: &Kinds<'a>) {
         let mut firsts = BTreeMap::new();
-        let (zeros, others): (Vec<&Note>, Vec<&Note>) = states
+        let (zeros, others): (Vec<&State<'a>>, Vec<&State<'a>>) = states
             .iter()
-            .filter(|note| !text(note, "digest").is_empty())
-            .partition(|note| is_zero(text(note, "digest")));
-        for note in others.iter().chain(&zeros) {
-            let Some(applied) = number(note, "applied") else { continue };
-            let first = *firsts.entry((kinds.of(note), applied)).or_insert(*note);
-            let (one, other) = (text(first, "digest"), text(note, "digest"));
+            .filter(|state| !state.digest.unwrap_or_default().is_empty())
+            .partition(|state| is_zero(state.digest.unwrap_or_default()));
+        for state in others.iter().chain(&zeros) {
+            let Some(applied) = known(state.applied) else { continue };
+            let first = *firsts.entry((kinds.of(state), applied)).or_insert(*state);
+            let (one, other) = (first.digest.unwrap_or_default(), state.digest.unwrap_or_default());
             if one != other {
                 let text = format!(
                     "At index {applied}, {} had the digest {one}, and {} had {other}.",
-                    who(first),
-                    who(note)
+                    first.who(),
+                    state.who()
                 );
                 if is_zero(other) {
                     self.doubt.get_or_insert(format!(
                         "{text} If 0 means that there is no digest yet, let the source leave it out"
                     ));
                 } else {
-                    self.add("diverged-replicas", note, text);
+                    self.add("diverged-replicas", state, text);
                 }
             }
         }
@@ -205,9 +195,10 @@ impl Check for Invariants {
     }
 
     fn check(&self, history: &History, _: &Budget) -> Verdict {
-        let mut groups: BTreeMap<&str, Vec<&Note>> = BTreeMap::new();
-        for note in history.notes.iter().filter(|note| note.kind == Invariants::STATE) {
-            groups.entry(text(note, "group")).or_default().push(note);
+        let (sources, states) = (reports(StateSource::all(history)), reports(NodeState::all(history)));
+        let mut groups: BTreeMap<&str, Vec<&State<'_>>> = BTreeMap::new();
+        for state in &states {
+            groups.entry(state.group).or_default().push(state);
         }
         // A fault is logged once it has begun, so the nodes may show its effect a moment earlier.
         let harmful =
@@ -219,21 +210,18 @@ impl Check for Invariants {
         };
         let amnesia = harmful.map(planned).min().unwrap_or(u64::MAX);
         let (mut found, mut suspected) = (Found::default(), Found::default());
-        let kinds = Kinds::new(history);
-        let is_described = history
-            .notes
-            .iter()
-            .any(|note| note.kind == Invariants::SOURCE && note.data.contains_key("described"));
+        let kinds = Kinds::new(&sources, &states);
+        let is_described = sources.iter().any(|source| source.described.is_some());
         for states in groups.values() {
             found.within_lives(states, is_described);
-            let trusted = &states[..states.partition_point(|note| note.time < amnesia)];
-            for role in BTreeSet::from_iter(trusted.iter().map(|note| text(note, "apart"))) {
-                let is_compared = |note: &&Note| ["", role].contains(&text(note, "apart"));
+            let trusted = &states[..states.partition_point(|state| state.note.time < amnesia)];
+            for role in BTreeSet::from_iter(trusted.iter().map(|state| state.apart.unwrap_or_default())) {
+                let is_compared = |state: &&State<'_>| ["", role].contains(&state.apart.unwrap_or_default());
                 found.across_nodes(&Vec::from_iter(trusted.iter().copied().filter(is_compared)), &kinds);
             }
             suspected.across_nodes(trusted, &kinds);
         }
-        let unnamed = groups.values().flatten().filter_map(|note| note.data.get("unnamed")?.as_str());
+        let unnamed = states.iter().filter_map(|state| state.unnamed);
         let has_roles = BTreeSet::from_iter(unnamed).len() > 1;
 
         let anomalies = found.violations.into_iter().map(|(kind, (mut text, note))| {
@@ -244,7 +232,8 @@ impl Check for Invariants {
 
             anomaly(history, NAME, kind, "", text, note)
         });
-        let (anomalies, (gaps, warnings)): (Vec<_>, _) = (anomalies.collect(), gaps::of(history, &kinds));
+        let anomalies = Vec::from_iter(anomalies);
+        let (gaps, warnings) = gaps::of(&sources, &states, &reports(StateMissing::all(history)), &kinds);
         let apart = suspected.violations.into_values().next().map(|(text, _)| {
             format!(
                 "{text} If their roles are one cluster, give their `state` the same `cluster: NAME`, and otherwise \
@@ -259,13 +248,13 @@ impl Check for Invariants {
         };
         verdict.details.extend(Reason::detail(doubt.as_slice()));
         verdict.warnings.extend(warnings);
-        verdict.with("states", groups.values().map(Vec::len).sum::<usize>())
+        verdict.with("states", states.len())
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use serde_json::{Value as Json, json};
 
     use super::*;
     use crate::Valid;
@@ -468,6 +457,26 @@ mod tests {
     }
 
     #[test]
+    fn a_fall_from_what_an_earlier_life_has_left_is_doubtful() {
+        let valid = |commits: &[(u64, u64)]| {
+            let script = Script::new().note(0, Invariants::SOURCE, Some("n1"), &[("described", json!(true))]);
+            let script = commits.iter().fold(script, |script, (life, commit)| {
+                script.note(
+                    1,
+                    Invariants::STATE,
+                    Some("n1"),
+                    &[("life", json!(life)), ("commit", json!(commit))],
+                )
+            });
+            Invariants.check(&script.history(), &Budget::default()).valid
+        };
+        assert_eq!(valid(&[(1, 7), (2, 7), (2, 1)]), Valid::Unknown);
+        assert_eq!(valid(&[(1, 7), (2, 7), (2, 8), (2, 1)]), Valid::No);
+        assert_eq!(valid(&[(1, 7), (1, 1)]), Valid::No);
+        assert_eq!(valid(&[(1, 7), (2, 1)]), Valid::Yes);
+    }
+
+    #[test]
     fn a_source_that_gives_too_little_leaves_no_verdict() {
         let source = ("source", json!("/status"));
         let announced = || {
@@ -486,7 +495,8 @@ mod tests {
         assert_eq!(valid(with(announced(), "term")), Valid::Unknown);
         let whole = || with(with(announced(), "term"), "commit");
         assert_eq!(valid(whole()), Valid::Yes);
-        assert_eq!(valid(with(whole(), "unreadable")), Valid::Unknown);
+        let unreadable = [source.clone(), ("unreadable", json!("`term` is no number"))];
+        assert_eq!(valid(whole().note(1, Invariants::STATE, Some("n1"), &unreadable)), Valid::Unknown);
         let failed = |node| {
             whole().note(2, Invariants::SILENT, Some(node), &[source.clone(), ("running", json!(true))])
         };

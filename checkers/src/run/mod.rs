@@ -37,6 +37,7 @@ mod testing;
 
 /// What squall's other crates need beyond the stable API.
 pub mod internal {
+    pub use super::properties::{PropertyState, SOMETIMES, property_states};
     pub use super::test_cases::{
         CASES_FIGURE, CaseCounts, CaseResult, CaseState, EXECUTION, Executed, TIMES_FIGURE, UNCLEAR,
         case_counts, eventually_seconds, executions, took,

@@ -12,6 +12,8 @@ use super::test_cases::{CASES_FIGURE, TIMES_FIGURE, UNCLEAR, case_counts, eventu
 use crate::{Anomaly, Budget, Check, Verdict};
 
 const NAME: &str = "properties";
+/// The kind of a property that must be true at least once.
+pub const SOMETIMES: &str = "sometimes";
 /// How many operations an anomaly names at most.
 const OPERATIONS_MAX: usize = 20;
 /// How many later violations of the same property an anomaly quotes at most.
@@ -36,6 +38,32 @@ struct Seen<'a> {
     cases: Vec<&'a str>,
     /// The error that kept it from being evaluated.
     error: Option<&'a str>,
+}
+
+/// What has become of a property in a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum PropertyState {
+    Held,
+    Violated,
+    /// A `sometimes` was evaluated, and always false.
+    NeverTrue,
+    NotEvaluated,
+}
+
+impl Seen<'_> {
+    fn state(&self, kind: &str) -> PropertyState {
+        match self.first_failure {
+            Some(_) if kind != SOMETIMES => PropertyState::Violated,
+            _ if self.held => PropertyState::Held,
+            Some(_) => PropertyState::NeverTrue,
+            None => PropertyState::NotEvaluated,
+        }
+    }
+}
+
+/// The kind, the name and the state of each property.
+pub fn property_states(history: &History) -> Vec<(&str, &str, PropertyState)> {
+    collect(history).iter().map(|(&(kind, name), seen)| (kind, name, seen.state(kind))).collect()
 }
 
 impl Properties {
@@ -149,18 +177,17 @@ impl Check for Properties {
         let (all, mut reasons) = (collect(history), Vec::new());
         let (mut anomalies, mut open, mut figures) = (Vec::new(), Vec::new(), Map::new());
         for (&(kind, name), seen) in &all {
-            let state = match seen.first_failure {
-                Some(first) if kind != "sometimes" => {
-                    anomalies.push(anomaly(history, name, first, seen));
+            let state = match seen.state(kind) {
+                PropertyState::Violated => {
+                    anomalies.extend(seen.first_failure.map(|first| anomaly(history, name, first, seen)));
                     "violated"
                 }
-                _ if seen.held => "held",
-                Some(_) => {
+                PropertyState::Held => "held",
+                PropertyState::NeverTrue => {
                     open.push(format!("`{name}` was never true"));
                     "never true"
                 }
-
-                None if kind == UNCLEAR => {
+                PropertyState::NotEvaluated if kind == UNCLEAR => {
                     let reason = Reason::UnclearFailure {
                         command: name.to_owned(),
                         message: seen.error.unwrap_or_default().to_owned(),
@@ -173,7 +200,7 @@ impl Check for Properties {
                     open.push(reason.to_string());
                     "not evaluated"
                 }
-                None => {
+                PropertyState::NotEvaluated => {
                     let why = seen.error.map(|error| format!(": {error}")).unwrap_or_default();
                     let state = if is_command(kind) { "never passed" } else { "could not be evaluated" };
                     let when = match kind {

@@ -93,6 +93,66 @@ notes! {
         leads: bool,
     }
 
+    /// squall begins to look at a source of a node's states.
+    "state-source" => StateSource<'a> {
+        source: &'a str,
+        /// The fields of [`NodeState`] that it should give.
+        fields: Vec<&'a str>,
+        /// Older logs name no cluster, and compare only the nodes of one source.
+        cluster: Option<&'a str>,
+        /// The same for sources that are known to compute their digests in the same way.
+        digest_kind: &'a str,
+        /// Set for a system with a description.
+        described: Option<bool>,
+    }
+
+    /// What a node says of itself at one moment. It reports 0 for each number until it has loaded its state.
+    "state" => NodeState<'a> {
+        source: &'a str,
+        /// Its cluster and its consensus group.
+        group: &'a str,
+        /// The log that it is from. Only the states of one log are known to be in order.
+        file: Option<&'a str>,
+        /// A number that changes whenever a program of the node is started.
+        life: Option<u64>,
+        term: Option<u64>,
+        role: Option<&'a str>,
+        /// Set only if it leads.
+        leads: Option<bool>,
+        commit: Option<u64>,
+        last: Option<u64>,
+        applied: Option<u64>,
+        digest: Option<&'a str>,
+        digest_kind: Option<&'a str>,
+        /// Why one of its fields could not be read.
+        unreadable: Option<&'a str>,
+        /// Set after a fault that may end a program, which a script may have started again unseen.
+        may_give_up: Option<bool>,
+        /// Its role in the system, if that names no cluster.
+        unnamed: Option<&'a str>,
+        /// The same if the role has several nodes, which may be a cluster by themselves.
+        apart: Option<&'a str>,
+    }
+
+    /// A source has given no state. The note's text says why.
+    "state-missing" => StateMissing<'a> {
+        source: &'a str,
+        /// Set if the node's programs ran meanwhile.
+        running: Option<bool>,
+        /// Set if its logs were read, and no line matched.
+        quiet: Option<bool>,
+    }
+
+    /// The search for crash states has begun or ended. Its other fields are figures.
+    "crash-states" => CrashSearch<'a> {
+        /// The number that was tried, once the search has ended.
+        states: Option<u64>,
+        /// What it has left untested.
+        gap: Option<&'a str>,
+        /// Folders that were written, and that no crash changes.
+        outside: Vec<&'a str>,
+    }
+
     /// A node reports its time.
     "clock" => ClockOffset {
         offset_seconds: Option<f64>,
@@ -239,6 +299,8 @@ impl Property<'_> {
     pub const REPEATED: &'static str = "repeated-command";
     pub const EVENTUAL: &'static str = "eventual-command";
     pub const FINAL: &'static str = "final-command";
+    /// Stands for the name in `cases` before any other line that a failure has.
+    pub const FURTHER: &'static str = "+";
 }
 
 /// A note without data.
@@ -262,8 +324,27 @@ impl Panic<'_> {
             .flat_map(|text| text.split(|c: char| !c.is_alphanumeric()));
         let varies =
             |word: &str| word.contains(char::is_numeric) || word.bytes().all(|b| b.is_ascii_hexdigit());
-        Vec::from_iter(words.filter(|word| !varies(word))).join(" ")
+        let kept =
+            words.filter_map(|word| if varies(word) { beside_numbers(word) } else { Some(word.to_owned()) });
+        Vec::from_iter(kept).join(" ")
     }
+}
+
+/// The text around the numbers in a word, if it is no identifier: a script without spaces such as Chinese, a name such as `S3UploadTimeout`,
+/// or what follows the code of a terminal's colour, such as `31mFATAL`.
+pub fn beside_numbers(word: &str) -> Option<String> {
+    let after_digits = word.trim_start_matches(|c: char| c.is_ascii_digit());
+    let coloured =
+        after_digits.strip_prefix('m').filter(|_| (1..=2).contains(&(word.len() - after_digits.len())));
+    if let Some(text) = coloured.filter(|it| it.len() > 2 && it.chars().all(char::is_alphabetic)) {
+        return Some(text.to_lowercase());
+    }
+    let is_name = |run: &str| {
+        let humps = Vec::from_iter(run.split(|c: char| c.is_ascii_uppercase()).skip(1));
+        humps.len() > 1 && humps.iter().all(|rest| rest.len() > 2)
+    };
+    let runs = word.split(|c: char| c.is_ascii_digit()).filter(|run| !run.is_ascii() || is_name(run));
+    Some(String::from_iter(runs).to_lowercase()).filter(|it| it.chars().count() > 2)
 }
 
 #[cfg(test)]

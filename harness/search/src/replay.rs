@@ -1,5 +1,6 @@
 //! Replays a stored run with its seed and schedule, and judges whether a simulated failure is gone.
 
+mod blind;
 mod branches;
 mod compare;
 mod conclude;

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use squall_history::{History, Note};
+use squall_facts::notes::StateSource;
 
-use super::{node, number, text};
+use super::reports::{Report, State, known};
 
 /// For each kind that has agreed with another, the one that stands for both.
 pub(super) struct Kinds<'a> {
@@ -17,16 +17,19 @@ pub(super) struct Kinds<'a> {
 }
 
 impl<'a> Kinds<'a> {
-    pub fn new(history: &'a History) -> Self {
+    pub fn new(sources: &[Report<'a, StateSource<'a>>], states: &[State<'a>]) -> Self {
         let mut kinds = Kinds { joined: BTreeMap::new(), given: BTreeMap::new() };
         let mut equal: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
         let mut announced: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for note in history.notes.iter().filter(|note| !text(note, "digest_kind").is_empty()) {
-            let (group, kind) = (text(note, "group"), text(note, "digest_kind"));
-            announced.entry(node(note)).or_default().insert(kind);
-            let Some(applied) = number(note, "applied") else { continue };
-            kinds.given.entry((group, node(note))).or_default().insert(kind);
-            equal.entry((group, applied, text(note, "digest"))).or_default().insert(kind);
+        for source in sources.iter().filter(|source| !source.digest_kind.is_empty()) {
+            announced.entry(source.node).or_default().insert(source.digest_kind);
+        }
+        for state in states {
+            let Some(kind) = state.digest_kind.filter(|kind| !kind.is_empty()) else { continue };
+            announced.entry(state.node).or_default().insert(kind);
+            let Some(applied) = known(state.applied) else { continue };
+            kinds.given.entry((state.group, state.node)).or_default().insert(kind);
+            equal.entry((state.group, applied, state.digest.unwrap_or_default())).or_default().insert(kind);
         }
         let mut agreed: BTreeMap<[&str; 2], BTreeSet<&str>> = BTreeMap::new();
         for ((.., digest), all) in &equal {
@@ -59,9 +62,9 @@ impl<'a> Kinds<'a> {
     }
 
     /// The same for digests that are compared. Older logs compare those of one source.
-    pub fn of(&self, note: &'a Note) -> &'a str {
-        match text(note, "digest_kind") {
-            "" => text(note, "source"),
+    pub fn of(&self, state: &State<'a>) -> &'a str {
+        match state.digest_kind.unwrap_or_default() {
+            "" => state.source,
             kind => self.resolve(kind),
         }
     }

@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value as Json;
-use squall_history::{History, Note};
+use squall_facts::notes::{StateMissing, StateSource};
 
 use super::digests::Kinds;
-use super::{Invariants, node, number, text, who};
+use super::reports::{Report, State, known};
+
+type Announced<'a> = Report<'a, StateSource<'a>>;
+type Silence<'a> = Report<'a, StateMissing<'a>>;
 
 /// Parts of the names of roles that do not lead.
 const FOLLOWING: [&str; 14] = [
@@ -29,50 +31,41 @@ const FOLLOWING: [&str; 14] = [
 /// One source with what it gave on all its nodes, and the states of all sources of its cluster.
 struct Source<'a> {
     name: &'a str,
-    fields: Vec<&'a str>,
-    seen: Vec<&'a Note>,
-    silent: Vec<&'a Note>,
-    of_cluster: Vec<&'a Note>,
+    fields: &'a [&'a str],
+    seen: Vec<&'a State<'a>>,
+    silent: Vec<&'a Silence<'a>>,
+    of_cluster: Vec<&'a State<'a>>,
     /// Whether two nodes of its cluster are to give digests.
     has_peers: bool,
 }
 
-fn has(note: &Note, key: &str) -> bool {
-    note.data.contains_key(key)
-}
-
-fn fields(announced: &Note) -> Vec<&str> {
-    let listed = announced.data.get("fields").and_then(Json::as_array);
-    listed.into_iter().flatten().filter_map(Json::as_str).collect()
-}
-
-/// Older logs name no cluster, and compare only the nodes of one source.
-fn cluster(announced: &Note) -> &str {
-    text(announced, if has(announced, "cluster") { "cluster" } else { "source" })
+fn cluster<'a>(announced: &Announced<'a>) -> &'a str {
+    announced.cluster.unwrap_or(announced.source)
 }
 
 /// The reasons for the verdict `unknown`, and warnings.
-pub(super) fn of<'a>(history: &'a History, kinds: &Kinds<'a>) -> (BTreeSet<String>, Vec<String>) {
-    let of = |kind: &'static str| history.notes.iter().filter(move |note| note.kind == kind);
-    let sources: BTreeMap<&str, &Note> = of(Invariants::SOURCE).map(|it| (text(it, "source"), it)).collect();
+pub(super) fn of<'a>(
+    all: &'a [Announced<'a>],
+    states: &'a [State<'a>],
+    silences: &'a [Silence<'a>],
+    kinds: &Kinds<'a>,
+) -> (BTreeSet<String>, Vec<String>) {
+    let sources = BTreeMap::from_iter(all.iter().map(|it| (it.source, it)));
     let (mut gaps, mut warnings) = (BTreeSet::from_iter(kinds.gap()), Vec::new());
     let are_kinds_clear = gaps.is_empty();
     for (&name, announced) in &sources {
-        let own = |kind| of(kind).filter(|note| text(note, "source") == name).collect();
-        let is_of_cluster = |note: &&Note| {
-            sources.get(text(note, "source")).is_some_and(|it| cluster(it) == cluster(announced))
-        };
-        let gives_digests = |it: &&Note| text(it, "source") == name || fields(it).contains(&"digest");
+        let is_of_cluster =
+            |source: &str| sources.get(source).is_some_and(|it| cluster(it) == cluster(announced));
+        let gives_digests = |it: &Announced<'_>| it.source == name || it.fields.contains(&"digest");
         let source = Source {
             name,
-            fields: fields(announced),
-            seen: own(Invariants::STATE),
-            silent: own(Invariants::SILENT),
-            of_cluster: of(Invariants::STATE).filter(is_of_cluster).collect(),
-            has_peers: of(Invariants::SOURCE)
-                .filter(is_of_cluster)
-                .filter(gives_digests)
-                .any(|it| it.node != announced.node),
+            fields: &announced.fields,
+            seen: states.iter().filter(|it| it.source == name).collect(),
+            silent: silences.iter().filter(|it| it.source == name).collect(),
+            of_cluster: states.iter().filter(|it| is_of_cluster(it.source)).collect(),
+            has_peers: all
+                .iter()
+                .any(|it| is_of_cluster(it.source) && gives_digests(it) && it.node != announced.node),
         };
         let missing_comparison = || source.missing_comparison(kinds).filter(|_| are_kinds_clear);
         match source.missing_field().or_else(|| source.missing_node()).or_else(missing_comparison) {
@@ -81,8 +74,8 @@ pub(super) fn of<'a>(history: &'a History, kinds: &Kinds<'a>) -> (BTreeSet<Strin
         }
     }
     let mut clusters: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for announced in of(Invariants::SOURCE).filter(|it| has(it, "cluster")) {
-        clusters.entry(cluster(announced)).or_default().insert(node(announced));
+    for announced in all.iter().filter(|it| it.cluster.is_some()) {
+        clusters.entry(cluster(announced)).or_default().insert(announced.node);
     }
     let alone = clusters.values().filter(|nodes| nodes.len() == 1 && clusters.len() > 1).flatten();
     warnings
@@ -97,14 +90,16 @@ impl<'a> Source<'a> {
     fn zeros(&self) -> (Vec<&str>, Vec<&str>) {
         let numbers =
             self.fields.iter().filter(|field| ["term", "commit", "last", "applied"].contains(field));
-        numbers.partition(|field| self.seen.iter().all(|note| number(note, field).is_none()))
+        numbers.partition(|field| self.seen.iter().all(|report| report.number(field).is_none()))
     }
 
     /// Whether a log that was silent may be that of a role which has never led, while those of other roles show leaders.
     fn is_only_for_leaders(&self) -> bool {
         let shows_leaders =
-            !self.of_cluster.is_empty() && self.of_cluster.iter().all(|note| has(note, "leads"));
-        shows_leaders && self.silent.iter().all(|note| has(note, "quiet")) && self.fields.contains(&"leads")
+            !self.of_cluster.is_empty() && self.of_cluster.iter().all(|report| report.leads.is_some());
+        shows_leaders
+            && self.silent.iter().all(|report| report.quiet.is_some())
+            && self.fields.contains(&"leads")
     }
 
     /// If it never showed a leader: the roles that it showed and that may be a name for one, and whether there were others.
@@ -112,33 +107,33 @@ impl<'a> Source<'a> {
         let leading: BTreeSet<&str> = self
             .of_cluster
             .iter()
-            .filter(|note| has(note, "leads"))
-            .map(|note| text(note, "source"))
+            .filter(|report| report.leads.is_some())
+            .map(|report| report.source)
             .collect();
-        let roles = |notes: &[&'a Note], are_known: bool| {
-            let of = notes.iter().filter(|note| leading.contains(text(note, "source")) == are_known);
-            of.filter(|note| has(note, "role")).map(|note| text(note, "role")).collect::<BTreeSet<_>>()
+        let roles = |reports: &[&'a State<'a>], are_known: bool| {
+            let of = reports.iter().filter(|report| leading.contains(report.source) == are_known);
+            of.filter_map(|report| report.role).collect::<BTreeSet<_>>()
         };
-        let (known, own) = (roles(&self.of_cluster, true), roles(&self.seen, false));
+        let (of_leading, own) = (roles(&self.of_cluster, true), roles(&self.seen, false));
         let (clear, unclear): (Vec<&str>, Vec<&str>) = own
             .iter()
-            .partition(|role| known.contains(*role) || FOLLOWING.iter().any(|part| role.contains(part)));
+            .partition(|role| of_leading.contains(*role) || FOLLOWING.iter().any(|part| role.contains(part)));
         (!unclear.is_empty()).then(|| (unclear[..unclear.len().min(3)].join("`, `"), !clear.is_empty()))
     }
 
     fn missing_field(&self) -> Option<String> {
         let source = self.name;
-        if let Some(note) = self.seen.iter().find(|note| has(note, "unreadable")) {
-            return Some(format!("in {source} on {}, {}", who(note), text(note, "unreadable")));
+        if let Some((report, why)) = self.seen.iter().find_map(|report| Some((report, report.unreadable?))) {
+            return Some(format!("in {source} on {}, {why}", report.who()));
         } else if self.seen.is_empty() && self.is_only_for_leaders() {
             return None;
         } else if self.seen.is_empty() {
-            let why = self.silent.last().map_or_else(String::new, |note| format!(": {}", note.text));
+            let why = self.silent.last().map_or_else(String::new, |report| format!(": {}", report.note.text));
             return Some(format!("{source} never gave a state{why}"));
         }
         // The leader may always be in another role.
         let givers = |field: &str| if field == "leads" { &self.of_cluster } else { &self.seen };
-        let is_lacking = |field: &&str| !givers(field).iter().any(|note| has(note, field));
+        let is_lacking = |field: &&str| !givers(field).iter().any(|report| report.gives(field));
         let mut lacking: Vec<&str> = self.fields.iter().copied().filter(is_lacking).collect();
         if lacking.contains(&"role") {
             lacking.retain(|field| *field != "leads");
@@ -161,31 +156,31 @@ impl<'a> Source<'a> {
 
     fn missing_node(&self) -> Option<String> {
         // A line that only leaders log is missing on a node that has never led.
-        let is_of_leaders = self.seen.iter().all(|note| has(note, "leads"));
-        let is_unseen = |note: &&&Note| {
-            has(note, "running")
-                && !(is_of_leaders && has(note, "quiet"))
-                && self.seen.iter().all(|it| it.node != note.node)
+        let is_of_leaders = self.seen.iter().all(|report| report.leads.is_some());
+        let is_unseen = |report: &&&Silence<'_>| {
+            report.running.is_some()
+                && !(is_of_leaders && report.quiet.is_some())
+                && self.seen.iter().all(|it| it.node != report.node)
         };
-        let note = self.silent.iter().find(is_unseen)?;
-        let advice = match has(note, "quiet") {
+        let report = self.silent.iter().find(is_unseen)?;
+        let advice = match report.quiet.is_some() {
             true => "; let the pattern match a line that every node logs, or only those of leaders",
             false => "",
         };
-        Some(format!("{} never gave a state of {}: {}{advice}", self.name, node(note), note.text))
+        Some(format!("{} never gave a state of {}: {}{advice}", self.name, report.node, report.note.text))
     }
 
     fn missing_comparison(&self, kinds: &Kinds<'a>) -> Option<String> {
-        let place = |note: &'a Note| {
-            let index = number(note, "applied").filter(|_| has(note, "digest"))?;
-            Some((text(note, "group"), kinds.of(note), index))
+        let place = |report: &'a State<'a>| {
+            let index = known(report.applied).filter(|_| report.digest.is_some())?;
+            Some((report.group, kinds.of(report), index))
         };
         let mut nodes: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
-        for note in &self.of_cluster {
-            nodes.entry(place(note)).or_default().insert(node(note));
+        for report in &self.of_cluster {
+            nodes.entry(place(report)).or_default().insert(report.node);
         }
-        let is_compared = |note: &&'a Note| place(note).is_some() && nodes[&place(note)].len() > 1;
-        let has_digests = self.seen.iter().any(|note| has(note, "digest"));
+        let is_compared = |report: &&'a State<'a>| place(report).is_some() && nodes[&place(report)].len() > 1;
+        let has_digests = self.seen.iter().any(|report| report.digest.is_some());
         (self.has_peers && has_digests && !self.seen.iter().any(is_compared)).then(|| {
             format!(
                 "{} never gave the digests of two nodes at one `applied` index, so none were compared",
@@ -198,9 +193,9 @@ impl<'a> Source<'a> {
     fn of_other_groups(&self) -> Option<&'a str> {
         let mut nodes: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
         let mut groups: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-        for note in &self.of_cluster {
-            nodes.entry(text(note, "source")).or_default().insert(node(note));
-            groups.entry(text(note, "source")).or_default().insert(text(note, "group"));
+        for report in &self.of_cluster {
+            nodes.entry(report.source).or_default().insert(report.node);
+            groups.entry(report.source).or_default().insert(report.group);
         }
         let is_apart = |other: &&str| {
             *other > self.name
@@ -220,8 +215,9 @@ impl<'a> Source<'a> {
                 self.name
             ));
         }
-        let gives =
-            |fields: &[&str]| self.of_cluster.iter().any(|note| fields.iter().all(|field| has(note, field)));
+        let gives = |fields: &[&str]| {
+            self.of_cluster.iter().any(|report| fields.iter().all(|field| report.gives(field)))
+        };
         if self.fields.contains(&"last") && !gives(&["term", "commit"]) {
             return Some(format!(
                 "in {}, `last` was not checked, because no source gave a `commit` with its `term`",

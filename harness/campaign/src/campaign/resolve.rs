@@ -268,8 +268,10 @@ fn target(registry: &Registry, choice: &Choice) -> Result<Arc<dyn Target>, Compl
 fn make<T: ?Sized>(what: &str, kinds: &[Kind<T>], choice: &Choice) -> Result<Arc<T>, Complaint> {
     let system =
         crate::suggest::nearest(&choice.name, crate::systems::all().iter().map(|system| system.name));
+    let has_near_kind =
+        || crate::suggest::nearest(&choice.name, kinds.iter().map(|kind| kind.name)).is_some();
     let kind = find(what, kinds, &choice.name).map_err(|e| match system.filter(|_| what == "target") {
-        Some(meant) if meant != choice.name && !e.0.contains("did you mean") => {
+        Some(meant) if meant != choice.name && !has_near_kind() => {
             format!("no target is named `{}`; did you mean `{meant}`?", choice.name)
         }
         _ => e.0,

@@ -140,7 +140,22 @@ pub fn weakened_key(before: &Path, after: &Path) -> Option<String> {
         let has_grown = OF_CHECKS.contains(&name) && list(&old).iter().all(|it| list(&new).contains(it));
         let cluster = |keys| list(keys).iter().find_map(|source| source.get("cluster").cloned());
         let has_left = !list(&old).is_empty() && cluster(&old) != cluster(&new);
-        !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
+        // Fewer nodes may have no way to disagree, and a program that is left out cannot fail.
+        let count = |keys: &BTreeMap<String, &Json>| keys.get(key).and_then(|it| it.as_u64());
+        let has_shrunk = name == "count" && count(&new) < count(&old)
+            || name == "programs" && list(&new).len() < list(&old).len();
+        let changes_the_test = name == "options" && {
+            let options = old.get(key).and_then(|it| it.as_object()).into_iter().flatten();
+            let mut changed =
+                options.filter(|(option, value)| new.get(key).map(|all| &all[option]) != Some(value));
+            let tests = String::from_iter(
+                ["test", "client"].iter().filter_map(|it| old.get(*it)).map(|it| it.to_string()),
+            );
+            changed.any(|(option, _)| tests.contains(&format!("\"option.{option}\"")))
+        };
+        has_shrunk
+            || changes_the_test
+            || !(OF_PROGRAMS.contains(&name) || is_of_new_role || has_grown && !has_left)
     };
     changes(&before, &after).into_iter().find(is_weaker)
 }

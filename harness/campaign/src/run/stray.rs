@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use squall_checkers::run::CrashStates;
 use squall_cluster::private_folders::is_passing;
 use squall_engine::described::UNTESTED;
+use squall_facts::notes::CrashSearch;
 use squall_history::{History, Note};
 
 /// What every power loss measures.
@@ -20,9 +20,8 @@ pub(super) fn folders(dir: &Path, history: &History) -> Vec<String> {
     let hits = history.notes.iter().filter(|it| it.data.contains_key(MEASURED));
     let nodes = losses.flat_map(|it| &it.nodes).chain(hits.filter_map(|it| it.node.as_ref()));
     // The search for crash states has seen which of the files `write` has made.
-    let searches = history.notes.iter().filter(|it| it.kind == CrashStates::NAME);
-    let outside = searches.filter_map(|it| it.data.get("outside")?.as_array()).flatten();
-    let mut found: BTreeSet<String> = outside.filter_map(|it| Some(it.as_str()?.to_owned())).collect();
+    let outside = CrashSearch::all(history).flat_map(|(_, search)| search.outside);
+    let mut found = BTreeSet::from_iter(outside.map(str::to_owned));
     for node in BTreeSet::from_iter(nodes) {
         search(&dir.join("nodes").join(node).join("written"), Path::new("/"), &mut found);
     }

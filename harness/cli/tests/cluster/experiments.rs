@@ -14,6 +14,8 @@ pub fn tests() -> Vec<Test> {
         Test::new("a_shrunk_run_expects_its_own_panic", a_shrunk_run_expects_its_own_panic),
         Test::new("a_merge_keeps_each_finding_with_its_own_run", a_merge_keeps_each_finding_with_its_own_run),
         Test::new("a_test_that_never_worked_convicts_nothing", a_test_that_never_worked_convicts_nothing),
+        Test::new("other_victims_show_no_fix", other_victims_show_no_fix),
+        Test::new("a_blind_check_shows_no_fix", a_blind_check_shows_no_fix),
         Test::new("a_fix_is_told_from_another_panic", a_fix_is_told_from_another_panic),
         Test::new(
             "an_amendment_changes_nothing_before_its_time",
@@ -34,6 +36,54 @@ fn a_fix_is_told_from_another_panic() {
     ] {
         project.set_script(script);
         assert_eq!(project.ends_with(code, &replay).json["conclusion"], conclusion);
+    }
+}
+
+fn other_victims_show_no_fix() {
+    let project = Scripted::new("[ -e lock ] && echo FATAL stale lock; : > lock", "");
+    let describe = |idle: u32| {
+        let role = |count: u32, command: &str| {
+            format!("{{count: {count}, command: {command}, ready: {{command: ['true']}}}}")
+        };
+        let (db, web) = (role(1, "[sh, '{dir}/app.sh']"), role(idle, "[sleep, '9999']"));
+        project.write("target.yaml", format!("name: app\ntrouble: [FATAL]\nroles: {{db: {db}, web: {web}}}"));
+    };
+    let campaign = "targets: [./target.yaml]\nprovider: simulated\nwarm_up: 0s\ntime_limit: 1s\nschedule: [{at: 200ms, for: 100ms, fault: kill}]";
+    project.write("c.yaml", campaign);
+    describe(1);
+    project.ends_with(1, "run c.yaml --seed 1");
+    let replay = format!("replay {} --nearby 8", project.latest());
+    project.ends_with(1, &replay);
+    describe(4);
+    assert!(project.ends_with(2, &replay).json["explanation"].to_string().contains("no longer hits db"));
+}
+
+fn a_blind_check_shows_no_fix() {
+    let project = Scripted::new("", "");
+    let describe = |count: u32| {
+        let role =
+            "command: [sh, '{dir}/app.sh'], ready: {command: ['true']}, restart: always, logs: [own.log]";
+        project.write(
+            "target.yaml",
+            format!("name: app\ntrouble: [FATAL]\nroles: {{api: {{count: {count}, {role}}}}}"),
+        );
+    };
+    describe(2);
+    project.set_script("echo FATAL null order >> own.log");
+    project.ends_with(1, &RUN.replace(" --nodes 1", ""));
+    let replay = format!("replay {} --nearby 8", project.latest());
+    project.ends_with(1, &replay);
+    for (count, script, code, said) in [
+        (2, "echo FATAL null order >> other.log", 2, "no node writes"),
+        (2, "[ -e own.log ] || { : > own.log; sleep 0.5; kill -SEGV $$; }", 2, "signal 11"),
+        (2, ": > own.log; echo FATAL null order > own.log.1", 2, "is now in `own.log.1`"),
+        (1, ": > own.log", 2, "`roles.api.count`"),
+        (2, ": > own.log", 0, "is gone"),
+    ] {
+        describe(count);
+        project.set_script(script);
+        let explanation = &project.ends_with(code, &replay).json["explanation"];
+        assert!(explanation.to_string().contains(said), "{explanation}");
     }
 }
 
@@ -142,6 +192,13 @@ fn a_known_case_hides_no_other() {
     project.ends_with(1, HUNT_KNOWN);
     project.write("known", "app/properties/suite");
     project.ends_with(0, HUNT_KNOWN);
+    for (listed, code) in [("stale 3", 1), ("stale 4", 0), ("stale 3\ncharged twice", 1)] {
+        if listed == "stale 3" {
+            project.write("known", "");
+        }
+        project.write("tap", format!("{listed}\naudit failed: 1 problems\n"));
+        project.ends_with(code, &format!("{HUNT_KNOWN} --update-known"));
+    }
 }
 
 fn a_shrunk_run_expects_its_own_panic() {
@@ -160,9 +217,12 @@ fn a_shrunk_run_expects_its_own_panic() {
 
 fn an_accepted_crash_covers_only_itself() {
     for (script, other) in [
-        ("sleep 1; echo noise; exit 3", "corrupt"),
+        ("sleep 1; echo error: retrying; echo noise; exit 3", "corrupt"),
+        ("sleep 1; echo noise; kill -ABRT $$", "corrupt"),
         ("sleep 1; echo FATAL stale lock; : noise", "; exit 3"),
+        (r"printf 'FATAL on /orders\nTraceback (most recent call last):\n  File a\nnoise\n'", "KeyError"),
         (r#"echo '{"level": "FATAL", "event": "noise"}'"#, "lost"),
+        (r#"echo '{"level": "FATAL", "fields": {"message": "failed", "error": "noise"}}'"#, "lost"),
         (r"printf '  | Traceback (most recent call last): FATAL\n  |   File a\n  | noise\n'", "KeyError"),
     ] {
         let project = Scripted::new(script, "");

@@ -69,9 +69,7 @@ pub fn tests() -> Vec<Test> {
     let of_postgresql = || runs_through_snapshots_are_the_same("postgresql", 1);
     let of_zookeeper = || runs_through_snapshots_are_the_same("zookeeper", 1);
     vec![
-        Test::new("a_story_tells_the_needed_fault_and_the_lost_bytes", a_story_is_true)
-            .nightly()
-            .needs(python),
+        Test::new("a_story_tells_the_needed_fault_and_the_lost_bytes", a_story_is_true).needs(python),
         Test::new("a_known_cause_hides_no_other", a_known_cause_hides_no_other).needs(python),
         Test::new("a_shared_start_changes_no_run", a_shared_start_changes_no_run).needs(python),
         Test::new("symptoms_of_one_cause_count_once", symptoms_of_one_cause_count_once).nightly(),

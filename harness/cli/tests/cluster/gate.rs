@@ -58,8 +58,7 @@ fn simulated_time() -> Vec<Test> {
         .nightly(),
         Test::new("transactions_and_sets_keep_their_promises", runs::transactions_and_sets_are_valid)
             .nightly(),
-        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it)
-            .nightly(),
+        Test::new("a_hunt_finds_a_bug_and_reduces_it", simulated::a_hunt_finds_a_bug_and_reduces_it),
         Test::new("the_action_carries_a_hunt_over", action::a_hunt_is_carried_from_night_to_night),
         Test::new("the_action_keeps_campaigns", action::campaigns_are_kept_and_inputs_stay_text),
         Test::new("the_action_installs_squall", action::a_release_is_verified_and_a_build_is_cached),

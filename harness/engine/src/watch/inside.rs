@@ -6,8 +6,7 @@ use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
 use serde::Serialize;
-use serde_json::{Value as Json, json};
-use squall_checkers::run::Invariants;
+use squall_facts::notes::{NodeState, StateMissing, StateSource};
 use squall_history::{Entry, Note};
 use tokio::task::JoinSet;
 
@@ -105,10 +104,14 @@ fn watchers(deployment: &Arc<Deployment>) -> impl Iterator<Item = Watcher> {
 pub(crate) fn watch(deployment: &Arc<Deployment>, tasks: &mut JoinSet<()>) {
     for mut watcher in watchers(deployment) {
         let Source { name, fields, pause, cluster, digest_kind } = watcher.source.clone();
-        let mut data =
-            json!({ "fields": fields, "cluster": cluster.unwrap_or_default(), "digest_kind": digest_kind });
-        data["described"] = json!(deployment.target.described().map(|_| true));
-        watcher.note(Invariants::SOURCE, format!("looks at {name}"), data);
+        let source = StateSource {
+            source: &name,
+            fields: fields.iter().map(String::as_str).collect(),
+            cluster: Some(cluster.as_deref().unwrap_or_default()),
+            digest_kind: &digest_kind,
+            described: deployment.target.described().map(|_| true),
+        };
+        watcher.record(source.note(None, format!("looks at {name}")));
         tasks.spawn(async move {
             loop {
                 watcher.look().await;
@@ -189,7 +192,7 @@ impl Watcher {
         let told = if running.is_some() { Told::FailureWhileRunning } else { Told::Failure };
         if told > self.told {
             self.told = told;
-            self.note(Invariants::SILENT, why, json!({ "running": running, "quiet": quiet }));
+            self.record(StateMissing { source: &self.source.name, running, quiet }.note(None, why));
         }
     }
 
@@ -228,30 +231,32 @@ impl Watcher {
             numbers.iter().filter_map(|(name, number)| Some(format!("{name} {}", (*number)?))).collect();
         let (name, leads) =
             (self.deployment.name(self.node), if state.leads == Some(true) { "leads" } else { "reports" });
-        let (mut data, cluster) = (json!(state), self.source.cluster.as_deref());
-        data["life"] = json!(life);
-        // A program may be a script that starts its server again, which squall does not see.
+        let (target, cluster) = (&*self.deployment.target, self.source.cluster.as_deref());
         let is_harmed = self.deployment.excuses.since(self.node).is_some();
-        data["may_give_up"] =
-            json!((is_harmed && self.deployment.target.described().is_some()).then_some(true));
-        data["group"] = format!("{}/{}", cluster.unwrap_or_default(), state.group).into();
-        data["digest_kind"] = json!(state.digest.as_ref().map(|_| &self.source.digest_kind));
-        let role = role_of(&*self.deployment.target, self.node).filter(|_| cluster.is_none());
-        data["unnamed"] = json!(role.map(|role| &role.name));
-        // Several nodes of one role may be a cluster by themselves.
-        data["apart"] = json!(role.filter(|role| role.nodes.len() > 1).map(|role| &role.name));
-        self.note(Invariants::STATE, format!("{name} {leads}: {}", numbers.join(", ")), data);
+        let role = role_of(target, self.node).filter(|_| cluster.is_none());
+        let logged = NodeState {
+            source: &self.source.name,
+            group: &format!("{}/{}", cluster.unwrap_or_default(), state.group),
+            file: state.file.as_deref(),
+            life: *life,
+            term: state.term,
+            role: state.role.as_deref(),
+            leads: state.leads,
+            commit: state.commit,
+            last: state.last,
+            applied: state.applied,
+            digest: state.digest.as_deref(),
+            digest_kind: state.digest.as_ref().map(|_| &*self.source.digest_kind),
+            unreadable: state.unreadable.as_deref(),
+            may_give_up: (is_harmed && target.described().is_some()).then_some(true),
+            unnamed: role.map(|role| &*role.name),
+            apart: role.filter(|role| role.nodes.len() > 1).map(|role| &*role.name),
+        };
+        self.record(logged.note(None, format!("{name} {leads}: {}", numbers.join(", "))));
     }
 
-    fn note(&self, kind: &str, text: String, mut data: Json) {
-        data["source"] = self.source.name.clone().into();
-        let data = data.as_object().into_iter().flatten().filter(|(_, value)| !value.is_null());
-        let (data, node) = (
-            data.map(|(name, value)| (name.clone(), value.clone())).collect(),
-            self.deployment.name(self.node),
-        );
-        self.deployment.recorder.note(|time| {
-            Entry::Note(Box::new(Note { time, kind: kind.into(), node: Some(node), text, data }))
-        });
+    fn record(&self, note: Note) {
+        let node = Some(self.deployment.name(self.node));
+        self.deployment.recorder.note(|time| Entry::Note(Box::new(Note { time, node, ..note })));
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read as _, Seek as _, SeekFrom};
+use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value as Json;
@@ -67,10 +68,13 @@ fn scan_file(
 ) -> std::io::Result<()> {
     let name = path.file_name().map(|n| n.to_string_lossy().into_owned()).unwrap_or_default();
     // The limit is for each log, so that the excused lines of one cannot hide those of another.
-    let mut quota = Quota::default();
+    let (mut quota, file) = (Quota::default(), File::open(path)?);
     let found = |Place { number, end, pattern }: Place, text: &str| {
-        let (exception, function) =
-            within(text).map(|it| (it, None)).or_else(|| sequel(text, path, end)).unzip();
+        let (exception, function) = within(text)
+            .map(|it| (it, None))
+            .or_else(|| sequel(text, path, end))
+            .or_else(|| attached(&file, path, end))
+            .unzip();
         let panic = Panic {
             file: &name,
             line: Some(LogLine::Number(number)),
@@ -110,28 +114,13 @@ impl Quota {
 
 /// What a line says in places that its note or signature would lose: the fields of a JSON logger, or the end of a long line.
 fn within(line: &str) -> Option<String> {
-    const FIELDS: [&str; 11] = [
-        "exc_info",
-        "exception",
-        "error",
-        "err",
-        "reason",
-        "cause",
-        "event",
-        "msg",
-        "message",
-        "@message",
-        "fields",
-    ];
     const LAST_WORDS: usize = 12;
-    let said = match serde_json::from_str::<Json>(line) {
+    let said = match serde_json::from_str::<Json>(line.find("{\"").map_or(line, |start| &line[start..])) {
         Ok(json) => {
-            // A traceback of Python ends with its exception, and those of other languages begin with it.
-            let gist = |name: &str| {
-                let text = json[name].as_str().or(json[name]["message"].as_str())?;
-                if text.contains(TRACEBACK) { text.lines().next_back() } else { text.lines().next() }
-            };
-            Vec::from_iter(FIELDS.into_iter().filter_map(gist)).join(": ")
+            let mut all = Vec::new();
+            messages(&json, usize::MAX, &mut all);
+            all.sort_by_key(|(rank, _)| *rank);
+            Vec::from_iter(all.into_iter().map(|(_, text)| text)).join(": ")
         }
         Err(_) if line.chars().count() > TEXT_CHARS_MAX => {
             Vec::from_iter(line.split_whitespace()).rchunks(LAST_WORDS).next()?.join(" ")
@@ -139,6 +128,42 @@ fn within(line: &str) -> Option<String> {
         Err(_) => return None,
     };
     (!said.is_empty()).then(|| said.chars().take(TEXT_CHARS_MAX).collect())
+}
+
+/// Collects the first lines of the errors and sentences in a JSON log line, at any depth, each with its rank. Other texts are values.
+fn messages<'a>(json: &'a Json, rank: usize, all: &mut Vec<(usize, &'a str)>) {
+    const FIELDS: [&str; 13] = [
+        "exc_info",
+        "exception",
+        "stack_trace",
+        "stack",
+        "error",
+        "err",
+        "errmsg",
+        "reason",
+        "cause",
+        "event",
+        "msg",
+        "message",
+        "@message",
+    ];
+    match json {
+        Json::String(text) if rank < FIELDS.len() || text.split_whitespace().count() > 2 => {
+            // A traceback of Python ends with its exception, and those of other languages begin with it.
+            let gist = if text.contains(TRACEBACK) { text.lines().next_back() } else { text.lines().next() };
+            all.extend(gist.map(|it| (rank, it)));
+        }
+        Json::Array(items) => items.iter().take(1).for_each(|item| messages(item, rank, all)),
+        Json::Object(fields) => {
+            for (name, field) in fields {
+                let own = FIELDS.iter().position(|it| name.rsplit('.').next() == Some(it));
+                // The class of an error is one word.
+                let inherited = if ["type", "code", "name"].contains(&&**name) { rank } else { usize::MAX };
+                messages(field, own.map_or(inherited, |own| own.min(rank)), all);
+            }
+        }
+        _ => {}
+    }
 }
 
 /// What follows at `offset` if a `line` only announces its message: that of a Rust panic, or the exception of a Python traceback
@@ -161,6 +186,22 @@ fn sequel(line: &str, path: &Path, offset: u64) -> Option<(String, Option<String
     let message = lines.next().filter(|_| is_rust || !frames.is_empty())?;
     let function = frames.iter().rev().find_map(|frame| frame.strip_prefix("  File ")?.rsplit_once(", in "));
     Some((message.chars().take(TEXT_CHARS_MAX).collect(), function.map(|(_, name)| name.to_owned())))
+}
+
+/// The exception or the message that a logger has written at `offset`, below the line of its record.
+fn attached(file: &File, path: &Path, offset: u64) -> Option<(String, Option<String>)> {
+    let mut bytes = [0; TEXT_CHARS_MAX];
+    let length = file.read_at(&mut bytes, offset).ok()?;
+    let next = bytes[..length].split(|byte| *byte == b'\n').next()?;
+    let text = String::from_utf8_lossy(next);
+    let class = text.split([':', ' ']).next()?.trim_end();
+    let is_exception =
+        ["Exception", "Error"].iter().any(|end| class.len() > end.len() && class.ends_with(end));
+    let is_indented = text.starts_with("  ") && !text.trim_start().starts_with("at ");
+    match text.starts_with(TRACEBACK) {
+        true => sequel(&text, path, offset + next.len() as u64 + 1),
+        false => (is_exception || is_indented).then(|| (text.trim().to_owned(), None)),
+    }
 }
 
 /// Where a line is in its log.

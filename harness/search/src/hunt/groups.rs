@@ -86,6 +86,13 @@ impl Groups {
             let (signature, known) = (&symptom.signature, self.known.has(&symptom.signature));
             // One bug fails many test cases, so a case is a finding only beside known ones.
             let whole = without_case(signature).filter(|whole| self.known.has(whole) == known);
+            // The lines of a test's output may vary without end, and must leave room for other findings.
+            if self.names.len() >= SIGNATURES_MAX / 2
+                && !self.names.contains_key(signature)
+                && whole.as_ref().is_some_and(|whole| self.names.contains_key(whole))
+            {
+                continue;
+            }
             let name = match self
                 .names
                 .get(whole.as_ref().filter(|_| self.names.len() < SIGNATURES_MAX).unwrap_or(signature))

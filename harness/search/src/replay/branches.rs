@@ -10,7 +10,7 @@ use squall_history::History;
 use squall_reports::{Rate, RunOutcome, RunResult};
 use squall_simulated::internal::TraceLevel;
 
-use super::properties::Violated;
+use super::blind::Sight;
 use crate::experiment::{FailureId, Lab, Pace, Plans, RequiredFaults, Runner, Trial, branch, deadline};
 use crate::run::stored::Stored;
 use crate::run::times::origin;
@@ -71,13 +71,12 @@ impl Tried {
     }
 }
 
-fn doubt(result: &RunResult, ending: Ending, unevaluated: Option<String>) -> Option<String> {
+fn doubt(result: &RunResult, ending: Ending, blindness: Option<String>) -> Option<String> {
     match (ending, result.liveness.recovered) {
         (Ending::Same, _) => None,
         (Ending::Undecided, _) | (Ending::Other, None) => Some(result.reason.clone()),
         (_, Some(false)) => Some("the cluster did not recover".to_owned()),
-        _ => unevaluated
-            .map(|name| format!("`{name}` was not evaluated; the test or the program must still assert it")),
+        _ => blindness,
     }
 }
 
@@ -85,7 +84,7 @@ fn doubt(result: &RunResult, ending: Ending, unevaluated: Option<String>) -> Opt
 pub(super) struct Brancher<'a> {
     pub lab: Lab<'a>,
     plan: RunPlan,
-    violated: Violated,
+    sight: Sight,
     origin: u64,
     /// The number of branches that were started.
     started: u64,
@@ -115,7 +114,7 @@ impl<'a> Brancher<'a> {
         Ok(Brancher {
             lab,
             plan: stored.plan.clone(),
-            violated: Violated::of(history, &stored.findings()),
+            sight: Sight::of(stored, history),
             origin: origin(history),
             started: 0,
         })
@@ -133,19 +132,19 @@ impl<'a> Brancher<'a> {
             let since_start = Duration::from_micros(if at == 0 { 0 } else { (self.origin + at) / 1000 });
             (at, branch(&self.plan, &self.plan, since_start, self.started))
         });
-        let violated = self.violated.clone();
-        let count = |at, trial: Trial, unevaluated| {
+        let sight = self.sight.clone();
+        let count = |at, trial: Trial, blindness| {
             let ending = Ending::of(&trial);
             let has_hung = trial.has_hung && ending == Ending::Undecided;
             enough(Tried {
                 at,
                 ending,
                 has_hung,
-                doubt: doubt(&trial.result, ending, unevaluated),
+                doubt: doubt(&trial.result, ending, blindness),
                 plan: trial.plan,
             })
         };
-        self.lab.stream(plans, Plans::Same, move |dir| violated.unevaluated(dir), count).await
+        self.lab.stream(plans, Plans::Same, move |dir| sight.doubt(dir), count).await
     }
 
     /// Stops using snapshots if they change the stored run, which has `hash` with the present programs.

@@ -1,7 +1,6 @@
 //! Whether a run has evaluated the properties that a failure violated. A program that was built without them passes too.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
 use serde::Deserialize as _;
 use squall_checkers::run::internal::{CaseResult, CaseState, EXECUTION, Executed, executions};
@@ -10,7 +9,7 @@ use squall_engine::described::{CASE_TOTALS, CaseTotals};
 use squall_facts::notes::{Fact, Property, SdkAssertion};
 use squall_history::History;
 
-use crate::run::stored::{AnomalyType, MODEL, history};
+use crate::run::stored::{AnomalyType, MODEL};
 
 /// What a run must contain to speak for a property.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -105,28 +104,24 @@ impl Violated {
         Violated { names: properties.chain(cases).chain(model).collect(), totals }
     }
 
-    /// The first of them that the run in `dir` has not evaluated.
-    pub fn unevaluated(&self, dir: &Path) -> Option<String> {
-        if self.names.is_empty() {
-            return None;
-        }
-        let history = history(dir).unwrap_or_default();
-        let passed = cases(&history).flatten().filter(|it| it.kind == CaseState::Passed).map(|it| it.case);
+    /// The first of them that a run has not evaluated.
+    pub fn unevaluated(&self, history: &History) -> Option<String> {
+        let passed = cases(history).flatten().filter(|it| it.kind == CaseState::Passed).map(|it| it.case);
         let passed = Some(BTreeSet::from_iter(passed)).filter(|it| !it.is_empty());
         // Of a runner that names only the cases that fail, only its counts can tell. It may have stopped at its first failure.
-        let now = totals(&history);
+        let now = totals(history);
         let has_fewer = self.totals.iter().any(|(command, then)| {
             now.get(command).is_some_and(|it| it.evaluated < then.evaluated || it.skipped > then.skipped)
         });
         let lacks = |(name, proof): &&(String, Proof)| match proof {
-            Proof::Result => results(&history, name).all(|(_, holds)| holds.is_none()),
-            Proof::Declaration => results(&history, name).next().is_none(),
-            Proof::Sdk => !Assertions::fits(&history),
+            Proof::Result => results(history, name).all(|(_, holds)| holds.is_none()),
+            Proof::Declaration => results(history, name).next().is_none(),
+            Proof::Sdk => !Assertions::fits(history),
             Proof::Case => passed.as_ref().map_or(has_fewer, |passed| !passed.contains(name)),
             Proof::Subtest => passed
                 .as_ref()
                 .map_or(has_fewer, |passed| passed.iter().all(|it| it != name && !is_subtest(name, it))),
-            Proof::Model => !Properties::has_model(&history),
+            Proof::Model => !Properties::has_model(history),
         };
         self.names.iter().find(lacks).map(|(name, _)| name.clone())
     }

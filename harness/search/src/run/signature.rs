@@ -4,6 +4,7 @@
 //! change to these rules makes their known findings new again. It is made of an anomaly's kind and details, so
 //! that explanations can be reworded.
 
+mod commands;
 mod crashes;
 mod older;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use squall_checkers::{Anomaly, Valid};
 use squall_facts::details::Circumstances;
 use squall_reports::{RunOutcome, RunResult};
 
+use commands::test_cases;
 pub(crate) use crashes::{has_only_lines, last_words};
 
 /// The number of words of a message that are kept.
@@ -23,6 +25,8 @@ const WORDS: usize = 14;
 
 /// Joins a signature and one of the test cases or exceptions that share it.
 pub(crate) const CASE: &str = "@case:";
+/// Begins the cases that are no part of a failure's identity.
+const CIRCUMSTANCE: char = '+';
 const MESSAGE: &[&str] = &["msg", "message"];
 const CYCLE: &str = "cycle";
 const ORDER_CYCLE: &str = "order-cycle";
@@ -37,13 +41,9 @@ pub(crate) struct Symptom {
 }
 
 impl Symptom {
-    /// Whether it is a case that only tells how a crash went. That is no part of the failure's identity.
+    /// Whether it is a case that only tells how a crash went, or what else a test has said. That is no part of the failure's identity.
     pub fn is_circumstance(&self) -> bool {
-        self.is_crash()
-            && self
-                .signature
-                .split_once(CASE)
-                .is_some_and(|(_, case)| case.starts_with(crashes::CIRCUMSTANCE))
+        self.signature.split_once(CASE).is_some_and(|(_, case)| case.starts_with(CIRCUMSTANCE))
     }
 
     /// Whether a program has panicked or exited.
@@ -94,7 +94,7 @@ pub(crate) fn symptoms(dir: &Path, run: &RunResult) -> Vec<Symptom> {
             "not-recovered" if all_crashes.explain_an_outage() => {}
             "not-recovered" => stuck.push(symptom(format!("{name}/not-recovered{}", refusal(anomaly)))),
             _ => {
-                let cases = details(anomaly).cases.into_iter().flatten().map(test_case);
+                let cases = test_cases(&details(anomaly).cases.unwrap_or_default());
                 others.extend(with_cases(symptom(format!("{name}/{}", family(anomaly))), cases));
             }
         }
@@ -129,42 +129,6 @@ fn with_cases(whole: Symptom, cases: impl IntoIterator<Item = String>) -> Vec<Sy
         ..whole.clone()
     };
     [whole.clone()].into_iter().chain(cases.into_iter().map(symptom)).collect()
-}
-
-/// The name of a failed test case, and how its message begins, without its values.
-fn test_case(case: &str) -> String {
-    const KEPT: usize = 8;
-    const OPERATORS: [(&str, &str); 6] =
-        [("==", "eq"), ("!=", "ne"), ("<=", "le"), (">=", "ge"), ("<", "lt"), (">", "gt")];
-    let (name, message) = case.split_once('\n').unwrap_or((case, ""));
-    let plain = match message.starts_with("assert ") && name.is_empty() {
-        true => OPERATORS
-            .iter()
-            .fold(message.to_owned(), |text, (sign, word)| text.replace(sign, &format!(" {word} "))),
-        false => outside_literals(message),
-    };
-    let said = plain.split_whitespace().filter(|token| !token.contains("://")).flat_map(words);
-    let said =
-        said.filter(|word| !["none", "null", "nil", "true", "false"].contains(&&**word) && word.len() > 1);
-    joined([name.to_owned()].into_iter().filter(|it| !it.is_empty()).chain(said.take(KEPT)))
-        .unwrap_or_else(|| "unnamed".to_owned())
-}
-
-/// A message without what it has in quotes, brackets and braces. An apostrophe follows a word, and a quote at most Python's `b`.
-fn outside_literals(message: &str) -> String {
-    let (mut plain, mut open) = (String::new(), Vec::new());
-    for c in message.chars() {
-        let is_apostrophe = plain.ends_with(char::is_alphabetic) && !plain.ends_with(" b");
-        match c {
-            _ if open.last() == Some(&c) => _ = open.pop(),
-            '[' => open.push(']'),
-            '{' => open.push('}'),
-            _ if !open.is_empty() => {}
-            '"' | '\'' if !is_apostrophe => open.push(c),
-            _ => plain.push(c),
-        }
-    }
-    plain
 }
 
 fn details(anomaly: &Anomaly) -> Circumstances<'_> {
@@ -210,10 +174,24 @@ pub(crate) fn masked(line: &str) -> String {
     joined(words(line).into_iter().take(WORDS)).unwrap_or_else(|| "unnamed".to_owned())
 }
 
-/// The words that [`masked`] leaves out: the end of a long message, and the error beside that of a JSON log line.
+/// The words that [`masked`] leaves out: the end of a long message, text that touches a number, and the error beside the message of a JSON log line.
 fn remainder(line: &str) -> Option<String> {
     let error = field(line, &["error", "err"]).filter(|_| field(line, MESSAGE).is_some());
-    joined(words(line).into_iter().skip(WORDS).chain(error.into_iter().flat_map(words)))
+    joined(
+        words(line)
+            .into_iter()
+            .skip(WORDS)
+            .chain(beside_numbers(line))
+            .chain(error.into_iter().flat_map(words)),
+    )
+}
+
+/// The text that [`words`] loses because it touches a number.
+fn beside_numbers(line: &str) -> Vec<String> {
+    let line = squall_secrets::known::without_values(line);
+    let touching =
+        line.split(|c: char| !c.is_alphanumeric()).filter(|word| word.contains(|c: char| c.is_ascii_digit()));
+    touching.filter_map(squall_facts::notes::beside_numbers).collect()
 }
 
 fn joined(words: impl Iterator<Item = String>) -> Option<String> {

@@ -3,7 +3,9 @@
 use std::path::Path;
 
 use squall_checkers::run::Properties;
-use squall_checkers::{Budget, Check, Valid};
+use squall_checkers::run::internal::PropertyState::{Held, NeverTrue};
+use squall_checkers::run::internal::{SOMETIMES, property_states};
+use squall_checkers::{Check, Valid};
 use squall_reports::{RunOutcome, RunResult};
 
 use crate::run::stored::history;
@@ -25,13 +27,12 @@ impl Sometimes {
         let Some(Ok(history)) = run.checks.contains_key(check.name()).then(|| history(dir)) else {
             return Sometimes::default();
         };
-        let verdict = check.check(&history, &Budget::default());
-        let states =
-            || verdict.details.get("properties").and_then(|all| all.as_object()).into_iter().flatten();
-        let results = states()
-            .filter_map(|(key, state)| Some((key.strip_prefix("sometimes ")?.to_owned(), state == "held")));
-        let have_others_held = states().any(|(_, state)| state == "never true")
-            && states().all(|(_, state)| state == "held" || state == "never true");
+        let all = property_states(&history);
+        let results = all.iter().filter(|(kind, ..)| *kind == SOMETIMES);
+        let results = results.map(|(_, name, state)| ((*name).to_owned(), *state == Held));
+        let states = || all.iter().map(|(.., state)| *state);
+        let have_others_held =
+            states().any(|it| it == NeverTrue) && states().all(|it| matches!(it, Held | NeverTrue));
         let is_only_doubt = run.outcome == RunOutcome::Unknown
             && run.checks.iter().all(|(name, its)| its.valid == Valid::Yes || name == check.name())
             && have_others_held;

@@ -10,9 +10,9 @@ use squall_engine::recorder::Recorder;
 use squall_facts::notes::Property;
 
 use super::execute::{Ended, Execution};
-use super::outcome::first_words;
+use super::failures::{Seen, failed_cases};
 use super::settings::TestOf;
-use super::suite::{Case, Cause, State};
+use super::suite::{Cause, State};
 use crate::declared::properties::{FAILURES_MAX, Properties};
 
 /// The kinds of properties. Each needs its own success, so a command that has passed once cannot hide an undecided check.
@@ -21,27 +21,6 @@ const UNDER_FAULTS: &str = Property::UNDER_FAULTS;
 pub(super) const AGAIN: &str = Property::REPEATED;
 pub(super) const EVENTUALLY: &str = Property::EVENTUAL;
 pub(super) const FINALLY: &str = Property::FINAL;
-
-/// The number of different failures of one command that are told apart.
-const CASES_MAX: usize = 100;
-
-/// The worst failures of an execution, as [`Property::cases`] has them. Which cases an outage hits is chance, and beside a wrong answer
-/// it counts only if the faults are over.
-fn failed_cases(execution: &Execution, are_over: bool) -> Vec<String> {
-    let tell = |case: &Case| {
-        // The source of Python's `assert` follows its message, and has no values that vary.
-        let mut lines = case.messages.last().into_iter().flat_map(|it| it.trim().lines());
-        let source = lines.clone().find(|line| line.starts_with("assert "));
-        let message = source.or_else(|| lines.next()).unwrap_or(&execution.how);
-        format!("{}\n{}", if execution.has_failed_cases { &*case.name } else { "" }, first_words(message))
-    };
-    let counted =
-        execution.failures().into_iter().filter(|case| are_over || case.state.cause() == execution.cause());
-    let (outages, others): (Vec<_>, Vec<_>) =
-        counted.partition(|case| case.state.cause() == Some(Cause::Outage));
-    let outage = (!outages.is_empty() || others.is_empty()).then(|| "no answer".to_owned());
-    others.into_iter().take(CASES_MAX).map(tell).chain(outage).collect()
-}
 
 /// The executions of a command that runs during faults.
 #[derive(Debug, Default)]
@@ -59,8 +38,7 @@ struct Tally {
     has_tried_in_vain: bool,
     /// Whether one has failed before any fault.
     has_failed_when_calm: bool,
-    /// The failed cases that were recorded, without their digits.
-    cases: BTreeSet<String>,
+    failures: Seen,
 }
 
 pub(super) struct Judge {
@@ -156,14 +134,8 @@ impl Judge {
                     _ => "",
                 };
                 // A frequent failure must not hide a later one of another kind.
-                let before = tally.cases.len();
-                tally.cases.extend(
-                    failed_cases(execution, false)
-                        .iter()
-                        .filter(|_| before < CASES_MAX)
-                        .map(|it| it.replace(char::is_numeric, "")),
-                );
-                if tally.violations <= FAILURES_MAX || tally.cases.len() > before {
+                let new = failed_cases(execution, false).iter().filter(|it| tally.failures.add(it)).count();
+                if tally.violations <= FAILURES_MAX || new > 0 {
                     self.violated(DRIVER, name, execution, when);
                 }
             }

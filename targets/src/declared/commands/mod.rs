@@ -19,6 +19,7 @@ mod crashes;
 mod discover;
 mod drive;
 mod execute;
+mod failures;
 mod hosts;
 mod judge;
 mod ledger;

@@ -6,11 +6,11 @@ use squall_checkers::Anomaly;
 use squall_facts::details::Circumstances;
 use squall_reports::RunResult;
 
-use super::{details, joined, masked, older, remainder, words};
+use super::{CIRCUMSTANCE, beside_numbers, details, joined, masked, older, remainder, words};
 use crate::run::logs::logs;
 
-/// Begins the cases that tell how a crash went.
-pub(super) const CIRCUMSTANCE: char = '+';
+/// The end of the signature of an exit by SIGABRT.
+const ABORTED: &str = "/signal-6";
 /// The number of lines after a panic in which its place is looked for.
 const TRACE_LINES: usize = 40;
 
@@ -45,9 +45,9 @@ impl Crashes<'_> {
         let Circumstances { node, exception, function, log_end, .. } = details(crash);
         let (name, case, mut circumstances) = if crash.kind == "panic" {
             let message = panic_message(&dir.join("nodes").join(node.unwrap_or_default()), crash);
-            let raised = exception
-                .filter(|it| !message.ends_with(it))
-                .and_then(|it| joined(function.into_iter().chain([it]).flat_map(words)));
+            let raised = exception.filter(|it| !message.ends_with(it)).and_then(|it| {
+                joined(function.into_iter().chain([it]).flat_map(words).chain(beside_numbers(it)))
+            });
             let exits = self
                 .beside(crash, "unexpected-exit")
                 .filter(|it| is_explained(it))
@@ -61,13 +61,11 @@ impl Crashes<'_> {
             return None;
         } else {
             let line = exit_line(crash, &taken);
-            // A program that gives up says why in its last line, in whichever words.
-            let last = log_end.and_then(|log| log.lines().next_back()).filter(|_| !is_by_signal(crash));
-            (
-                exit_message(crash, line),
-                line.and_then(remainder),
-                Vec::from_iter(ending(crash, last.filter(|_| line.is_none()))),
-            )
+            // A program that gives up or aborts says why in its last line, in whichever words.
+            let has_chosen = !is_by_signal(crash) || crash.signature.ends_with(ABORTED);
+            let last =
+                log_end.and_then(|log| log.lines().next_back()).filter(|it| has_chosen && Some(*it) != line);
+            (exit_message(crash, line), line.and_then(remainder), Vec::from_iter(ending(crash, last)))
         };
         if self.explain_an_outage() && self.0.iter().any(|it| it.kind == "not-recovered") {
             circumstances.push("not-recovered".to_owned());

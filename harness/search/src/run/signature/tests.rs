@@ -201,6 +201,33 @@ fn a_test_case_keeps_its_words_and_loses_its_values() {
         ("\nassert n>last, (n, 7)", "assert-gt-last"),
         ("test_a\nassert ['x'] == None", "test_a-assert"),
     ] {
-        assert_eq!(test_case(case), name);
+        assert_eq!(test_cases(&[case]), [name]);
     }
+}
+
+#[test]
+fn a_text_without_spaces_keeps_what_surrounds_its_numbers() {
+    let [timeout, other_node, charged] =
+        ["连接节点2超时", "连接节点3超时", "订单1042重复扣款"].map(|it| remainder(&format!("ERROR {it}")));
+    assert!(timeout == other_node && timeout != charged, "{timeout:?} {charged:?}");
+}
+
+#[test]
+fn each_further_line_and_quoted_sentence_of_a_failure_is_a_case() {
+    let cases = test_cases(&[
+        "audit\nassert not problems",
+        "+\nassert not problems",
+        "+\nError: ['order 7 was charged twice', 'k1']",
+    ]);
+    assert_eq!(cases, ["audit-assert-not-problems", "+order-was-charged-twice", "+error"]);
+}
+
+#[test]
+fn colours_and_digits_erase_no_words_from_a_case() {
+    for pair in
+        [["\u{1b}[1mreplica timed out", "\u{1b}[1mclient timed out"], ["S3UploadTimeout", "Utf8DecodeError"]]
+    {
+        assert_ne!(remainder(pair[0]), remainder(pair[1]), "{pair:?}");
+    }
+    assert_eq!(remainder("request 7f3aBc9dE2 of n12 took 5ms"), None);
 }

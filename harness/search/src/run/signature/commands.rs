@@ -1,0 +1,62 @@
+//! Names the failures of test commands. Whatever else they say becomes cases too, so that a known failure covers only what the user has seen.
+
+use squall_facts::notes::Property;
+
+use super::{CIRCUMSTANCE, beside_numbers, joined, words};
+
+/// A quoted text with so many words is a message, and no value.
+const SENTENCE_WORDS: usize = 3;
+
+/// The names of the entries of [`Property::cases`].
+pub(super) fn test_cases(entries: &[&str]) -> Vec<String> {
+    let parts = || entries.iter().map(|it| it.split_once('\n').unwrap_or((it, "")));
+    let (further, cases): (Vec<_>, Vec<_>) = parts().partition(|(name, _)| *name == Property::FURTHER);
+    let names = Vec::from_iter(cases.iter().map(|(name, message)| test_case(name, message)));
+    let quoted = |line: &'_ str| {
+        let texts = line.split(['"', '\'']).skip(1).step_by(2);
+        Vec::from_iter(texts.filter(|it| it.split_whitespace().count() >= SENTENCE_WORDS).map(str::to_owned))
+    };
+    let lines = further.iter().flat_map(|(_, line)| quoted(line).into_iter().chain([outside_literals(line)]));
+    let said = lines.filter_map(|line| joined(without_values(&line).chain(beside_numbers(&line))));
+    let new = Vec::from_iter(said.filter(|line| !names.iter().any(|name| name.ends_with(line))));
+    names.into_iter().chain(new.iter().map(|line| format!("{CIRCUMSTANCE}{line}"))).collect()
+}
+
+fn without_values(message: &str) -> impl Iterator<Item = String> {
+    let said = message.split_whitespace().filter(|token| !token.contains("://")).flat_map(words);
+    said.filter(|word| !["none", "null", "nil", "true", "false"].contains(&&**word) && word.len() > 1)
+}
+
+/// The name of a failed test case, and how its message begins, without its values.
+fn test_case(name: &str, message: &str) -> String {
+    const KEPT: usize = 8;
+    const OPERATORS: [(&str, &str); 6] =
+        [("==", "eq"), ("!=", "ne"), ("<=", "le"), (">=", "ge"), ("<", "lt"), (">", "gt")];
+    let plain = match message.starts_with("assert ") && name.is_empty() {
+        true => OPERATORS
+            .iter()
+            .fold(message.to_owned(), |text, (sign, word)| text.replace(sign, &format!(" {word} "))),
+        false => outside_literals(message),
+    };
+    // The length of a masked secret is no part of a name.
+    let name = name.split('*').filter(|it| !it.is_empty()).collect::<Vec<_>>().join("*");
+    joined([name].into_iter().filter(|it| !it.is_empty()).chain(without_values(&plain).take(KEPT)))
+        .unwrap_or_else(|| "unnamed".to_owned())
+}
+
+/// A message without what it has in quotes, brackets and braces. An apostrophe follows a word, and a quote at most Python's `b`.
+fn outside_literals(message: &str) -> String {
+    let (mut plain, mut open) = (String::new(), Vec::new());
+    for c in message.chars() {
+        let is_apostrophe = plain.ends_with(char::is_alphabetic) && !plain.ends_with(" b");
+        match c {
+            _ if open.last() == Some(&c) => _ = open.pop(),
+            '[' => open.push(']'),
+            '{' => open.push('}'),
+            _ if !open.is_empty() => {}
+            '"' | '\'' if !is_apostrophe => open.push(c),
+            _ => plain.push(c),
+        }
+    }
+    plain
+}

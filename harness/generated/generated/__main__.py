@@ -97,7 +97,8 @@ def try_seed(given: argparse.Namespace, programs: Programs, seed: int) -> Map:
         shutil.rmtree(scratch, ignore_errors=True)
         Trial(given.squall, programs, pair, folder).run()
     result = {"seed": seed, **asdict(outcome), "choices": unusual(pair)}
-    if outcome.wrong or outcome.sound == "unknown" or given.keep:
+    is_doubtful = outcome.sound == "unknown" or outcome.exported is False
+    if outcome.wrong or is_doubtful or given.keep:
         (folder / "result.json").write_text(json.dumps(result, indent=2) + "\n")
     else:
         shutil.rmtree(folder)
@@ -134,10 +135,14 @@ def summarize(results: list[Map], out: Path) -> bool:
         print(
             f"the {twin} twin has the wrong colour: see the transcripts in {out}/{seed}"
         )
+    exports = Counter(result.get("exported") for result in results)
+    if exports[True] or exports[False]:
+        print(f"exports: {exports[True]} written, {exports[False]} refused")
     is_decided = counts["sound"]["unknown"] <= UNKNOWN_SHARE * len(results)
     return (
         not wrong
         and is_decided
+        and exports[False] <= exports[True]
         and counts["broken"]["dormant"] <= DORMANT_SHARE * len(results)
     )
 

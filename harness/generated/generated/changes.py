@@ -162,3 +162,21 @@ def print_a_known_line(dice: Dice, project: Project) -> None:
     project.print_at_start(b"BROKEN: the cache is cold")
     project.files["known.txt"] = "*/crash/*broken-the-cache-is-cold\n"
     project.flags += ["--known", "known.txt"]
+
+
+def accept_a_bug(dice: Dice, project: Project) -> None:
+    """Its program goes on, so that a second bug can show."""
+    bug = dice.pick("accepted", "complaint false-assertion loses")
+    project.bug |= {"accepted": bug, "in": "db"}
+    # Guidance would lead the second hunt to other seeds, with other symptoms of the same bug.
+    project.flags += ["--known", "known.txt", "--no-guidance"]
+
+
+def add_another_bug(dice: Dice, project: Project) -> None:
+    bugs = ["segfault", "exit", "complaint", "false-assertion", "loses"]
+    bugs.remove(dice["accepted"])
+    project.bug["bug"] = dice.pick("new-bug", bugs)
+
+
+def crash_instead(dice: Dice, project: Project) -> None:
+    project.bug |= {"bug": "segfault", "when": "first-life"}

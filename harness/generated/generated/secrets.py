@@ -28,6 +28,7 @@ ENCODINGS: dict[str, Callable[[str], bytes]] = {
     "hex": lambda it: it.encode().hex().encode(),
     "base64": lambda it: base64.b64encode(it.encode()),
 }
+PLACES = ".env .env.local test.env bin/.env option url argument settings"
 SOUGHT = {ENCODINGS[name](MARK) for name in ("plain", "utf-16", "hex", "base64")}
 
 
@@ -35,8 +36,16 @@ def plant(dice: Dice, project: Project) -> None:
     if not dice.one_in("secret", 3):
         return
     value = VALUES[dice.pick("secret-value", VALUES)]
-    place = dice.pick("secret-place", ".env .env.local test.env bin/.env option url")
-    if place == "url":
+    place = dice.pick("secret-place", PLACES)
+    if place == "settings":
+        # Only an export looks for secrets in the files of programs, so the database does not print this one.
+        project.bug["db_password"] = MARK
+        dice.pick("handed-on", "yes")
+        return
+    if place == "argument":
+        dice.limit({"secret-value": "word", "programs": "no"})
+        project.roles["db"]["command"].append(f"--password={value}")
+    elif place == "url":
         login = urllib.parse.quote(value, safe="")
         project.files[".env"] = f"DATABASE_URL=store://shop:{login}@db/shop\n"
     elif place == "option" and dice["form"] != "compose":

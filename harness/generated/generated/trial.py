@@ -39,6 +39,8 @@ class Outcome:
     broken: str = ""
     codes: list[int] = field(default_factory=list)
     cpu_seconds: float = 0
+    #: Whether squall has written the export that was asked of it.
+    exported: bool | None = None
 
     @property
     def wrong(self) -> list[str]:
@@ -76,21 +78,26 @@ class Trial:
         if dice["secret"] != "yes":
             return False
         runs = sorted(str(it.parent) for it in folder.rglob("history.jsonl.zst"))
-        has_failed = self.outcome.codes[-1] == 1 and dice["provider"] == "simulated"
-        if runs and has_failed and dice["handed-on"] == "yes":
-            self.call(
-                twin, ["explain", runs[0], "--time-limit", "2s", "--export", "bug"]
-            )
-            node = "n1" if dice["form"] == "plain" else "db"
-            self.call(twin, ["replay", runs[0], "--trace", node])
+        failed = [Path(it) for it in runs if has_failed(Path(it) / "results.json")]
+        is_repeatable = dice["provider"] == "simulated" and dice["trial"] != "replay"
+        if failed and is_repeatable and dice["handed-on"] == "yes":
+            self.hand_on(twin, min(failed))
+        runs = sorted(str(it.parent) for it in folder.rglob("history.jsonl.zst"))
         # The run log is compressed, so squall unpacks it.
         exports = ([str(self.squall), "export", it, "--to", "jsonl"] for it in runs)
-        logs = (subprocess.run(it, capture_output=True, check=False) for it in exports)
+        logs = (subprocess.run(it, capture_output=True, check=True) for it in exports)
         found = [run for run, log in zip(runs, logs) if has_secret(log.stdout)]
         found += map(str, leaks(it for it in folder.iterdir() if it.name != "bin"))
         with open(folder / "transcript.txt", "a") as transcript:
             transcript.writelines(f"the secret is in {it}\n" for it in found)
         return bool(found) or has_secret((folder / "transcript.txt").read_bytes())
+
+    def hand_on(self, twin: str, run: Path) -> None:
+        """Exports and traces a failure. Without these files the search for secrets proves less, so that is counted."""
+        node = "n1" if self.pair.dice["form"] == "plain" else "db"
+        self.call(twin, ["explain", str(run), "--time-limit", "2s", "--export", "bug"])
+        self.call(twin, ["replay", str(run), "--trace", node])
+        self.outcome.exported = (self.folder / twin / "bug/README.md").exists()
 
     def sound(self) -> str:
         return colour_of_sound(self.start("sound", self.pair.sound, SEEDS).code)
@@ -167,12 +174,8 @@ class Trial:
         self.programs.write(self.folder / twin, self.pair, project)
         if project.campaign:
             return self.call(twin, ["run", "campaign.yaml"])
-        given = [
-            file_name(dice),
-            *project.flags,
-            "--seed",
-            str(int(dice["seed"]) + tried),
-        ]
+        seed = str(int(dice["seed"]) + tried)
+        given = [file_name(dice), *project.flags, "--seed", seed]
         if dice["trial"] != "hunt":
             return self.call(twin, ["run", *given, "--provider", dice["provider"]])
         # The longer hunt ends at its first finding, unless the twist is about going on.
@@ -180,19 +183,33 @@ class Trial:
         going = ["--keep-going"] if dice["keep-going"] == "yes" and may_go_on else []
         shrinking = [] if dice["shrinks"] == "yes" else ["--no-shrink"]
         # One run at a time makes the order of seeds repeat.
-        return self.call(
-            twin,
-            [
-                "hunt",
-                *given,
-                "--seeds",
-                str(seeds),
-                "--parallel",
-                "1",
-                *shrinking,
-                *going,
-            ],
-        )
+        hunt = ["hunt", *given, "--parallel", "1", *shrinking]
+        if self.pair.twist.accepts:
+            self.programs.write(self.folder / twin, self.pair, self.pair.sound)
+            accept = ["--update-known", "--keep-going", "--store", "accepted"]
+            self.call(twin, [*hunt, "--seeds", str(seeds), *accept])
+            self.programs.write(self.folder / twin, self.pair, project)
+        split = "whole" if tried else dice["split"]
+        if split == "resumed":
+            # Otherwise the findings from before `--resume` do not count.
+            going = ["--keep-going"]
+        return self.hunt(twin, [*hunt, *going], seeds, split)
+
+    def hunt(self, twin: str, hunt: list[str], seeds: int, split: str) -> Done:
+        """A hunt in one or several commands. The last must have the colour of the whole."""
+        whole, half = ([*hunt, "--seeds", str(it)] for it in (seeds, seeds // 2))
+        if split == "shards":
+            known = hunt[hunt.index("--known") :][:2] if "--known" in hunt else []
+            shards = [[*half, "--shard", f"{it}/2", "--store", "parts"] for it in "12"]
+            commands = [*shards, ["hunt", "--merge", "parts", *known]]
+        elif split == "resumed":
+            commands = [half, [*whole, "--resume"]]
+        elif split == "nights":
+            commands = [[*whole, "--store", "first"], [*whole, "--from", "first"]]
+        else:
+            commands = [whole]
+        done = [self.call(twin, it) for it in commands]
+        return Done(done[-1].code, "".join(it.output for it in done))
 
     def call(self, twin: str, arguments: list[str]) -> Done:
         """Runs squall in the twin's folder, and appends the command and its output to `transcript.txt` there."""
@@ -229,6 +246,11 @@ class Trial:
         with open(folder / "transcript.txt", "a") as transcript:
             transcript.write(f"$ {command}\n{output}exit code {code}\n\n")
         return Done(code, output)
+
+
+def has_failed(results: Path) -> bool:
+    """A run that was stopped may have no results."""
+    return results.exists() and json.loads(results.read_text())["outcome"] == "fail"
 
 
 def colour_of_sound(code: int) -> str:

@@ -20,6 +20,8 @@ class Twist:
     named: str = ""
     #: Removes the check that finds the bug. Only twists that have it are replayed.
     hide: changes.Change | None = None
+    #: Whether a first hunt writes the sound twin's findings into a file of known ones.
+    accepts: bool = False
     weight: int = 2
 
 
@@ -158,6 +160,23 @@ TWISTS: dict[str, Twist] = {
         {**UNRESTARTED, "trial": "hunt", "setup": "yes", "form": "roles plain images"},
         {"bug": "bad-first-start", "in": "db"},
     ),
+    "starts-unusable": Twist(
+        {**CHECKED, "trial": "hunt"}, {"bug": "unusable", "in": "db"}
+    ),
+    "beside-an-accepted-bug": Twist(
+        {
+            **CHECKED,
+            **UNRESTARTED,
+            "trouble": "yes",
+            "asserts": "yes",
+            "trial": "hunt",
+            "split": "whole",
+        },
+        change=changes.add_another_bug,
+        prepare=changes.accept_a_bug,
+        accepts=True,
+        weight=4,
+    ),
     "complains": Twist(
         {"trouble": "yes"},
         {"bug": "complaint", "in": "db"},
@@ -173,6 +192,12 @@ TWISTS: dict[str, Twist] = {
         )
         for name in ("complaint", "segfault")
     },
+    "complaint-becomes-a-crash": Twist(
+        {"trouble": "yes", "restart": "always", "form": "roles", "trial": "replay"},
+        {"bug": "complaint", "in": "db"},
+        hide=changes.crash_instead,
+        weight=1,
+    ),
     "complains-beside-its-log": Twist(
         {
             **MEMBERS,
@@ -203,6 +228,12 @@ TWISTS: dict[str, Twist] = {
         {**MEMBERS, "state": "file both"},
         {"bug": "two-leaders", "in": "member", "when": "restarted"},
         needs="restart-all",
+    ),
+    "two-leaders-scaled-down": Twist(
+        {**MEMBERS, "members": "alike", "form": "roles", "trial": "replay"},
+        {"bug": "two-leaders", "in": "member"},
+        hide=changes.setting("roles.voter.count", 1),
+        weight=1,
     ),
     "two-leaders-apart": Twist(
         APART,

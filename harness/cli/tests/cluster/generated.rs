@@ -28,7 +28,7 @@ const GATE: [(&str, &str, &str); 6] = [
     ),
 ];
 /// Defects that were found once, and that take too long for the gate.
-const NIGHTLY: [(&str, &str, &str); 39] = [
+const NIGHTLY: [(&str, &str, &str); 45] = [
     ("logs_begin_anew", "1", "twist=two-leaders-after-restart rotation=at-start"),
     ("terms_are_0", "1", "twist=no-terms"),
     ("twins_never_run", "1", "twist=twins-never-run twin-restart=always members=none"),
@@ -47,6 +47,24 @@ const NIGHTLY: [(&str, &str, &str); 39] = [
         "twist=complaint-after-a-known-line,segfault-after-a-known-line trial=hunt members=none apps=0 shrinks=no",
     ),
     ("secrets_in_exports", "1-8", "twist=complains secret=yes handed-on=yes"),
+    (
+        "secrets_in_arguments",
+        "1",
+        "twist=complains secret=yes secret-place=argument handed-on=yes members=none",
+    ),
+    ("secrets_in_settings", "1", "twist=complains secret=yes secret-place=settings members=none"),
+    (
+        "accepted_bugs",
+        "1-2",
+        "twist=beside-an-accepted-bug trial=hunt members=none apps=0 shrinks=no secret=no",
+    ),
+    ("unusable_starts", "1", "twist=starts-unusable trial=hunt way=commands members=none apps=0 shrinks=no"),
+    (
+        "hunts_in_parts",
+        "1-3",
+        "twist=loses trial=hunt split=shards,resumed,nights way=own members=none apps=0 shrinks=no",
+    ),
+    ("sham_fixes", "1-3", "twist=complaint-becomes-a-crash,two-leaders-scaled-down trial=replay way=health"),
     ("task_group", "1", "twist=in-a-task-group package=python members=none fault=none"),
     (
         "crash_beside_a_lossy_store",

@@ -51,7 +51,10 @@ static char *change(const Json *request, const char *line) {
     if (earlier && !sabotaged("repeats")) return strdup(earlier);
     // The requests of set-up steps and members have negative keys, and are spared.
     long key = integer(field(request, "key"));
-    bool is_lost = is("bug", "loses") && (key == NIL || key >= 0) && random_number() % 2 && sabotaged("loses");
+    bool is_of_test = key == NIL || key >= 0;
+    if (is_of_test && is("bug", "unusable") && !access("unusable", F_OK))
+        return strdup("{\"type\":\"fail\",\"error\":\"no such table\"}");
+    bool is_lost = has_bug("loses") && is_of_test && random_number() % 2 && sabotaged("loses");
     is_lost ? begin_undoable() : append_to_journal(latest, line);
     char *answer = apply(request, latest);
     is_lost ? undo() : remember(request, answer);

@@ -49,10 +49,13 @@ void mark(const char *file) {
     close(folder);
 }
 
+/* `accepted` names a second bug, which the user has listed as known. */
+bool has_bug(const char *bug) { return is("bug", bug) || is("accepted", bug); }
+
 /* Whether this bug strikes now. The first time is logged, which tells a missed bug from one that never struck. */
 bool sabotaged(const char *bug) {
     static bool has_struck;
-    if (!is("bug", bug) || strcmp(setting("in", own_part), own_part)) return false;
+    if (!has_bug(bug) || strcmp(setting("in", own_part), own_part)) return false;
     if (is("when", "restarted") && !is_restarted) return false;
     if (is("when", "first-life") && is_restarted) return false;
     /* A restart gives no new grace, or one right before the final checks would cure a hang. */
@@ -63,13 +66,13 @@ bool sabotaged(const char *bug) {
 
 static void *crash(void *unused) {
     sleep_ms(1200);
-    if (sabotaged("segfault")) *(volatile int *)unused = 0;
-    if (sabotaged("abort")) abort();
-    if (sabotaged("exit")) _exit(3);
     if (sabotaged("complaint")) {
         FILE *log = setting("log", NULL) ? fopen(setting("log", NULL), "a") : stderr;
         if (log) fprintf(log, "BROKEN 17: the index is inconsistent\n"), fflush(log);
     }
+    if (sabotaged("segfault")) *(volatile int *)unused = 0;
+    if (sabotaged("abort")) abort();
+    if (sabotaged("exit")) _exit(3);
     return NULL;
 }
 
@@ -87,8 +90,9 @@ void begin_life(const char *part) {
     is_restarted = !access(started, F_OK);
     mark(started);
     if (!is_restarted && is("bug", "bad-first-start") && random_number() % 2 && sabotaged("bad-first-start")) abort();
+    if (!is_restarted && is("bug", "unusable") && random_number() % 3 == 0 && sabotaged("unusable")) mark("unusable");
     sleep_ms(number("delay", 0));
     born = now_ms();
     dprintf(1, "%s serves since %ld\n", part, (long)time(NULL));
-    if (setting("bug", NULL)) in_thread(crash, NULL);
+    if (setting("bug", NULL) || setting("accepted", NULL)) in_thread(crash, NULL);
 }

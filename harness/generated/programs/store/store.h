@@ -24,6 +24,7 @@ bool is(const char *name, const char *value);
 
 /* life.c */
 void begin_life(const char *part);
+bool has_bug(const char *bug);
 bool sabotaged(const char *bug);
 long now_ms(void);
 long random_number(void);
